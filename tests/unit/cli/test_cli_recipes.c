@@ -8,6 +8,7 @@
 #include "base/os/clock.h"
 #include "formats/event/level.h"
 #include "support/check_main.h"
+#include "support/command/cli_fleet.h"
 #include "support/command/cli_people.h"
 #include "support/command/cli_run.h"
 #include "support/command/cli_team.h"
@@ -418,6 +419,31 @@ START_TEST(level_3_knows_no_recipes)
 }
 END_TEST
 
+START_TEST(a_pack_shows_the_recipe_and_the_delegation)
+{
+    static const char *const texts[] = {
+        "It was approved automatically on",
+        "the recipe was approved by <bdi>bo</bdi> and <bdi>cem</bdi>",
+        "<bdi>bo</bdi> approved <b><bdi>recipe/r",
+        "has since been withdrawn",
+        "within a delegation by <bdi>ann</bdi>",
+        "at least 0.8: met"};
+
+    approve_automatically();
+    team_do("cem", "recipe withdraw --recipe=r");
+    cli_fleet_export();
+    ck_assert_msg(cli_run("report pack --from-log=log --trust=trust --out=pack %s",
+                          _i == 0 ? "--subject=c-1/1" : "--environment=production") == 0,
+                  "%s", cli_run_err);
+    const char *page = (const char *)cli_run_read("pack/evidence.html").data;
+    /* Only a version's pack has the table of thresholds. */
+    for (size_t i = 0; i < sizeof texts / sizeof texts[0] - (size_t)_i; i++)
+        ck_assert_msg(strstr(page, texts[i]) != NULL, "the page lacks '%s'", texts[i]);
+    ck_assert_int_eq(cli_run("verify --trust=trust pack"), 0);
+    ck_assert_ptr_nonnull(strstr(cli_run_out, "approved automatically by recipe/r"));
+}
+END_TEST
+
 static Suite *make_suite(void)
 {
     Suite *suite = suite_create("cli_recipes");
@@ -437,6 +463,7 @@ static Suite *make_suite(void)
     tcase_add_loop_test(tests, a_compromised_key_ends_the_approval, 0, 4);
     tcase_add_test(tests, a_recipe_waits_for_other_people);
     tcase_add_test(tests, a_faulty_recipe_is_refused);
+    tcase_add_loop_test(tests, a_pack_shows_the_recipe_and_the_delegation, 0, 2);
     suite_add_tcase(suite, tests);
     tcase_add_test(older, level_3_knows_no_recipes);
     suite_add_tcase(suite, older);

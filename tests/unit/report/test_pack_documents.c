@@ -99,6 +99,7 @@ static bool find(const char *pattern, const char *text, char to[256])
 
 START_TEST(opens_with_verdict)
 {
+    cli_fleet_deploy("a/1", "");
     make(VERSION);
     says("This version may run in production.");
     says("UTC by Ada (approver).");
@@ -108,6 +109,7 @@ START_TEST(opens_with_verdict)
     says("Retrained on newer loans.");
     says("Convincing.");
     says("dataset/d, with no declared licence");
+    says("Deployment\neveryone activated deployment d-a1 at endpoint/e.");
     ck_assert(strstr(page, "Verdict") < strstr(page, "Summary"));
     ck_assert(strstr(page, "Summary") < strstr(page, "About this pack"));
     ck_assert_ptr_nonnull(strstr(cli_run_out, "model/a/version/1 may run in production\n"));

@@ -174,6 +174,7 @@ static bool describes(const struct event *event)
     case SUBJECT_DATASET:
     case SUBJECT_CODE:
     case SUBJECT_RUN:
+    case SUBJECT_RECIPE:
     case SUBJECT_PRINCIPAL:
         return true;
     default:

@@ -38,8 +38,8 @@ TALLY_NODISCARD enum tally_err prover_record(struct prover *prover, uint64_t ind
 bool prover_next(struct prover *prover, const struct tally_hash *hash, size_t *at,
                  uint64_t *ret_index);
 /* Computes the lookup hash for the records that describe a subject: its registration and its
- * end, or all allowed events for inputs and principals. With `all`, the hash selects every
- * record about a version, including denied ones. */
+ * end, or all allowed events for inputs, recipes and principals. With `all`, the hash selects
+ * every record about a version, including denied ones. */
 void prover_about(const char *subject, bool all, struct tally_hash *ret_hash);
 /* Finds the record that first named a key. Error: TALLY_E_NOT_FOUND. */
 TALLY_NODISCARD enum tally_err prover_key(const struct prover *prover,

@@ -63,6 +63,7 @@ struct pack_subject {
 struct pack_verdict {
     const char *file, *version, *environment;
     const char *reason;      /* as in struct tally_answer; "" for a yes */
+    const char *recipe;      /* recipe/<name> if the approval was automatic; otherwise "" */
     uint64_t index, time_ms; /* of the approval */
     uint64_t valid_until_ms; /* 0: no end is known */
     uint32_t approvers_count, warnings_count;

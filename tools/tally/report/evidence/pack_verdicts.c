@@ -69,7 +69,9 @@ static enum tally_err take_answer(const struct tally_answer *answer, struct aren
     const char *no = answer->reason[0] == '\0' ? "unspecified" : answer->reason;
 
     to->reason = answer->check.answer == TALLY_OK ? "" : copy(arena, no, strlen(no));
-    if (approvers == NULL || warnings == NULL || to->reason == NULL) return TALLY_E_NO_MEMORY;
+    to->recipe = copy(arena, answer->recipe, strlen(answer->recipe));
+    if (approvers == NULL || warnings == NULL || to->reason == NULL || to->recipe == NULL)
+        return TALLY_E_NO_MEMORY;
     to->index = answer->check.index;
     to->time_ms = answer->check.time_ms;
     to->valid_until_ms = answer->valid_until_ms;

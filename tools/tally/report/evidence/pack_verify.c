@@ -251,11 +251,11 @@ static json_t *verdicts_json(const struct pack *pack)
 
         for (uint32_t k = 0; k < verdict->warnings_count; k++)
             (void)json_array_append_new(warnings, json_string(verdict->warnings[k].type));
-        (void)json_array_append_new(list, json_pack("{s:s, s:s, s:b, s:s, s:o}", "version",
-                                                    verdict->version, "environment",
-                                                    verdict->environment, "may_run",
-                                                    verdict->reason[0] == '\0', "reason",
-                                                    verdict->reason, "warnings", warnings));
+        (void)json_array_append_new(
+            list, json_pack("{s:s, s:s, s:b, s:s, s:s, s:o}", "version", verdict->version,
+                            "environment", verdict->environment, "may_run",
+                            verdict->reason[0] == '\0', "reason", verdict->reason, "recipe",
+                            verdict->recipe, "warnings", warnings));
     }
     return list;
 }
@@ -335,11 +335,13 @@ static void print_text(const struct check *check)
     for (uint32_t i = 0; i < pack->verdicts_count; i++) {
         const struct pack_verdict *verdict = &pack->verdicts[i];
         const char *yes = verdict->warnings_count > 0 ? ", with a warning" : "";
-        const bool may = verdict->reason[0] == '\0';
+        const bool may = verdict->reason[0] == '\0',
+                   automatic = may && verdict->recipe[0] != '\0';
 
-        out_line(check->cli, "verdict", "%s %s in %s%s%s", verdict->version,
-                 may ? "may run" : "may not run", verdict->environment, may ? yes : ": ",
-                 verdict->reason);
+        out_line(check->cli, "verdict", "%s %s in %s%s%s%s%s", verdict->version,
+                 may ? "may run" : "may not run", verdict->environment,
+                 automatic ? ", approved automatically by " : "",
+                 automatic ? verdict->recipe : "", may ? yes : ": ", verdict->reason);
     }
     out_line(check->cli, "complete", "%s", pack_tell_complete(pack, complete));
     out_line(check->cli, "records", "%u, each proven by its receipt", pack->count);

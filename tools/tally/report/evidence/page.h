@@ -26,15 +26,15 @@ struct page_event {
     const char *environment;               /* of a request or a stage.transitioned */
     const struct event_artifact *artifact; /* of a version.registered that was allowed */
     const char *model;                     /* of a change.requested */
-    const char *recipe;                    /* of an automatic stage.transitioned */
-    uint32_t kind;                         /* AttestationKind, or EnvironmentKind */
-    const struct event *delegation;        /* of a delegation.granted that was allowed */
-    uint64_t revoked_by; /* of such a delegation: the record that revoked it, or 0 */
-    bool publishes;      /* it puts a policy into force; also set in edition 1 */
-    bool retracted;      /* a later record retracted it */
-    bool refuted;        /* of an attestation.attached: its signature did not verify */
-    bool withdrawn;      /* of a stage.transitioned: a later record withdrew this approval */
-    bool decides;        /* it is a decision, although not every event of its type is */
+    const char *recipe;             /* of an automatic stage.transitioned: recipe/<name> */
+    uint32_t kind;                  /* AttestationKind, or EnvironmentKind */
+    const struct event *delegation; /* of a delegation.granted that was allowed */
+    uint64_t revoked_by;            /* of such a delegation: the record that revoked it, or 0 */
+    bool publishes;                 /* it puts a policy into force; also set in edition 1 */
+    bool retracted;                 /* a later record retracted it */
+    bool refuted;   /* of an attestation.attached: its signature did not verify */
+    bool withdrawn; /* of a stage.transitioned: a later record withdrew this approval */
+    bool decides;   /* it is a decision, although not every event of its type is */
 };
 
 struct page {

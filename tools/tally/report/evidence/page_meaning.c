@@ -225,6 +225,13 @@ enum tally_err page_learn_meaning(struct page *page, const struct event *event,
             (const char *)arena_copy(page->names.arena, text_bytes(event->environment)).data;
         if (to->environment == NULL) return TALLY_E_NO_MEMORY;
     }
+    if (event_recipe(event) != NULL) {
+        char recipe[LIMIT_SUBJECT_SIZE + 1];
+
+        (void)snprintf(recipe, sizeof recipe, RECIPE_PREFIX "%s", event_recipe(event));
+        to->recipe = (const char *)arena_copy(page->names.arena, text_bytes(recipe)).data;
+        if (to->recipe == NULL) return TALLY_E_NO_MEMORY;
+    }
     if (event->type == EVENT_CHANGE_REQUESTED) {
         to->model = (const char *)arena_copy(page->names.arena,
                                              text_bytes(event->change_requested.model))

@@ -56,7 +56,8 @@ static const struct page_event *registration_of(const struct page *page, enum ev
 
 static enum tally_err add_policy(struct results *results, const struct page_event *event)
 {
-    static const struct policy_person somebody = {.kind = POLICY_ACTOR_HUMAN};
+    const struct policy_person somebody = {.kind = event->recipe != NULL ? POLICY_ACTOR_SERVICE
+                                                                         : POLICY_ACTOR_HUMAN};
     const struct policy *policy = report_policy_of(
         &results->page->names, results->item->record.event.decision.policy_version);
     const struct page_event *environment =
@@ -92,6 +93,25 @@ static enum tally_err add_policy(struct results *results, const struct page_even
                                                   .thresholds = need->thresholds});
         }
     }
+    return err;
+}
+
+/* Decodes the proposal again, so that its thresholds outlive the scratch arena. */
+static enum tally_err add_recipe(struct results *results, const struct page_event *event)
+{
+    struct page *page = results->page;
+    const struct page_event *proposed =
+        registration_of(page, EVENT_RECIPE_PROPOSED, event->recipe + strlen(RECIPE_PREFIX));
+    const struct recipe *recipe = &results->item->event.recipe;
+
+    if (proposed == NULL) return TALLY_OK;
+    enum tally_err err = replay_decode(page->pack->records[proposed - page->events].leaf,
+                                       proposed->index, page->names.arena, results->item, NULL);
+    for (uint32_t i = 0; err == TALLY_OK && i < recipe->suites_count; i++)
+        err = add_gate(results, (struct gate){.event = event,
+                                              .category = recipe->suites[i].category,
+                                              .suite = recipe->suites[i].suite,
+                                              .thresholds = recipe->suites[i].thresholds});
     return err;
 }
 
@@ -137,6 +157,7 @@ static enum tally_err find_gates(struct results *results)
             results->kind = event->version_registered.kind;
         if (!is_newest_step(page, known)) continue;
         err = add_policy(results, known);
+        if (err == TALLY_OK && known->recipe != NULL) err = add_recipe(results, known);
     }
     return err;
 }
@@ -180,7 +201,7 @@ static void put_threshold(struct page *page, const struct gate *gate,
                       outcome == THRESHOLD_MISSED ? "missed" : "not measured");
     else if (!threshold_is_relative(threshold->kind))
         (void)fputs(": met", page->to);
-    (void)fprintf(page->to, " <span class=details>(%s ", gate->rule == NULL ? "by" : "rule");
+    (void)fprintf(page->to, " <span class=details>(%s", gate->rule == NULL ? "" : "rule ");
     html_word(page->to, gate->rule == NULL ? gate->event->recipe : gate->rule);
     (void)fputs(", for ", page->to);
     html_word(page->to, gate->event->environment);

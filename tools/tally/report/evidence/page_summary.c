@@ -2,13 +2,21 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "report/evidence/html.h"
+#include "crypto/hash.h"
 #include "report/evidence/page.h"
 
 enum { ENTRIES_MAX = 8 }; /* of a row that lists only its newest entries */
 
 /* How a record relates to the pack's version. */
-enum part { PART_NONE, PART_OWN, PART_RUN, PART_INPUT, PART_TEST_DATA, PART_CHANGE };
+enum part {
+    PART_NONE,
+    PART_OWN,
+    PART_RUN,
+    PART_INPUT,
+    PART_TEST_DATA,
+    PART_CHANGE,
+    PART_DEPLOYS
+};
 
 struct summary {
     struct page *page;
@@ -38,11 +46,33 @@ static void mark_references(struct summary *summary, const struct event *event)
     }
 }
 
+/* A pack can also have deployments of other artifacts. */
+static enum tally_err find_deployments(struct summary *summary, const struct tally_hash *root)
+{
+    struct page *page = summary->page;
+    const struct event_deployment *deployment = &summary->item->event.deployment;
+
+    for (uint32_t i = 0; i < page->pack->count; i++) {
+        const enum event_type type = page->events[i].type;
+
+        if (type != EVENT_DEPLOYMENT_ACTIVATED && type != EVENT_DEPLOYMENT_ROLLED_BACK &&
+            type != EVENT_DEPLOYMENT_RETIRED)
+            continue;
+        const enum tally_err err = page_item(page, i, summary->item);
+        if (err != TALLY_OK) return err;
+        if (hash_equal(&deployment->manifest_root, root) ||
+            hash_equal(&deployment->to_root, root))
+            summary->parts[i] = PART_DEPLOYS;
+    }
+    return TALLY_OK;
+}
+
 /* Reads backwards, because the version's registration names the run, which is older. */
 static enum tally_err find_parts(struct summary *summary)
 {
     struct page *page = summary->page;
     const struct event *event = &summary->item->event;
+    const struct event_artifact *artifact = NULL;
 
     for (uint32_t i = page->pack->count; i-- > 0;) {
         const bool own = strcmp(page->events[i].subject, page->pack->question.subject) == 0;
@@ -54,11 +84,12 @@ static enum tally_err find_parts(struct summary *summary)
         if (err != TALLY_OK) return err;
         summary->parts[i] = own ? PART_OWN : PART_RUN;
         mark_references(summary, event);
-        if (event->type == EVENT_VERSION_REGISTERED)
-            (void)snprintf(summary->run, sizeof summary->run, "%s/run/%s", summary->model,
-                           event->version_registered.run);
+        if (event->type != EVENT_VERSION_REGISTERED) continue;
+        artifact = page->events[i].artifact;
+        (void)snprintf(summary->run, sizeof summary->run, "%s/run/%s", summary->model,
+                       event->version_registered.run);
     }
-    return TALLY_OK;
+    return artifact == NULL ? TALLY_OK : find_deployments(summary, &artifact->manifest_root);
 }
 
 /* ---- the rows of a version ---- */
@@ -72,6 +103,7 @@ enum row {
     ROW_INPUT,
     ROW_TEST_DATA,
     ROW_RISK,
+    ROW_RECIPE,
     ROW_REVIEW,
     ROW_DEPLOYMENT,
     ROW_INCIDENT,
@@ -85,17 +117,29 @@ static const struct {
     bool newest;      /* it lists at most ENTRIES_MAX records */
 } rows[ROWS] = {
     [ROW_MODEL] = {"Model", NULL, true},
-    [ROW_CHANGE] = {"Change request", "No record of this version refers to one.", false},
+    [ROW_CHANGE] = {"Change request", "This pack links none to this version.", false},
     [ROW_OTHER_CHANGE] = {"Other requests for the model", NULL, true},
     [ROW_VERSION] = {"Version", NULL, false},
     [ROW_INPUT] = {"Built from", NULL, false},
     [ROW_TEST_DATA] = {"Tested on", NULL, false},
     [ROW_RISK] = {"Risk", NULL, true},
+    [ROW_RECIPE] = {"Recipe", NULL, false},
     [ROW_REVIEW] = {"Review", "This pack has no request and no vote.", true},
     [ROW_DEPLOYMENT] = {"Deployment", "This pack has no deployment.", true},
     [ROW_INCIDENT] = {"Incidents", NULL, true},
     [ROW_DENIED] = {"Denied attempts", NULL, true},
 };
+
+static bool uses_recipe(const struct summary *summary, const char *recipe)
+{
+    const struct page *page = summary->page;
+
+    for (uint32_t i = 0; i < page->pack->count; i++)
+        if (summary->parts[i] == PART_OWN && page->events[i].recipe != NULL &&
+            strcmp(page->events[i].recipe, recipe) == 0)
+            return true;
+    return false;
+}
 
 static enum row row_of(const struct summary *summary, uint32_t position)
 {
@@ -118,6 +162,10 @@ static enum row row_of(const struct summary *summary, uint32_t position)
     case EVENT_VERSION_REGISTERED:
     case EVENT_RUN_STARTED:
         return part == PART_NONE ? ROW_NONE : ROW_VERSION;
+    case EVENT_RECIPE_PROPOSED:
+    case EVENT_RECIPE_APPROVED:
+    case EVENT_RECIPE_WITHDRAWN:
+        return uses_recipe(summary, event->subject) ? ROW_RECIPE : ROW_NONE;
     case EVENT_RISK_ASSESSED:
         return part == PART_OWN ? ROW_RISK : ROW_NONE;
     case EVENT_APPROVAL_REQUESTED:
@@ -129,7 +177,7 @@ static enum row row_of(const struct summary *summary, uint32_t position)
     case EVENT_DEPLOYMENT_ACTIVATED:
     case EVENT_DEPLOYMENT_ROLLED_BACK:
     case EVENT_DEPLOYMENT_RETIRED:
-        return ROW_DEPLOYMENT;
+        return part == PART_DEPLOYS ? ROW_DEPLOYMENT : ROW_NONE;
     case EVENT_INCIDENT_OPENED:
     case EVENT_INCIDENT_CLOSED:
         return ROW_INCIDENT;

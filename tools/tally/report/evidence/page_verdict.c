@@ -40,6 +40,7 @@ static const char *const warnings[][2] = {
     {"model_archived", "The model is archived"},
     {"untraced", "The version names none of the versions that it was made from"},
     {"tested_on_training_data", "An evaluation used the version's own training data"},
+    {"recipe_withdrawn", "The recipe by which it was approved has since been withdrawn"},
     {"next_level", "The answer would be no after an upgrade of the ledger"},
     {"unspecified", "The ledger's feature level does not identify the warning"},
     {NULL, NULL},
@@ -71,7 +72,7 @@ static void put_headline(struct page *page, const char *class, const char *versi
 static void put_approval(struct page *page, const struct pack_verdict *verdict)
 {
     const uint32_t position = page_position(page, verdict->index);
-    const char *recipe = position == UINT32_MAX ? NULL : page->events[position].recipe;
+    const char *recipe = verdict->recipe[0] == '\0' ? NULL : verdict->recipe;
     char time[OUT_TIME_SIZE];
 
     (void)fprintf(page->to, "<p>It was approved %son %s UTC", recipe ? "automatically " : "",
@@ -79,7 +80,7 @@ static void put_approval(struct page *page, const struct pack_verdict *verdict)
     if (recipe != NULL) {
         (void)fputs(", because it matches ", page->to);
         html_word(page->to, recipe);
-        (void)fputs(". Nobody reviewed this version; the recipe was approved", page->to);
+        (void)fputs(". That needed no vote on this version; the recipe was approved", page->to);
     }
     if (verdict->approvers_count == 0) (void)fputs(" without a vote", page->to);
     for (uint32_t i = 0; i < verdict->approvers_count; i++) {

@@ -280,6 +280,15 @@ static enum tally_err choose_run(struct pack_work *work, const struct event *eve
     return pack_choose_subject(work, run);
 }
 
+static enum tally_err choose_recipe(struct pack_work *work, const struct event *event)
+{
+    char recipe[LIMIT_SUBJECT_SIZE + 1];
+
+    if (event_recipe(event) == NULL) return TALLY_OK;
+    (void)snprintf(recipe, sizeof recipe, RECIPE_PREFIX "%s", event_recipe(event));
+    return pack_choose_subject(work, recipe);
+}
+
 /* An erased document stays out of the pack even if the store still has a copy. */
 static enum tally_err choose_erasures(struct pack_work *work, const struct event *event)
 {
@@ -318,6 +327,7 @@ static enum tally_err follow(struct pack_work *work, uint64_t index)
     if (err == TALLY_OK) err = choose_all(work, payload);
     json_decref(payload);
     if (err == TALLY_OK) err = choose_run(work, &item->event);
+    if (err == TALLY_OK) err = choose_recipe(work, &item->event);
     if (err == TALLY_OK) err = choose_erasures(work, &item->event);
     if (err == TALLY_OK && item->event.on_behalf_of[0] != '\0')
         err = pack_choose_subject(work, item->event.on_behalf_of);
