@@ -3,7 +3,8 @@
 then its own tests, types and style, with tools of an environment that is made once for all trees of this user. Without a package
 registry nothing is tested, which is said.
 
-`test_python.py mlflow` is for .ci/run: it starts a server of MLflow, whose packages take minutes to install."""
+`test_python.py mlflow` is for .ci/run: it starts a server of MLflow, whose packages take minutes to install.
+`test_python.py pipeline` runs only the test of recipes; TALLY_ADAPTERS sets its size."""
 import fcntl
 import hashlib
 import os
@@ -40,8 +41,9 @@ def tools(requirements):
 
 
 def main():
-    with_server = sys.argv[1:]  # "mlflow", or none
-    programs = tools(PACKAGE / "tests" / ("-".join(["requirements", *with_server]) + ".txt"))
+    with_server = sys.argv[1:]  # "mlflow", "pipeline", or none
+    extra = [name for name in with_server if name != "pipeline"]
+    programs = tools(PACKAGE / "tests" / ("-".join(["requirements", *extra]) + ".txt"))
     installed = BUILD / "installed"
     shutil.rmtree(installed, ignore_errors=True)
     sdist = BUILD / "sdist"  # unpacked in one place, so that only what changed is compiled

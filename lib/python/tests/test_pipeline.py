@@ -45,8 +45,10 @@ def write_adapter(folder, seed):
         {
             name: {"dtype": "F32", "shape": shape, "data_offsets": [256 * n, 256 * (n + 1)]}
             for n, (name, shape) in enumerate(shapes.items())
-        }
+        },
+        separators=(",", ":"),
     ).encode()
+    header += b" " * (-len(header) % 8)
     draw = random.Random(seed)
     tensors = struct.pack("<128f", *(draw.gauss(0, 1) for _ in range(128)))
     (folder / "adapter_model.safetensors").write_bytes(
@@ -67,7 +69,6 @@ def prepare(cluster, folder):
     admins = "admin+admin2"
     good("tally", "keygen", "--name=trainer", f"--out={cluster.key('trainer')}")
     do(admins, "environment register --environment=production --kind=production")
-    do("admin", "endpoint register --endpoint=lora --environment=production --kind=online")
     do(admins, "principal register --principal=trainer --kind=service")
     do(admins, "principal update --principal=trainer --responsible=author")
     do(admins, "key enrol --principal=trainer", f"--public-key={cluster.key('trainer')}.pub")
@@ -75,6 +76,7 @@ def prepare(cluster, folder):
         do(admins, f"role grant --principal=trainer --role={role}")
     do(admins, "role grant --principal=evaluator --role=approver")
     do(admins, "policy publish --policy=pipeline")
+    do("admin", "endpoint register --endpoint=lora --environment=production --kind=online")
     do(
         "author",
         "delegation grant --principal=trainer --scope=model,dataset,endpoint --expires=30d",
@@ -151,8 +153,9 @@ def test_a_service_ships_adapters_by_a_recipe(tmp_path, capsys):
         status = cluster.tally("status", "--json")
         assert status.status == 0, status.out + status.err
         assert len(status.json()["live"]) == ADAPTERS - 1
-        audit = cluster.tally("audit", "--json", f"--trust={cluster.env['TALLY_TRUST']}")
-        assert audit.status == 0, audit.out + audit.err
+        cluster.wait()
+        trust, ca = f"--trust={cluster.env['TALLY_TRUST']}", f"--ca={cluster.env['TALLY_CA']}"
+        audit = good("tally", "audit", "--json", trust, ca, f"--from-log={cluster.urls[0]}")
         assert audit.json()["denied"] == 1
         assert audit.json()["events"] > 9 * (ADAPTERS - 1)
     with capsys.disabled():
