@@ -1,6 +1,7 @@
 /* Evaluates a client's event against the rules as a dry run. */
 #include "base/text/text.h"
 #include "crypto/hash.h"
+#include "governance/policy/policy_clauses.h"
 #include "governance/policy/policy_text.h"
 #include "governance/rules/govern.h"
 #include "governance/rules/precondition.h"
@@ -10,9 +11,22 @@
 
 enum { TRIES = 8 };
 
-/* Name the metrics that evidence clauses refuse. Returns false if out of memory. */
-static bool put_metrics(struct text *text, const char *joined,
-                        const struct decide_governed *governed, struct arena *arena)
+/* Does the miss have a cause that the text of its clause does not tell? */
+static bool has_cause(const struct policy_clause *clause, const struct policy_view *view,
+                      const struct policy_miss *miss)
+{
+    if (clause->type != POLICY_CLAUSE_EVIDENCE) return miss->lack == POLICY_LACK_LICENCE;
+    for (uint32_t i = 0; i < view->results_count; i++)
+        if (view->results[i].kind == clause->evidence.kind &&
+            !policy_test_data_accepted(clause->evidence.test_data, &view->results[i]))
+            return true;
+    return miss->result != NULL &&
+           (clause->evidence.thresholds.count > 0 || miss->result->measured);
+}
+
+/* Name the metrics, test data and licences that are refused. Returns false if out of memory. */
+static bool put_causes(struct text *text, const char *joined,
+                       const struct decide_governed *governed, struct arena *arena)
 {
     struct policy_misses *misses = arena_alloc(arena, sizeof *misses);
     struct policy_decision decision;
@@ -25,8 +39,7 @@ static bool put_metrics(struct text *text, const char *joined,
         const struct policy_rule *rule = &governed->policy->rules[miss->rule];
         const struct policy_clause *clause = &rule->clauses[miss->clause];
 
-        if (clause->type == POLICY_CLAUSE_EVIDENCE && miss->result != NULL &&
-            (clause->evidence.thresholds.count > 0 || miss->result->measured))
+        if (has_cause(clause, governed->view, miss))
             text_put(text, "%s%s: %s", joined[0] == '\0' ? "" : "; ", rule->name,
                      policy_text_lack(clause, governed->view, miss, lack));
     }
@@ -47,7 +60,7 @@ static const char *why_of(const struct decide_facts *facts,
     }
     if (verdict->failed_count > 0 &&
         verdict->failed[verdict->failed_count - 1] > RULES_OF_POLICY &&
-        !put_metrics(&text, joined, &facts->governed, arena))
+        !put_causes(&text, joined, &facts->governed, arena))
         return NULL;
     return (const char *)arena_copy(arena, text_bytes(joined)).data;
 }

@@ -50,7 +50,7 @@ static void must_be_denied(const char *version, const char *reason)
     char line[128];
 
     (void)snprintf(line, sizeof line, PROMOTE "%s", version);
-    team_denied("ops", "the policy requires", line);
+    team_denied("ops", reason, line);
     team_do("ann", "request --version=%s --environment=production", version);
     ck_assert_int_eq(cli_run("pending --cluster=u --all --version=%s", version), 0);
     cli_must_print(reason);
