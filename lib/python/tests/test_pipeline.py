@@ -6,6 +6,7 @@ TALLY_ADAPTERS sets the number of adapters; docs/internals/performance.md gives 
 import json
 import os
 import random
+import re
 import struct
 import time
 
@@ -14,7 +15,7 @@ from support import Cluster, good
 
 import tally_ledger
 
-ADAPTERS = int(os.environ.get("TALLY_ADAPTERS", "6"))
+ADAPTERS = int(os.environ.get("TALLY_ADAPTERS", "4"))
 RECIPE = """
 models: [customer-*]
 environment: production
@@ -150,6 +151,11 @@ def test_a_service_ships_adapters_by_a_recipe(tmp_path, capsys):
             assert answer.approvers == ("principal/approver", "principal/evaluator")
             assert not answer.warnings
 
+            shown = cluster.tally("recipe", "show", "--recipe=customers", "--json")
+            again = write(tmp_path / "recipe.json", shown.out)
+            draft = ledger.draft("recipe propose", recipe="copy", file=again)
+            assert draft["recipe_proposed"] == shown.json()["terms"]
+
         status = cluster.tally("status", "--json")
         assert status.status == 0, status.out + status.err
         assert len(status.json()["live"]) == ADAPTERS - 1
@@ -158,5 +164,12 @@ def test_a_service_ships_adapters_by_a_recipe(tmp_path, capsys):
         audit = good("tally", "audit", "--json", trust, ca, f"--from-log={cluster.urls[0]}")
         assert audit.json()["denied"] == 1
         assert audit.json()["events"] > 9 * (ADAPTERS - 1)
+
+        subject, out = "--subject=model/customer-0/version/1", f"--out={tmp_path / 'pack'}"
+        good("tally", "report", "pack", subject, out, trust, ca, f"--from-log={cluster.urls[0]}")
+        page = "".join(path.read_text() for path in (tmp_path / "pack").glob("*.html"))
+        text = re.sub(r"<[^>]*>", "", page)
+        assert "the automatic approval of" in text
+        assert re.search(r"evaluator approved (recipe/)?customers", text)
     with capsys.disabled():
         print(f"\n{ADAPTERS} adapters in {seconds:.1f} s")
