@@ -68,11 +68,8 @@ class Ledger:
     command = _awaited(_ledger.Ledger.command)
     draft = _awaited(_ledger.Ledger.draft)
     document = _awaited(_ledger.Ledger.document)
-<<<<<<< HEAD
     delegations = _awaited(_ledger.Ledger.delegations)
-=======
     metrics = _awaited(_ledger.Ledger.metrics)
->>>>>>> d70224ec (promote: explain missed thresholds in the dry run; list metrics in Python)
     status = _awaited(_ledger.Ledger.status)
     verify = _awaited(_ledger.Ledger.verify)
     approved = _awaited(_ledger.Ledger.approved)
