@@ -80,7 +80,8 @@ def prepare(cluster, folder):
     do("admin", "endpoint register --endpoint=lora --environment=production --kind=online")
     do(
         "author",
-        "delegation grant --principal=trainer --scope=model,dataset,endpoint --expires=30d",
+        "delegation grant --principal=trainer --expires=30d",
+        "--scope=model/customer-*,dataset,endpoint/lora",
         "--events=train,evaluate,release,deploy",
     )
     write(folder / "base/weights", "a small base model")
@@ -170,6 +171,7 @@ def test_a_service_ships_adapters_by_a_recipe(tmp_path, capsys):
         page = "".join(path.read_text() for path in (tmp_path / "pack").glob("*.html"))
         text = re.sub(r"<[^>]*>", "", page)
         assert "the automatic approval of" in text
+        assert "It was approved automatically" in text
         assert re.search(r"evaluator approved (recipe/)?customers", text)
     with capsys.disabled():
         print(f"\n{ADAPTERS} adapters in {seconds:.1f} s")
