@@ -13,7 +13,7 @@
 #include "support/command/cli_team.h"
 #include "support/command/ledger_cluster.h"
 
-#define TEST     "--category=safety --suite=jailbreaks --tests=bytes"
+#define TEST     "--category=safety --suite=jailbreaks --tests=eve.pub" /* any file will do */
 #define OVERRIDE "set aside --subject=model/m/version/1 --file=report"
 #define REQUEST  "request --environment=production --version="
 

@@ -419,7 +419,15 @@ START_TEST(examples)
 
     ck_assert_int_eq(setenv("TALLY_CLUSTER", "u", 1), 0);
     for (size_t n = 0; (command = workflow_command(n)) != NULL; n++) {
-        const int status = cli_run("%s", command->examples + strlen("tally "));
+        char line[1024];
+        bool quoted = false;
+
+        (void)snprintf(line, sizeof line, "%s", command->examples + strlen("tally "));
+        for (char *at = line; *at != '\0'; at++) { /* cli_run() splits at every space */
+            quoted ^= *at == '\'';
+            if (quoted && *at == ' ') *at = '_';
+        }
+        const int status = cli_run("%s", line);
 
         ck_assert_msg(status == TALLY_E_NOT_FOUND && strstr(cli_run_err, "alice") != NULL,
                       "%s: %d %s", command->examples, status, cli_run_err);
