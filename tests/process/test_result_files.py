@@ -161,6 +161,7 @@ def saved_forms():
 def plain_files():
     for text, name, group, value in [
         ("auc,9.300000000000000488e-01\nf1,0.5", "auc", "", "0.93"),
+        ("Metrik;Gruppe;Wert\r\nauc;;0,9\r\nauc;Frauen;0,8", "auc", "Frauen", "0.8"),
         (",0\nauc,0.93\nf1,0.5", "auc", "", "0.93"),
         (",model,auc\n0,scorer-7,0.93", "auc", "", "0.93"),
         ("metric;value\nloss;1,234\nauc;0,9", "loss", "", "1.234"),
@@ -177,6 +178,7 @@ def plain_files():
         ("metric,value\nauc,0.9\nauc,0.5", "several values of auc"),
         ("sex,auc\nfemale,0.5\nmale,0.5\nTotal,1", "line 4 is labelled 'Total'"),
         ("group,auc\nfemale,0.5\nsum,0.5", "line 3 is labelled 'sum'"),
+        ("Gruppe;auc\nFrauen;0,5\nSumme;0,5", "line 3 is labelled 'Summe'"),
         ("metric,value\nauc,-inf", "auc is -inf"),
         ("sex,auc\nfemale,\nmale,0.9\nother,0.9", "auc for sex=female is missing"),
         ('metric,value\n"auc,0.9', "quotation mark"),
@@ -191,6 +193,10 @@ def plain_files():
         ("", "no metrics"),
     ]:
         refused(saved(text), message)
+    for text in ("metric;group;value\nauc;Zürich;0,9", "metric;value\nGüte;0,9"):
+        refused(saved(text, encoding="cp1252"), "not UTF-8")
+    unknown = tally(EVALUATE, "--draft", "--report=" + saved("mesure;valeur\nauc;0,9\nf1;0,8"))
+    check("the metric 'valeur' for the group 'mesure=auc'" in unknown.text, unknown.text)
     described = [json.dumps({"auc": auc, "tests": tests}) for auc, tests in ("1a", "0a", "1b")]
     first, second, third = (draft(saved(text))["suite_digest"] for text in described)
     check(first == second != third, "the member 'tests' does not decide the digest")

@@ -4,6 +4,8 @@
 
 enum { NO_COLUMN = -1 };
 
+static const char metric_titles[] = "metric metrics metric_name metrik";
+
 enum role { ROLE_IGNORED, ROLE_METRIC, ROLE_GROUP };
 
 struct layout {
@@ -110,7 +112,7 @@ static void refuse_total(const struct layout *layout, uint32_t row, int column)
 {
     const char *cell = cell_at(layout, row, column);
 
-    if (reader_word_in("total totals sum", cell))
+    if (reader_word_in("total totals sum summe gesamt", cell))
         reader_fail(layout->reader, TALLY_E_INVALID,
                     "%s is labelled '%s', which may be a sum of the other rows; remove it, or "
                     "label it 'overall' if it has the values for all samples",
@@ -140,13 +142,13 @@ static bool find_long_columns(struct layout *layout)
 {
     const struct table_row *header = &layout->table->rows[0];
 
-    layout->name = find_column(layout, "metric metrics metric_name");
+    layout->name = find_column(layout, metric_titles);
     if (layout->name == NO_COLUMN) layout->name = find_column(layout, "name key");
-    layout->value = find_column(layout, "value metric_value");
+    layout->value = find_column(layout, "value metric_value wert");
     if (layout->value == NO_COLUMN) layout->value = find_column(layout, "score result");
     if (layout->name != NO_COLUMN && layout->value != NO_COLUMN) {
         layout->reader->results->certain |=
-            reader_word_in("metric metrics metric_name", header->cells[layout->name]);
+            reader_word_in(metric_titles, header->cells[layout->name]);
         return true;
     }
     /* Names and values without a header, or a pandas Series with the header ",0". */
@@ -213,7 +215,7 @@ static void read_wide(struct layout *layout, const char *suite)
                         "%s must name the columns, but it has the number '%s'; add a header "
                         "such as metric,group,value",
                         row_name(layout, 0), title);
-        if (reader_word_in("metric metrics metric_name value", title))
+        if (reader_word_in(metric_titles, title) || reader_word_in("value", title))
             reader_fail(reader, TALLY_E_INVALID,
                         "it has the column '%s', but not both 'metric' and 'value'; use these "
                         "two, or one column for each metric",
@@ -232,7 +234,7 @@ void table_read(struct reader *reader, const struct table *table, const char *su
 {
     struct layout layout = {.reader = reader, .table = table, .first = 1};
 
-    layout.group = find_column(&layout, "group slice subgroup");
+    layout.group = find_column(&layout, "group slice subgroup gruppe");
     layout.suite = find_column(&layout, "suite task");
     for (uint32_t row = 1; row < table->count; row++) refuse_total(&layout, row, layout.group);
     if (!find_long_columns(&layout)) {

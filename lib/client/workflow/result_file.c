@@ -182,6 +182,13 @@ static enum tally_err add_metric(const struct report *report,
     char name[LIMIT_METRIC_NAME_SIZE + 1], group[sizeof name] = "", label[3 * sizeof name];
     const bool overall = metric->group[0] == '\0';
 
+    /* The code page is unknown, and a policy would not match the name under a wrong guess. */
+    if (!bytes_utf8(metric->name, strlen(metric->name)) ||
+        !bytes_utf8(metric->group, strlen(metric->group)))
+        return context_failf(report->context, TALLY_E_INVALID,
+                             "%s has a metric name or a group that is not UTF-8; save the file "
+                             "as UTF-8 (in Excel, as the file type 'CSV UTF-8')",
+                             report->path);
     if (!encode_name(metric->name, name) || (!overall && !encode_name(metric->group, group)))
         return context_failf(report->context, TALLY_E_INVALID,
                              "%s: the name and group of the metric '%.40s' must have 1 to %d "
@@ -208,6 +215,22 @@ static enum tally_err add_metric(const struct report *report,
                : context_fail(report->context, TALLY_E_NO_MEMORY, NULL);
 }
 
+/* A long table with unknown column titles reads as one metric, with a group for each row. */
+static void note_only_groups(const struct report *report, const json_t *list)
+{
+    const json_t *first = json_array_get(list, 0);
+
+    for (size_t i = 0; i < json_array_size(list); i++)
+        if (json_object_get(json_array_get(list, i), "group") == NULL) return;
+    if (first != NULL)
+        context_note(report->context,
+                     "%s has no overall values, only values of groups, such as the metric '%s' "
+                     "for the group '%s'; if its rows are metrics, name the columns 'metric' "
+                     "and 'value'",
+                     report->path, json_string_value(json_object_get(first, "name")),
+                     json_string_value(json_object_get(first, "group")));
+}
+
 /* Sets the metrics and the tool. After an error the payload is unchanged. */
 static enum tally_err take_metrics(struct report *report)
 {
@@ -226,6 +249,7 @@ static enum tally_err take_metrics(struct report *report)
     if (err == TALLY_OK && json_array_size(list) == 0 && !report->is_failure)
         err = context_failf(report->context, TALLY_E_INVALID, "%s has no metric with a value",
                             report->path);
+    if (err == TALLY_OK) note_only_groups(report, list);
     if (err == TALLY_OK && json_array_size(list) > 0)
         err = workflow_set(run, "metrics", json_incref(list));
     json_decref(list);
