@@ -370,6 +370,9 @@ START_TEST(a_recipe_waits_for_other_people)
     must_be_denied("ci", "promote --version=c-1/1 --environment=production --recipe=s",
                    TOO_FEW);
     ck_assert_int_eq(cli_run("recipe show --cluster=u --recipe=s"), 0);
+    cli_must_print("  base/b\n");
+    cli_must_print("  code/t\n");
+    cli_must_print("  dataset/d\n");
     cli_must_print("auc at least 0.8");
     cli_must_print("by principal/bo");
     team_do("cem", "recipe withdraw --recipe=s");

@@ -7,6 +7,7 @@
 #include "client/workflow/history.h"
 #include "client/workflow/workflow.h"
 #include "command/commands.h"
+#include "crypto/hash.h"
 #include "log/cluster.h"
 
 enum { ARENA_SIZE_MAX = 256 * 1024 * 1024 };
@@ -14,6 +15,7 @@ enum { ARENA_SIZE_MAX = 256 * 1024 * 1024 };
 /* The allowed events about recipes. */
 struct listing {
     struct cli *cli;
+    struct cluster cluster;
     struct arena *arena;
     struct history history;
 };
@@ -77,13 +79,31 @@ static void print_texts(struct cli *cli, const char *label, const char *prefix,
         out_line(cli, i == 0 ? label : "", "%s%s", prefix, texts->items[i]);
 }
 
-static void print_roots(struct cli *cli, const char *label, const struct tally_hash *roots,
-                        uint32_t count)
+static const char *first_registered_as(const struct history *inputs,
+                                       const struct tally_hash *root)
 {
+    for (uint32_t i = 0; i < inputs->count; i++) {
+        const struct event *event = &inputs->events[i].event;
+
+        if (event->artifacts_count > 0 && hash_equal(&event->artifacts[0].manifest_root, root))
+            return event->subject;
+    }
+    return "not registered";
+}
+
+/* Prints each root with the name under which an event of this type first registered it. If the
+ * registrations cannot be read, the root is printed alone. */
+static void print_roots(const struct listing *listing, const char *label, enum event_type type,
+                        const struct tally_hash *roots, uint32_t count)
+{
+    struct history inputs = {0};
     char hex[OUT_HEX_SIZE];
+    const bool named = count > 0 && history_read(listing->cluster, NULL, type, listing->arena,
+                                                 &inputs, NULL) == TALLY_OK;
 
     for (uint32_t i = 0; i < count; i++)
-        out_line(cli, i == 0 ? label : "", "%s", out_hex(roots[i].bytes, hex));
+        out_line(listing->cli, i == 0 ? label : "", "%s%s%s", out_hex(roots[i].bytes, hex),
+                 named ? "  " : "", named ? first_registered_as(&inputs, &roots[i]) : "");
 }
 
 static void print_suite(struct cli *cli, const struct recipe_suite *suite)
@@ -111,9 +131,12 @@ static void print_recipe(const struct listing *listing, const struct history_eve
     out_line(cli, "where", "environment/%s, up to the risk tier %s", event->environment,
              policy_word_text(POLICY_WORD_TIER, recipe->tier));
     out_line(cli, "expires", "%s", out_time_ms(recipe->expires_ms, time));
-    print_roots(cli, "bases", recipe->base_roots, recipe->base_roots_count);
-    print_roots(cli, "code", recipe->code_roots, recipe->code_roots_count);
-    print_roots(cli, "data", recipe->data_roots, recipe->data_roots_count);
+    print_roots(listing, "bases", EVENT_BASE_MODEL_REGISTERED, recipe->base_roots,
+                recipe->base_roots_count);
+    print_roots(listing, "code", EVENT_CODE_REGISTERED, recipe->code_roots,
+                recipe->code_roots_count);
+    print_roots(listing, "data", EVENT_DATASET_REGISTERED, recipe->data_roots,
+                recipe->data_roots_count);
     print_texts(cli, "data", "any content as dataset/", &recipe->datasets);
     print_texts(cli, "", "if it is registered by ", &recipe->registrars);
     for (uint32_t i = 0; i < recipe->suites_count; i++) print_suite(cli, &recipe->suites[i]);
@@ -189,9 +212,10 @@ static enum tally_err run(struct cli *cli)
 
     if (err == TALLY_OK) err = cluster_open(cli, true, &client);
     if (err != TALLY_OK) return err;
+    listing.cluster = cluster_of(client);
     err = arena_open(ARENA_SIZE_MAX, &listing.arena);
     if (err == TALLY_OK)
-        err = history_read_types(cluster_of(client), one ? subject : NULL, types, listing.arena,
+        err = history_read_types(listing.cluster, one ? subject : NULL, types, listing.arena,
                                  &listing.history, &diag);
     if (err == TALLY_OK)
         err = one ? print_one(&listing, subject) : print_all(&listing);
