@@ -137,6 +137,7 @@ def erasure_and_snapshots():
     tally("documents add people", CONFLICT, "was erased")
 
     tally("documents check --documents=old/documents", CONFLICT, "2 not deleted")
+    tally("documents check --documents=old/documents", CONFLICT, "\nnot_deleted ")
     tally("documents restore old --documents=restored")
     check(set(files("restored")) == before, "the restored store differs")
     tally("documents purge --documents=old/documents", says="2 deleted")

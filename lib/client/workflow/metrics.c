@@ -68,8 +68,9 @@ static enum tally_err add_metric(const struct command_context *context, const ch
     if (equals == NULL || equals == text || text[leading] == ',')
         return context_failf(
             context, TALLY_E_INVALID,
-            "--%s=%.200s: the value must be NAME=VALUE[,...], such as accuracy=0.93", option,
-            context_text(context, option));
+            "--%s=%.200s: the value must be NAME=VALUE[,...] with decimal points, such as "
+            "accuracy=0.93",
+            option, context_text(context, option));
     if (!copy_trimmed(text, (size_t)(equals - text), name, sizeof name) ||
         !event_text_printable(name))
         return context_failf(

@@ -60,7 +60,8 @@ const char *thresholds_fault(const struct thresholds *thresholds)
 
         if (!name_valid(threshold->name) || (grouped && !name_valid(threshold->group)))
             return "the name and the group of a metric must have 1 to 128 printable ASCII "
-                   "characters, without a space at either end";
+                   "characters, without a space at either end; percent-encode other characters "
+                   "as UTF-8, as in Z%C3%BCrich";
         if (threshold->kind < THRESHOLD_AT_LEAST || threshold->kind > THRESHOLD_KIND_LAST)
             return "a threshold has an unknown kind";
         if (threshold->kind == THRESHOLD_MAX_GAP && grouped)

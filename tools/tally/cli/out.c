@@ -60,6 +60,6 @@ void out_line(struct cli *cli, const char *label, const char *format, ...)
     (void)vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
     (void)inert_copy(bytes_of(text, strlen(text)), false, text);
-    if (label != NULL) (void)fprintf(cli->out, "%-11s", label);
+    if (label != NULL) (void)fprintf(cli->out, "%-10s ", label);
     (void)fprintf(cli->out, "%s\n", text);
 }

@@ -347,9 +347,9 @@ static enum tally_err promote_unasked(struct workflow_run *run)
     if (row->votes_needed > 0)
         context_note(
             run->context,
-            "no request is open for this version, but the policy requires %u approvals; "
+            "no request is open for this version, but the policy requires %u approval%s; "
             "open one with 'tally request'",
-            row->votes_needed);
+            row->votes_needed, row->votes_needed == 1 ? "" : "s");
     return set_bound(run, row->manifest_root, run->approvals->policy_digest);
 }
 
