@@ -165,6 +165,10 @@ def measured():
     check("accuracy of sample-questions: 0.87 -> 0.91" in row["active"]["changes"], row["active"])
     report = tally("documents get " + result["documents"][0]["hash"]).out
     check(report == Path("sample-results/adapter.json").read_text(), report)
+    tally("evaluate --key=alice --version=assistant/2 --category=quality --tests=why.md",
+          "--report=sample-results/adapter.json")  # fmt: skip
+    changes = "\n".join(request("assistant/2")["active"]["changes"])
+    check("the tests differ" in changes and "0.87 -> 0.91" not in changes, changes)
 
 
 def main():

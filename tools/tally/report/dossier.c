@@ -239,6 +239,10 @@ static json_t *result_of(struct work *work, const struct history_event *item)
     set(result, "kind",
         assesses ? "risk" : dossier_word(event, attests ? "kind" : "category", work->arena));
     set(result, "suite", event->judged.suite);
+    if (event->type == EVENT_EVALUATION_RECORDED)
+        (void)json_object_set_new(
+            result, "suite_digest",
+            out_json_hex(event->judged.suite_digest.bytes, TALLY_HASH_BYTES));
     set(result, "result",
         dossier_word(event,
                      assesses  ? "tier"

@@ -104,6 +104,11 @@ static void compare_result(json_t *changes, const json_t *before, const json_t *
                    suite == NULL ? "" : suite);
     add_change(changes, what, json_object_get(before, "result"),
                json_object_get(after, "result"));
+    if (!same_member(before, after, "suite_digest")) {
+        (void)json_array_append_new(
+            changes, json_sprintf("%s: the tests differ, so no metric is compared", what));
+        return;
+    }
     json_object_foreach(metrics, name, value)
     {
         const json_t *old = json_object_get(json_object_get(before, "metrics"), name);
