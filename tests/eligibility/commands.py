@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from events import TYPES
 from history import DAY, ENDPOINTS, ENVIRONMENTS, START, TIERS, History, Question, Step
 
 # The option that takes a step's `word`, and the one that takes its `other` subject.
@@ -13,7 +14,7 @@ WORD = {
 }  # fmt: skip
 OTHER = {
     "role": "scope", "register": "run", "alias": "version", "deploy": "version", "set": "for",
-    "monitor": "kind", "incident": "about",
+    "monitor": "kind", "incident": "about", "promote": "recipe", "principal": "responsible",
 }  # fmt: skip
 
 
@@ -46,7 +47,7 @@ def options(step: Step) -> Iterator[tuple[str, str]]:
     elif group in WORD:
         yield WORD[group], step.word
     if group in OTHER:
-        whole = OTHER[group] in ("scope", "kind", "about")
+        whole = OTHER[group] in ("scope", "kind", "about", "responsible")
         yield OTHER[group], step.other if whole else short(step.other)
     if step.names:
         yield "base", step.names[0]
@@ -62,8 +63,14 @@ def options(step: Step) -> Iterator[tuple[str, str]]:
         yield "environment", ENDPOINTS[step.subject] if group == "endpoint" else step.environment
     if group != "alias":
         yield from (("output-root" if group == "run" else "root", step.root), ("to", step.to_root))
+    yield "metrics", ",".join(f"{name}{group and f'[{group}]'}={value}" for name, group, value in step.metrics)
+    yield from (("tested-on", ",".join(map(short, step.tested_on))), ("licence", step.licence))
+    yield "scope", ",".join(step.scopes)
+    yield "events", ",".join(TYPES[each] for each in step.commands)
+    if step.code:
+        yield "code", f"$step{step.code}"
     if step.time:
-        yield "effective", moment(step.time)
+        yield "effective" if group == "dataset" else "expires", moment(step.time)
     if group == "withdraw":
         yield "approval", "true"
     elif step.target and group != "deploy":
@@ -87,8 +94,8 @@ def command(step: Step, denied: bool) -> str:
         notes += [f"{kind} {' '.join(sorted(digests))}" for kind, digests in kinds if digests]
     if step.listed:
         notes.append("lists steps " + " ".join(map(str, step.listed)))
-    if step.policy:
-        notes.append(str(step.policy))
+    if step.policy or step.recipe:
+        notes.append(str(step.policy or step.recipe))
     return f"{text}  # {', '.join(notes + ['denied'] * denied)}"
 
 

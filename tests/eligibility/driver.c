@@ -86,7 +86,7 @@ static struct event_principal principal_of(struct driver *driver, char *text)
     const char **roles = (const char **)allocate(driver, ROLES_MAX, sizeof *roles);
     struct event_principal principal = {
         .id = person->name,
-        .kind = 1, /* human */
+        .kind = strncmp(person->name, "job", 3) == 0 ? 2 : 1, /* a service or a person */
         .keys_count = 1,
         .public_keys = (const uint8_t(*)[EVENT_KEY_BYTES])person->key.public_key,
         .roles = roles};

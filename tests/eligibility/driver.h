@@ -13,7 +13,8 @@
  *   answer|check|proof|replay Q    answer a question through one surface (surfaces.c)
  *   status                         list everything that is serving, with its answer
  *
- * In an event, "@STEP" stands for the hash of an earlier event and "#STEP" for its index.
+ * A principal whose name begins with "job" is a service. In an event, "@STEP" stands for the
+ * hash of an earlier event and "#STEP" for its index.
  * Events are applied as verified and have no valid signatures. Any error ends the process with
  * a message on the standard error. One thread. */
 #ifndef ELIGIBILITY_DRIVER_H

@@ -3,10 +3,26 @@
 from __future__ import annotations
 
 import hashlib
+import json
+import re
+from decimal import Decimal
 from functools import cache
 from typing import Any
 
-from history import DAY, ENDPOINTS, ENVIRONMENTS, PERMITS, START, TIERS, Policy, Step
+from history import (
+    DAY,
+    ENDPOINTS,
+    ENVIRONMENTS,
+    PERMITS,
+    SERVICE,
+    SERVICE_PERMITS,
+    START,
+    TIERS,
+    Limit,
+    Policy,
+    Recipe,
+    Step,
+)
 from state import State
 
 Json = dict[str, Any]
@@ -32,10 +48,17 @@ TYPES = {
     "deploy rollback": "deployment.rolled_back", "deploy retire": "deployment.retired",
     "observe": "deployment.observed", "monitor": "monitoring.reported",
     "incident open": "incident.opened", "incident close": "incident.closed",
-    "breakglass open": "breakglass.opened",
+    "breakglass open": "breakglass.opened", "code register": "code.registered",
+    "principal update": "principal.updated", "principal suspend": "principal.suspended",
+    "principal reinstate": "principal.reinstated", "delegation grant": "delegation.granted",
+    "delegation revoke": "delegation.revoked", "recipe propose": "recipe.proposed",
+    "recipe approve": "recipe.approved", "recipe withdraw": "recipe.withdrawn",
 }  # fmt: skip
 CLAIM_THE_HEAD = ("promote", "alias", "deploy", "revoke", "retire")
-ARTIFACT_ROLES = {"base register": "weights", "dataset register": "data", "register": "adapter"}
+ARTIFACT_ROLES = {
+    "base register": "weights", "dataset register": "data", "code register": "code", "register": "adapter",
+}  # fmt: skip
+LIMIT_KINDS = ("at_least", "at_most", "max_gap", "max_drop", "max_rise")
 OVERRIDES = {"plain": "set_aside", "for": "set_aside_for_version", "entirely": "set_aside_entirely"}
 
 
@@ -43,6 +66,47 @@ OVERRIDES = {"plain": "set_aside", "for": "set_aside_for_version", "entirely": "
 def digest(name: str) -> str:
     """Return the hash that a name stands for; the empty name stands for no hash."""
     return name and hashlib.sha256(name.encode()).hexdigest()
+
+
+def stated(**fields: object) -> Json:
+    return {key: value for key, value in fields.items() if value}
+
+
+def number(text: str) -> Json:
+    """Return a decimal number as an event holds it."""
+    value = Decimal(text).normalize()
+    exponent = min(int(value.as_tuple().exponent), 0)
+    return {"value": int(value.scaleb(-exponent)), "exponent": exponent}
+
+
+def metrics_key(limits: tuple[Limit, ...]) -> list[Json]:
+    return [stated(name=each.name, group=each.group) | {each.kind: "=" + each.value} for each in limits]
+
+
+def recipe_fields(recipe: Recipe) -> Json:
+    limits = sorted(recipe.limits, key=lambda each: (each.name, each.group, LIMIT_KINDS.index(each.kind)))
+    thresholds = [
+        {"name": name, "group": group, "kind": "THRESHOLD_KIND_" + kind.upper(), "limit": number(value)}
+        for name, group, kind, value in limits
+    ]
+    test = {"category": "CATEGORY_QUALITY", "suite": recipe.test.suite, "suite_digest": digest(recipe.test.digest)}
+    return stated(
+        models=[recipe.models],
+        environment=recipe.environment,
+        risk_tier="RISK_TIER_" + TIERS[recipe.tier].upper(),
+        service="principal/" + SERVICE,
+        base_roots=sorted(map(digest, recipe.bases)),
+        code_roots=[digest(recipe.code)],
+        data_roots=sorted(map(digest, recipe.data)),
+        datasets=recipe.names,
+        registrars=recipe.names and ["principal/" + SERVICE],
+        suites=[test | {"thresholds": thresholds}],
+    )
+
+
+def policy_text(policy: Policy) -> str:
+    """Return the text of the policy file. Limits keep their digits, which a float would change."""
+    return re.sub(r'"=([^"]*)"', r"\1", json.dumps(policy_file(policy)))
 
 
 def policy_file(policy: Policy) -> Json:
@@ -60,7 +124,7 @@ def policy_file(policy: Policy) -> Json:
     def gate(clause: Json, **match: list[str]) -> None:
         rule("require", ("promote",), clause, environments=["production"], **match)
 
-    for roles, commands in PERMITS.items():
+    for roles, commands in (*PERMITS.items(), *(SERVICE_PERMITS.items() if policy.services else ())):
         rule("permit", commands, {"actor_role": roles})
     rule("require", ("revoke", "release"), two("reviewer"))
     rule("require", ("dataset release",), two("steward"))
@@ -68,8 +132,20 @@ def policy_file(policy: Policy) -> Json:
         rule("require", ("quarantine",), two("reviewer"), subjects=[policy.guarded])
     if policy.traced_merges:
         gate({"not_state": ["untraced"]}, kinds=["merge"])
+    for suite, limits, test_data, max_age in policy.quality:
+        keys = stated(suite=suite, test_data=test_data, max_age=max_age and f"{max_age // DAY}d")
+        gate({"evidence": stated(kind="quality", metrics=metrics_key(limits)) | keys})
+    if policy.drift:
+        rule("require", ("monitor",), {"monitor": {"kind": "drift", "metrics": metrics_key(policy.drift)}})
+    if licences := stated(base=policy.base_licences, data=policy.data_licences):
+        gate({"licences": licences})
+        rule("require", ("run start",), {"licences": licences})
+    approvers = stated(role=["approver"], exclude=["author"] * policy.independent)
+    people = {"actors": ["human"]} if policy.recipe_votes else {}
+    if policy.recipe_votes:
+        gate({"recipe": approvers | {"count": policy.recipe_votes}}, actors=["service"])
     for tier, votes, max_age, valid_for in zip(TIERS, policy.votes, policy.max_age, policy.valid_for):
-        gate({"approvals": {"role": ["approver"], "count": votes}}, tiers=[tier])
+        gate({"approvals": approvers | {"count": votes}}, tiers=[tier], **people)
         if max_age:
             gate({"evidence": {"kind": "safety", "max_age": f"{max_age // DAY}d"}}, tiers=[tier])
         if valid_for:
@@ -91,7 +167,23 @@ def payload(step: Step, state: State, policy_digest: str) -> Json:
     mode = {"mode": "SERVING_MODE_ADD"} if step.word == "add" else {}
     deployment, fault = {"deployment": "d"}, {"cause": "DEPLOYMENT_FAULT_" + word}
     tier = "RISK_TIER_" + TIERS[step.tier].upper()
+    metrics = {"metrics": [each._asdict() | {"value": number(each.value)} for each in step.metrics]}
     match step.command:
+        case "principal update":
+            return {"responsible": step.other and "principal/" + step.other}
+        case "principal suspend":
+            return {"cause": "SUSPENSION_CAUSE_INVESTIGATION"}
+        case "principal reinstate":
+            return {"suspension": target}
+        case "delegation grant":
+            types = sorted(TYPES[each] for each in step.commands)
+            return {"scopes": sorted(step.scopes), "types": types, "expires_ms": step.time}
+        case "delegation revoke":
+            return {"delegation": target}
+        case "recipe propose" if step.recipe:
+            return recipe_fields(step.recipe) | {"expires_ms": step.time}
+        case "recipe approve" | "recipe withdraw":
+            return {"proposal": target}
         case "role grant" | "role revoke":
             return {"role": step.word, "scope": step.other}
         case "key revoke":
@@ -100,8 +192,8 @@ def payload(step: Step, state: State, policy_digest: str) -> Json:
             return {"kind": "ENVIRONMENT_KIND_" + ENVIRONMENTS[step.environment].upper()}
         case "endpoint register":
             return {"environment": ENDPOINTS[step.subject], "kind": "ENDPOINT_KIND_ONLINE"}
-        case "base register" | "dataset register":
-            return {"name": step.subject}
+        case "base register" | "dataset register" | "code register":
+            return {"name": step.subject, "licence": step.licence}
         case "base status":
             return root | {"status": "BASE_STATUS_" + word}
         case "quarantine" | "dataset quarantine":
@@ -125,7 +217,7 @@ def payload(step: Step, state: State, policy_digest: str) -> Json:
             return {"kind": "VERSION_KIND_" + word, "base_model": step.names[0], "run": run}
         case "evaluate" if step.test:
             test = {"category": "CATEGORY_" + step.test.category.upper(), "suite": step.test.suite}
-            return root | test | {"suite_digest": digest(step.test.digest), "result": "RESULT_" + word}
+            return root | test | metrics | {"suite_digest": digest(step.test.digest), "result": "RESULT_" + word}
         case "attest":
             verdict = "ATTESTATION_VERDICT_" + ("VERIFIED" if step.word == "passed" else "FAILED")
             hashes = {"digest": digest(f"bundle{step.id}"), "trust_digest": digest("signer")}
@@ -143,6 +235,7 @@ def payload(step: Step, state: State, policy_digest: str) -> Json:
         case "withdraw":
             return {"withdrawn": target}
         case "promote":
+            stage |= stated(recipe=step.other.removeprefix("recipe/"))
             return stage | ({"request": target, "approvals": listed} if step.target else {})
         case "alias set" | "alias remove":
             alias = {"alias": "champion", "environment": step.environment, "old_root": digest(step.root)}
@@ -166,7 +259,7 @@ def payload(step: Step, state: State, policy_digest: str) -> Json:
         case "monitor":
             kind, outcome = "MONITORING_KIND_" + step.other.upper(), "MONITORING_OUTCOME_" + word
             return (
-                root | report | {"kind": kind, "outcome": outcome, "from_ms": START - 1, "to_ms": state.now}
+                root | report | metrics | {"kind": kind, "outcome": outcome, "from_ms": START - 1, "to_ms": state.now}
             )
         case "incident open":
             return {"severity": "SEVERITY_HIGH", "kind": "INCIDENT_KIND_HARM", "about": step.other}
@@ -184,7 +277,9 @@ def references(step: Step, state: State) -> list[tuple[str, int]]:
     if step.names:
         base, *others = (subjects[name] for name in step.names)
         rest = [("MERGES" if each.is_version else "TRAINED_ON", each.index) for each in others]
-        return [("BASE", base.index), *rest]
+        return [("BASE", base.index), *rest] + [("PRODUCED_BY", step.code)] * bool(step.code)
+    if step.tested_on:
+        return [("TESTED_ON", subjects[name].index) for name in step.tested_on]
     if step.command == "set aside" and step.other:
         return [("CORRECTS", step.target), ("APPROVES", subjects[step.other].index)]
     if step.command.endswith(("set aside", "retract")):

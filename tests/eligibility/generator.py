@@ -10,7 +10,7 @@ from collections.abc import Callable, Sequence
 from random import Random
 from typing import Any, TypeVar
 
-from history import DAY, ENDPOINTS, ENVIRONMENTS, ROLES_FOR, Artifact, Policy, Step, Test
+from history import DAY, ENDPOINTS, ENVIRONMENTS, ROLES_FOR, SERVICE, Artifact, Policy, Step, Test
 from lineage import Subject
 from session import Session
 from state import Record, finding_of, holds
@@ -49,6 +49,10 @@ def random_policy(random: Random, level: int) -> Policy:
 
 
 class Generator:
+    @staticmethod
+    def draw_policy(random: Random, level: int) -> Policy:
+        return random_policy(random, level)
+
     def __init__(self, session: Session, random: Random) -> None:
         self.session, self.model, self.random = session, session.model, random
         self.steps = 0
@@ -88,7 +92,8 @@ class Generator:
         model, wanted = self.model, ROLES_FOR[command]
         if wanted == ("admin",):
             return ADMINS
-        people = [each for each in model.roles if each not in model.compromised]
+        people = [each for each in model.roles if each not in model.compromised and each != SERVICE]
+        people = [each for each in people if not model.is_suspended(each)]
         if self.chance(0.97):
             over = "" if command == "set aside" else subject
             people = [each for each in people if holds(model.roles, each, wanted, over)]
@@ -405,7 +410,7 @@ class Generator:
             self.do("role grant", "principal/" + person, word=role, other=self.pick(SCOPES))
 
     def change_policy(self) -> None:
-        self.do("policy publish", "policy/generated", policy=random_policy(self.random, self.model.level))
+        self.do("policy publish", "policy/generated", policy=self.draw_policy(self.random, self.model.level))
 
     def incident(self) -> None:
         if self.chance(0.3):
@@ -442,9 +447,8 @@ class Generator:
     def upgrade(self) -> None:
         self.do("cluster upgrade", "ledger/test-ledger")
 
-    def generate(self, actions: int) -> None:
-        """Play the set-up and then so many actions, each of which has one or more steps."""
-        weights: dict[Callable[[], object], float] = {
+    def weights(self) -> dict[Callable[[], object], float]:
+        return {
             self.release_version: 9, self.register: 2, self.register_input: 5, self.train_again: 1.5,
             self.dispute: 4, self.approve_existing: 3,
             self.renew: 2, self.leave_request: 1.5, self.use_old_request: 1,
@@ -455,6 +459,10 @@ class Generator:
             self.assess: 2, self.change_model: 1.2, self.end_version: 1, self.change_role: 2,
             self.change_policy: 1.5, self.incident: 1.5, self.monitor: 1.5, self.wait: 6,
         }  # fmt: skip
+
+    def generate(self, actions: int) -> None:
+        """Play the set-up and then so many actions, each of which has one or more steps."""
+        weights = self.weights()
         # Each history leaves out some actions and favours others, because findings hide each other.
         biased = [weight * self.pick((0, 1, 1, 3)) + 0.01 for weight in weights.values()]
         plan: list[Callable[[], object]] = [self.register_input, self.release_version, self.release_version]

@@ -31,7 +31,7 @@ EXIT_STATUS = dict.fromkeys(REASONS, 20) | {
 WARNINGS = (
     "outside_finding", "data_withdrawal", "incident", "monitoring_breach", "rolled_back",
     "rejected", "stale_evaluation", "stricter_tier", "stricter_policy", "deprecated",
-    "model_archived", "untraced",
+    "model_archived", "untraced", "tested_on_training_data", "recipe_withdrawn",
 )  # fmt: skip
 
 
@@ -51,6 +51,42 @@ class Test(NamedTuple):
     digest: str
 
 
+class Metric(NamedTuple):
+    name: str
+    group: str  # "" for the overall value
+    value: str  # a decimal number
+
+
+class Limit(NamedTuple):
+    name: str
+    group: str
+    kind: str  # "at_least", "at_most", "max_gap", "max_drop" or "max_rise"
+    value: str
+
+
+class Clause(NamedTuple):
+    """An `evidence` clause of the kind `quality`."""
+
+    suite: str = ""  # "": all suites
+    limits: tuple[Limit, ...] = ()
+    test_data: str = ""
+    max_age: int = 0
+
+
+class Recipe(NamedTuple):
+    """What the service may have approved. The service registers named data and runs the test."""
+
+    models: str  # a name, or a prefix that ends in *
+    environment: str
+    tier: int
+    bases: tuple[str, ...]  # this field and the next two hold manifest roots
+    code: str
+    data: tuple[str, ...]
+    names: tuple[str, ...]  # of data sets, in the form of `models`
+    test: Test
+    limits: tuple[Limit, ...]
+
+
 class Policy(NamedTuple):
     """The parts of the generator's policy that vary. Tuples have one value for each tier."""
 
@@ -60,6 +96,13 @@ class Policy(NamedTuple):
     valid_for: tuple[int, ...] = (0, 0, 0)  # of an approval for production; 0: no limit
     traced_merges: bool = False  # an untraced merge may not enter production
     guarded: str = ""  # below this subject, a quarantine of a version takes two reviewers
+    quality: tuple[Clause, ...] = ()  # for production
+    drift: tuple[Limit, ...] = ()  # the thresholds of monitoring reports of this kind
+    base_licences: tuple[str, ...] = ()  # for production and for runs; empty: no restriction
+    data_licences: tuple[str, ...] = ()
+    services: bool = False  # it permits delegations and recipes
+    independent: bool = False  # authors do not count as approvers
+    recipe_votes: int = 0  # if not 0, a service needs a recipe with so many approvers in place of votes
 
 
 @dataclass(slots=True)
@@ -83,6 +126,13 @@ class Step:
     tier: int = 0
     time: int = 0
     policy: Policy | None = None
+    metrics: tuple[Metric, ...] = ()
+    tested_on: tuple[str, ...] = ()
+    licence: str = ""
+    code: int = 0  # the step that registered the code of a run
+    scopes: tuple[str, ...] = ()  # of a delegation
+    commands: tuple[str, ...] = ()  # of a delegation
+    recipe: Recipe | None = None  # of a proposal; a promotion names its recipe in `other`
 
 
 class History(NamedTuple):
@@ -112,9 +162,10 @@ class Answer(NamedTuple):
 PERMITS = {
     ("admin",): (
         "role grant", "role revoke", "key revoke", "policy publish", "cluster upgrade",
-        "environment register", "endpoint register",
+        "environment register", "endpoint register", "principal update", "principal suspend",
+        "principal reinstate",
     ),
-    ("author", "steward"): ("base register", "dataset register"),
+    ("author", "steward"): ("base register", "dataset register", "code register"),
     ("steward",): ("base status", "dataset quarantine", "dataset release", "dataset withdraw"),
     ("author",): ("model create", "run start", "run complete", "register", "request"),
     ("evaluator",): ("evaluate", "evaluate retract", "attest", "attest retract", "assess"),
@@ -130,7 +181,12 @@ PERMITS = {
         "observe", "monitor", "incident open", "incident close", "breakglass open",
     ),
 }  # fmt: skip
-ROLES_FOR = {command: roles for roles, commands in PERMITS.items() for command in commands}
+SERVICE_PERMITS = {  # only if the policy has `services`
+    ("approver", "author"): ("delegation grant", "recipe propose", "recipe withdraw"),
+    ("approver",): ("recipe approve",),
+}
+ROLES_FOR = {command: roles for roles, commands in (*PERMITS.items(), *SERVICE_PERMITS.items()) for command in commands}
+SERVICE = "job"  # the only principal that is not a person
 
 # The principals of the genesis and their global roles. Steps grant the scoped roles.
 PEOPLE = {
@@ -142,6 +198,7 @@ PEOPLE = {
     "val": ("approver", "reviewer"),
     "vic": ("approver",),
     "viv": ("approver",),
+    SERVICE: ("author", "deployer", "evaluator", "owner"),
     "ann": (),
     "abe": (),
     "bea": (),

@@ -25,6 +25,8 @@ class Subject:
     primary: frozenset[str] = frozenset()
     contains: frozenset[str] = frozenset()
     own: frozenset[str] = frozenset()
+    licence: str = ""
+    givers: frozenset[str] = frozenset()  # of the delegations that it and its run used: authors, but not makers
 
     def __post_init__(self) -> None:
         self.model = model_of(self.name)
@@ -127,6 +129,10 @@ class Lineage:
         if version not in self._inputs:
             self._inputs[version] = self._find_inputs(version)
         return self._inputs[version]
+
+    def attested_inputs(self, version: Subject) -> list[Subject]:
+        """Return the declared inputs, and those that a maker named before the version was registered."""
+        return [each.subject for each in self.inputs(version) if each.declared or each.by_maker]
 
     def _find_inputs(self, version: Subject) -> list[Input]:
         found = [Input(each, True, False) for each in self.built_from(self.parents(version))]

@@ -10,6 +10,11 @@ from state import Roles, finding_of
 FINDING_REASONS = REASONS[REASONS.index("revoked") : REASONS.index("retired")]
 REGISTRATIONS = ("base register", "dataset register", "run start", "run complete", "register")
 
+# These steps decide what can be recorded later, and change no answer.
+PERMISSIONS = ("delegation", "principal", "recipe propose", "recipe approve")
+# These steps change only warnings.
+ADVISORY = ("monitor", "recipe withdraw")
+
 
 class Observation(NamedTuple):
     answer: Answer
@@ -45,11 +50,12 @@ def is_excused_copy(history: History, step: Step, original: str) -> bool | None:
     earlier = [each for each in history.steps if each.id < step.id]
     if any(each.command.endswith("release") and not all(map(PEOPLE.get, each.by)) for each in earlier):
         return True
-    results = [(each.word, each.test, artifacts[each.subject].root) for each in earlier if each.test]
+    tests = [each for each in earlier if each.test]
+    results = [(each.word.replace("measured", "passed"), each.test, artifacts[each.subject].root) for each in tests]
     return any(each.command == "set aside" and each.other == step.subject for each in earlier) or any(
         ("passed", test, root) in results[position:] or ("passed", test, copy.root) in results[position:]
         for position, (word, test, root) in enumerate(results)
-        if word == "failed"
+        if word == "failed" or tests[position].metrics  # a threshold can make it a failure
     )
 
 
@@ -72,6 +78,10 @@ def violation(
     before = observed.get(question)
     if before is None or before.answer == after.answer:
         return ""
+    if step.command.startswith(PERMISSIONS):
+        return "a change of permissions changed an answer"
+    if step.command in ADVISORY and before.answer[:3] != after.answer[:3]:
+        return "a monitoring report or the withdrawal of a recipe changed more than the warnings"
     if yes and before.answer.reason:
         if step.command in REGISTRATIONS:
             return "a registration turned a no into a yes"

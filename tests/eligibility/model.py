@@ -10,9 +10,11 @@ from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from typing import NamedTuple
 
+from evidence import Evidence
 from history import ENVIRONMENTS, REASONS, Answer, Question, model_of
 from lineage import Input, Subject
-from state import Approval, Record, Served, State, finding_of
+from state import Approval, Record, Served, finding_of
+from thresholds import is_as_strict
 
 
 class Concern(NamedTuple):
@@ -36,7 +38,7 @@ def reason_for(kind: str, target: Subject, version: Subject) -> str:
     return "data_quarantined" if target.kind == "dataset" else "input_quarantined"
 
 
-class Model(State):
+class Model(Evidence):
     # ---- Which findings concern a version, and how they end ----
 
     def targets(self, record: Record, version: Subject) -> Iterator[tuple[Subject, bool]]:
@@ -82,15 +84,15 @@ class Model(State):
             modes.discard("plain")
         return bool(modes) or any(
             each.step.command.endswith(("release", "retract"))
-            and (record.step.word == "passed" or self.trusted(each))
+            and (record.step.word in ("passed", "measured") or self.trusted(each))
             and (record.step.word != "failed" or each.step.by[0] == record.step.by[0])
             for each in record.endings
         )
 
     def passes(self) -> Iterator[Record]:
-        """Yield the passes that count."""
+        """Yield the `passed` and `measured` results that count."""
         for each in self.all("evaluate") + self.all("attest"):
-            if each.step.word == "passed" and self.trusted(each) and not self.has_ended(each):
+            if each.step.word != "failed" and self.trusted(each) and not self.has_ended(each):
                 yield each
 
     def is_cleared(self, failure: Record, target: Subject, version: Subject, binding: bool) -> bool:
@@ -98,7 +100,7 @@ class Model(State):
             (each.root in (failure.root, target.root) and (each.covers(target) or not binding))
             or (each.root == version.root and each.covers(version))
             for each in self.passes()
-            if each.step.id > failure.step.id and each.step.test == failure.step.test
+            if each.clears and each.step.id > failure.step.id and each.step.test == failure.step.test
         )
 
     def is_released(self, quarantine: Record, target: Subject, version: Subject, binding: bool) -> bool:
@@ -167,20 +169,8 @@ class Model(State):
         return version.kind in ("merge", "quantised") and not version.has_source
 
     def lost_evidence(self, approval: Approval, version: Subject) -> bool:
-        request = self.records.get(approval.record.step.target)
-        listed = [self.records[each] for each in request.step.listed] if request else []
-        return any(
-            not any(
-                each.step.id >= relied.step.id
-                and each.root == relied.root
-                and model_of(each.step.subject) == version.model
-                and each.step.test[:2] == relied.step.test[:2]
-                for each in self.passes()
-                if each.step.test
-            )
-            for relied in listed
-            if relied.step.test and model_of(relied.step.subject) == version.model
-        )
+        own = (each for each in approval.relied if model_of(each.step.subject) == version.model)
+        return any(self.is_lost(each, approval, version) for each in own)
 
     # ---- The answer ----
 
@@ -227,10 +217,12 @@ class Model(State):
                 or any(each.weights & subject.contains for subject in [version, *self.declared(version)])
             ):
                 yield "incident"
-        newest = {(each.step.subject, each.root, each.step.other): each for each in self.all("monitor")}
+        reports = (each for each in self.all("monitor") if each.step.word != "measured")
+        newest = {(each.step.subject, each.root, each.step.other): each for each in reports}
         if any(each.step.word == "breach" and each.weights & weights for each in newest.values()):
             yield "monitoring_breach"
-        approved = self.approvals[version.name, environment].record.step.id
+        approval = self.approvals.get((version.name, environment))
+        approved = approval.record.step.id if approval else 0
         for each in self.all("deploy rollback"):
             for_cause = each.step.word not in ("capacity", "cancelled")
             if for_cause and each.weights & weights and each.step.id > approved:
@@ -252,8 +244,14 @@ class Model(State):
         def shorter(new: int, old: int) -> bool:
             return new > 0 and (old == 0 or new < old)
 
+        if approval.record.step.other:  # it is automatic
+            more_votes = not 0 < now.recipe_votes <= then.recipe_votes
+        else:
+            more_votes = now.votes[tier] > then.votes[tier]
         if (
-            now.votes[tier] > then.votes[tier]
+            more_votes
+            or now.independent != then.independent
+            or not all(any(is_as_strict(old, new) for old in approval.kept) for new in now.quality)
             or shorter(now.max_age[tier], then.max_age[tier])
             or shorter(now.valid_for[tier], then.valid_for[tier])
         ):
@@ -262,13 +260,22 @@ class Model(State):
     def stale_time(self, version: Subject, environment: str) -> int:
         """Return the first moment at which the newest required pass is too old, or 0."""
         approval = self.approvals[version.name, environment]
-        max_age = self.policy.max_age[approval.tier] if ENVIRONMENTS[environment] == "production" else 0
-        times = [
-            each.time
-            for each in self.safety_passes(version)
-            if each.step.id < approval.record.step.id or model_of(each.step.subject) == version.model
-        ]
-        return max(times) + max_age + 1 if times and max_age else 0
+        if ENVIRONMENTS[environment] != "production":
+            return 0
+        required = [(self.policy.max_age[approval.tier], self.safety_passes(version))]
+        for clause in self.policy.quality:
+            valid = filter(self.is_valid, self.evaluations(version.root))
+            passes = (each for each in valid if self.is_pass_for(clause, each, approval))
+            required.append((clause.max_age, [each for each in passes if not self.is_ignored(each, approval, version)]))
+        ends = []
+        for max_age, results in required:
+            times = [
+                each.time
+                for each in results
+                if each.step.id < approval.record.step.id or model_of(each.step.subject) == version.model
+            ]
+            ends += [max(times) + max_age + 1] if times and max_age else []
+        return min(ends, default=0)
 
     def safety_passes(self, version: Subject) -> list[Record]:
         passes = (each for each in self.passes() if each.root == version.root)
@@ -277,6 +284,10 @@ class Model(State):
     def warnings(self, version: Subject, environment: str) -> Iterator[str]:
         yield from self.operation_warnings(version, environment)
         yield from self.policy_warnings(version, environment)
+        if self.approvals[version.name, environment].record.step.other in self.ended:
+            yield "recipe_withdrawn"
+        if self.was_tested_on_training_data(version):
+            yield "tested_on_training_data"
         if any(self.base_statuses(version)) or any(
             each.step.subject == version.name and not self.has_ended(each, version)
             for each in self.newest(self.all("deprecate"))

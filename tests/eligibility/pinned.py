@@ -11,7 +11,22 @@ from random import Random
 from typing import Any
 
 from generator import TESTS, Generator
-from history import DAY, ENDPOINTS, ENVIRONMENTS, START, Artifact, Policy, Question
+from generator_evidence import HOLDOUT
+from generator_services import DELEGATED, PRINCIPAL
+from history import (
+    DAY,
+    ENDPOINTS,
+    ENVIRONMENTS,
+    SERVICE,
+    START,
+    Artifact,
+    Clause,
+    Limit,
+    Metric,
+    Policy,
+    Question,
+    Recipe,
+)
 from session import Failure, Session
 
 A1, A2, B1 = "model/a/version/v1", "model/a/version/v2", "model/b/version/v1"
@@ -151,6 +166,55 @@ def base_without_a_version(script: Script) -> None:
     script.expect(repackaged, "quarantined")
 
 
+def delegate(script: Script) -> None:
+    script.administer("principal update", PRINCIPAL, other="gail")
+    script.do("delegation grant", PRINCIPAL, scopes=("model",), commands=DELEGATED, time=START + DAY)
+
+
+def giver_is_no_maker(script: Script) -> None:
+    """A service cannot attribute inputs to a base just because its giver registered that base."""
+    script.set_up()
+    delegate(script)
+    script.approve(A1)
+    script.do("dataset register", "dataset/d2", artifact=Artifact("other data"))
+    script.do("register", B1, (SERVICE,), word="adapter", artifact=Artifact("base"), names=("base/b1", "dataset/d2"))
+    script.do("dataset withdraw", "dataset/d2", time=START)
+    script.expect(Question("files", "production"), "")
+
+
+def baseline_of_a_recipe(script: Script) -> None:
+    """Only the evaluator of a recipe's test supplies the baseline. An incident about the model stops nothing."""
+    script.set_up()
+    delegate(script)
+    script.approve(A1)
+    code = script.do("code register", "code/trainer", artifact=Artifact("trainer"))
+    limits = (Limit("auc", "", "max_drop", "0"),)
+    recipe = Recipe("a", "production", 0, ("base",), "trainer", ("data",), (), HOLDOUT, limits)
+    proposal = script.do("recipe propose", "recipe/r1", recipe=recipe, time=START + DAY)
+    script.do("recipe approve", "recipe/r1", ("vic",), target=proposal)
+    script.do("incident open", "incident/i1", ("ops",), other="model/a")
+    run, job = "model/a/run/r1", (SERVICE,)
+    script.do("run start", run, job, names=("base/b1", "dataset/d1"), code=code)
+    script.do("run complete", run, job, root="new")
+    script.do("register", A2, job, word="adapter", artifact=Artifact("new"), names=("base/b1",), other=run)
+    result: dict[str, Any] = {"word": "measured", "test": HOLDOUT, "metrics": (Metric("auc", "", "0.8"),)}
+    script.do("evaluate", A2, job, **result)
+    for recorder, reason, warnings in (("gus", "not_approved", ()), (SERVICE, "", ("incident",))):
+        script.do("evaluate", A1, (recorder,), **result)
+        script.generator.do("promote", A2, by=job, environment="production", other="recipe/r1")
+        script.expect(Question("new", "production"), reason, *warnings)
+
+
+def clause_with_other_settings(script: Script) -> None:
+    """A clause about another suite, or with other exclusions, is one that the approval did not meet."""
+    script.set_up()
+    script.approve(A1, script.do("evaluate", A1, word="passed", test=HOLDOUT))
+    met = script.session.model.policy
+    for policy in (met._replace(quality=(Clause(),)), met._replace(independent=False)):
+        script.administer("policy publish", "policy/generated", policy=policy)
+        script.expect(Question("files", "production"), "", "stricter_policy")
+
+
 PINNED: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (3, Policy(), release_before_the_upgrade),
     (3, Policy(), environment_gains_rules),
@@ -160,4 +224,7 @@ PINNED: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (4, Policy(valid_for=(10 * DAY, 0, 0)), deadline_after_the_expiry),
     (4, Policy(), strict_proof_chooses_another_version),
     (4, Policy(), base_without_a_version),
+    (4, Policy(services=True), giver_is_no_maker),
+    (4, Policy(services=True, recipe_votes=1), baseline_of_a_recipe),
+    (4, Policy(quality=(Clause("holdout"),), independent=True), clause_with_other_settings),
 ]

@@ -6,19 +6,20 @@ generator's policy (history.Policy).
 
 from __future__ import annotations
 
-from history import ENDPOINTS, ENVIRONMENTS, ROLES_FOR, Policy, Question, Step, model_of
+from history import ENDPOINTS, ENVIRONMENTS, ROLES_FOR, SERVICE, Clause, Policy, Question, Step, model_of
+from licences import are_accepted
 from lineage import Subject
-from model import Model
+from recipes import Recipes
 from state import Approval, Record, Served, finding_of, has_quorum, holds
 
 BLOCKED = {"revoked", "quarantined", "input_revoked"}
 
 
-class Rules(Model):
+class Rules(Recipes):
     def is_possible(self, step: Step) -> bool:
         """Does everything exist that the step names? Shrinking removes steps that others need."""
         command, subjects = step.command, self.lineage.subjects
-        if any(each not in self.records for each in (step.target, *step.listed) if each):
+        if any(each not in self.records for each in (step.target, step.code, *step.listed) if each):
             return False
         if self.level < 4 and (step.word == "add" or command == "withdraw"):
             return False
@@ -28,7 +29,7 @@ class Rules(Model):
             return len(self.candidates(Question(step.to_root, ENDPOINTS[step.subject]))) == 1
         if command == "cluster upgrade":
             return self.level < 4
-        names = list(step.names)
+        names = [*step.names, *step.tested_on]
         if command not in ("base register", "dataset register", "run start", "register"):
             names.append(step.subject)
         if command != "role grant" and command != "role revoke":
@@ -46,7 +47,13 @@ class Rules(Model):
         """Predict the decision. None means that the documentation leaves it to other rules."""
         if self.level < 4:
             return None
-        if any(person in self.compromised for person in step.by):
+        if any(person in self.compromised or self.is_suspended(person) for person in step.by):
+            return False
+        if step.by[0] == SERVICE and not self.delegation_for(step):
+            return False
+        if step.command == "delegation revoke":  # the policy is not evaluated
+            return self.allows_delegation_revoke(step)
+        if step.command.startswith(("delegation", "recipe")) and not self.policy.services:
             return False
         if step.command == "breakglass open" or (step.command == "quarantine" and step.target):
             return None  # the rules of emergencies decide
@@ -75,9 +82,13 @@ class Rules(Model):
     def may_build(self, subject: Subject) -> bool:
         return subject.model not in self.ended and ("deprecated", True) not in self.base_statuses(subject)
 
+    def is_licensed(self, subject: Subject) -> bool:
+        lists = self.policy.base_licences, self.policy.data_licences
+        return not any(lists) or self.reach("licences are accepted", are_accepted(self.lineage, subject, *lists))
+
     def allows_run_start(self, step: Step) -> bool:
         run = self.new_subject(step)
-        return self.may_build(run) and not self.obstacles(run) - {"evaluation_failed"}
+        return self.may_build(run) and not self.obstacles(run) - {"evaluation_failed"} and self.is_licensed(run)
 
     def allows_register(self, step: Step) -> bool:
         version = self.new_subject(step)
@@ -171,7 +182,17 @@ class Rules(Model):
         request = self.records[step.target]
         if not self.is_current(request) or self.obstacles(self.lineage.subjects[step.subject]) & BLOCKED:
             return False
+        if ENVIRONMENTS[step.environment] == "production" and self.policy.independent:
+            version = self.lineage.subjects[step.subject]
+            if self.reach("voter is an author by delegation", step.by[0] in version.givers):
+                return False
+            if self.may_be_author(step.by[0], version):
+                return None
         return self.evidence_is_plain(request.step) or None
+
+    def may_be_author(self, person: str, version: Subject) -> bool:
+        """Did another registration or run of these weights use a delegation by this person?"""
+        return any(person in each.givers for each in self.lineage.claims(version.contains))
 
     def allows_reject(self, step: Step) -> bool | None:
         return self.is_open(self.records[step.target]) or None
@@ -183,10 +204,18 @@ class Rules(Model):
         if request and not self.is_current(request):
             return False
         if ENVIRONMENTS[step.environment] != "production":
-            return True
+            return not step.other
         tier, policy = self.tier(version), self.policy
-        voters = {self.records[each].step.by[0] for each in step.listed} - self.compromised.keys()
-        if len(voters) < policy.votes[tier]:
+        votes = (self.records[each].step for each in step.listed)
+        voters = {each.by[0] for each in votes if not self.is_suspended(each.by[0], each.id)} - self.compromised.keys()
+        if step.other:
+            if not self.matches_recipe(step):
+                return False
+        elif len(voters) < policy.votes[tier] or (policy.recipe_votes and step.by[0] == SERVICE):
+            return False
+        if not self.is_licensed(version):
+            return False
+        if not all(self.meets(each, version, step.environment) for each in policy.quality):
             return False
         if policy.traced_merges and version.kind == "merge" and self.is_untraced(version):
             return False
@@ -195,7 +224,7 @@ class Rules(Model):
                 return False
             if any(each.root == version.root and each.step.word == "failed" for each in self.findings):
                 return None  # the policy's own reading of failed results decides
-        return (request is not None and self.evidence_is_plain(request.step)) or None
+        return bool(step.other or (request and self.evidence_is_plain(request.step))) or None
 
     def allows_withdraw(self, step: Step) -> bool:
         approval = self.approvals[step.subject, step.environment]
@@ -261,13 +290,24 @@ class Rules(Model):
         tier = self.tier(version) if self.level == 4 else self.tiers[version.model]
         gate = ENVIRONMENTS[environment] if self.level == 4 else environment
         met = self.policy if gate == "production" else Policy(votes=(0, 0, 0))
-        return Approval(record, tier, met, met.valid_for[tier] and self.now + met.valid_for[tier])
+        kept, request = met.quality, self.records.get(record.step.target)
+        relied = [self.records[each] for each in request.step.listed] if request else []
+        if (proposal := self.proposal(record.step.other)) and (recipe := proposal.step.recipe):
+            kept += (Clause(recipe.test.suite, recipe.limits, "not_training"),)
+            relied += filter(None, [self.qualifying_result(recipe, version)])
+            record.chain += self.recipe_votes(record.step) + self.making_of(recipe, version)
+        valid_until = met.valid_for[tier] and self.now + met.valid_for[tier]
+        return Approval(record, tier, met, valid_until, kept=kept, relied=tuple(relied))
 
     def apply(self, step: Step) -> None:
-        record = self.record(step)
+        record = self.record(step, self.delegation_for(step))
         key = (step.subject, step.environment)
         if step.command == "promote":
             self.approvals[key] = self.approval(record)
+        elif step.command == "evaluate":
+            self.judge_evaluation(record)
+        elif step.command == "monitor":
+            self.judge_report(record)
         elif step.command == "withdraw":
             self.approvals[key] = self.approvals[key]._replace(withdrawn=step.id)
         elif step.command.startswith("alias"):

@@ -71,7 +71,7 @@ class Driver:
     def compile(self, policy: Policy) -> list[str]:
         """Return the compiled policy and its digest, both in hexadecimal."""
         if policy not in self.constants:
-            self.constants[policy] = self.call("policy " + json.dumps(events.policy_file(policy)))
+            self.constants[policy] = self.call("policy " + events.policy_text(policy))
         return self.constants[policy].split()
 
 
@@ -107,7 +107,7 @@ class Session:
         self.driver, self.failure = driver, failure
         self.history = History(level, policy, [])
         self.model = Rules(level, policy)
-        self.coverage: Counter[str] = Counter()
+        self.coverage: Counter[str] = self.model.reached
         self.denied: set[int] = set()
         self.watched: dict[Question, None] = {}  # these questions are asked after every step
         self.observed: dict[Question, Observation] = {}  # the implementation's latest answers

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from history import DAY, ENDPOINTS, PEOPLE, ROLES_FOR, START, Policy, Step, in_scope
+from history import DAY, ENDPOINTS, PEOPLE, ROLES_FOR, START, Clause, Policy, Step, in_scope
 from lineage import Lineage, Subject
 
 Roles = dict[str, frozenset[tuple[str, str]]]  # each person's pairs of role and scope
@@ -33,6 +34,8 @@ class Record:
     weights: frozenset[str]  # those that it is about
     root: str
     endings: list[Record] = field(default_factory=list)  # the later steps that name it
+    chain: list[Record] = field(default_factory=list)  # other records in its authorisation chain
+    clears: bool = False  # a result that clears earlier failures
 
     def covers(self, subject: Subject) -> bool:
         """Does the authority of this record cover the subject?"""
@@ -47,6 +50,8 @@ class Approval(NamedTuple):
     met: Policy  # what it had to meet
     valid_until: int  # 0: it does not expire
     withdrawn: int = 0  # the step that withdrew it
+    kept: tuple[Clause, ...] = ()  # the `quality` clauses of the policy and of the recipe
+    relied: tuple[Record, ...] = ()  # the results that its request listed, or that its recipe needed
 
 
 class Served(NamedTuple):
@@ -89,6 +94,12 @@ class State:
         self.serving: list[Served] = []
         self.service: list[Served] = []  # all that was ever serving, except failed rollouts
         self._by_command: dict[str, list[Record]] = {}
+        self.reached: Counter[str] = Counter()
+
+    def reach(self, condition: str, outcome: bool) -> bool:
+        """Count an outcome of a condition for the run's coverage, and return it."""
+        self.reached[f"{'true' if outcome else 'false'} {condition}"] += 1
+        return outcome
 
     def all(self, command: str) -> list[Record]:
         return self._by_command.get(command, [])
@@ -103,33 +114,35 @@ class State:
     def trusted(self, record: Record) -> bool:
         """Is the record free of signatures by compromised keys?"""
         index = record.step.id
-        return all(index < self.compromised.get(person, index + 1) for person in record.step.by)
+        signed = all(index < self.compromised.get(person, index + 1) for person in record.step.by)
+        return signed and all(map(self.trusted, record.chain))
 
     def grace(self, withdrawal: Record) -> int:
         return min(each.keep_withdrawn or 30 * DAY for each in (withdrawal.policy, self.policy))
 
-    def new_subject(self, step: Step) -> Subject:
+    def new_subject(self, step: Step, givers: tuple[str, ...] = ()) -> Subject:
         """Return the subject that a registration or the start of a run would create."""
         subjects = self.lineage.subjects
         kind = step.word if step.command == "register" else step.command.split()[0]
         run = subjects.get(step.other)
         named = tuple(subjects[name] for name in step.names) + (run.named if run else ())
         parties = frozenset(step.by[:1]).union(run.parties if run else ())
-        subject = Subject(step.subject, kind, step.id, parties, named)
+        subject = Subject(step.subject, kind, step.id, parties, named, licence=step.licence)
+        subject.givers = frozenset(givers).union(run.givers if run else ())
         if step.artifact:
             self.lineage.weigh(subject, step.artifact)
         return subject
 
-    def record(self, step: Step) -> Record:
+    def record(self, step: Step, delegation: Record | None) -> Record:
         """Enter an allowed step. Approvals and deployments are left to the caller."""
         command, subjects = step.command, self.lineage.subjects
         if command in ("base register", "dataset register", "run start", "register"):
-            self.lineage.add(self.new_subject(step))
+            self.lineage.add(self.new_subject(step, delegation.step.by[:1] if delegation else ()))
         elif command == "run complete":
             self.lineage.complete(subjects[step.subject], step.root, step.id)
         elif command in ("model create", "model update"):
             self.tiers[step.subject] = step.tier
-        elif command in ("model archive", "retire", "revoke", "incident close"):
+        elif command in ("model archive", "retire", "revoke", "incident close", "recipe withdraw"):
             self.ended.add(step.subject)
         elif command in ("role grant", "role revoke"):
             person, role = step.subject.removeprefix("principal/"), {(step.word, step.other)}
@@ -149,6 +162,7 @@ class State:
             served = (each.root for each in self.serving if each.place == step.other)
             weights = weights.union(*map(self.lineage.weights_of, served))
         record = self.records[step.id] = Record(step, self.now, self.roles, self.policy, weights, root)
+        record.chain, record.clears = [delegation] if delegation else [], step.word == "passed"
         self._by_command.setdefault(command, []).append(record)
         if finding_of(step):
             self.findings.append(record)

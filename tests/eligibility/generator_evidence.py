@@ -1,0 +1,131 @@
+"""A generator of histories with thresholds, test data and licences."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from random import Random
+from typing import Any
+
+from generator import TESTS, Generator, random_policy
+from history import DAY, Clause, Limit, Metric, Policy, Test
+from lineage import Subject
+
+HOLDOUT = Test("quality", "holdout", "tests1")
+LIMITS = (
+    (Limit("auc", "", "at_least", "0.80"), Limit("auc", "", "at_least", "8e-1"), Limit("auc", "", "at_least", "0.7")),
+    (Limit("auc", "", "max_drop", "0.1"), Limit("auc", "", "max_drop", "0")),
+    (Limit("eval/loss", "", "at_most", "0.3"),),
+    (Limit("eval/loss", "", "max_rise", "0.1"), Limit("eval/loss", "", "max_rise", "-0.1")),
+    (Limit("rate", "", "max_gap", "0.1"), Limit("rate", "sex=f", "at_least", "0.3")),
+)
+# The usual values of each metric, and then the poor ones. Many are at a limit or differ from it by
+# less than a double can represent.
+VALUES = {
+    ("auc", ""): (("0.8", "0.8", "0.9", "0.900000000000000001"), ("0.799999999999999999", "0.7", "-1")),
+    ("eval/loss", ""): (("0.3", "0.2", "0.2", "0.1"), ("0.300000000000000001", "0.4", "20")),
+    ("rate", ""): (("0.9",), ("0",)),
+    ("rate", "sex=f"): (("0.3", "0.4"), ("0.299999999999999999",)),
+    ("rate", "sex=m"): (("0.4",), ("0.500000000000000001",)),
+}
+ACCEPTED = ("MIT", "mit", "apache-2.0+", "MIT OR gpl-3.0", "gpl-3.0 AND mit OR (MIT AND apache-2.0)")
+DOUBTFUL = ("", "gpl-3.0", "mit AND gpl-3.0", "mit WITH clause", "(mit OR mit) AND gpl-3.0", "Apache 2.0")
+LISTS = ((), ("apache-2.0", "mit"), ("apache-2.0", "mit"), ("apache 2.0", "apache-2.0", "clause", "mit"))
+
+
+def random_limits(random: Random) -> tuple[Limit, ...]:
+    return tuple(random.choice(each) for each in random.sample(LIMITS, random.choice((1, 2, 2, 3))))
+
+
+def random_clause(random: Random) -> Clause:
+    return Clause(
+        suite=random.choice(("holdout", "holdout", "")),
+        limits=random_limits(random) if random.random() < 0.9 else (),
+        test_data=random.choice(("", "", "not_training", "declared")),
+        max_age=random.choice((0, 0, 15 * DAY)),
+    )
+
+
+class EvidenceGenerator(Generator):
+    @staticmethod
+    def draw_policy(random: Random, level: int) -> Policy:
+        policy = random_policy(random, level)._replace(
+            quality=tuple(random_clause(random) for _ in range(random.choice((1, 1, 1, 2)))),
+            drift=tuple(random.choice(LIMITS[each]) for each in random.choice(((), (2,), (2, 4)))),
+        )
+        if random.random() < 0.4:
+            return policy._replace(base_licences=random.choice(LISTS), data_licences=random.choice(LISTS))
+        return policy
+
+    def do(self, command: str, subject: str, *, count: int = 1, **fields: Any) -> int:
+        if command in ("base register", "dataset register"):
+            fields["licence"] = self.pick(ACCEPTED if self.chance(0.8) else DOUBTFUL)
+        return super().do(command, subject, count=count, **fields)
+
+    def set_up(self) -> None:
+        super().set_up()
+        self.do("dataset register", "dataset/holdout", by=("gail",), artifact=self.new_artifact())
+
+    def some_inputs(self) -> list[str]:
+        return [each for each in super().some_inputs() if each != "dataset/holdout" or self.chance(0.15)]
+
+    def metrics(self, faults: float) -> tuple[Metric, ...]:
+        """Return metrics of which each can be poor, missing, or repeated with a poor value."""
+        metrics = []
+        for (name, group), (usual, poor) in VALUES.items():
+            good, bad = self.pick(usual), self.pick(poor)
+            values = self.pick(([bad], [bad], [], [], [good, bad], [bad, good])) if self.chance(faults) else [good]
+            metrics += [Metric(name, group, each) for each in values]
+        return tuple(metrics) or (Metric("other", "", "1"),)
+
+    def measure(self, version: Subject, faults: float, test: Test = HOLDOUT) -> int:
+        data = self.subject("dataset")
+        tested_on = self.pick(((), (data.name,))) if self.chance(0.25) else ("dataset/holdout",)
+        if self.chance(0.15):
+            digest = self.pick((data.root, min(data.contains), "tests2"))
+            test = self.pick((test._replace(digest=digest), test._replace(digest=digest), TESTS[3]))
+        if sum(each.step.test == test for each in self.model.evaluations(version.root)) >= 4:
+            return 0
+        word = self.pick(("measured", "passed") * 8 + ("failed",))
+        return self.do(
+            "evaluate", version.name, word=word, test=test, metrics=self.metrics(faults), tested_on=tested_on
+        )
+
+    def request(self, version: Subject, environment: str) -> int:
+        if self.model.policy.quality:
+            for _ in range(self.pick((1, 1, 1, 1, 2, 0))):
+                self.measure(version, self.pick((0, 0.1, 0.3)))
+        return super().request(version, environment)
+
+    def measure_again(self) -> None:
+        version = self.approved()[0]
+        for _ in range(self.pick((1, 2))):
+            self.measure(version, self.pick((0, 0.2, 0.5)))
+
+    def replace_result(self) -> None:
+        approval = self.pick(list(self.model.approvals.values()))
+        result = self.pick(approval.relied).step
+        by = result.by if self.chance(0.5) else self.signers("evaluate", result.subject, 1)
+        self.do(result.command + " retract", result.subject, by=by, target=result.id)
+        self.measure(self.model.lineage.subjects[result.subject], self.pick((0, 0.3)))
+
+    def tighten_policy(self) -> None:
+        """Change one part of one clause."""
+        first, *others = self.model.policy.quality or (Clause(),)
+        field = self.pick(Clause._fields)
+        first = first._replace(**{field: getattr(random_clause(self.random), field)})
+        self.do("policy publish", "policy/generated", policy=self.model.policy._replace(quality=(first, *others)))
+
+    def monitor(self) -> None:
+        served = self.pick([each for each in self.model.serving if each.how != "alias"])
+        for _ in range(self.pick((1, 2))):
+            kind, word = (
+                self.pick(("drift",) * 4 + ("safety",)),
+                self.pick(("measured", "measured", "within", "breach")),
+            )
+            self.do("monitor", served.place, root=served.root, other=kind, word=word, metrics=self.metrics(0.25))
+
+    def weights(self) -> dict[Callable[[], object], float]:
+        return {action: weight / 2 for action, weight in super().weights().items()} | {
+            self.release_version: 10, self.measure_again: 8, self.replace_result: 3, self.renew: 3,
+            self.monitor: 4, self.tighten_policy: 1.5, self.register_input: 4, self.wait: 5,
+        }  # fmt: skip

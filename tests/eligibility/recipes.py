@@ -1,0 +1,129 @@
+"""The reference model: "Recipes" in docs/reference/rules.md. A generated recipe has one test."""
+
+from __future__ import annotations
+
+from delegations import Delegations, matches
+from history import DAY, SERVICE, Recipe, Step
+from lineage import Subject
+from model import Model
+from state import Record
+from thresholds import lacks
+
+
+class Recipes(Model, Delegations):
+    def proposal(self, name: str) -> Record | None:
+        return next((each for each in self.all("recipe propose") if each.step.subject == name), None)
+
+    def allows_recipe_propose(self, step: Step) -> bool:
+        return self.now < step.time <= self.now + 366 * DAY
+
+    def allows_recipe_withdraw(self, step: Step) -> bool:
+        return step.subject not in self.ended
+
+    def allows_recipe_approve(self, step: Step) -> bool:
+        in_time = self.now < self.records[step.target].step.time
+        return in_time and step.subject not in self.ended and step.by[0] != self.responsible()
+
+    def recipe_votes(self, step: Step) -> list[Record]:
+        """Return the approvals of the transition's recipe that still count."""
+        newest = {each.step.by[0]: each for each in self.all("recipe approve") if each.step.subject == step.other}
+        return [
+            vote
+            for person, vote in newest.items()
+            if not self.reach("recipe approver is compromised", person in self.compromised)
+            and not self.reach("recipe approver was suspended", self.is_suspended(person, vote.step.id))
+            and not self.reach("recipe approver is responsible", person == self.responsible())
+            and not (self.policy.independent and person in self.lineage.subjects[step.subject].givers)
+        ]
+
+    def is_permitted_by_name(self, recipe: Recipe, data: Subject) -> bool:
+        origins = [data, *map(self.lineage.origin, data.own)]
+        named = all(any(matches("dataset/" + each, origin.name) for each in recipe.names) for origin in origins)
+        return named and self.records[data.index].step.by[0] == SERVICE
+
+    def making_of(self, recipe: Recipe, version: Subject) -> list[Record]:
+        """Return the records of the run, of the version, and of the data sets that are permitted by name."""
+        registration = self.records[version.index]
+        run = [
+            each
+            for each in self.all("run start") + self.all("run complete")
+            if each.step.subject == registration.step.other
+        ]
+        data = (each for each in version.named if each.kind == "dataset" and each.root not in recipe.data)
+        return [*run, registration, *(self.records[each.index] for each in data)]
+
+    def is_made_by(self, recipe: Recipe, version: Subject) -> bool:
+        """Rule 135."""
+        lineage, making = self.lineage, self.making_of(recipe, version)
+        run = lineage.subjects.get(self.records[version.index].step.other)
+        if run is None or version.kind != "adapter" or not making[0].step.code:
+            return False
+        code = self.records[making[0].step.code].step.artifact
+        frozen = frozenset[str]().union(*(each.contains for each in run.named))
+        weights = version.own | (version.contains - frozen)
+        earlier = (each for each in lineage.subjects.values() if each.index < version.index)
+        return (
+            all(each.step.by[0] == SERVICE and self.trusted(each) for each in making)
+            and code is not None
+            and code.root == recipe.code
+            and any(each.kind == "dataset" for each in run.named)
+            and all(
+                each.root in recipe.bases
+                if each.kind == "base"
+                else each.kind == "dataset" and (each.root in recipe.data or self.is_permitted_by_name(recipe, each))
+                for each in run.named
+            )
+            and not any(each.contains & weights for each in earlier)
+            and all(set(each.named) <= set(run.named) for each in (version, *lineage.claims(weights)))
+        )
+
+    def qualifying_result(self, recipe: Recipe, version: Subject) -> Record | None:
+        """Rule 136. Return the result on which the approval would depend."""
+        results = [each for each in self.all("evaluate") + self.all("attest") if each.root == version.root]
+        tested = [each for each in results if each.step.test == recipe.test]
+        in_use = self.version_in_use(version, recipe.environment)
+        if any(each.step.word == "failed" for each in results):
+            return None
+        if any(self.misses(recipe.limits, each, in_use, SERVICE) for each in tested):
+            return None
+        qualifying = (
+            each
+            for each in reversed(tested)
+            if (each.step.subject, each.step.by[0]) == (version.name, SERVICE) and self.is_valid(each)
+            if not lacks(recipe.limits, each.step.metrics) and not self.is_on_training_data(each, version)
+        )
+        return next(qualifying, None)
+
+    def needs_people(self, version: Subject, environment: str) -> bool:
+        """Rule 137."""
+        approval = self.approvals.get((version.name, environment))
+        if approval and (approval.withdrawn or not approval.record.step.other):
+            return True
+        incidents = (each for each in self.all("incident open") if each.step.subject not in self.ended)
+        deprecations = (*self.newest(self.all("deprecate")), *self.statuses())
+        reports = (*incidents, *(each for each in deprecations if not self.has_ended(each, version)))
+        others = set(self.operation_warnings(version, environment)) - {"incident"}
+        return bool(others) or any(each.weights & version.contains for each in reports)
+
+    def matches_recipe(self, step: Step) -> bool:
+        version, proposal = self.lineage.subjects[step.subject], self.proposal(step.other)
+        if proposal is None:
+            return False
+        recipe = proposal.step.recipe
+        assert recipe
+        faults = {
+            "is withdrawn": step.other in self.ended,
+            "has expired": self.now >= proposal.step.time,
+            "does not cover the transition": step.by[0] != SERVICE
+            or step.environment != recipe.environment
+            or not matches("model/" + recipe.models, version.model)
+            or self.tier(version) > recipe.tier,
+            "did not make the version": not self.is_made_by(recipe, version),
+            "lacks results": not self.qualifying_result(recipe, version),
+            "leaves the version to people": self.needs_people(version, step.environment),
+            "lacks approvers": not 0 < self.policy.recipe_votes <= len(self.recipe_votes(step)),
+        }
+        if sum(faults.values()) <= 1:  # count only the cases that one condition decides
+            for name, applies in faults.items():
+                self.reach("recipe " + name, applies)
+        return not any(faults.values())
