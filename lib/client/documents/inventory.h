@@ -1,13 +1,15 @@
 /* inventory - An index of the documents that a log names, and of their erasures.
  *
  * Add the allowed events in the order of the log, call inventory_finish(), and then read the
- * entries. An erasure applies to one event's mention of a document. The document itself counts
- * as erased only when every mention is erased, because another event may still need it or be
- * under a hold. Memory use is about 250 bytes for each mention. One thread at a time. */
+ * entries. An erasure applies to one event's reference to a document (erasure_index.h). The
+ * document itself counts as erased only when every reference is erased, because another event
+ * may still need it or be under a hold. Memory use is about 250 bytes for each reference.
+ * One thread at a time. */
 #ifndef DOCUMENTS_INVENTORY_H
 #define DOCUMENTS_INVENTORY_H
 
 #include "client/documents/documents.h"
+#include "client/documents/erasure_index.h"
 
 struct inventory_entry {
     struct document_id id;
@@ -29,8 +31,7 @@ struct inventory {
     uint32_t count;
 
     struct arena *arena, *scratch;
-    struct inventory_erasure *erasures;
-    uint32_t erasures_count;
+    struct erasure_index erasures;
 };
 
 /* Adds an allowed event to an inventory, which starts zeroed. Errors: TALLY_E_NO_MEMORY. */

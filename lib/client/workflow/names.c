@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "base/text/inert.h"
-#include "crypto/hash.h"
 
 static const char *id_of(const char *principal)
 {
@@ -53,43 +52,42 @@ const char *names_fault(const char *principal, struct bytes name)
     return NULL;
 }
 
-bool names_document(const struct name_directory *names, const char *principal,
-                    struct document_id *ret_id)
+static bool hash_at(const json_t *array, size_t i, struct tally_hash *ret_hash)
 {
-    const char *hex = json_string_value(json_object_get(names->newest, principal));
+    const char *hex = json_string_value(json_array_get(array, i));
 
-    ret_id->salted = true;
-    return hex != NULL && bytes_unhex(hex, strlen(hex), ret_id->hash.bytes, TALLY_HASH_BYTES);
+    return hex != NULL && bytes_unhex(hex, strlen(hex), ret_hash->bytes, TALLY_HASH_BYTES);
 }
 
 enum tally_err names_learn(struct name_directory *names, const struct event *event,
                            struct arena *arena)
 {
-    char hex[2 * TALLY_HASH_BYTES + 1];
+    char hex[2 * TALLY_HASH_BYTES + 1], event_hex[sizeof hex];
     struct event_documents named;
-    struct document_id id;
 
-    if (event->type == EVENT_ERASURE_EXECUTED && names_document(names, event->subject, &id))
-        for (uint32_t i = 0; i < event->erasure.commitments_count; i++)
-            if (hash_equal(&event->erasure.commitments[i], &id.hash))
-                (void)json_object_del(names->newest, event->subject);
     if (event->type != EVENT_PRINCIPAL_NAMED) return TALLY_OK;
     if (event_documents(event, arena, &named) != TALLY_OK) return TALLY_E_NO_MEMORY;
     /* Decoding has checked that this commitment exists. */
     bytes_hex(event_document(&named, NAMES_KIND)->id.hash.bytes, TALLY_HASH_BYTES, hex);
+    bytes_hex(event->hash.bytes, TALLY_HASH_BYTES, event_hex);
     if (names->newest == NULL) names->newest = json_object();
-    return json_object_set_new(names->newest, event->subject, json_string(hex)) == 0
+    return json_object_set_new(names->newest, event->subject,
+                               json_pack("[s, s]", event_hex, hex)) == 0
                ? TALLY_OK
                : TALLY_E_NO_MEMORY;
 }
 
-bool names_find(const struct name_directory *names, const struct documents *store,
-                const char *principal, char ret_name[NAMES_SIZE_MAX + 1])
+bool names_find(const struct name_directory *names, const struct erasure_index *erasures,
+                const struct documents *store, const char *principal,
+                char ret_name[NAMES_SIZE_MAX + 1])
 {
-    struct document_id id;
+    const json_t *newest = json_object_get(names->newest, principal);
+    struct document_id id = {.salted = true};
+    struct tally_hash event;
     struct document document;
 
-    if (store == NULL || !names_document(names, principal, &id) ||
+    if (store == NULL || !hash_at(newest, 0, &event) || !hash_at(newest, 1, &id.hash) ||
+        erasure_index_find(erasures, &event, &id.hash, NULL) ||
         documents_get(store, &id, &document, NULL) != TALLY_OK)
         return false;
     /* The ledger cannot check a name, and `tally append` can commit to any file. */

@@ -9,6 +9,7 @@
 
 #include "base/limits.h"
 #include "client/documents/documents.h"
+#include "client/documents/erasure_index.h"
 
 struct json_t;
 
@@ -20,7 +21,7 @@ enum {
 
 /* A zeroed struct is an empty directory. */
 struct name_directory {
-    struct json_t *newest; /* principal/<id> -> the commitment in hex */
+    struct json_t *newest; /* principal/<id> -> [the event, the commitment] in hex */
 };
 
 /* Returns NULL if the principal (principal/<id>) may have this name, and otherwise a static
@@ -28,15 +29,13 @@ struct name_directory {
 const char *names_fault(const char *principal, struct bytes name);
 
 /* Updates the directory with an allowed event; pass them in the order of the log. Only
- * principal.named and erasure.executed have an effect. Errors: TALLY_E_NO_MEMORY. */
+ * principal.named has an effect. Errors: TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err names_learn(struct name_directory *names,
                                            const struct event *event, struct arena *arena);
-/* Gets the document with the principal's name. Returns false if there is none. */
-bool names_document(const struct name_directory *names, const char *principal,
-                    struct document_id *ret_id);
 /* Reads the principal's name from the store, which may be NULL. False: there is none. */
-bool names_find(const struct name_directory *names, const struct documents *store,
-                const char *principal, char ret_name[NAMES_SIZE_MAX + 1]);
+bool names_find(const struct name_directory *names, const struct erasure_index *erasures,
+                const struct documents *store, const char *principal,
+                char ret_name[NAMES_SIZE_MAX + 1]);
 /* Writes "Ada Example (p7f3)", or `principal` itself if `name` is NULL. Returns `to`. */
 const char *names_show(const char *principal, const char *name, char to[NAMES_SHOWN_SIZE]);
 void names_free(struct name_directory *names);

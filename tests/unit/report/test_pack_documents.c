@@ -269,6 +269,24 @@ START_TEST(erased_stays_out)
 }
 END_TEST
 
+/* The ledger erases one event's reference, and the store keeps the file for the other event. */
+START_TEST(erasure_spares_other_events)
+{
+    char path[256];
+
+    AS("everyone", 0,
+       "evaluate --version=a/1 --category=quality --suite=s --tests=report.html "
+       "--result=passed --report=why.md");
+    AS("admin", 0,
+       "erase request " VERSION " --commitments=why.md --ground=objection --due=30d");
+    AS("admin", 0, "erase execute " VERSION " --method=destroyed --documents=other");
+    make(VERSION);
+    says("erased, as record");
+    says("Loans of 2025 are missing."); /* the rationale of the change request */
+    ck_assert(find("pack/documents/*", "Loans", path));
+}
+END_TEST
+
 START_TEST(newest_name_counts)
 {
     char path[256];
@@ -313,6 +331,7 @@ int main(void)
     tcase_add_test(all, every_change_is_found);
     tcase_add_loop_test(all, left_out, 0, 3);
     tcase_add_test(all, erased_stays_out);
+    tcase_add_test(all, erasure_spares_other_events);
     tcase_add_test(all, newest_name_counts);
     tcase_add_test(all, long_text_is_cut);
     suite_add_tcase(suite, all);

@@ -8,21 +8,17 @@
 #include "report/document_view.h"
 #include "report/report.h"
 
-enum { KEY_SIZE = LIMIT_SUBJECT_SIZE + 1 + OUT_HEX_SIZE };
-
-static const char *key_of(const char *subject, const struct tally_hash *hash, char to[KEY_SIZE])
+static bool hash_in(const json_t *object, const char *key, struct tally_hash *ret_hash)
 {
-    char hex[OUT_HEX_SIZE];
+    const char *hex = out_text_in(object, key);
 
-    (void)snprintf(to, KEY_SIZE, "%s %s", subject, out_hex(hash->bytes, hex));
-    return to;
+    return bytes_unhex(hex, strlen(hex), ret_hash->bytes, TALLY_HASH_BYTES);
 }
 
 enum tally_err report_documents_learn(struct report_documents *documents,
                                       const struct replay_item *item)
 {
     const struct event *event = &item->event;
-    char key[KEY_SIZE];
 
     /* The genesis does not contain the ledger's id, which selects the default store. */
     if (!documents->wanted || item->record.kind != RECORD_EVENT ||
@@ -30,19 +26,14 @@ enum tally_err report_documents_learn(struct report_documents *documents,
         return TALLY_OK;
     if (!documents->tried) {
         documents->tried = true;
-        documents->erased = json_object();
         if (arena_open(0, &documents->scratch) != TALLY_OK) return TALLY_E_NO_MEMORY;
         documents->exists = documents_open(documents->folder, &event->ledger_id,
                                            &documents->store, NULL) == TALLY_OK &&
                             (documents->store.configured || disk_exists(documents->store.path));
     }
     if (!documents->exists || !report_allowed(item)) return TALLY_OK;
-    if (event->type == EVENT_ERASURE_EXECUTED)
-        for (uint32_t i = 0; i < event->erasure.commitments_count; i++)
-            if (json_object_set_new(documents->erased,
-                                    key_of(event->subject, &event->erasure.commitments[i], key),
-                                    json_true()) != 0)
-                return TALLY_E_NO_MEMORY;
+    if (erasure_index_add(&documents->erasures, item->record.index, event) != TALLY_OK)
+        return TALLY_E_NO_MEMORY;
     arena_reset(documents->scratch, 0);
     return names_learn(&documents->names, event, documents->scratch);
 }
@@ -60,9 +51,10 @@ void report_documents_list(const struct report_documents *documents,
     json_t *list = json_array();
     for (uint32_t i = 0; i < named.count; i++)
         (void)json_array_append_new(
-            list, json_pack("{s:s, s:o, s:b}", "role", named.items[i].role, "hash",
+            list, json_pack("{s:s, s:o, s:b, s:o}", "role", named.items[i].role, "hash",
                             out_json_hex(named.items[i].id.hash.bytes, TALLY_HASH_BYTES),
-                            "salted", named.items[i].id.salted));
+                            "salted", named.items[i].id.salted, "event",
+                            out_json_hex(item->event.hash.bytes, TALLY_HASH_BYTES)));
     (void)json_object_set_new(row, "documents", list);
 }
 
@@ -75,7 +67,8 @@ static void add_names(const struct report_documents *documents, json_t *row)
     document_view_people(row, people);
     json_object_foreach(people, principal, unused)
     {
-        if (names_find(&documents->names, &documents->store, principal, name))
+        if (names_find(&documents->names, &documents->erasures, &documents->store, principal,
+                       name))
             (void)json_object_set_new(names, principal, json_string(name));
     }
     if (json_object_size(names) > 0) (void)json_object_set(row, "names", names);
@@ -86,21 +79,20 @@ static void add_names(const struct report_documents *documents, json_t *row)
 void report_documents_complete(const struct report_documents *documents, struct json_t *row)
 {
     json_t *list = json_object_get(row, "documents");
-    char key[KEY_SIZE];
 
     if (!documents->exists) return;
     if (json_object_size(documents->names.newest) > 0) add_names(documents, row);
     for (size_t i = 0; i < json_array_size(list); i++) {
         const json_t *listed = json_array_get(list, i);
-        const char *hex = out_text_in(listed, "hash");
+        struct tally_hash event;
         struct event_document named = {.id.salted =
                                            json_is_true(json_object_get(listed, "salted")),
                                        .role = out_text_in(listed, "role")};
 
-        if (!bytes_unhex(hex, strlen(hex), named.id.hash.bytes, TALLY_HASH_BYTES)) continue;
+        if (!hash_in(listed, "hash", &named.id.hash) || !hash_in(listed, "event", &event))
+            continue;
         const bool erased =
-            json_object_get(documents->erased,
-                            key_of(out_text_in(row, "subject"), &named.id.hash, key)) != NULL;
+            erasure_index_find(&documents->erasures, &event, &named.id.hash, NULL);
         (void)json_array_set_new(list, i, document_view(&documents->store, &named, erased));
     }
 }
@@ -108,6 +100,6 @@ void report_documents_complete(const struct report_documents *documents, struct 
 void report_documents_close(struct report_documents *documents)
 {
     names_free(&documents->names);
-    json_decref(documents->erased);
+    erasure_index_free(&documents->erasures);
     arena_close(documents->scratch);
 }

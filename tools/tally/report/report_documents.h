@@ -17,7 +17,7 @@ struct report_documents {
     bool tried, exists; /* the store was opened; its folder exists */
     struct documents store;
     struct name_directory names;
-    struct json_t *erased; /* the set of "SUBJECT HASH" */
+    struct erasure_index erasures;
     struct arena *scratch;
 };
 

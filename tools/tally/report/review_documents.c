@@ -8,7 +8,6 @@
 #include "client/workflow/names.h"
 #include "client/workflow/notes.h"
 #include "client/workflow/register/model_card.h"
-#include "crypto/hash.h"
 #include "report/document_view.h"
 #include "report/dossier.h"
 
@@ -16,6 +15,7 @@
 struct work {
     const struct review_source *source;
     struct history history;
+    struct erasure_index erasures;
     enum tally_err err; /* the first failure */
 };
 
@@ -26,7 +26,19 @@ static struct work work_on(const struct review_source *source, const char *subje
     work.err =
         history_read(source->cluster, subject, 0, source->arena, &work.history, source->diag);
     if (work.err != TALLY_OK) work.history.count = 0;
+    for (uint32_t i = 0; work.err == TALLY_OK && i < work.history.count; i++) {
+        const struct history_event *item = &work.history.events[i];
+
+        work.err = erasure_index_add(&work.erasures, item->index, &item->event);
+    }
     return work;
+}
+
+/* Releases the work, and returns its first failure. */
+static enum tally_err work_end(struct work *work)
+{
+    erasure_index_free(&work->erasures);
+    return work->err;
 }
 
 static const struct history_event *event_in(const struct work *work, const json_t *object,
@@ -49,16 +61,10 @@ static struct event_documents documents_of(struct work *work, const struct histo
     return named;
 }
 
-static bool is_erased(const struct work *work, const struct event_document *named)
+static bool is_erased(const struct work *work, const struct history_event *item,
+                      const struct event_document *named)
 {
-    for (uint32_t i = 0; i < work->history.count; i++) {
-        const struct event *event = &work->history.events[i].event;
-
-        if (event->type != EVENT_ERASURE_EXECUTED) continue;
-        for (uint32_t k = 0; k < event->erasure.commitments_count; k++)
-            if (hash_equal(&event->erasure.commitments[k], &named->id.hash)) return true;
-    }
-    return false;
+    return erasure_index_find(&work->erasures, &item->event.hash, &named->id.hash, NULL);
 }
 
 /* Returns the view of the event's document with this role, or NULL if it names none. */
@@ -68,7 +74,7 @@ static json_t *view_of(struct work *work, const struct history_event *item, cons
     const struct event_document *named = event_document(&documents, role);
 
     if (named == NULL) return NULL;
-    json_t *view = document_view(work->source->store, named, is_erased(work, named));
+    json_t *view = document_view(work->source->store, named, is_erased(work, item, named));
     if (view == NULL) work->err = TALLY_E_NO_MEMORY;
     return view;
 }
@@ -85,8 +91,8 @@ static void add_all(struct work *work, const struct history_event *item, json_t 
         if (strcmp(named->role, NOTES_REASON) == 0 &&
             item->event.type == EVENT_APPROVAL_REQUESTED)
             continue;
-        if (json_array_append_new(
-                list, document_view(work->source->store, named, is_erased(work, named))) != 0)
+        if (json_array_append_new(list, document_view(work->source->store, named,
+                                                      is_erased(work, item, named))) != 0)
             work->err = TALLY_E_NO_MEMORY;
     }
     (void)json_object_set_new(object, "documents", list);
@@ -101,7 +107,8 @@ static bool is_proven(struct work *work, const struct history_event *registered)
     const struct documents *store = work->source->store;
     struct document text = {0}, list = {0};
     const bool proven =
-        card != NULL && files != NULL && artifact != NULL && !is_erased(work, files) &&
+        card != NULL && files != NULL && artifact != NULL &&
+        !is_erased(work, registered, files) &&
         documents_get(store, &card->id, &text, NULL) == TALLY_OK &&
         documents_get(store, &files->id, &list, NULL) == TALLY_OK &&
         model_card_is_proven(&text, &list, &artifact->manifest_root, work->source->arena);
@@ -162,7 +169,7 @@ static enum tally_err add_change(const struct review_source *source, const struc
                   dossier_word(&item.event, "kind", source->arena), "by", item.event.actor,
                   "time", out_json_time(item.time_ms), "rationale",
                   view_of(&work, &item, "rationale_digest")));
-    return work.err;
+    return work_end(&work);
 }
 
 enum tally_err review_documents_add(const struct review_source *source, struct json_t *request)
@@ -174,7 +181,7 @@ enum tally_err review_documents_add(const struct review_source *source, struct j
     size_t i;
 
     if (reason != NULL) (void)json_object_set_new(request, "reason", reason);
-    if (facts == NULL) return work.err;
+    if (facts == NULL) return work_end(&work);
     add_all(&work, asked, request);
     add_card(&work, request);
     add_comments(&work, request);
@@ -182,8 +189,9 @@ enum tally_err review_documents_add(const struct review_source *source, struct j
     {
         add_all(&work, event_in(&work, result, "event"), result);
     }
-    return work.err == TALLY_OK && asked != NULL ? add_change(source, &asked->event, request)
-                                                 : work.err;
+    return work_end(&work) == TALLY_OK && asked != NULL
+               ? add_change(source, &asked->event, request)
+               : work.err;
 }
 
 static enum tally_err add_name(const struct review_source *source, const char *principal,
@@ -195,10 +203,11 @@ static enum tally_err add_name(const struct review_source *source, const char *p
 
     for (uint32_t i = 0; work.err == TALLY_OK && i < work.history.count; i++)
         work.err = names_learn(&names, &work.history.events[i].event, source->arena);
-    if (work.err == TALLY_OK && names_find(&names, source->store, principal, name))
+    if (work.err == TALLY_OK &&
+        names_find(&names, &work.erasures, source->store, principal, name))
         (void)json_object_set_new(found, principal, json_string(name));
     names_free(&names);
-    return work.err == TALLY_E_NOT_FOUND ? TALLY_OK : work.err;
+    return work_end(&work) == TALLY_E_NOT_FOUND ? TALLY_OK : work.err;
 }
 
 enum tally_err review_documents_add_names(const struct review_source *source,

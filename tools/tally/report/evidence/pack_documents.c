@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 
 #include "cli/out.h"
+#include "client/documents/erasure_index.h"
 #include "crypto/hash.h"
 #include "ledger/replay/replay.h"
 
@@ -42,9 +43,9 @@ struct listing {
     const struct pack_folder *folder;
     struct pack_document *items;
     uint32_t count, capacity;
-    json_t *first;  /* stem -> the element of `items` that first had this file */
-    json_t *erased; /* hash -> the record that reports its erasure */
-    json_t *named;  /* the set of principals whose newest name was seen */
+    json_t *first; /* stem -> the element of `items` that first had this file */
+    struct erasure_index erasures;
+    json_t *named; /* the set of principals whose newest name was seen */
 };
 
 static enum tally_err add_document(struct listing *listing, uint32_t position,
@@ -52,7 +53,7 @@ static enum tally_err add_document(struct listing *listing, uint32_t position,
 {
     enum { CAPACITY_MIN = 64 };
     struct arena *arena = listing->folder->arena;
-    char stem[PACK_STEM_SIZE], hex[OUT_HEX_SIZE];
+    char stem[PACK_STEM_SIZE];
 
     if (listing->count == listing->capacity) {
         listing->capacity = listing->capacity == 0 ? CAPACITY_MIN : 2 * listing->capacity;
@@ -63,17 +64,17 @@ static enum tally_err add_document(struct listing *listing, uint32_t position,
         listing->items = grown;
     }
     const json_t *first = json_object_get(listing->first, pack_document_stem(&from->id, stem));
-    const struct pack_document document = {
+    struct pack_document document = {
         .position = position,
         .role = (const char *)arena_copy(arena, text_bytes(from->role)).data,
         .file = first != NULL ? listing->items[json_integer_value(first)].file
-                              : arena_zalloc(arena, 1, sizeof(struct pack_file)),
-        .erased_by = (uint64_t)json_integer_value(
-            json_object_get(listing->erased, out_hex(from->id.hash.bytes, hex)))};
+                              : arena_zalloc(arena, 1, sizeof(struct pack_file))};
 
     if (document.role == NULL || document.file == NULL ||
         json_object_set_new(listing->first, stem, json_integer(listing->count)) != 0)
         return TALLY_E_NO_MEMORY;
+    (void)erasure_index_find(&listing->erasures, &event->hash, &from->id.hash,
+                             &document.erased_by);
     document.file->id = from->id;
     document.file->personal |= from->id.salted || event->data_class == DATA_CLASS_PERSONAL;
     listing->items[listing->count++] = document;
@@ -85,7 +86,6 @@ static enum tally_err list_record(struct listing *listing, uint32_t position,
 {
     const struct event *event = &item->event;
     struct event_documents documents;
-    char hex[OUT_HEX_SIZE];
     int status = 0;
 
     if (!item->record.event.decision.allowed) return TALLY_OK;
@@ -96,21 +96,14 @@ static enum tally_err list_record(struct listing *listing, uint32_t position,
     enum tally_err err = event_documents(event, listing->folder->scratch, &documents);
     for (uint32_t i = documents.count; i-- > 0 && err == TALLY_OK;)
         err = add_document(listing, position, event, &documents.items[i]);
-    if (event->type == EVENT_ERASURE_EXECUTED)
-        for (uint32_t i = 0; i < event->erasure.commitments_count; i++)
-            status |= json_object_set_new(listing->erased,
-                                          out_hex(event->erasure.commitments[i].bytes, hex),
-                                          out_json_number(item->record.index));
+    if (err == TALLY_OK) err = erasure_index_add(&listing->erasures, item->record.index, event);
     return status == 0 ? err : TALLY_E_NO_MEMORY;
 }
 
 enum tally_err pack_list_documents(const struct pack_folder *folder)
 {
     struct pack *pack = folder->pack;
-    struct listing listing = {.folder = folder,
-                              .first = json_object(),
-                              .erased = json_object(),
-                              .named = json_object()};
+    struct listing listing = {.folder = folder, .first = json_object(), .named = json_object()};
     struct replay_item *item = malloc(sizeof *item);
     enum tally_err err = item == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 
@@ -126,7 +119,7 @@ enum tally_err pack_list_documents(const struct pack_folder *folder)
         items[pack->documents_count++] = listing.items[i];
     pack->documents = items;
     json_decref(listing.first);
-    json_decref(listing.erased);
+    erasure_index_free(&listing.erasures);
     json_decref(listing.named);
     free(listing.items);
     free(item);

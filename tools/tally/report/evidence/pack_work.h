@@ -2,6 +2,7 @@
 #ifndef EVIDENCE_PACK_WORK_H
 #define EVIDENCE_PACK_WORK_H
 
+#include "client/documents/erasure_index.h"
 #include "formats/record/proof_extra.h"
 #include "log/prover.h"
 #include "report/evidence/pack.h"
@@ -27,11 +28,11 @@ struct pack_work {
     struct json_t *expanded;     /* subjects whose describing records were selected */
     uint8_t *notes;              /* for each record of the log, its state in pack_notes.c */
     uint64_t notes_omitted;
-    struct json_t *changes;  /* a list of the model's latest change requests */
-    bool changes_used;       /* another version was registered after them */
-    bool registered;         /* the pack's version was registered */
-    struct json_t *proven;   /* the set of the status files that were attempted */
-    struct json_t *erasures; /* hash of a document -> the newest record of its erasure */
+    struct json_t *changes; /* a list of the model's latest change requests */
+    bool changes_used;      /* another version was registered after them */
+    bool registered;        /* the pack's version was registered */
+    struct json_t *proven;  /* the set of the status files that were attempted */
+    struct erasure_index erasures;
     struct pack_proof *proofs;
     struct arena *item, *other;
     struct proof_extra extra; /* for the newest record: the completeness proof */

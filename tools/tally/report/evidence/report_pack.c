@@ -29,14 +29,13 @@ static enum tally_err work_open(struct report *report)
     work->environments = json_array();
     work->changes = json_array();
     work->proven = json_object();
-    work->erasures = json_object();
     work->upgrades = json_pack("[i]", 0);
     err = prover_open(report->source, &work->prover);
     if (err == TALLY_OK) err = arena_open(0, &work->item);
     if (err == TALLY_OK) err = arena_open(0, &work->other);
     return work->chosen == NULL || work->subjects == NULL || work->environments == NULL ||
                    work->upgrades == NULL || work->expanded == NULL || work->changes == NULL ||
-                   work->proven == NULL || work->erasures == NULL
+                   work->proven == NULL
                ? TALLY_E_NO_MEMORY
                : err;
 }
@@ -55,7 +54,7 @@ static void pack_close(struct report *report)
     json_decref(work->upgrades);
     json_decref(work->changes);
     json_decref(work->proven);
-    json_decref(work->erasures);
+    erasure_index_free(&work->erasures);
     arena_close(work->item);
     arena_close(work->other);
     free(work);
@@ -121,16 +120,12 @@ static int learn_change(struct pack_work *work, const struct replay_item *item)
 
 static enum tally_err learn(struct pack_work *work, const struct replay_item *item)
 {
-    char hex[OUT_HEX_SIZE];
     int status = 0;
 
     if (!report_allowed(item)) return TALLY_OK;
     if (work->report->subject != NULL && !work->registered) status = learn_change(work, item);
-    if (item->event.type == EVENT_ERASURE_EXECUTED)
-        for (uint32_t i = 0; i < item->event.erasure.commitments_count; i++)
-            status |= json_object_set_new(
-                work->erasures, out_hex(item->event.erasure.commitments[i].bytes, hex),
-                out_json_number(item->record.index));
+    if (erasure_index_add(&work->erasures, item->record.index, &item->event) != TALLY_OK)
+        return TALLY_E_NO_MEMORY;
     if (item->event.type == EVENT_ENVIRONMENT_REGISTERED)
         status = json_array_append_new(work->environments,
                                        json_string(strchr(item->event.subject, '/') + 1));
@@ -289,18 +284,19 @@ static enum tally_err choose_recipe(struct pack_work *work, const struct event *
     return pack_choose_subject(work, recipe);
 }
 
-/* An erased document stays out of the pack even if the store still has a copy. */
+/* An erased document stays out of the pack even if the store still has a copy. The request
+ * is then selected too, because the execution's payload names it. */
 static enum tally_err choose_erasures(struct pack_work *work, const struct event *event)
 {
     struct event_documents documents;
-    char hex[OUT_HEX_SIZE];
     enum tally_err err = event_documents(event, work->item, &documents);
 
     for (uint32_t i = 0; i < documents.count && err == TALLY_OK; i++) {
-        const json_t *erasure =
-            json_object_get(work->erasures, out_hex(documents.items[i].id.hash.bytes, hex));
+        uint64_t record;
 
-        if (erasure != NULL) err = pack_choose(work, report_number(erasure));
+        if (erasure_index_find(&work->erasures, &event->hash, &documents.items[i].id.hash,
+                               &record))
+            err = pack_choose(work, record);
     }
     return err;
 }
