@@ -124,6 +124,7 @@ foreach(pack default small pipeline)
 endforeach()
 tally_test(unit/small_policy_one_away unit 60 tally policy check --one-away --persons=${policies}/small.persons.yaml
   ${policies}/small.yaml)
+tally_test(unit/shared_policy_rules unit 60 ${CMAKE_CURRENT_SOURCE_DIR}/unit/policy/shared_rules.py ${policies})
 
 # The tables in docs/ are those that tally prints.
 tally_test(unit/tables unit 60 ${PROJECT_SOURCE_DIR}/tools/dev/tables --check $<TARGET_FILE:tally>)
