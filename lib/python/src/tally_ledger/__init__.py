@@ -12,11 +12,12 @@ Example:
 
 from . import errors
 from ._folder import manifest_root
-from ._ledger import Ledger, Member, Status, connect
+from ._ledger import Ledger, connect
 from ._present import Answer, AnswerWarning, Input, check_proof
 from ._receipt import Receipt, verify
 from ._service import Event, Posted, Waiting
 from ._signers import Key, Signer
+from ._status import Member, Status
 from ._thresholds import Metric
 from .errors import DeniedError, RefusedError, TallyError
 

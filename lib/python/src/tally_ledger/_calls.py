@@ -32,6 +32,15 @@ def call(function: Any, *arguments: Any) -> None:
         raise error(code, text(diag.text))
 
 
+def ask(then: Callable[[Any], T], function: Any, client: Any, *arguments: Any) -> T:
+    result = ffi.new(ffi.typeof(function).args[-2])
+    call(function, client, *arguments, result)
+    try:
+        return then(result[0])
+    finally:
+        lib.tally_client_result_free(result[0])
+
+
 def text(chars: Any) -> str:
     return str(ffi.string(chars).decode(errors="replace"))
 

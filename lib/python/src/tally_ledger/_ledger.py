@@ -8,81 +8,39 @@ import logging
 import os
 import re
 import threading
-from collections.abc import Callable, Iterator, Mapping, Sequence
 from concurrent.futures import TimeoutError as FutureTimeoutError
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import TYPE_CHECKING, Any, SupportsFloat, TypeVar
 
-from ._calls import call, chars, closing, enter_network, setting, text, waits
+from ._calls import ask, call, chars, closing, enter_network, setting, text, waits
 from ._documents import Store
 from ._files import rereadable
 from ._folder import Manifest, Progress, manifest_root, manifests
+from ._options import Option, option
+from ._pages import Pages
 from ._present import Answer, Cache, Question, answer_of, is_root, refusal
 from ._present import subject as subject_of
-from ._receipt import Receipt, denied, failed, moment, record_of, trusted, verify
-from ._reports import Report, as_file, number_text
+from ._receipt import Receipt, denied, failed, trusted, verify
+from ._reports import Report, as_file
 from ._runs import producer
 from ._seeds import hides_seeds
 from ._service import Event, Posted, Service, Waiting
 from ._signers import Key, Meant, Signer, Signers
+from ._status import Status, status_of
 from ._tally import ffi, lib
 from ._thresholds import Metric, metrics_of
 from .errors import DeadlineError, DeniedError, InvalidError, MalformedError, TallyError
 
 if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator, Mapping, Sequence
     from concurrent.futures import Future
-    from datetime import datetime, timedelta
+    from datetime import timedelta
 
     from typing_extensions import Self
 
-#: The value of a command's option. True passes a flag, and None or False omits the option.
-Option = str | float | os.PathLike[str] | Sequence[str] | Mapping[str, SupportsFloat] | None
 T = TypeVar("T")
-PAGE, WAIT_MS = 500, 20_000
 Folder = TypeVar("Folder", bound=str | os.PathLike[str])
 log = logging.getLogger("tally_ledger")
-
-
-@dataclass(frozen=True)
-class Member:
-    """A node of the cluster.
-
-    Attributes:
-        name: The member's name.
-        site: The member's site.
-        reachable: The responding node has recently received a message from the member.
-        voter: True for a voter, False for a learner.
-    """
-
-    name: str
-    site: str
-    reachable: bool
-    voter: bool
-
-
-@dataclass(frozen=True)
-class Status:
-    """The state of the ledger, as one node reports it. The response is unverified.
-
-    Attributes:
-        name: The name of the ledger.
-        records: The number of records that the node has applied.
-        published: The number of records that the newest checkpoint covers.
-        time: The time of the last record.
-        leader: The name of the leader, or "" if it is unknown.
-        members: The nodes of the cluster.
-        policy_version: The version of the policy in force, or 0 if there is none.
-        trouble: Why the node cannot lead or acknowledge writes, or "" if it can.
-    """
-
-    name: str
-    records: int
-    published: int
-    time: datetime
-    leader: str
-    members: tuple[Member, ...]
-    policy_version: int
-    trouble: str
 
 
 class Ledger:
@@ -596,7 +554,7 @@ class Ledger:
     @waits
     def status(self) -> Status:
         """Return the state of the ledger, as reported by whichever node responds."""
-        return self._ask(_status, lib.tally_client_status, fresh=False)
+        return self._ask(status_of, lib.tally_client_status, fresh=False)
 
     @waits
     def verify(
@@ -706,65 +664,6 @@ class Ledger:
             lib.tally_event_free(made[0])
 
 
-class Pages:
-    """Reads the log one page at a time."""
-
-    @hides_seeds
-    def __init__(
-        self, ledger: Ledger, start: int, subject: str, *, wait: bool, fresh: bool = False
-    ) -> None:
-        self._client = ledger.open_client(fresh=fresh)
-        self._subject = subject  # for hides_seeds
-        self._keep: list[Any] = []
-        self._query = ffi.new("struct tally_log_query *")
-        self._query.subject = chars(subject, self._keep)
-        setattr(self._query, "from", start)
-        self._query.limit = PAGE
-        self._query.wait_ms = WAIT_MS if wait else 0
-        self._end = False
-
-    def read(self) -> list[dict[str, Any]] | None:
-        """Return the next page, which may be empty, or None at the end if `wait` is False."""
-        if self._end:
-            return None
-        try:
-            return ask(self._take, lib.tally_client_log, self._client, self._query)
-        except DeadlineError:
-            if self._query.wait_ms:
-                return []  # an election may be in progress; the next read continues here
-            raise
-
-    def _take(self, result: Any) -> list[dict[str, Any]]:
-        self._end = result.next >= result.size and not self._query.wait_ms
-        setattr(self._query, "from", result.next)
-        return [record_of(result.records[i]) for i in range(result.records_count)]
-
-
-def ask(then: Callable[[Any], T], function: Any, client: Any, *arguments: Any) -> T:
-    result = ffi.new(ffi.typeof(function).args[-2])
-    call(function, client, *arguments, result)
-    try:
-        return then(result[0])
-    finally:
-        lib.tally_client_result_free(result[0])
-
-
-def option(value: Option) -> str:
-    """Format the value of an option as it is written on the command line."""
-    if value is True:
-        return ""
-    if isinstance(value, Mapping):
-        for name in value:
-            if "=" in str(name):
-                raise InvalidError(
-                    f"the metric name {name!r} contains '='", "rename it, or pass a result file"
-                )
-        return ",".join(f"{name}={number_text(number)}" for name, number in value.items())
-    if isinstance(value, str | os.PathLike):
-        return os.fspath(value)
-    return ",".join(map(str, value)) if isinstance(value, Sequence) else str(value)
-
-
 def _dry_run(result: Any) -> tuple[bool, tuple[int, ...], str]:
     """Return the verdict, the failed rules if all are preconditions, and the facts behind them."""
     rules = failed(result.outcome.failed_rules_count, result.outcome.failed_rules)
@@ -776,22 +675,6 @@ def _explained(denial: DeniedError, why: str) -> DeniedError:
     if not why:
         return denial
     return DeniedError(f"{denial.why}: {why}", denial.remedy, denial.rules, denial.receipt)
-
-
-def _status(result: Any) -> Status:
-    members = [result.members[i] for i in range(result.members_count)]
-    return Status(
-        name=text(result.ledger),
-        records=result.records,
-        published=result.published,
-        time=moment(result.time_ms),
-        leader="".join(text(one.name) for one in members if one.id == result.leader_id),
-        members=tuple(
-            Member(text(one.name), text(one.site), one.reachable, one.voter) for one in members
-        ),
-        policy_version=result.policy_version,
-        trouble=text(result.trouble),
-    )
 
 
 @ffi.def_extern()  # type: ignore[untyped-decorator]

@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Any, Concatenate, ParamSpec, TypeVar
 
 from . import _ledger
 from ._calls import background
+from ._pages import Pages
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Awaitable, Callable
@@ -78,7 +79,7 @@ class Ledger:
         self, start: int = 0, *, subject: str = "", wait: bool = True
     ) -> AsyncIterator[dict[str, Any]]:
         """Yield records as `tally_ledger.Ledger.follow()` does, for use with `async for`."""
-        pages = _ledger.Pages(self.blocking, start, subject, wait=wait)
+        pages = Pages(self.blocking, start, subject, wait=wait)
         while (page := await asyncio.wrap_future(background(pages.read))) is not None:
             for record in page:
                 yield record

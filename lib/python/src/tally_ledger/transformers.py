@@ -29,7 +29,8 @@ if TYPE_CHECKING:
 
     from typing_extensions import Self
 
-    from ._ledger import Ledger, Option
+    from ._ledger import Ledger
+    from ._options import Option
     from ._receipt import Receipt
 
 log = logging.getLogger(__name__)
