@@ -6,7 +6,7 @@
 #include "command/commands.h"
 #include "crypto/hash.h"
 #include "log/audit.h"
-#include "log/holdings.h"
+#include "log/reconcile.h"
 
 /* The facts that the output needs in addition to the audit's result. */
 struct seen {
@@ -15,7 +15,7 @@ struct seen {
     struct tally_hash newest_recovery;
     bool has_documents; /* the snapshot includes a document store */
     struct inventory inventory;
-    struct holdings holdings;
+    struct reconciliation comparison;
 };
 
 static double rate_of(const struct audit_result *result)
@@ -59,8 +59,8 @@ static enum tally_err print_json(struct cli *cli, const struct source *source,
 
     (void)json_object_set_new(object, "newest_ms", out_json_number(seen->newest_ms));
     (void)json_object_set(object, "recoveries", seen->recoveries);
-    if (seen->holdings.listed != NULL)
-        (void)json_object_set_new(object, "documents", holdings_json(&seen->holdings));
+    if (seen->comparison.listed != NULL)
+        (void)json_object_set_new(object, "documents", reconcile_json(&seen->comparison));
     if (object != NULL && result->err != TALLY_OK) {
         (void)json_object_set_new(object, "error", json_string(tally_err_name(result->err)));
         (void)json_object_set_new(object, "message", json_string(result->diag.text));
@@ -134,7 +134,7 @@ static void print_text(struct cli *cli, const struct source *source,
     out_line(cli, "speed", "%.0f events/s with %u threads, %.1f s", rate_of(result),
              (unsigned)options->threads, result->seconds);
     print_signatures(cli, source);
-    if (seen->has_documents) holdings_print(cli, &seen->holdings);
+    if (seen->has_documents) reconcile_print(cli, &seen->comparison);
     (void)fprintf(cli->out,
                   "audit passed: every record matches the result of replaying the log\n");
 }
@@ -176,14 +176,14 @@ static enum tally_err audit(struct cli *cli, struct source *source, struct seen 
     struct documents store;
 
     seen->has_documents = cli->command == &command_snapshot_status &&
-                          holdings_of_export(cli->arguments[0], &store);
+                          reconcile_open_export(cli->arguments[0], &store);
     enum tally_err err = audit_run(&options, &result);
     if (err != TALLY_OK && result.err == TALLY_OK) return cli_fail(cli, err, NULL);
     if (err == TALLY_OK && seen->has_documents) {
         inventory_finish(&seen->inventory);
-        err = holdings_check(cli, &seen->inventory, &store, &seen->holdings);
+        err = reconcile_check(cli, &seen->inventory, &store, &seen->comparison);
         if (err != TALLY_OK) return err;
-        err = holdings_verdict(cli, &seen->holdings, &store, false);
+        err = reconcile_verdict(cli, &seen->comparison, &store, false);
     }
     if (cli_flag(cli, "json")) {
         const enum tally_err printed =
@@ -212,7 +212,7 @@ static enum tally_err run(struct cli *cli)
 
     if (err == TALLY_OK) err = audit(cli, &source, &seen);
     json_decref(seen.recoveries);
-    json_decref(seen.holdings.listed);
+    json_decref(seen.comparison.listed);
     inventory_close(&seen.inventory);
     source_close(&source);
     return err;

@@ -14,7 +14,7 @@
 #include "log/cluster.h"
 #include "log/export_dir.h"
 #include "log/export_lost.h"
-#include "log/holdings.h"
+#include "log/reconcile.h"
 #include "log/source.h"
 
 struct exporter {
@@ -364,13 +364,13 @@ static enum tally_err conclude(struct exporter *exporter)
     struct cli *cli = exporter->cli;
     const struct checkpoint *checkpoint = &exporter->source.checkpoint.checkpoint;
     const bool checked = exporter->source.trust != NULL;
-    struct holdings_changes changes;
+    struct reconcile_changes changes;
     struct documents store;
     char hex[OUT_HEX_SIZE];
     const bool has_documents =
-        holdings_of_export(exporter->directory, &store) || cli_flag(cli, "with-documents");
+        reconcile_open_export(exporter->directory, &store) || cli_flag(cli, "with-documents");
     const enum tally_err err =
-        has_documents ? holdings_export(cli, exporter->directory, &changes) : TALLY_OK;
+        has_documents ? reconcile_export(cli, exporter->directory, &changes) : TALLY_OK;
 
     if (err != TALLY_OK) return err;
     if (cli_flag(cli, "json"))
@@ -383,7 +383,7 @@ static enum tally_err conclude(struct exporter *exporter)
                       out_json_number(checkpoint->size - exporter->resumed), "reused",
                       out_json_number(exporter->reused), "bytes_written",
                       out_json_number(exporter->written), "checkpoint_checked", checked,
-                      "documents", has_documents ? holdings_json_changes(&changes) : NULL));
+                      "documents", has_documents ? reconcile_json_changes(&changes) : NULL));
     out_line(cli, "ledger", "%.*s", (int)checkpoint->origin.size,
              (const char *)checkpoint->origin.data);
     out_line(cli, "records", "%llu, of which %llu are new",
@@ -392,7 +392,7 @@ static enum tally_err conclude(struct exporter *exporter)
     out_line(cli, "root", "%s", out_hex(checkpoint->root.bytes, hex));
     out_line(cli, "signatures", "%s",
              checked ? "the checkpoint satisfies the trust file" : "not checked (no --trust)");
-    if (has_documents) holdings_print_changes(cli, &changes);
+    if (has_documents) reconcile_print_changes(cli, &changes);
     out_line(cli, "next", "tally %s%s%s",
              cli->command == &command_export ? "audit --from-log=" : "snapshot status ",
              exporter->directory, checked ? " --trust=..." : "");

@@ -6,7 +6,7 @@
 #include "cli/out.h"
 #include "command/commands.h"
 #include "log/audit.h"
-#include "log/holdings.h"
+#include "log/reconcile.h"
 
 typedef enum tally_err store_work(struct cli *cli, const struct inventory *inventory,
                                   const struct documents *store);
@@ -19,9 +19,9 @@ static enum tally_err with_log(struct cli *cli, store_work *work)
     struct documents store;
     enum tally_err err = source_open(cli, cli_text(cli, "from-log"), &source);
 
-    if (err == TALLY_OK) err = holdings_audit(cli, &source, &inventory, &ledger_id);
+    if (err == TALLY_OK) err = reconcile_read_log(cli, &source, &inventory, &ledger_id);
     source_close(&source);
-    if (err == TALLY_OK) err = holdings_open(cli, &ledger_id, &store);
+    if (err == TALLY_OK) err = reconcile_open_store(cli, &ledger_id, &store);
     if (err == TALLY_OK && !cli_flag(cli, "json")) out_line(cli, "store", "%s", store.path);
     if (err == TALLY_OK) err = work(cli, &inventory, &store);
     inventory_close(&inventory);
@@ -39,15 +39,15 @@ static enum tally_err print_json(struct cli *cli, const struct documents *store,
 static enum tally_err check(struct cli *cli, const struct inventory *inventory,
                             const struct documents *store)
 {
-    struct holdings holdings = {0};
-    enum tally_err err = holdings_check(cli, inventory, store, &holdings);
+    struct reconciliation comparison = {0};
+    enum tally_err err = reconcile_check(cli, inventory, store, &comparison);
 
     if (err == TALLY_OK && cli_flag(cli, "json"))
-        err = print_json(cli, store, holdings_json(&holdings));
+        err = print_json(cli, store, reconcile_json(&comparison));
     else if (err == TALLY_OK)
-        holdings_print(cli, &holdings);
-    if (err == TALLY_OK) err = holdings_verdict(cli, &holdings, store, true);
-    json_decref(holdings.listed);
+        reconcile_print(cli, &comparison);
+    if (err == TALLY_OK) err = reconcile_verdict(cli, &comparison, store, true);
+    json_decref(comparison.listed);
     return err;
 }
 
@@ -120,16 +120,16 @@ static enum tally_err restore(struct cli *cli, const struct inventory *inventory
                               const struct documents *store)
 {
     const char *directory = cli->arguments[0];
-    struct holdings_changes changes;
+    struct reconcile_changes changes;
     struct documents from;
 
-    if (!holdings_of_export(directory, &from) &&
+    if (!reconcile_open_export(directory, &from) &&
         (!disk_exists(directory) || documents_open(directory, NULL, &from, NULL) != TALLY_OK))
         return cli_failf(cli, TALLY_E_NOT_FOUND, "'%s' does not exist", directory);
-    const enum tally_err err = holdings_update(cli, inventory, &from, store, &changes);
+    const enum tally_err err = reconcile_update(cli, inventory, &from, store, &changes);
     if (err != TALLY_OK) return err;
-    if (cli_flag(cli, "json")) return print_json(cli, store, holdings_json_changes(&changes));
-    holdings_print_changes(cli, &changes);
+    if (cli_flag(cli, "json")) return print_json(cli, store, reconcile_json_changes(&changes));
+    reconcile_print_changes(cli, &changes);
     return TALLY_OK;
 }
 
@@ -161,10 +161,11 @@ static enum tally_err purge_named(struct cli *cli, const struct inventory *inven
 static enum tally_err purge(struct cli *cli, const struct inventory *inventory,
                             const struct documents *store)
 {
-    struct holdings_changes changes = {0};
+    struct reconcile_changes changes = {0};
     enum tally_err err = TALLY_OK;
 
-    if (cli->arguments_count == 0) err = holdings_update(cli, inventory, NULL, store, &changes);
+    if (cli->arguments_count == 0)
+        err = reconcile_update(cli, inventory, NULL, store, &changes);
     for (uint32_t i = 0; err == TALLY_OK && i < cli->arguments_count; i++)
         err = purge_named(cli, inventory, store, cli->arguments[i], &changes.deleted);
     if (err != TALLY_OK) return err;

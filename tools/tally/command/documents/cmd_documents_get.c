@@ -8,7 +8,7 @@
 #include "cli/out.h"
 #include "command/commands.h"
 #include "formats/note/trust.h"
-#include "log/holdings.h"
+#include "log/reconcile.h"
 
 /* Opens the store. The trust file supplies the ledger's id, which selects the default store. */
 static enum tally_err open_store(struct cli *cli, struct arena *arena,
@@ -19,7 +19,7 @@ static enum tally_err open_store(struct cli *cli, struct arena *arena,
     struct tally_diag diag = {""};
     struct bytes text;
 
-    if (cli_text(cli, "documents") != NULL) return holdings_open(cli, NULL, ret_store);
+    if (cli_text(cli, "documents") != NULL) return reconcile_open_store(cli, NULL, ret_store);
     if (path == NULL)
         return cli_failf(
             cli, TALLY_E_INVALID,
@@ -29,7 +29,7 @@ static enum tally_err open_store(struct cli *cli, struct arena *arena,
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     err = trust_parse(text.data, text.size, trust, &diag);
     if (err != TALLY_OK) return cli_failf(cli, err, "%s: %s", path, diag.text);
-    return holdings_open(cli, trust->has_ledger ? &trust->ledger_id : NULL, ret_store);
+    return reconcile_open_store(cli, trust->has_ledger ? &trust->ledger_id : NULL, ret_store);
 }
 
 /* Returns the content as a JSON string, or NULL unless it is UTF-8 without control characters

@@ -1,4 +1,4 @@
-#include "log/holdings.h"
+#include "log/reconcile.h"
 
 #include <errno.h>
 #include <jansson.h>
@@ -9,7 +9,7 @@
 #include "cli/out.h"
 #include "log/audit.h"
 
-static const char *const words[HOLDING_KINDS] = {
+static const char *const words[STORED_STATES] = {
     "intact", "erased", "missing", "damaged", "unreadable", "not_deleted", "unreferenced"};
 
 /* ---- opening ------------------------------------------------------------------------- */
@@ -21,8 +21,8 @@ static enum tally_err see(void *inventory, const struct replay_item *item)
     return inventory_add(inventory, item->record.index, &item->event);
 }
 
-enum tally_err holdings_audit(struct cli *cli, struct source *source,
-                              struct inventory *inventory, struct tally_hash *ret_ledger_id)
+enum tally_err reconcile_read_log(struct cli *cli, struct source *source,
+                                  struct inventory *inventory, struct tally_hash *ret_ledger_id)
 {
     const struct audit_sink sink = {.context = inventory, .record = see};
     const struct audit_options options = {
@@ -37,8 +37,8 @@ enum tally_err holdings_audit(struct cli *cli, struct source *source,
     return TALLY_OK;
 }
 
-enum tally_err holdings_open(struct cli *cli, const struct tally_hash *ledger_id,
-                             struct documents *ret_store)
+enum tally_err reconcile_open_store(struct cli *cli, const struct tally_hash *ledger_id,
+                                    struct documents *ret_store)
 {
     struct tally_diag diag = {""};
     const enum tally_err err =
@@ -47,7 +47,7 @@ enum tally_err holdings_open(struct cli *cli, const struct tally_hash *ledger_id
     return err == TALLY_OK ? err : cli_fail(cli, err, &diag);
 }
 
-bool holdings_of_export(const char *directory, struct documents *ret_store)
+bool reconcile_open_export(const char *directory, struct documents *ret_store)
 {
     ret_store->configured = true;
     (void)snprintf(ret_store->path, sizeof ret_store->path, "%s/documents", directory);
@@ -62,37 +62,39 @@ static struct progress progress_of(struct cli *cli)
 
 /* ---- checking ------------------------------------------------------------------------ */
 
-static enum holding state_of(const struct documents *store, const struct inventory_entry *entry)
+static enum stored_state state_of(const struct documents *store,
+                                  const struct inventory_entry *entry)
 {
     struct document document;
 
-    if (entry->erased && documents_has(store, &entry->id)) return HOLDING_NOT_DELETED;
+    if (entry->erased && documents_has(store, &entry->id)) return STORED_NOT_DELETED;
     const enum tally_err err = documents_get(store, &entry->id, &document, NULL);
     document_free(&document);
-    if (err == TALLY_OK) return HOLDING_INTACT;
-    if (err == TALLY_E_NOT_FOUND) return entry->erased ? HOLDING_ERASED : HOLDING_MISSING;
-    return err == TALLY_E_CORRUPT ? HOLDING_DAMAGED : HOLDING_UNREADABLE;
+    if (err == TALLY_OK) return STORED_INTACT;
+    if (err == TALLY_E_NOT_FOUND) return entry->erased ? STORED_ERASED : STORED_MISSING;
+    return err == TALLY_E_CORRUPT ? STORED_DAMAGED : STORED_UNREADABLE;
 }
 
-static enum tally_err count(struct holdings *holdings, enum holding state,
+static enum tally_err count(struct reconciliation *comparison, enum stored_state state,
                             const struct inventory_entry *entry)
 {
-    holdings->counts[state]++;
-    if (state == HOLDING_INTACT) return TALLY_OK;
+    comparison->counts[state]++;
+    if (state == STORED_INTACT) return TALLY_OK;
     json_t *object = json_pack("{s:s, s:o, s:b}", "state", words[state], "hash",
                                out_json_hex(entry->id.hash.bytes, TALLY_HASH_BYTES), "salted",
                                entry->id.salted);
-    if (state != HOLDING_UNREFERENCED)
+    if (state != STORED_UNREFERENCED)
         (void)json_object_update_new(
             object, json_pack("{s:o, s:s, s:s, s:s}", "index", out_json_number(entry->index),
                               "event", event_type_info(entry->type)->name, "subject",
                               entry->subject, "role", entry->role));
-    return json_array_append_new(holdings->listed, object) == 0 ? TALLY_OK : TALLY_E_NO_MEMORY;
+    return json_array_append_new(comparison->listed, object) == 0 ? TALLY_OK
+                                                                  : TALLY_E_NO_MEMORY;
 }
 
 struct listing {
     const struct inventory *inventory;
-    struct holdings *holdings;
+    struct reconciliation *comparison;
 };
 
 static enum tally_err see_stored(void *context, const struct document_id *id)
@@ -100,24 +102,27 @@ static enum tally_err see_stored(void *context, const struct document_id *id)
     const struct listing *listing = context;
 
     if (inventory_find(listing->inventory, id) != NULL) return TALLY_OK;
-    return count(listing->holdings, HOLDING_UNREFERENCED, &(struct inventory_entry){.id = *id});
+    return count(listing->comparison, STORED_UNREFERENCED,
+                 &(struct inventory_entry){.id = *id});
 }
 
-enum tally_err holdings_check(struct cli *cli, const struct inventory *inventory,
-                              const struct documents *store, struct holdings *holdings)
+enum tally_err reconcile_check(struct cli *cli, const struct inventory *inventory,
+                               const struct documents *store, struct reconciliation *comparison)
 {
     struct progress progress = progress_of(cli);
     struct tally_diag diag = {""};
     enum tally_err err = TALLY_OK;
 
-    holdings->listed = json_array();
+    comparison->listed = json_array();
     for (uint32_t i = 0; err == TALLY_OK && i < inventory->count; i++) {
-        err = count(holdings, state_of(store, &inventory->entries[i]), &inventory->entries[i]);
+        err =
+            count(comparison, state_of(store, &inventory->entries[i]), &inventory->entries[i]);
         progress_show(&progress, i + 1, inventory->count);
     }
     progress_end(&progress);
     if (err == TALLY_OK)
-        err = documents_list(store, see_stored, &(struct listing){inventory, holdings}, &diag);
+        err =
+            documents_list(store, see_stored, &(struct listing){inventory, comparison}, &diag);
     return err == TALLY_OK ? err : cli_fail(cli, err, &diag);
 }
 
@@ -126,64 +131,64 @@ static const char *text_at(const json_t *object, const char *key)
     return json_string_value(json_object_get(object, key));
 }
 
-void holdings_print(struct cli *cli, const struct holdings *holdings)
+void reconcile_print(struct cli *cli, const struct reconciliation *comparison)
 {
     char line[256] = "";
     size_t i, size = 0;
     json_t *one;
 
-    json_array_foreach(holdings->listed, i, one)
+    json_array_foreach(comparison->listed, i, one)
     {
         const char *state = text_at(one, "state");
 
         if (text_at(one, "role") == NULL)
             out_line(cli, state, "%s: no allowed event names it", text_at(one, "hash"));
-        else if (strcmp(state, words[HOLDING_ERASED]) != 0)
+        else if (strcmp(state, words[STORED_ERASED]) != 0)
             out_line(cli, state, "%s: %s in record %lld, %s of %s", text_at(one, "hash"),
                      text_at(one, "role"),
                      (long long)json_integer_value(json_object_get(one, "index")),
                      text_at(one, "event"), text_at(one, "subject"));
     }
-    for (i = 0; i < HOLDING_KINDS; i++)
-        if (i == HOLDING_INTACT || holdings->counts[i] > 0)
-            size +=
-                (size_t)snprintf(line + size, sizeof line - size, "%s%llu %s",
-                                 size == 0 ? "" : ", ", (unsigned long long)holdings->counts[i],
-                                 i == HOLDING_NOT_DELETED ? "not deleted" : words[i]);
+    for (i = 0; i < STORED_STATES; i++)
+        if (i == STORED_INTACT || comparison->counts[i] > 0)
+            size += (size_t)snprintf(line + size, sizeof line - size, "%s%llu %s",
+                                     size == 0 ? "" : ", ",
+                                     (unsigned long long)comparison->counts[i],
+                                     i == STORED_NOT_DELETED ? "not deleted" : words[i]);
     out_line(cli, "documents", "%s", line);
 }
 
-json_t *holdings_json(const struct holdings *holdings)
+json_t *reconcile_json(const struct reconciliation *comparison)
 {
     json_t *object = json_object();
 
-    for (size_t i = 0; i < HOLDING_KINDS; i++)
-        (void)json_object_set_new(object, words[i], out_json_number(holdings->counts[i]));
-    (void)json_object_set(object, "documents", holdings->listed);
+    for (size_t i = 0; i < STORED_STATES; i++)
+        (void)json_object_set_new(object, words[i], out_json_number(comparison->counts[i]));
+    (void)json_object_set(object, "documents", comparison->listed);
     return object;
 }
 
-enum tally_err holdings_verdict(struct cli *cli, const struct holdings *holdings,
-                                const struct documents *store, bool complete)
+enum tally_err reconcile_verdict(struct cli *cli, const struct reconciliation *comparison,
+                                 const struct documents *store, bool complete)
 {
-    const uint64_t *counts = holdings->counts;
+    const uint64_t *counts = comparison->counts;
 
-    if (counts[HOLDING_DAMAGED] > 0)
+    if (counts[STORED_DAMAGED] > 0)
         return cli_failf(cli, TALLY_E_CORRUPT,
                          "the store '%s' has damaged documents; replace them with 'tally "
                          "documents add' or 'tally documents restore'",
                          store->path);
-    if (counts[HOLDING_UNREADABLE] > 0)
+    if (counts[STORED_UNREADABLE] > 0)
         return cli_failf(cli, TALLY_E_IO,
                          "documents in the store '%s' cannot be read; check their permissions",
                          store->path);
-    if (counts[HOLDING_NOT_DELETED] > 0)
+    if (counts[STORED_NOT_DELETED] > 0)
         return cli_failf(
             cli, TALLY_E_CONFLICT,
             "the store '%s' still has documents that were erased; delete them with "
             "'tally documents purge'",
             store->path);
-    if (complete && counts[HOLDING_MISSING] > 0)
+    if (complete && counts[STORED_MISSING] > 0)
         return cli_failf(cli, TALLY_E_NOT_FOUND,
                          "the store '%s' lacks documents; supply them with 'tally documents "
                          "add' or 'tally documents restore'",
@@ -195,13 +200,13 @@ enum tally_err holdings_verdict(struct cli *cli, const struct holdings *holdings
 
 static enum tally_err update_one(const struct inventory_entry *entry,
                                  const struct documents *from, const struct documents *to,
-                                 struct holdings_changes *changes, struct tally_diag *diag)
+                                 struct reconcile_changes *changes, struct tally_diag *diag)
 {
     struct document document;
 
     if (!entry->erased && from == NULL) return TALLY_OK;
-    const enum holding state = state_of(to, entry);
-    if (state == HOLDING_INTACT || state == HOLDING_ERASED) return TALLY_OK;
+    const enum stored_state state = state_of(to, entry);
+    if (state == STORED_INTACT || state == STORED_ERASED) return TALLY_OK;
     if (entry->erased) {
         changes->deleted++;
         return documents_remove(to, &entry->id, diag);
@@ -217,15 +222,15 @@ static enum tally_err update_one(const struct inventory_entry *entry,
     return err;
 }
 
-enum tally_err holdings_update(struct cli *cli, const struct inventory *inventory,
-                               const struct documents *from, const struct documents *to,
-                               struct holdings_changes *ret_changes)
+enum tally_err reconcile_update(struct cli *cli, const struct inventory *inventory,
+                                const struct documents *from, const struct documents *to,
+                                struct reconcile_changes *ret_changes)
 {
     struct progress progress = progress_of(cli);
     struct tally_diag diag = {""};
     enum tally_err err = TALLY_OK;
 
-    *ret_changes = (struct holdings_changes){0};
+    *ret_changes = (struct reconcile_changes){0};
     for (uint32_t i = 0; err == TALLY_OK && i < inventory->count; i++) {
         err = update_one(&inventory->entries[i], from, to, ret_changes, &diag);
         progress_show(&progress, i + 1, inventory->count);
@@ -234,7 +239,7 @@ enum tally_err holdings_update(struct cli *cli, const struct inventory *inventor
     return err == TALLY_OK ? err : cli_fail(cli, err, &diag);
 }
 
-void holdings_print_changes(struct cli *cli, const struct holdings_changes *changes)
+void reconcile_print_changes(struct cli *cli, const struct reconcile_changes *changes)
 {
     out_line(cli, "documents",
              "%llu copied, %llu deleted because they were erased, %llu missing",
@@ -242,15 +247,15 @@ void holdings_print_changes(struct cli *cli, const struct holdings_changes *chan
              (unsigned long long)changes->missing);
 }
 
-json_t *holdings_json_changes(const struct holdings_changes *changes)
+json_t *reconcile_json_changes(const struct reconcile_changes *changes)
 {
     return json_pack("{s:o, s:o, s:o}", "copied", out_json_number(changes->copied), "deleted",
                      out_json_number(changes->deleted), "missing",
                      out_json_number(changes->missing));
 }
 
-enum tally_err holdings_export(struct cli *cli, const char *directory,
-                               struct holdings_changes *ret_changes)
+enum tally_err reconcile_export(struct cli *cli, const char *directory,
+                                struct reconcile_changes *ret_changes)
 {
     struct inventory inventory = {0};
     struct source source = {0};
@@ -258,12 +263,12 @@ enum tally_err holdings_export(struct cli *cli, const char *directory,
     struct tally_hash ledger_id;
 
     /* The folder's existence makes later exports update it. */
-    if (!holdings_of_export(directory, &to) && mkdir(to.path, 0700) != 0)
+    if (!reconcile_open_export(directory, &to) && mkdir(to.path, 0700) != 0)
         return cli_failf(cli, TALLY_E_IO, "cannot create '%s': %s", to.path, strerror(errno));
     enum tally_err err = source_open_directory(cli, directory, &source);
-    if (err == TALLY_OK) err = holdings_audit(cli, &source, &inventory, &ledger_id);
-    if (err == TALLY_OK) err = holdings_open(cli, &ledger_id, &from);
-    if (err == TALLY_OK) err = holdings_update(cli, &inventory, &from, &to, ret_changes);
+    if (err == TALLY_OK) err = reconcile_read_log(cli, &source, &inventory, &ledger_id);
+    if (err == TALLY_OK) err = reconcile_open_store(cli, &ledger_id, &from);
+    if (err == TALLY_OK) err = reconcile_update(cli, &inventory, &from, &to, ret_changes);
     inventory_close(&inventory);
     source_close(&source);
     return err;
