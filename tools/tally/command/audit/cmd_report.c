@@ -3,141 +3,11 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "base/text/duration.h"
-#include "base/text/moment.h"
 #include "cli/out.h"
-#include "client/workflow/workflow.h"
+#include "command/audit/report_options.h"
 #include "command/commands.h"
-#include "formats/event/event_types.h"
 #include "log/audit.h"
 #include "report/report.h"
-
-enum { THRESHOLD_S = 300, DAY_MS = 24 * 60 * 60 * 1000 };
-#define MAX_AGE "90d"
-
-/* ---- options ---- */
-
-static enum tally_err take_time(struct cli *cli, const char *name, bool *ret_has,
-                                uint64_t *ret_time_ms)
-{
-    const char *text = cli_text(cli, name);
-
-    *ret_has = text != NULL;
-    if (text == NULL || moment_parse(text, ret_time_ms)) return TALLY_OK;
-    return cli_failf(cli, TALLY_E_INVALID,
-                     "--%s=%s is not a valid date or time; use the form 2026-03-01, "
-                     "2026-03-01T12:00 (UTC) or 2026-03-01T12:00+01:00",
-                     name, text);
-}
-
-/* --at is an exact time (a date means the start of that day); --on is the end of a day. */
-static enum tally_err take_moment(struct cli *cli, struct report *report)
-{
-    const char *day = cli_text(cli, "on");
-
-    report->of_moment = true;
-    if (day == NULL) return take_time(cli, "at", &report->has_to, &report->to_ms);
-    if (cli_text(cli, "at") != NULL)
-        return cli_failf(cli, TALLY_E_INVALID, "pass either --at or --on, not both");
-    if (strlen(day) != strlen("2026-03-01") || !moment_parse(day, &report->to_ms))
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "--on=%s is not a valid date; use the form 2026-03-01", day);
-    report->has_to = true;
-    report->to_ms += DAY_MS;
-    return TALLY_OK;
-}
-
-static enum tally_err take_interval(struct cli *cli, struct report *report)
-{
-    enum tally_err err;
-
-    if (cli_has(cli, "at")) return take_moment(cli, report);
-    if (!cli_has(cli, "from")) return TALLY_OK;
-    err = take_time(cli, "from", &report->has_from, &report->from_ms);
-    if (err == TALLY_OK) err = take_time(cli, "to", &report->has_to, &report->to_ms);
-    if (err != TALLY_OK) return err;
-    if (report->has_from && report->has_to && report->from_ms >= report->to_ms)
-        return cli_failf(
-            cli, TALLY_E_INVALID,
-            "--to must be later than --from; the interval includes --from and excludes --to");
-    return TALLY_OK;
-}
-
-static enum tally_err take_subject(struct cli *cli, struct report *report)
-{
-    enum event_subject_kind kind = SUBJECT_VERSION;
-    const char *option = "subject";
-
-    if (cli_has(cli, "base")) {
-        const bool base = cli_text(cli, "base") != NULL;
-
-        if (base == (cli_text(cli, "dataset") != NULL))
-            return cli_failf(cli, TALLY_E_INVALID, "pass exactly one of --base and --dataset");
-        kind = base ? SUBJECT_BASE : SUBJECT_DATASET;
-        option = base ? "base" : "dataset";
-    }
-    const char *text = cli_has(cli, option) ? cli_text(cli, option) : NULL;
-
-    if (text == NULL) return TALLY_OK;
-    const enum event_subject_kind given = event_subject_kind(text, NULL);
-
-    /* Without this check, model/m would be read as version m of a model named "model". */
-    if (given != kind && event_subject_fits(SUBJECT_ANY, given))
-        return cli_failf(cli, TALLY_E_INVALID, "'%s' is not %s", text,
-                         event_subject_form(kind));
-    report->subject = report->subject_buffer;
-    return workflow_subject(&cli->context, option, kind, text, report->subject_buffer);
-}
-
-static enum tally_err take_scopes(struct cli *cli, struct report *report)
-{
-    static const struct {
-        const char *option;
-        enum event_subject_kind kind;
-    } scopes[REPORT_SCOPES] = {[REPORT_MODEL] = {"model", SUBJECT_MODEL},
-                               [REPORT_ENVIRONMENT] = {"environment", SUBJECT_ENVIRONMENT}};
-    enum tally_err err = TALLY_OK;
-
-    for (size_t i = 0; i < REPORT_SCOPES && err == TALLY_OK; i++) {
-        const char *text =
-            cli_has(cli, scopes[i].option) ? cli_text(cli, scopes[i].option) : NULL;
-
-        if (text != NULL)
-            err = workflow_subject(&cli->context, scopes[i].option, scopes[i].kind, text,
-                                   report->scopes[i].subject);
-    }
-    return err;
-}
-
-static enum tally_err take_age(struct cli *cli, struct report *report)
-{
-    const char *text = NULL;
-
-    if (!cli_has(cli, "max-age")) return TALLY_OK;
-    cli_default(cli, "max-age", MAX_AGE);
-    text = cli_text(cli, "max-age");
-    if (duration_parse(text, &report->max_age_ms)) return TALLY_OK;
-    return cli_failf(cli, TALLY_E_INVALID,
-                     "--max-age=%s is not a valid duration; use a form such as 90d or 12h",
-                     text);
-}
-
-static enum tally_err take_options(struct cli *cli, struct report *report)
-{
-    enum tally_err err = take_interval(cli, report);
-
-    if (err == TALLY_OK) err = take_subject(cli, report);
-    if (err == TALLY_OK) err = take_scopes(cli, report);
-    if (err == TALLY_OK) err = take_age(cli, report);
-    if (err != TALLY_OK) return err;
-    report->documents.wanted = report->kind != &report_pack; /* which reads the store itself */
-    report->documents.folder = cli_text(cli, "documents");
-    if (cli_has(cli, "threshold"))
-        report->threshold_ms = 1000 * cli_number(cli, "threshold", THRESHOLD_S);
-    if (cli_flag(cli, "json") && cli_flag(cli, "csv"))
-        return cli_failf(cli, TALLY_E_INVALID, "pass either --json or --csv, not both");
-    return TALLY_OK;
-}
 
 /* ---- the pass ---- */
 
@@ -237,7 +107,7 @@ static enum tally_err run(struct cli *cli)
         report_close(&report);
         return cli_fail(cli, err, NULL);
     }
-    err = take_options(cli, &report);
+    err = report_options_read(cli, &report);
     if (err == TALLY_OK && report.kind->begin != NULL) err = report.kind->begin(&report);
     if (err == TALLY_OK) err = source_open(cli, cli_text(cli, "from-log"), &source);
     if (err == TALLY_OK) err = ask(cli, &report, &source);
@@ -295,7 +165,8 @@ static const struct cli_option overdue_options[] = {
     {.name = "max-age",
      .type = CLI_TEXT,
      .argument = "SPAN",
-     .text = "maximum age of an evaluation or a monitoring report (default " MAX_AGE ")"},
+     .text =
+         "maximum age of an evaluation or a monitoring report (default " REPORT_MAX_AGE ")"},
     COMMON_OPTIONS};
 static const struct cli_option interval_options[] = {INTERVAL_OPTIONS, COMMON_OPTIONS};
 static const struct cli_option breakglass_options[] = {INTERVAL_OPTIONS, ENVIRONMENT_OPTION,
