@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/text/inert.h"
+#include "client/workflow/out_values.h"
 
 static const char *id_of(const char *principal)
 {
@@ -52,13 +53,6 @@ const char *names_fault(const char *principal, struct bytes name)
     return NULL;
 }
 
-static bool hash_at(const json_t *array, size_t i, struct tally_hash *ret_hash)
-{
-    const char *hex = json_string_value(json_array_get(array, i));
-
-    return hex != NULL && bytes_unhex(hex, strlen(hex), ret_hash->bytes, TALLY_HASH_BYTES);
-}
-
 enum tally_err names_learn(struct name_directory *names, const struct event *event,
                            struct arena *arena)
 {
@@ -72,7 +66,8 @@ enum tally_err names_learn(struct name_directory *names, const struct event *eve
     bytes_hex(event->hash.bytes, TALLY_HASH_BYTES, event_hex);
     if (names->newest == NULL) names->newest = json_object();
     return json_object_set_new(names->newest, event->subject,
-                               json_pack("[s, s]", event_hex, hex)) == 0
+                               json_pack("{s:s, s:s}", "event", event_hex, "document", hex)) ==
+                   0
                ? TALLY_OK
                : TALLY_E_NO_MEMORY;
 }
@@ -86,7 +81,8 @@ bool names_find(const struct name_directory *names, const struct erasure_index *
     struct tally_hash event;
     struct document document;
 
-    if (store == NULL || !hash_at(newest, 0, &event) || !hash_at(newest, 1, &id.hash) ||
+    if (store == NULL || !out_hash_in(newest, "event", &event) ||
+        !out_hash_in(newest, "document", &id.hash) ||
         erasure_index_find(erasures, &event, &id.hash, NULL) ||
         documents_get(store, &id, &document, NULL) != TALLY_OK)
         return false;

@@ -21,7 +21,7 @@ enum {
 
 /* A zeroed struct is an empty directory. */
 struct name_directory {
-    struct json_t *newest; /* principal/<id> -> [the event, the commitment] in hex */
+    struct json_t *newest; /* principal/<id> -> its `event` and `document`, in hex */
 };
 
 /* Returns NULL if the principal (principal/<id>) may have this name, and otherwise a static

@@ -6,6 +6,7 @@
 #include <time.h>
 
 #include "base/bytes.h"
+#include "crypto/hash.h"
 
 enum { HEX_BYTES_MAX = 64 };
 
@@ -64,4 +65,12 @@ struct json_t *out_json_time(uint64_t time_ms)
     char text[OUT_TIME_SIZE];
 
     return json_string(out_time_ms(time_ms, text));
+}
+
+bool out_hash_in(const struct json_t *object, const char *key, struct tally_hash *ret_hash)
+{
+    const char *hex = json_string_value(json_object_get(object, key));
+
+    return hex != NULL &&
+           bytes_unhex(hex, strlen(hex), ret_hash->bytes, sizeof ret_hash->bytes);
 }

@@ -1,11 +1,14 @@
-/* out_values - Formats times, hashes and numbers as text and as JSON. Thread-safe. */
+/* out_values - Formats times, hashes and numbers as text and as JSON, and reads hashes back.
+ * Thread-safe. */
 #ifndef WORKFLOW_OUT_VALUES_H
 #define WORKFLOW_OUT_VALUES_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
 struct json_t;
+struct tally_hash;
 
 enum { OUT_TIME_SIZE = 32, OUT_HEX_SIZE = 65 };
 
@@ -23,5 +26,8 @@ const char *out_actor(const char *actor);
 struct json_t *out_json_hex(const void *data, size_t size);
 struct json_t *out_json_number(uint64_t value); /* above 2^63 - 1: a string, as in events */
 struct json_t *out_json_time(uint64_t time_ms);
+
+/* Read an object's member as a hash. False if it is absent or is not 64 hex digits. */
+bool out_hash_in(const struct json_t *object, const char *key, struct tally_hash *ret_hash);
 
 #endif

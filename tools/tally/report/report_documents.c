@@ -1,19 +1,11 @@
 #include "report/report_documents.h"
 
 #include <jansson.h>
-#include <string.h>
 
 #include "cli/out.h"
 #include "crypto/hash.h"
 #include "report/document_view.h"
 #include "report/report.h"
-
-static bool hash_in(const json_t *object, const char *key, struct tally_hash *ret_hash)
-{
-    const char *hex = out_text_in(object, key);
-
-    return bytes_unhex(hex, strlen(hex), ret_hash->bytes, TALLY_HASH_BYTES);
-}
 
 enum tally_err report_documents_learn(struct report_documents *documents,
                                       const struct replay_item *item)
@@ -89,7 +81,8 @@ void report_documents_complete(const struct report_documents *documents, struct 
                                            json_is_true(json_object_get(listed, "salted")),
                                        .role = out_text_in(listed, "role")};
 
-        if (!hash_in(listed, "hash", &named.id.hash) || !hash_in(listed, "event", &event))
+        if (!out_hash_in(listed, "hash", &named.id.hash) ||
+            !out_hash_in(listed, "event", &event))
             continue;
         const bool erased =
             erasure_index_find(&documents->erasures, &event, &named.id.hash, NULL);

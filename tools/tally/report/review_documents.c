@@ -44,12 +44,9 @@ static enum tally_err work_end(struct work *work)
 static const struct history_event *event_in(const struct work *work, const json_t *object,
                                             const char *key)
 {
-    const char *hex = out_text_in(object, key);
     struct tally_hash hash;
 
-    return bytes_unhex(hex, strlen(hex), hash.bytes, sizeof hash.bytes)
-               ? history_find(&work->history, &hash)
-               : NULL;
+    return out_hash_in(object, key, &hash) ? history_find(&work->history, &hash) : NULL;
 }
 
 static struct event_documents documents_of(struct work *work, const struct history_event *item)

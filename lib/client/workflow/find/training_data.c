@@ -4,15 +4,8 @@
 #include <string.h>
 
 #include "client/workflow/find/find.h"
+#include "client/workflow/out_values.h"
 #include "formats/event/content_key.h"
-
-static bool hash_in(const json_t *object, const char *key, struct tally_hash *ret_hash)
-{
-    const char *hex = json_string_value(json_object_get(object, key));
-
-    return hex != NULL &&
-           bytes_unhex(hex, strlen(hex), ret_hash->bytes, sizeof ret_hash->bytes);
-}
 
 /* The training data set that has this manifest root or weight digest, or NULL. */
 static const char *training_with(const struct tally_approvals_result *version,
@@ -38,7 +31,7 @@ static const char *training_like(struct workflow_run *run,
     struct tally_hash event;
     const char *found;
 
-    if (!hash_in(ref, "event_hash", &event) ||
+    if (!out_hash_in(ref, "event_hash", &event) ||
         history_event(run->cluster, &event, run->arena, &registered, NULL) != TALLY_OK ||
         registered.event.type != EVENT_DATASET_REGISTERED)
         return NULL;
@@ -60,7 +53,8 @@ void find_warn_of_training_data(struct workflow_run *run)
 
     if (run->cluster.calls->approvals(run->cluster.client, &query, &version, NULL) != TALLY_OK)
         return;
-    if (hash_in(run->payload, "suite_digest", &tests)) found = training_with(version, &tests);
+    if (out_hash_in(run->payload, "suite_digest", &tests))
+        found = training_with(version, &tests);
     for (size_t i = 0;
          i < json_array_size(refs) && version->training_count > 0 && found == NULL; i++)
         found = training_like(run, version, json_array_get(refs, i));
