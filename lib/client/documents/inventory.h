@@ -9,7 +9,7 @@
 #define DOCUMENTS_INVENTORY_H
 
 #include "client/documents/documents.h"
-#include "client/documents/erasure_index.h"
+#include "formats/event/erasure_index.h"
 
 struct inventory_entry {
     struct document_id id;

@@ -9,7 +9,7 @@
 
 #include "base/limits.h"
 #include "client/documents/documents.h"
-#include "client/documents/erasure_index.h"
+#include "formats/event/erasure_index.h"
 
 struct json_t;
 

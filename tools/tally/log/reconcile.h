@@ -1,5 +1,5 @@
-/* reconcile - Compares a document store with the documents that an audited log names, and copies
- * and deletes documents accordingly. Errors are reported through cli_fail. One thread. */
+/* reconcile - Compares a document store with the documents that an audited log names, and
+ * copies and deletes documents accordingly. Errors go through cli_fail. One thread. */
 #ifndef LOG_RECONCILE_H
 #define LOG_RECONCILE_H
 
@@ -74,7 +74,7 @@ TALLY_NODISCARD enum tally_err reconcile_update(struct cli *cli,
 /* Prints the changes as one line, and returns them as JSON. */
 void reconcile_print_changes(struct cli *cli, const struct reconcile_changes *changes);
 struct json_t *reconcile_json_changes(const struct reconcile_changes *changes);
-/* Audits a finished export, and updates the store inside it from that of reconcile_open_store(). */
+/* Audits a finished export, and updates its store from that of reconcile_open_store(). */
 TALLY_NODISCARD enum tally_err reconcile_export(struct cli *cli, const char *directory,
                                                 struct reconcile_changes *ret_changes);
 

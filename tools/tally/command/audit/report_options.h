@@ -7,7 +7,7 @@
 
 #define REPORT_MAX_AGE "90d" /* the default of --max-age */
 
-/* Reads the options that the command has. Errors, reported through cli_fail: TALLY_E_INVALID. */
+/* Reads the options of the command. Errors, reported through cli_fail: TALLY_E_INVALID. */
 TALLY_NODISCARD enum tally_err report_options_read(struct cli *cli, struct report *report);
 
 #endif

@@ -7,8 +7,8 @@
 #include <sys/stat.h>
 
 #include "cli/out.h"
-#include "client/documents/erasure_index.h"
 #include "crypto/hash.h"
+#include "formats/event/erasure_index.h"
 #include "ledger/replay/replay.h"
 
 enum { PATH_SIZE = DISK_PATH_MAX + PACK_PATH_SIZE, DATA_CLASS_PERSONAL = 4 };

@@ -2,7 +2,7 @@
 #ifndef EVIDENCE_PACK_WORK_H
 #define EVIDENCE_PACK_WORK_H
 
-#include "client/documents/erasure_index.h"
+#include "formats/event/erasure_index.h"
 #include "formats/record/proof_extra.h"
 #include "log/prover.h"
 #include "report/evidence/pack.h"

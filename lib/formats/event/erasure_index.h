@@ -1,11 +1,11 @@
-/* erasure_index - An index of the erasures in a log, which decides whether a document is erased.
+/* erasure_index - An index of the erasures in a log. It decides whether a document is erased.
  *
  * An erasure applies to one event's reference to a document, as it does in the ledger's rules.
  * The reference is erased if an erasure.requested targets the event, and an erasure.executed of
  * that request lists the document's hash. Other events that name the same document are not
  * affected. All three events have the same subject. One thread at a time. */
-#ifndef DOCUMENTS_ERASURE_INDEX_H
-#define DOCUMENTS_ERASURE_INDEX_H
+#ifndef EVENT_ERASURE_INDEX_H
+#define EVENT_ERASURE_INDEX_H
 
 #include "formats/event/event.h"
 

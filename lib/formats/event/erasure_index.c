@@ -1,4 +1,4 @@
-#include "client/documents/erasure_index.h"
+#include "formats/event/erasure_index.h"
 
 #include <jansson.h>
 #include <stdio.h>
