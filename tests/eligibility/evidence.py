@@ -30,9 +30,9 @@ class Evidence(State):
         return [each for each in self.all("evaluate") if each.root == root]
 
     def is_disowned(self, result: Record) -> bool:
-        """Did the result's own recorder retract it, with a key that is not compromised?"""
-        retractions = (each for each in result.endings if each.step.command.endswith("retract"))
-        return any(each.step.by[0] == result.step.by[0] and self.trusted(each) for each in retractions)
+        """Did the result's own recorder retract it, or was it overridden, with keys that are not compromised?"""
+        endings = (each.step for each in result.endings if self.trusted(each))
+        return any(each.command == "set aside" or each.by[0] == result.step.by[0] for each in endings)
 
     def is_retracted(self, result: Record) -> bool:
         if result.step.word == "failed":
@@ -58,7 +58,7 @@ class Evidence(State):
         return bool(clause.test_data) and (undeclared or self.is_on_training_data(result, version))
 
     def was_tested_on_training_data(self, version: Subject) -> bool:
-        valid = filter(self.is_valid, self.evaluations(version.root))
+        valid = (each for each in self.evaluations(version.root) if self.trusted(each) and not each.endings)
         newest = {(model_of(each.step.subject), suite_of(each)): each for each in valid}
         return any(self.is_on_training_data(each, version) for each in newest.values())
 

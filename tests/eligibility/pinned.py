@@ -215,6 +215,18 @@ def clause_with_other_settings(script: Script) -> None:
         script.expect(Question("files", "production"), "", "stricter_policy")
 
 
+def overridden_failure_on_training_data(script: Script) -> None:
+    """A failure that was overridden for one version gives no warning about its data, and still stops other versions."""
+    script.set_up()
+    script.register(A2, "dataset/d1")
+    script.approve(A1)
+    script.approve(A2)
+    failure = script.do("evaluate", A1, word="failed", test=HOLDOUT, tested_on=("dataset/d1",))
+    script.do("set aside", A1, REVIEWERS, word="for", other=A1, target=failure)
+    script.expect(Question("files", "production", version=A1), "")
+    script.expect(Question("files", "production", version=A2), "evaluation_failed")
+
+
 PINNED: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (3, Policy(), release_before_the_upgrade),
     (3, Policy(), environment_gains_rules),
@@ -227,4 +239,5 @@ PINNED: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (4, Policy(services=True), giver_is_no_maker),
     (4, Policy(services=True, recipe_votes=1), baseline_of_a_recipe),
     (4, Policy(quality=(Clause("holdout"),), independent=True), clause_with_other_settings),
+    (4, Policy(), overridden_failure_on_training_data),
 ]

@@ -37,7 +37,8 @@ class Recipes(Model, Delegations):
         ]
 
     def is_permitted_by_name(self, recipe: Recipe, data: Subject) -> bool:
-        origins = [data, *map(self.lineage.origin, data.own)]
+        subjects = self.lineage.subjects.values()
+        origins = [data, *(next(each for each in subjects if digest in each.contains) for digest in data.contains)]
         named = all(any(matches("dataset/" + each, origin.name) for each in recipe.names) for origin in origins)
         return named and self.records[data.index].step.by[0] == SERVICE
 
