@@ -113,6 +113,7 @@ class Evidence(State):
         """Does an `evidence` clause hold for a promotion?"""
         in_use = self.version_in_use(version, environment)
         passed: dict[tuple[str, ...], bool] = {}  # what the newest decisive result of each suite says
+        missed: set[object] = set()  # tests on which an absolute limit was missed, and not met since
         for each in self.evaluations(version.root):
             if not is_about(clause, each.step):
                 continue
@@ -120,13 +121,16 @@ class Evidence(State):
             if each.step.word == "failed" or inconclusive or self.misses(clause.limits, each, in_use):
                 if not self.is_disowned(each):
                     passed[suite_of(each)] = False
+                    if misses_absolute(clause.limits, each.step.metrics):
+                        missed.add(each.step.test)
             elif self.is_valid(each) and not lacks(clause.limits, each.step.metrics):
                 refused = self.refuses_data(clause, each, version)
                 if clause.test_data:
                     self.reach(clause.test_data + " refuses a result", refused)
                 if not refused and not 0 < clause.max_age < self.now - each.time:
                     passed[suite_of(each)] = True
-        return self.reach("evidence clause holds", bool(passed) and all(passed.values()))
+                    missed.discard(each.step.test)
+        return self.reach("evidence clause holds", bool(passed) and all(passed.values()) and not missed)
 
     # ---- After an approval ----
 

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "crypto/hash.h"
 #include "governance/policy/licence.h"
 #include "governance/policy/policy_recipe.h"
 #include "governance/policy/policy_thresholds.h"
@@ -68,6 +69,12 @@ static bool concerns(const struct policy_evidence_need *need,
            (need->suite[0] == '\0' || strcmp(result->suite, need->suite) == 0);
 }
 
+static bool in_suite(const struct policy_evidence_need *need,
+                     const struct policy_result *result, const char *suite)
+{
+    return concerns(need, result) && strcmp(result->suite, suite) == 0;
+}
+
 bool policy_test_data_accepted(enum policy_test_data need, const struct policy_result *result)
 {
     if (need == 0) return true;
@@ -102,6 +109,33 @@ static void keep_newest(const struct policy_result **newest, const struct policy
         *newest = result;
 }
 
+/* Find a result of the suite that misses an absolute limit, and that no newer pass of the same
+ * tests has replaced. A pass of other tests must not hide it. */
+static const struct policy_result *remaining_miss(const struct policy_evidence_need *need,
+                                                  const struct policy_view *view,
+                                                  const char *suite)
+{
+    const struct policy_result *passes[POLICY_RESULTS_MAX];
+    uint32_t passes_count = 0;
+
+    ASSERT(view->results_count <= POLICY_RESULTS_MAX);
+    for (uint32_t i = 0; i < view->results_count; i++)
+        if (in_suite(need, &view->results[i], suite) &&
+            read_result(need, view, &view->results[i]) == READING_PASS)
+            passes[passes_count++] = &view->results[i];
+    for (uint32_t i = 0; i < view->results_count; i++) {
+        const struct policy_result *result = &view->results[i];
+        bool remains =
+            in_suite(need, result, suite) && policy_misses_absolute(need, view, result);
+
+        for (uint32_t k = 0; remains && k < passes_count; k++)
+            remains = !policy_result_newer(passes[k], result) ||
+                      !hash_equal(&passes[k]->test_digest, &result->test_digest);
+        if (remains) return result;
+    }
+    return NULL;
+}
+
 /* Find the newest result of a suite for each reading. The newest failure is compared with the
  * newest pass, and only one of them is kept. If time and index are equal, the failure wins. */
 static void ask_suite(const struct policy_evidence_need *need, const struct policy_view *view,
@@ -114,7 +148,7 @@ static void ask_suite(const struct policy_evidence_need *need, const struct poli
     for (uint32_t i = 0; i < view->results_count; i++) {
         const struct policy_result *result = &view->results[i];
 
-        if (!concerns(need, result) || strcmp(result->suite, suite) != 0 ||
+        if (!in_suite(need, result, suite) ||
             (*pass != NULL && policy_result_newer(*pass, result)) ||
             (*failure != NULL && policy_result_newer(*failure, result)))
             continue;
@@ -122,6 +156,9 @@ static void ask_suite(const struct policy_evidence_need *need, const struct poli
     }
     if (*pass != NULL && *failure != NULL)
         *(policy_result_newer(*pass, *failure) ? failure : pass) = NULL;
+    if (*pass != NULL && need->thresholds.count > 0)
+        *failure = remaining_miss(need, view, suite);
+    if (*failure != NULL) *pass = NULL;
 }
 
 /* Is results[at] the first of its suite that the clause is about? */
@@ -130,9 +167,7 @@ static bool first_of_suite(const struct policy_evidence_need *need,
 {
     if (!concerns(need, &view->results[at])) return false;
     for (uint32_t i = 0; i < at; i++)
-        if (concerns(need, &view->results[i]) &&
-            strcmp(view->results[i].suite, view->results[at].suite) == 0)
-            return false;
+        if (in_suite(need, &view->results[i], view->results[at].suite)) return false;
     return true;
 }
 

@@ -314,6 +314,8 @@ static void put_result_lack(struct text *text, const struct policy_evidence_need
         else if (miss.outcome == THRESHOLD_MISSED &&
                  threshold_is_relative(miss.threshold->kind))
             text_put(text, " (the version in use is %s)", view->version_in_use);
+        else if (policy_misses_absolute(need, view, result))
+            text_put(text, "; only a newer result of the same tests can replace this one");
     }
 }
 

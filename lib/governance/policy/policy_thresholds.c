@@ -69,3 +69,11 @@ enum threshold_outcome policy_thresholds_judge(const struct policy_evidence_need
     if (ret_miss != NULL) *ret_miss = worst;
     return worst.outcome;
 }
+
+bool policy_misses_absolute(const struct policy_evidence_need *need,
+                            const struct policy_view *view, const struct policy_result *result)
+{
+    return thresholds_judge(&need->thresholds, &result->metrics, NULL, NULL) ==
+               THRESHOLD_MISSED &&
+           policy_recorder_accepted(need, view, result);
+}

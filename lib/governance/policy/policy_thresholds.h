@@ -23,6 +23,10 @@ enum threshold_outcome policy_thresholds_judge(const struct policy_evidence_need
                                                const struct policy_result *result,
                                                struct threshold_miss *ret_miss);
 
+/* Does the result miss an absolute limit, and does the clause accept its recorder? */
+bool policy_misses_absolute(const struct policy_evidence_need *need,
+                            const struct policy_view *view, const struct policy_result *result);
+
 /* Results are ordered by time, and then by record index. */
 bool policy_result_newer(const struct policy_result *a, const struct policy_result *b);
 

@@ -101,6 +101,20 @@ START_TEST(a_typed_pass_does_not_override_a_threshold)
 }
 END_TEST
 
+START_TEST(easier_tests_do_not_remove_a_miss)
+{
+    publish(gate(AUC));
+    evaluate("m/1", "measured", "auc=0.5");
+    team_do("eve", "evaluate --category=quality --suite=holdout --tests=eve.pub --version=m/1 "
+                   "--result=passed --metrics=auc=0.91");
+    must_be_denied("m/1", "auc is 0.5, but must be at least 0.8; only a newer result of the "
+                          "same tests");
+    evaluate("m/1", "measured", "auc=0.8");
+    team_approve("m/1");
+    team_answer("a", "yes");
+}
+END_TEST
+
 START_TEST(a_measured_result_needs_thresholds)
 {
     publish(gate("{evidence: {kind: quality}}"));
@@ -308,6 +322,7 @@ int main(void)
 
     tcase_add_checked_fixture(all, setup, team_close);
     tcase_add_test(all, a_typed_pass_does_not_override_a_threshold);
+    tcase_add_test(all, easier_tests_do_not_remove_a_miss);
     tcase_add_test(all, a_measured_result_needs_thresholds);
     tcase_add_test(all, only_its_recorder_removes_a_miss);
     tcase_add_test(all, serving_precedes_approval);
