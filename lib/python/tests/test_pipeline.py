@@ -32,6 +32,13 @@ suites:
 """
 
 
+@pytest.fixture(autouse=True)
+def _own_cluster(monkeypatch):
+    """Hide the session's cluster, which an earlier test may have put into the environment."""
+    for name in ("TALLY_CLUSTER", "TALLY_CA", "TALLY_TRUST"):
+        monkeypatch.delenv(name, raising=False)
+
+
 def write(path, text):
     path.parent.mkdir(parents=True, exist_ok=True)
     path.write_text(text)
