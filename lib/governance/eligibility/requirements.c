@@ -1,5 +1,7 @@
 #include "governance/eligibility/requirements.h"
 
+#include <strings.h>
+
 #include "crypto/hash.h"
 
 /* Fingerprints are stored in the state tree, so their inputs must never change. Roles are
@@ -83,16 +85,48 @@ static bool take_clause(const struct policy *policy, const struct policy_clause 
     }
 }
 
+static enum tally_err append(struct arena *arena, struct requirements *to,
+                             struct requirement requirement)
+{
+    to->items = arena_grow(arena, to->items, to->count, sizeof *to->items);
+    if (to->items == NULL) return TALLY_E_NO_MEMORY;
+    to->items[to->count++] = requirement;
+    return TALLY_OK;
+}
+
+/* Each list of a licences clause is a requirement of its own. Its fingerprint tells bases from
+ * data sets, and its `suite` has one licence per line. */
+static enum tally_err add_licences(const struct policy_licence_list *list, bool is_data,
+                                   struct arena *arena, struct requirements *to)
+{
+    size_t size = 1;
+
+    if (list->count == 0) return TALLY_OK;
+    for (uint32_t i = 0; i < list->count; i++) size += strlen(list->texts[i]) + 1;
+    char *lines = arena_zalloc(arena, size, 1), *at = lines;
+
+    if (lines == NULL) return TALLY_E_NO_MEMORY;
+    for (uint32_t i = 0; i < list->count; i++) {
+        at = stpcpy(at, list->texts[i]);
+        *at++ = '\n';
+    }
+    return append(arena, to,
+                  (struct requirement){
+                      .type = POLICY_CLAUSE_LICENCES, .fingerprint = is_data, .suite = lines});
+}
+
 enum tally_err requirements_add(const struct policy *policy, const struct policy_clause *clause,
                                 struct arena *arena, struct requirements *to)
 {
     struct requirement requirement;
 
-    if (!take_clause(policy, clause, &requirement)) return TALLY_OK;
-    to->items = arena_grow(arena, to->items, to->count, sizeof *to->items);
-    if (to->items == NULL) return TALLY_E_NO_MEMORY;
-    to->items[to->count++] = requirement;
-    return TALLY_OK;
+    if (clause->type == POLICY_CLAUSE_LICENCES) {
+        const enum tally_err err = add_licences(&clause->licences.base, false, arena, to);
+
+        return err == TALLY_OK ? add_licences(&clause->licences.data, true, arena, to) : err;
+    }
+    return take_clause(policy, clause, &requirement) ? append(arena, to, requirement)
+                                                     : TALLY_OK;
 }
 
 enum tally_err requirements_of(const struct policy *policy, const struct policy_view *view,
@@ -128,10 +162,7 @@ enum tally_err requirements_add_permit(const struct policy *policy,
         if (!take_clause(policy, &rule->clauses[i], &requirement) ||
             requirement.thresholds.count == 0)
             continue;
-        requirements->items =
-            arena_grow(arena, requirements->items, requirements->count, sizeof requirement);
-        if (requirements->items == NULL) return TALLY_E_NO_MEMORY;
-        requirements->items[requirements->count++] = requirement;
+        if (append(arena, requirements, requirement) != TALLY_OK) return TALLY_E_NO_MEMORY;
     }
     return TALLY_OK;
 }
@@ -143,9 +174,29 @@ bool requirement_limits(const struct requirement *requirement, uint8_t kind, str
             bytes_equal(suite, text_bytes(requirement->suite)));
 }
 
+static const char *next_line(const char *line)
+{
+    line += strcspn(line, "\n");
+    return *line == '\0' ? line : line + 1;
+}
+
+/* Is each line of `some` also a line of `all`, ignoring case? */
+static bool lines_among(const char *some, const char *all)
+{
+    for (; *some != '\0'; some = next_line(some)) {
+        const size_t size = (size_t)(next_line(some) - some);
+        const char *line = all;
+
+        while (*line != '\0' && strncasecmp(line, some, size) != 0) line = next_line(line);
+        if (*line == '\0') return false;
+    }
+    return true;
+}
+
 static bool is_as_strict(const struct requirement *met, const struct requirement *wanted)
 {
     if (met->type != wanted->type || met->fingerprint != wanted->fingerprint) return false;
+    if (met->type == POLICY_CLAUSE_LICENCES) return lines_among(met->suite, wanted->suite);
     if (met->test_data < wanted->test_data) return false;
     if (!thresholds_imply(&met->thresholds, &wanted->thresholds)) return false;
     if (met->type == POLICY_CLAUSE_DELAY) return met->span_ms >= wanted->span_ms;

@@ -6,8 +6,8 @@
 #include "governance/policy/policy_decide.h"
 #include "governance/state/terms.h"
 
-/* The approvals, recipe, evidence, delay and valid_for clauses of the require rules that match
- * the view. Suites borrow from the policy. Errors: TALLY_E_NO_MEMORY. */
+/* The approvals, recipe, evidence, licences, delay and valid_for clauses of the require rules
+ * that match the view. Suites borrow from the policy. Errors: TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err requirements_of(const struct policy *policy,
                                                const struct policy_view *view,
                                                struct arena *arena,

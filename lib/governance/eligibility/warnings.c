@@ -261,6 +261,8 @@ static const char *requirement_text(struct inquiry *inquiry,
                             stricter_threshold(inquiry, requirement, met));
     case POLICY_CLAUSE_RECIPE:
         return "further approvals of the recipe";
+    case POLICY_CLAUSE_LICENCES:
+        return "a narrower choice of licences";
     case POLICY_CLAUSE_DELAY:
         return "a longer waiting time";
     default:

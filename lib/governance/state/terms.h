@@ -17,7 +17,7 @@ struct requirement {
     uint8_t count;         /* of approvals or suites */
     uint64_t span_ms;      /* max_age, delay or valid_for; 0: none */
     uint8_t evidence_kind; /* of an evidence clause; otherwise 0 */
-    const char *suite;     /* of an evidence clause; "": any */
+    const char *suite;     /* of an evidence clause, "": any; or a list of licences */
     uint8_t test_data;     /* of an evidence clause: enum policy_test_data, or 0 */
     struct thresholds thresholds; /* of an evidence clause */
 };
