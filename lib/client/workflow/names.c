@@ -53,23 +53,49 @@ const char *names_fault(const char *principal, struct bytes name)
     return NULL;
 }
 
+const char *names_actor(const struct name_directory *names, const char *principal)
+{
+    return json_string_value(
+        json_object_get(json_object_get(names->newest, principal), "actor"));
+}
+
+/* Every key of the actor is suspect until the declaration, because an attacker can rotate the
+ * compromised key. */
+static void forget_compromised(struct name_directory *names, const struct event *revocation,
+                               uint64_t index)
+{
+    const char *principal;
+    json_t *name;
+    void *next;
+
+    json_object_foreach_safe(names->newest, next, principal, name)
+    {
+        const uint64_t named = (uint64_t)json_integer_value(json_object_get(name, "index"));
+
+        if (named >= revocation->key_revoked.compromised_since && named < index &&
+            strcmp(names_actor(names, principal), revocation->subject) == 0)
+            (void)json_object_del(names->newest, principal);
+    }
+}
+
 enum tally_err names_learn(struct name_directory *names, const struct event *event,
-                           struct arena *arena)
+                           uint64_t index, struct arena *arena)
 {
     char hex[2 * TALLY_HASH_BYTES + 1], event_hex[sizeof hex];
     struct event_documents named;
 
+    if (event->type == EVENT_KEY_REVOKED && event->key_revoked.compromised)
+        forget_compromised(names, event, index);
     if (event->type != EVENT_PRINCIPAL_NAMED) return TALLY_OK;
     if (event_documents(event, arena, &named) != TALLY_OK) return TALLY_E_NO_MEMORY;
     /* Decoding has checked that this commitment exists. */
     bytes_hex(event_document(&named, NAMES_KIND)->id.hash.bytes, TALLY_HASH_BYTES, hex);
     bytes_hex(event->hash.bytes, TALLY_HASH_BYTES, event_hex);
     if (names->newest == NULL) names->newest = json_object();
-    return json_object_set_new(names->newest, event->subject,
-                               json_pack("{s:s, s:s}", "event", event_hex, "document", hex)) ==
-                   0
-               ? TALLY_OK
-               : TALLY_E_NO_MEMORY;
+    json_t *name = json_pack("{s:s, s:s, s:s, s:I}", "event", event_hex, "document", hex,
+                             "actor", event->actor, "index", (json_int_t)index);
+    return json_object_set_new(names->newest, event->subject, name) == 0 ? TALLY_OK
+                                                                         : TALLY_E_NO_MEMORY;
 }
 
 bool names_find(const struct name_directory *names, const struct erasure_index *erasures,

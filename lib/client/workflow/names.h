@@ -2,8 +2,9 @@
  *
  * The event principal.named commits to a salted document that holds only the name. The newest
  * such event of a principal counts. If its document is erased, missing or invalid, the
- * principal has no name; an older name is never used instead. A name is always shown with the
- * id, as in "Ada Example (p7f3)". One thread. */
+ * principal has no name; an older name is never used instead. The same holds if a key of its
+ * actor is later declared compromised since that record or an earlier one. A name is always
+ * shown with the id, as in "Ada Example (p7f3)". One thread. */
 #ifndef WORKFLOW_NAMES_H
 #define WORKFLOW_NAMES_H
 
@@ -21,7 +22,8 @@ enum {
 
 /* A zeroed struct is an empty directory. */
 struct name_directory {
-    struct json_t *newest; /* principal/<id> -> its `event` and `document`, in hex */
+    /* principal/<id> -> the `event` and `document` in hex, and the `actor` and `index` */
+    struct json_t *newest;
 };
 
 /* Returns NULL if the principal (principal/<id>) may have this name, and otherwise a static
@@ -29,9 +31,13 @@ struct name_directory {
 const char *names_fault(const char *principal, struct bytes name);
 
 /* Updates the directory with an allowed event; pass them in the order of the log. Only
- * principal.named has an effect. Errors: TALLY_E_NO_MEMORY. */
+ * principal.named and key.revoked have an effect. `index` is that of the
+ * record. Errors: TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err names_learn(struct name_directory *names,
-                                           const struct event *event, struct arena *arena);
+                                           const struct event *event, uint64_t index,
+                                           struct arena *arena);
+/* Returns the actor that recorded the principal's name, or NULL. */
+const char *names_actor(const struct name_directory *names, const char *principal);
 /* Reads the principal's name from the store, which may be NULL. False: there is none. */
 bool names_find(const struct name_directory *names, const struct erasure_index *erasures,
                 const struct documents *store, const char *principal,

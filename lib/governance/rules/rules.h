@@ -139,6 +139,7 @@ enum rule {
     RULE_RECIPE_APPROVER = 139,
     RULE_RECIPE_INVALID = 140,
     RULE_RECIPE_OTHER = 141,
+    RULE_PERSON_REQUIRED = 142,
 };
 enum {
     RULES_MAX = 160, /* an upper bound on the count and on the numbers of built-in rules */

@@ -27,7 +27,7 @@ enum tally_err report_documents_learn(struct report_documents *documents,
     if (erasure_index_add(&documents->erasures, item->record.index, event) != TALLY_OK)
         return TALLY_E_NO_MEMORY;
     arena_reset(documents->scratch, 0);
-    return names_learn(&documents->names, event, documents->scratch);
+    return names_learn(&documents->names, event, item->record.index, documents->scratch);
 }
 
 void report_documents_list(const struct report_documents *documents,

@@ -191,6 +191,22 @@ enum tally_err review_documents_add(const struct review_source *source, struct j
                : work.err;
 }
 
+/* Learns the key revocations of the actor that recorded the principal's name. */
+static enum tally_err learn_revocations(const struct review_source *source,
+                                        const char *principal, struct name_directory *names)
+{
+    const char *actor = names_actor(names, principal);
+    struct history history;
+
+    if (actor == NULL || actor[0] == '\0') return TALLY_OK;
+    enum tally_err err = history_read(source->cluster, actor, EVENT_KEY_REVOKED, source->arena,
+                                      &history, source->diag);
+    for (uint32_t i = 0; err == TALLY_OK && i < history.count; i++)
+        err = names_learn(names, &history.events[i].event, history.events[i].index,
+                          source->arena);
+    return err;
+}
+
 static enum tally_err add_name(const struct review_source *source, const char *principal,
                                json_t *found)
 {
@@ -199,7 +215,9 @@ static enum tally_err add_name(const struct review_source *source, const char *p
     char name[NAMES_SIZE_MAX + 1];
 
     for (uint32_t i = 0; work.err == TALLY_OK && i < work.history.count; i++)
-        work.err = names_learn(&names, &work.history.events[i].event, source->arena);
+        work.err = names_learn(&names, &work.history.events[i].event,
+                               work.history.events[i].index, source->arena);
+    if (work.err == TALLY_OK) work.err = learn_revocations(source, principal, &names);
     if (work.err == TALLY_OK &&
         names_find(&names, &work.erasures, source->store, principal, name))
         (void)json_object_set_new(found, principal, json_string(name));

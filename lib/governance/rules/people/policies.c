@@ -212,6 +212,8 @@ enum tally_err policies_gather(struct govern *govern, const struct batch *batch,
     if (event->type == EVENT_POLICY_PUBLISHED) {
         err = gather_publish(govern, batch, event, facts);
     }
+    governed->machine_names = event->type == EVENT_PRINCIPAL_NAMED && event->actor[0] != '\0' &&
+                              facts->actor.kind != POLICY_ACTOR_HUMAN;
     if (err != TALLY_OK || policy->version == 0) return err;
     if (event->type == EVENT_ROLE_GRANTED) {
         governed->role_known = policy_role_bit(&policy->policy, event->role.role) != 0;
@@ -253,6 +255,7 @@ void policies_decide_publish(const struct decide_publish *publish, struct failur
 void policies_decide(const struct decide_governed *governed, struct failures *failures)
 {
     fail_if(failures, governed->too_many, RULE_FACTS_LIMIT);
+    fail_if(failures, governed->machine_names, RULE_PERSON_REQUIRED);
     if (governed->policy == NULL) return;
     fail_if(failures, governed->machine_alone, RULE_RESPONSIBILITY);
     fail_if(failures, governed->quorum_missing, RULE_QUORUM);

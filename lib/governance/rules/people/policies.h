@@ -35,6 +35,7 @@ struct decide_governed {
     const struct policy_view *view; /* valid, unless there are too many */
     bool too_many;                  /* more persons than a view holds */
     bool machine_alone;             /* a service or robot acts, without a person's signature */
+    bool machine_names;             /* a service or robot is the actor of principal.named */
     bool quorum_missing; /* it adds a policy administrator, without the required signatures */
     bool role_known;     /* role.granted: the policy names the role */
 };
