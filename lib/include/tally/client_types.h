@@ -488,7 +488,8 @@ struct tally_ask_result {
      * (docs/reference/rules.md). */
     bool slip;
     /* The facts behind a denial, such as a metric and its limit; "" if the failed rules are all
-     * that the node reports. */
+     * that the node reports. For an allowed event, the threshold that would make it a failed
+     * evaluation or a monitoring breach, or "". */
     const char *why;
 };
 

@@ -2,6 +2,7 @@
 #include "base/text/text.h"
 #include "crypto/hash.h"
 #include "governance/policy/policy_clauses.h"
+#include "governance/policy/policy_monitor.h"
 #include "governance/policy/policy_text.h"
 #include "governance/rules/govern.h"
 #include "governance/rules/precondition.h"
@@ -65,6 +66,32 @@ static const char *why_of(const struct decide_facts *facts,
     return (const char *)arena_copy(arena, text_bytes(joined)).data;
 }
 
+/* Tell whether a threshold makes an allowed event a failure or a breach. Returns "" if none
+ * does, and NULL if out of memory. */
+static const char *overruling_of(const struct event *event, const struct facts *facts,
+                                 struct arena *arena)
+{
+    const struct decide_governed *governed = &facts->facts.governed;
+    char joined[2048], missed[THRESHOLD_TEXT_SIZE];
+    struct text text = text_begin(joined, sizeof joined);
+    struct threshold_miss miss;
+
+    if (event->type == EVENT_EVALUATION_RECORDED && facts->recheck == RECHECK_MISSED)
+        text_put(
+            &text,
+            "this result misses a threshold of a current approval, so the ledger counts it "
+            "as a failed evaluation: %s",
+            facts->recheck_text);
+    else if (event->type == EVENT_MONITORING_REPORTED && governed->policy != NULL &&
+             policy_monitor(governed->policy, governed->view, &miss) == POLICY_REPORT_BREACH)
+        text_put(&text, "the ledger counts this report as a %s breach: %s",
+                 policy_word_text(POLICY_WORD_MONITORING, event->monitoring.kind),
+                 threshold_miss_text(&miss, missed));
+    else
+        return "";
+    return (const char *)arena_copy(arena, text_bytes(joined)).data;
+}
+
 static enum tally_err decide_now(struct govern *govern, const struct batch *batch,
                                  struct ledger_event_result *result,
                                  bool *ret_precondition_failure)
@@ -82,7 +109,8 @@ static enum tally_err decide_now(struct govern *govern, const struct batch *batc
     result->failed_rules = verdict->failed;
     result->failed_rules_count = verdict->failed_count;
     result->policy_version = govern->policy.version;
-    result->why = why_of(&facts->facts, verdict, arena);
+    result->why = verdict->allowed ? overruling_of(batch->events, facts, arena)
+                                   : why_of(&facts->facts, verdict, arena);
     if (result->why == NULL) return TALLY_E_NO_MEMORY;
     return precondition_failure_alone(&facts->facts, verdict, arena, ret_precondition_failure);
 }

@@ -218,6 +218,23 @@ START_TEST(a_base_keeps_its_licence_as_a_version)
 }
 END_TEST
 
+static const char *const later_licences[][2] = {
+    {"{licences: {data: [CC-BY-4.0, mit]}}", "yes"},
+    {"{licences: {data: [apache-2.0, cc-by-4.0, mit]}}", "yes"},
+    {"{licences: {data: [cc-by-4.0, mit-0]}}", "yes stricter_policy"},
+    {"{licences: {data: [cc-by-4.0, mit], base: [cc-by-4.0, mit]}}", "yes stricter_policy"},
+};
+
+START_TEST(fewer_licences_are_a_stricter_policy)
+{
+    require("{licences: {data: [cc-by-4.0, mit]}}");
+    team_register("m/1", "a", "--trained-on=holdout");
+    team_do("ops", PROMOTE "m/1");
+    require(later_licences[_i][0]);
+    team_answer("a", later_licences[_i][1]);
+}
+END_TEST
+
 /* ---- monitoring ---- */
 
 #define MONITOR "monitor --endpoint=e --from=-1h --report=report "
@@ -235,12 +252,14 @@ START_TEST(thresholds_overrule_the_outcome)
 {
     serve("events: [monitoring.reported], tiers: [low]");
     team_do("ops", MONITOR "--kind=drift --outcome=within --metrics=psi=0.21");
+    cli_must_say("drift breach: psi is 0.21, but must be at most 0.2");
     team_answer("a", "yes monitoring_breach");
     ck_assert_int_eq(cli_run("status --cluster=u"), 0);
     cli_must_print("drift breach: psi is 0.21, but must be at most 0.2");
     team_do("ops", MONITOR "--kind=drift --outcome=measured --metrics=other=0");
     team_answer("a", "yes monitoring_breach");
     team_do("ops", MONITOR "--kind=drift --outcome=measured --metrics=psi=0.2");
+    ck_assert_ptr_null(strstr(cli_run_err, "breach"));
     team_answer("a", "yes");
     team_do("ops", MONITOR "--kind=drift --outcome=breach --metrics=psi=0.1");
     team_answer("a", "yes monitoring_breach");
@@ -317,6 +336,8 @@ int main(void)
     tcase_add_test(all, another_name_does_not_change_a_licence);
     tcase_add_test(all, a_later_registration_only_fills_a_gap);
     tcase_add_test(all, a_base_keeps_its_licence_as_a_version);
+    tcase_add_loop_test(all, fewer_licences_are_a_stricter_policy, 0,
+                        sizeof later_licences / sizeof later_licences[0]);
     tcase_add_test(all, thresholds_overrule_the_outcome);
     tcase_add_test(all, a_report_that_nothing_judges_changes_nothing);
     suite_add_tcase(suite, all);

@@ -207,6 +207,7 @@ START_TEST(a_later_miss_is_a_failure)
     team_approve("m/1");
     publish("  - {id: 1100, permit: all}\n");
     evaluate("m/1", "passed", "auc=0.79");
+    cli_must_say("counts it as a failed evaluation: auc is 0.79, but must be at least 0.8");
     team_answer("a", "evaluation_failed");
     ck_assert_int_eq(cli_run("check --cluster=u --environment=production a"), 28);
     cli_must_print("auc is 0.79, but must be at least 0.8");
@@ -215,6 +216,7 @@ START_TEST(a_later_miss_is_a_failure)
     team_do("eve", EVALUATE "--version=m/1 --result=passed");
     team_answer("a", "evaluation_failed");
     evaluate("m/1", "measured", "auc=0.8");
+    ck_assert_ptr_null(strstr(cli_run_err, "failed"));
     team_answer("a", "yes");
     evaluate("m/1", "measured", "auc=0.1");
     const char *failure = last_event();
