@@ -70,8 +70,12 @@ static enum tally_err find_target(struct workflow_run *run, bool with_plain,
         find_add(&choice, &history.events[i]);
     }
     return find_choose(run, &choice, "target",
-                       "no matching event has commitments (which --commit records) or, from "
-                       "feature level 4 on, other documents, so there is nothing to erase",
+                       with_plain
+                           ? "no matching event has commitments (which --commit records) or "
+                             "other documents, so there is nothing to erase"
+                           : "no matching event has commitments (which --commit records), so "
+                             "there is nothing to erase; other documents can be erased from "
+                             "feature level 4 on, after 'tally cluster upgrade'",
                        ret_found);
 }
 
