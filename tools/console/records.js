@@ -14,7 +14,7 @@ function detail({ payload = {}, rules = [], allowed, reason }) {
   const words = [
     payload.category && word(payload.category),
     payload.suite,
-    payload.result && word(payload.result),
+    payload.result && `recorded as ${word(payload.result)}`,
     payload.role,
     payload.status && word(payload.status),
     payload.tier && `${word(payload.tier)} risk`,

@@ -28,8 +28,8 @@ function chooser(me) {
 const item = (kind, sign, text, ...more) =>
   h.li({ class: kind }, h.span({ class: 'sign', 'aria-hidden': 'true' }, sign), h.span(text, ...more));
 
-// Good, bad, or neither, such as a tier of risk.
-const JUDGED = { passed: ['done', '\u2713'], verified: ['done', '\u2713'], failed: ['against', '\u2715'] };
+// Good, bad, or neither, such as a tier of risk. A threshold can overrule 'passed', so it gets no tick.
+const JUDGED = { verified: ['done', '\u2713'], failed: ['against', '\u2715'] };
 
 // What the record of a result has to say; the verdicts of attestations have no words of their own there.
 function payloadOf({ kind, suite, result, metrics }) {
@@ -43,7 +43,7 @@ function result(found) {
   return item(
     kind,
     sign,
-    [h.b(found.kind), ' ', word(found.result ?? ''), metrics && `: ${metrics}`],
+    [h.b(found.kind), found.result === 'passed' ? ' recorded as ' : ' ', word(found.result ?? ''), metrics && `: ${metrics}`],
     ' ',
     h.span({ class: 'quiet' }, 'by ', person(found.by), ', ', ago(found.time)),
     ' ',

@@ -248,7 +248,7 @@ START_TEST(inbox)
     cli_as("approver", 0, "pending");
     cli_must_print("request    model/m/version/1 for production");
     cli_must_print("  base     base/b, fine");
-    cli_must_print("  result   quality s: passed, by principal/evaluator at ");
+    cli_must_print("  result   quality s: recorded as passed, by principal/evaluator at ");
     cli_must_print("; accuracy 0.93");
     cli_must_print("  result   oms: not-compared, by principal/author at ");
     cli_must_print("  in use   no other version");

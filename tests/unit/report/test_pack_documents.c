@@ -175,6 +175,7 @@ START_TEST(metrics_beside_thresholds)
     make("--subject=model/a/version/2");
     says("auc0.51at least 0.8: missed (rule good, for production)"
          "at most 0.01 below the version in use (rule good");
+    says("suite s, recorded as passed");
     says("loss1.5at most 1.5: met");
     says("f10.7none");
     says("recallnoneat least 0.5: not measured");

@@ -218,12 +218,50 @@ START_TEST(pack_tells_what_records_mean)
 }
 END_TEST
 
+/* The policy limits auc, and a/1 is live with a measured result that meets the limit. */
+static void go_live_measured(void)
+{
+    cli_run_write_text(
+        "own.yaml",
+        "name: test\nroles: [admin]\nrules:\n  - {id: 1100, permit: all}\n"
+        "  - {id: 1200, require: gate, events: [stage.transitioned], clauses: [\n"
+        "     {evidence: {kind: quality, metrics: [{name: auc, at_least: 0.8}]}}]}\n");
+    AS("admin", 0, "policy publish --policy=test --file=own.yaml --with=everyone");
+    cli_fleet_register("a/1", 1, "");
+    AS("evaluator", 0,
+       "evaluate --version=a/1 --tests=report --category=quality --suite=s "
+       "--metrics=auc=0.9");
+    cli_fleet_approve("a/1");
+    cli_fleet_deploy("a/1", "");
+}
+
+START_TEST(thresholds_decide_what_passed)
+{
+    static const char miss[] = "auc is 0.5, but must be at least 0.8";
+    const bool misses = _i == 1;
+
+    go_live_measured();
+    cli_fleet_register("c/1", 1, "");
+    if (misses) AS("evaluator", 0, EVALUATE "--category=quality --suite=s --metrics=auc=0.5");
+    cli_fleet_export();
+    (void)ask("overdue --max-age=36500d");
+    ck_assert_int_eq(strstr(cli_run_out, "did not pass") != NULL, misses);
+    ck_assert_int_eq(strstr(cli_run_out, miss) != NULL, misses);
+    (void)ask("bundle --subject=model/a/version/1");
+    ck_assert_int_eq(strstr(cli_run_out, miss) != NULL, misses);
+    (void)ask("bundle --subject=model/c/version/1"); /* the same weights */
+    ck_assert_int_eq(strstr(cli_run_out, miss) != NULL, misses);
+    ck_assert_ptr_null(strstr(cli_run_out, "RESULT_MEASURED"));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("report_fleet");
     TCase *all = tcase_create("all");
 
     tcase_add_checked_fixture(all, cli_fleet_open, teardown);
+    tcase_add_loop_test(all, thresholds_decide_what_passed, 0, 2);
     tcase_add_test(all, live_has_everything_that_is_serving);
     tcase_add_test(all, deadlines_pass_without_a_record);
     tcase_add_test(all, overdue_ages_each_suite);

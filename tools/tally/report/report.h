@@ -35,7 +35,8 @@ typedef enum tally_err report_item_fn(struct report *report, const struct replay
 
 struct report {
     struct cli *cli;
-    struct source *source; /* the log, while it is read */
+    struct source *source;        /* the log, while it is read */
+    struct ledger_replay *replay; /* during the kind's `state` */
     const struct report_kind *kind;
     struct arena *arena;
     struct spool rows; /* JSON objects with the kind's columns */

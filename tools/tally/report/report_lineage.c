@@ -6,6 +6,8 @@
 #include "base/assert.h"
 #include "cli/out.h"
 #include "crypto/hash.h"
+#include "report/bundle_part.h"
+#include "report/judgement.h"
 #include "report/report.h"
 
 static bool has(const json_t *map, const char *key)
@@ -274,12 +276,14 @@ static bool deploys(const struct report *report, const struct event *event)
     }
 }
 
-/* A failure of the same weights under another name also belongs to the version. */
-static bool is_failure(const struct event *event)
+/* A failure of the same weights under another name also belongs to the version. Only the state
+ * tells whether a result with metrics is one. */
+static bool may_fail(const struct event *event)
 {
     enum { RESULT_FAILED = 2 };
 
-    return event->type == EVENT_EVALUATION_RECORDED && event->judged.verdict == RESULT_FAILED;
+    return event->type == EVENT_EVALUATION_RECORDED &&
+           (event->judged.verdict == RESULT_FAILED || event->metrics.count > 0);
 }
 
 /* An incident.opened event names the affected subject in its `about` field. */
@@ -316,7 +320,7 @@ static enum tally_err bundle(struct report *report, const struct replay_item *it
     if (refers(report, event) || deploys(report, event)) {
         (void)snprintf(number, sizeof number, "%llu", (unsigned long long)item->record.index);
         err = put(report->maps[2], number, "");
-    } else if (!is_it && !is_input(event) && !is_failure(event) &&
+    } else if (!is_it && !is_input(event) && !may_fail(event) &&
                strcmp(event->subject, model) != 0 && !has(report->maps[1], event->subject)) {
         return TALLY_OK;
     }
@@ -334,52 +338,6 @@ static enum tally_err bundle(struct report *report, const struct replay_item *it
 static enum tally_err add_origin(struct report *report, const char *subject, const char *how)
 {
     return put(report->maps[1], subject, how);
-}
-
-/* Returns a human-readable category for a row. */
-static const char *part_of(const struct event *event)
-{
-    switch (event->type) {
-    case EVENT_EVALUATION_RECORDED:
-    case EVENT_EVALUATION_RETRACTED:
-    case EVENT_RISK_ASSESSED:
-        return "evaluation";
-    case EVENT_APPROVAL_REQUESTED:
-    case EVENT_APPROVAL_GRANTED:
-    case EVENT_APPROVAL_REJECTED:
-    case EVENT_APPROVAL_WITHDRAWN:
-    case EVENT_STAGE_TRANSITIONED:
-        return "approval";
-    case EVENT_ATTESTATION_ATTACHED:
-    case EVENT_ATTESTATION_RETRACTED:
-        return "attestation";
-    case EVENT_CORRECTION_RECORDED:
-        return "correction";
-    case EVENT_VERSION_REGISTERED:
-        return "registration";
-    default:
-        break;
-    }
-    switch (event_subject_kind(event->subject, NULL)) {
-    case SUBJECT_BASE:
-        return "base";
-    case SUBJECT_DATASET:
-        return "data";
-    case SUBJECT_CODE:
-        return "code";
-    case SUBJECT_RUN:
-        return "run";
-    case SUBJECT_MODEL:
-        return "model";
-    case SUBJECT_RECIPE:
-        return "approval";
-    case SUBJECT_INCIDENT:
-        return "incident";
-    case SUBJECT_ENDPOINT:
-        return "deployment";
-    default:
-        return "other";
-    }
 }
 
 /* Returns whether a kept event belongs to the bundle. */
@@ -411,10 +369,13 @@ static enum tally_err find_twins(struct report *report, const struct replay_item
 
 static enum tally_err find_failures(struct report *report, const struct replay_item *item)
 {
+    struct judgement judgement;
     char number[24];
 
-    if (!is_failure(&item->event) || !has(report->maps[0], item->event.subject))
-        return TALLY_OK;
+    if (!may_fail(&item->event) || !has(report->maps[0], item->event.subject)) return TALLY_OK;
+    const enum tally_err err =
+        judgement_of(report, &item->event, item->record.index, &judgement);
+    if (err != TALLY_OK || !judgement.adverse) return err;
     (void)snprintf(number, sizeof number, "%llu", (unsigned long long)item->record.index);
     return put(report->maps[2], number, "");
 }
@@ -453,9 +414,16 @@ static enum tally_err find_tests(struct report *report, const struct replay_item
 
 static enum tally_err bundle_row(struct report *report, const struct replay_item *item)
 {
-    json_t *row = report_event(report, item);
+    struct judgement judgement = {.miss = ""};
+    const enum tally_err err =
+        report_allowed(item)
+            ? judgement_of(report, &item->event, item->record.index, &judgement)
+            : TALLY_OK;
 
-    if (row != NULL) (void)json_object_set_new(row, "part", json_string(part_of(&item->event)));
+    if (err != TALLY_OK) return err;
+    json_t *row = report_event(report, item);
+    (void)json_object_set_new(row, "part", json_string(bundle_part(&item->event)));
+    (void)json_object_set_new(row, "missed_threshold", json_string(judgement.miss));
     return report_add(report, row);
 }
 
@@ -484,14 +452,16 @@ enum tally_err report_bundle_each(struct report *report, report_item_fn *visit)
     return err == TALLY_OK ? report_each_kept(report, visit_member) : err;
 }
 
-static enum tally_err bundle_end(struct report *report)
+static enum tally_err bundle_state(struct report *report, struct ledger_replay *replay)
 {
+    (void)replay;
     return report_bundle_each(report, bundle_row);
 }
 
-static const char *const bundle_columns[] = {REPORT_EVENT_COLUMNS, "part", NULL};
+static const char *const bundle_columns[] = {REPORT_EVENT_COLUMNS, "part", "missed_threshold",
+                                             NULL};
 const struct report_kind report_bundle = {.command = "report bundle",
                                           .columns = bundle_columns,
                                           .head = REPORT_EVENT_HEAD,
                                           .record = bundle,
-                                          .end = bundle_end};
+                                          .state = bundle_state};

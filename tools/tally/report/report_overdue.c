@@ -7,14 +7,13 @@
 #include "cli/out.h"
 #include "crypto/hash.h"
 #include "explain/delegations.h"
-#include "governance/rules/artifacts/registrations.h"
-#include "governance/state/content.h"
 #include "governance/state/delegation.h"
 #include "governance/state/terms.h"
+#include "report/judgement.h"
 #include "report/serving.h"
 
 enum { RESULT_PASSED = 1, MINUTE_MS = 60 * 1000 }; /* proto/event.proto */
-enum { NOTE_SIZE = LIMIT_SUBJECT_SIZE + 64, SERIES_SIZE = 2 * LIMIT_SUBJECT_SIZE + 128 };
+enum { NOTE_SIZE = LIMIT_SUBJECT_SIZE + 1024, SERIES_SIZE = 2 * LIMIT_SUBJECT_SIZE + 128 };
 
 /* A task with a due time. */
 struct duty {
@@ -32,7 +31,6 @@ enum { MARKS = 2, NEWEST = 3 };
 enum mark { RETRACTED = 'r', REVIEWED = 'v', ERASED = 'e', SERVING = 's', BREACH = 'b' };
 
 struct overdue {
-    struct ledger_replay *replay;
     struct history newest; /* the records in NEWEST */
 };
 
@@ -146,21 +144,15 @@ static bool series_of(const struct report *report, const struct event *event,
     return true;
 }
 
-/* Mark a monitoring report that is a breach which has not ended. The state knows that, because
- * the policy's thresholds can overrule the outcome in the report. */
+/* Mark a monitoring report that is a breach which has not ended. */
 static enum tally_err mark_breach(struct report *report, const struct replay_item *item)
 {
-    const struct overdue *overdue = report->state;
-    const struct entries *entries = replay_entries(overdue->replay, &report->refusal);
-    struct content content = {.first = ""};
-    struct hashes keys;
-    enum tally_err err =
-        registrations_keys_of(entries, &item->event.monitoring.manifest_root, &keys);
+    struct judgement judgement;
+    const enum tally_err err =
+        judgement_of(report, &item->event, item->record.index, &judgement);
 
-    if (err == TALLY_OK && keys.count > 0) err = content_get(entries, &keys.items[0], &content);
-    if (err != TALLY_OK || findings_at(&content.findings, item->record.index) == NULL)
-        return err;
-    return set_mark(report, BREACH, &item->event.hash);
+    return err == TALLY_OK && judgement.adverse ? set_mark(report, BREACH, &item->event.hash)
+                                                : err;
 }
 
 static enum tally_err note_newest(struct report *report, const struct replay_item *item)
@@ -184,7 +176,8 @@ static bool is_newest(struct report *report, const struct replay_item *item)
            report_number(json_object_get(report->maps[NEWEST], series)) == item->record.index;
 }
 
-/* Each suite whose newest result did not pass or is too old. A failure that the artifact's own
+/* Each suite whose newest result did not pass or is too old. A measured result counts unless
+ * the ledger made it a failure. A failure that the artifact's own
  * results do not show, such as one of its source, comes from the answer. */
 static enum tally_err check_evaluations(struct report *report,
                                         const struct report_target *target,
@@ -207,13 +200,20 @@ static enum tally_err check_evaluations(struct report *report,
         if (item->event.type != EVENT_EVALUATION_RECORDED ||
             !hash_equal(&item->event.judged.manifest_root, duty.root))
             continue;
-        const bool passed = item->event.judged.verdict == RESULT_PASSED;
+        const uint32_t typed = item->event.judged.verdict;
+        struct judgement judgement;
+
+        err = judgement_of(report, &item->event, item->index, &judgement);
+        if (err != TALLY_OK) return err;
+        const bool passed =
+            !judgement.adverse && (typed == RESULT_PASSED || typed == METRIC_MEASURED);
         all_passed = all_passed && passed;
         duty.event = &item->event.hash;
         duty.due_ms = item->time_ms + (passed ? report->max_age_ms : 0);
         duty.suite = item->event.judged.suite;
         (void)snprintf(note, sizeof note,
-                       "the newest evaluation of the suite '%s' did not pass", duty.suite);
+                       "the newest evaluation of the suite '%s' did not pass%s%s", duty.suite,
+                       judgement.miss[0] == '\0' ? "" : ": ", judgement.miss);
         duty.note = passed ? "the newest evaluation is too old" : note;
         if (!passed || report_moment(report) > duty.due_ms) err = add_duty(report, &duty);
     }
@@ -413,9 +413,9 @@ static enum tally_err check_kept(struct report *report, const struct replay_item
 {
     switch (item->event.type) {
     case EVENT_STAGE_TRANSITIONED:
-        return check_approval(report, ((struct overdue *)report->state)->replay, item);
+        return check_approval(report, report->replay, item);
     case EVENT_DELEGATION_GRANTED:
-        return check_delegation(report, ((struct overdue *)report->state)->replay, item);
+        return check_delegation(report, report->replay, item);
     case EVENT_BREAKGLASS_OPENED:
         return check_review(report, &item->event);
     case EVENT_ERASURE_REQUESTED:
@@ -430,7 +430,6 @@ static enum tally_err overdue_state(struct report *report, struct ledger_replay 
     struct overdue *overdue = arena_alloc(report->arena, sizeof *overdue);
 
     if (overdue == NULL) return TALLY_E_NO_MEMORY;
-    overdue->replay = replay;
     report->state = overdue;
     enum tally_err err = report_serving_visit(report, replay, mark_serving);
 

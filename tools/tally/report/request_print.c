@@ -27,12 +27,15 @@ static void print_result(struct cli *cli, const json_t *result, bool has_table)
 {
     const json_t *metrics = has_table ? NULL : json_object_get(result, "metrics"),
                  *value = NULL;
+    /* A threshold can overrule this verdict. */
+    const bool is_typed_pass = strcmp(out_text_in(result, "result"), "passed") == 0;
     const char *name = NULL;
     char line[LINE_SIZE];
     size_t at = (size_t)snprintf(
-        line, sizeof line, "%s%s%s: %s, by %s at %s", out_text_in(result, "kind"),
+        line, sizeof line, "%s%s%s: %s%s, by %s at %s", out_text_in(result, "kind"),
         out_text_in(result, "suite")[0] == '\0' ? "" : " ", out_text_in(result, "suite"),
-        out_text_in(result, "result"), out_text_in(result, "by"), out_text_in(result, "time"));
+        is_typed_pass ? "recorded as " : "", out_text_in(result, "result"),
+        out_text_in(result, "by"), out_text_in(result, "time"));
 
     json_object_foreach((json_t *)metrics, name, value)
     {

@@ -27,6 +27,7 @@ static enum tally_err take_state(void *context, struct ledger_replay *replay)
 {
     struct report *report = context;
 
+    report->replay = replay;
     return report->kind->state == NULL ? TALLY_OK : report->kind->state(report, replay);
 }
 

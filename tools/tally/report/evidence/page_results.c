@@ -309,7 +309,8 @@ enum tally_err page_results(struct page *page)
         (void)fputs(
             "<p class=hint>The thresholds are those at the newest request or approval in "
             "each environment, for the risk tier that these records give. A rule can "
-            "have further conditions, such as who ran the test.</p>\n",
+            "have further conditions, such as who ran the test. A result that misses a "
+            "threshold fails that rule, even if it was recorded as passed.</p>\n",
             page->to);
     (void)fputs("</section>\n", page->to);
     free(results.item);
