@@ -244,6 +244,9 @@ class Model(Evidence):
         def shorter(new: int, old: int) -> bool:
             return new > 0 and (old == 0 or new < old)
 
+        def narrower(new: tuple[str, ...], old: tuple[str, ...]) -> bool:
+            return bool(new) and not (old and set(map(str.lower, old)) <= set(map(str.lower, new)))
+
         if approval.record.step.other:  # it is automatic
             more_votes = not 0 < now.recipe_votes <= then.recipe_votes
         else:
@@ -252,6 +255,8 @@ class Model(Evidence):
             more_votes
             or now.independent != then.independent
             or not all(any(is_as_strict(old, new) for old in approval.kept) for new in now.quality)
+            or narrower(now.base_licences, then.base_licences)
+            or narrower(now.data_licences, then.data_licences)
             or shorter(now.max_age[tier], then.max_age[tier])
             or shorter(now.valid_for[tier], then.valid_for[tier])
         ):
