@@ -348,12 +348,24 @@ static enum tally_err take_evaluation_file(struct report *report)
     return err;
 }
 
+/* A released node would only report that such an event is malformed. */
+static enum tally_err check_typed_level(struct workflow_run *run, const char *field)
+{
+    const char *verdict = json_string_value(json_object_get(run->payload, field));
+
+    if (workflow_has(run, "tool")) return find_require_level(run, LEVEL_ELIGIBILITY, "--tool");
+    return verdict != NULL && workflow_ends(verdict, "_MEASURED")
+               ? find_require_level(run, LEVEL_ELIGIBILITY, "the verdict 'measured'")
+               : TALLY_OK;
+}
+
 enum tally_err take_evaluation(struct workflow_run *run)
 {
     struct report report = report_of(run, "result", "RESULT_FAILED RESULT_INCONCLUSIVE",
                                      "--result=failed or --result=inconclusive");
-    enum tally_err err = report.path == NULL ? TALLY_OK : take_evaluation_file(&report);
+    enum tally_err err = check_typed_level(run, "result");
 
+    if (err == TALLY_OK && report.path != NULL) err = take_evaluation_file(&report);
     if (err == TALLY_OK && !workflow_has(run, "suite")) err = missing(&report, "suite");
     if (err == TALLY_OK && !workflow_has(run, "suite_digest")) err = missing(&report, "tests");
     if (err == TALLY_OK) err = default_verdict(&report, "result", "RESULT_MEASURED");
@@ -400,8 +412,9 @@ enum tally_err take_monitoring(struct workflow_run *run)
 {
     struct report report =
         report_of(run, "outcome", "MONITORING_OUTCOME_BREACH", "--outcome=breach");
-    enum tally_err err = take_version(run);
+    enum tally_err err = check_typed_level(run, "outcome");
 
+    if (err == TALLY_OK) err = take_version(run);
     if (err == TALLY_OK && !workflow_has(run, "metrics")) err = take_monitoring_file(&report);
     if (err == TALLY_OK)
         err = default_verdict(&report, "outcome", "MONITORING_OUTCOME_MEASURED");

@@ -133,6 +133,9 @@ START_TEST(level_3_refuses_what_is_new)
         write_policy(row->rule);
         (void)expect(row->who, row->line, "",
                      row->command == WORKS ? NULL : "tally cluster upgrade");
+        /* The client must explain a measurement, because a released node cannot. */
+        if (strstr(row->line, EVALUATE) != NULL || strstr(row->line, MONITOR) != NULL)
+            ck_assert_msg(strstr(cli_run_err, "malformed") == NULL, "%s", cli_run_err);
         if (drafts[i] == NULL) continue;
         cli_run_write_text("draft.json", drafts[i]);
         ck_assert_int_eq(expect(row->who, "append", "draft.json",
