@@ -223,11 +223,11 @@ static enum tally_err write_text(const char *directory, const char *name, const 
 static enum tally_err write_sample(const struct sample *sample, const char *directory,
                                    struct tally_diag *diag)
 {
-    char path[PATH_MAX];
+    char path[PATH_MAX], config[NAME_MAX];
     enum tally_err err = make_folder(directory, sample->folder, diag);
 
-    (void)snprintf(path, sizeof path, "%s/%s", sample->folder, sample->config_file);
-    if (err == TALLY_OK) err = write_text(directory, path, sample->config, diag);
+    (void)snprintf(config, sizeof config, "%s/%s", sample->folder, sample->config_file);
+    if (err == TALLY_OK) err = write_text(directory, config, sample->config, diag);
     if (err != TALLY_OK) return err;
     (void)snprintf(path, sizeof path, "%s/%s/%s", directory, sample->folder,
                    sample->weights_file);
