@@ -485,3 +485,15 @@ enum tally_err client_perform(struct tally_client *client, const struct rpc_requ
     buffer_release(call.bytes);
     return err;
 }
+
+void client_leader(const struct tally_client *client, char ret_url[LIMIT_URL_SIZE + 1])
+{
+    (void)snprintf(ret_url, LIMIT_URL_SIZE + 1, "%s",
+                   client->leader_url[0] != '\0' ? client->leader_url
+                                                 : reach_url(client->reach));
+}
+
+void client_prefer(struct tally_client *client, const char *url)
+{
+    (void)snprintf(client->leader_url, sizeof client->leader_url, "%s", url);
+}

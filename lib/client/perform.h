@@ -6,6 +6,7 @@
 #include <tally/client.h>
 #include <tally/err.h>
 
+#include "base/limits.h"
 #include "client/rpc.h"
 
 /* The result of a call. The public structure is a member of `response`, and everything is
@@ -26,5 +27,9 @@ TALLY_NODISCARD enum tally_err client_perform(struct tally_client *client,
 /* Returns the longest time that one attempt waits for a response: a quarter of the client's
  * timeout, but at least one second. */
 uint32_t client_attempt_ms(const struct tally_client *client);
+/* Copies the URL of the leader, as far as the client knows it from its last append. */
+void client_leader(const struct tally_client *client, char ret_url[LIMIT_URL_SIZE + 1]);
+/* Makes later calls go to this node as soon as it is connected. "" has no effect. */
+void client_prefer(struct tally_client *client, const char *url);
 
 #endif

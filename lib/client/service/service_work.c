@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "base/os/clock.h"
+#include "client/perform.h"
 #include "client/service/service_internal.h"
 #include "client/sign_batch.h"
 #include "crypto/hash.h"
@@ -226,6 +227,7 @@ static bool send_outgoing(struct tally_service *service, struct outgoing_batch *
         buffer_release(part.batch);
         part.batch = NULL;
     }
+    client_leader(service->sender, outgoing->leader_url);
     if (!over) outgoing_end(service, outgoing, TALLY_E_TIMEOUT, &diag);
     return over;
 }
@@ -415,6 +417,7 @@ static bool prove_outgoing(struct tally_service *service, struct outgoing_batch 
         return false;
     }
     service->plain = false; /* the leader may have changed */
+    client_prefer(service->prover, outgoing->leader_url);
     while (outgoing->first != NULL) {
         struct queued_event *queued = outgoing->first;
         struct tally_diag diag = {""};
