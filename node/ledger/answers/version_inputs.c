@@ -53,7 +53,7 @@ enum tally_err version_inputs_put(const struct entries *entries, const char *ver
                                   struct tally_approvals_result *result)
 {
     struct registration registration;
-    struct provenance provenance;
+    struct provenance provenance = {.count = 0};
     enum tally_err err = registration_get(entries, version, &registration);
 
     if (err == TALLY_OK) err = provenance_read(entries, version, &registration, &provenance);

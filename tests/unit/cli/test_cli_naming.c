@@ -1,6 +1,7 @@
 /* Goal: only people record names, and a name that an attacker may have recorded is not shown.
  * Method: commands against a ledger in memory; 'tally pending' and a report must agree. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "support/check_main.h"
@@ -41,11 +42,11 @@ static const struct {
 
 START_TEST(a_compromised_key_names_nobody)
 {
-    unsigned long long index = 0;
-
     add_admin("human");
     AS("new", 0, NAME);
-    ck_assert_int_eq(sscanf(strstr(cli_run_out, "record "), "record %llu", &index), 1);
+    const unsigned long long index =
+        strtoull(strstr(cli_run_out, "record ") + strlen("record "), NULL, 10);
+
     cli_fleet_register("a/1", 1, "");
     AS("author", 0, "request --version=a/1 --environment=production");
     if (!cases[_i].compromised)

@@ -91,7 +91,7 @@ void request_metrics_print(struct cli *cli, const json_t *row)
     static const struct cells heading = {{"TEST", "METRIC", "VALUE", "IN USE", "THRESHOLD"}};
     const json_t *metrics = json_object_get(row, "metrics"), *metric = NULL;
     const json_int_t omitted = json_integer_value(json_object_get(row, "metrics_omitted"));
-    struct cells cells;
+    struct cells cells = {{""}};
     size_t widths[COLUMNS], i = 0;
 
     if (json_array_size(metrics) == 0) return;

@@ -73,7 +73,7 @@ static enum tally_err by_approval(struct work *work, const char *version,
                                   struct bytes environment)
 {
     const struct entries *entries = &work->govern->entries;
-    struct subject_state state;
+    struct subject_state state = {.ended = false};
     struct terms terms;
     bool found;
     enum tally_err err = terms_get(entries, version, environment, &terms);

@@ -267,7 +267,7 @@ static enum tally_err check_version(struct match *match, const struct decide_gov
 {
     const char *version = match->event->subject, *model = version + strlen("model/");
     struct registration registration;
-    struct concerns concerns;
+    struct concerns concerns = {.count = 0};
     enum tally_err err = registration_get(match->entries, version, &registration);
 
     (void)snprintf(match->model, sizeof match->model, "%.*s", (int)strcspn(model, "/"), model);

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "base/assert.h"
 #include "cli/out.h"
 #include "crypto/hash.h"
 #include "formats/event/erasure_index.h"
@@ -64,6 +65,7 @@ static enum tally_err add_document(struct listing *listing, uint32_t position,
         listing->items = grown;
     }
     const json_t *first = json_object_get(listing->first, pack_document_stem(&from->id, stem));
+    ASSERT(first == NULL || json_integer_value(first) < listing->count);
     struct pack_document document = {
         .position = position,
         .role = (const char *)arena_copy(arena, text_bytes(from->role)).data,
