@@ -5,7 +5,7 @@
 #include "base/os/clock.h"
 #include "client/perform.h"
 #include "client/rpc.h"
-#include "crypto/sign.h"
+#include "crypto/signer.h"
 
 enum tally_err tally_client_append(struct tally_client *client, const uint8_t *batch,
                                    size_t batch_size, enum tally_ack ack,
@@ -197,23 +197,36 @@ enum tally_err tally_client_ask(struct tally_client *client, const uint8_t *even
 enum tally_err tally_client_transfer(struct tally_client *client, uint32_t member,
                                      const uint8_t seed[32], struct tally_diag *diag)
 {
+    struct sign_key key;
+    enum tally_err err = sign_init();
+
+    if (err != TALLY_OK) return err;
+    sign_keypair_from_seed(seed, &key);
+    const struct tally_signer signer = signer_of_pair(&key);
+    err = tally_client_transfer_by(client, member, &signer, diag);
+    sign_key_wipe(&key);
+    return err;
+}
+
+enum tally_err tally_client_transfer_by(struct tally_client *client, uint32_t member,
+                                        const struct tally_signer *signer,
+                                        struct tally_diag *diag)
+{
     struct rpc_request request = {.kind = RPC_TRANSFER, .transfer = {.member = member}};
     const struct tally_status_result *status = NULL;
     char text[RPC_TRANSFER_TEXT_MAX];
     struct result *result = NULL;
-    struct sign_key key;
     enum tally_err err = sign_init();
 
     if (err == TALLY_OK) err = tally_client_status(client, &status, diag);
     if (err != TALLY_OK) return err;
     request.transfer.time_ms = clock_wall_ms();
-    sign_keypair_from_seed(seed, &key);
-    memcpy(request.transfer.public_key, key.public_key, sizeof request.transfer.public_key);
-    sign_detached(&key, text,
-                  rpc_transfer_text(status->origin, member, request.transfer.time_ms, text),
-                  request.transfer.signature);
-    sign_key_wipe(&key);
+    memcpy(request.transfer.public_key, signer->public_key, sizeof request.transfer.public_key);
+    const size_t size =
+        rpc_transfer_text(status->origin, member, request.transfer.time_ms, text);
     tally_client_result_free(status);
+    err = signer_sign(signer, bytes_of(text, size), request.transfer.signature, diag);
+    if (err != TALLY_OK) return err;
     err = client_perform(client, &request, 0, &result, diag);
     if (err == TALLY_OK) tally_client_result_free(&result->response.status);
     return err;

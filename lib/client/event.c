@@ -14,40 +14,23 @@
 
 /* ---- signers ------------------------------------------------------------------------- */
 
-static enum tally_err sign_by_file(void *context, const uint8_t *message, size_t size,
-                                   uint8_t ret_signature[64], struct tally_diag *diag)
-{
-    const struct user_key *key = context;
-
-    (void)diag;
-    sign_detached(&key->key, message, size, ret_signature);
-    return TALLY_OK;
-}
-
 enum tally_err tally_signer_open(const char *key_file, struct tally_signer *ret_signer,
                                  struct tally_diag *diag)
 {
-    struct user_key *key = calloc(1, sizeof *key);
-    enum tally_err err = key == NULL ? TALLY_E_NO_MEMORY : sign_init();
+    struct user_key key;
+    enum tally_err err = sign_init();
 
-    if (err == TALLY_OK) err = keyfile_user_load(key_file, key, diag);
-    if (err != TALLY_OK) {
-        free(key);
-        return err;
-    }
-    *ret_signer = (struct tally_signer){.name = key->name,
-                                        .public_key = key->key.public_key,
-                                        .sign = sign_by_file,
-                                        .context = key};
-    return TALLY_OK;
+    if (err == TALLY_OK) err = keyfile_user_load(key_file, &key, diag);
+    if (err == TALLY_OK) *ret_signer = key.signer;
+    return err;
 }
 
 void tally_signer_close(struct tally_signer *signer)
 {
-    if (signer->sign != sign_by_file) return;
-    keyfile_user_wipe(signer->context);
-    free(signer->context);
-    *signer = (struct tally_signer){0};
+    struct user_key key = {.signer = *signer};
+
+    keyfile_user_wipe(&key);
+    *signer = key.signer;
 }
 
 /* ---- batches ------------------------------------------------------------------------- */

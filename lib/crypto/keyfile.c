@@ -233,6 +233,22 @@ enum tally_err keyfile_user_create(const char *path, const char *name, struct ta
     return err;
 }
 
+/* The context of a loaded key's signer. */
+struct source {
+    char name[LIMIT_NAME_SIZE + 1];
+    struct sign_key pair;
+};
+
+static enum tally_err sign_by_source(void *context, const uint8_t *message, size_t size,
+                                     uint8_t ret_signature[64], struct tally_diag *diag)
+{
+    const struct source *source = context;
+
+    (void)diag;
+    sign_detached(&source->pair, message, size, ret_signature);
+    return TALLY_OK;
+}
+
 enum tally_err keyfile_user_load(const char *path, struct user_key *ret_key,
                                  struct tally_diag *diag)
 {
@@ -247,13 +263,20 @@ enum tally_err keyfile_user_load(const char *path, struct user_key *ret_key,
                           take_hex(&text, "seed", seed) && text.at == text.size;
         err = good ? TALLY_OK : bad_text(path, "user's secret key file", diag);
     }
+    struct source *source = err == TALLY_OK ? calloc(1, sizeof *source) : NULL;
+    if (err == TALLY_OK && source == NULL) err = TALLY_E_NO_MEMORY;
     if (err == TALLY_OK) {
-        sign_keypair_from_seed(seed, &key.key);
+        sign_keypair_from_seed(seed, &source->pair);
+        memcpy(source->name, key.name, sizeof key.name);
+        memcpy(key.public_key, source->pair.public_key, sizeof key.public_key);
+        key.signer = (struct tally_signer){.name = source->name,
+                                           .public_key = source->pair.public_key,
+                                           .sign = sign_by_source,
+                                           .context = source};
         *ret_key = key;
     }
     secret_wipe(seed, sizeof seed);
     secret_wipe(&text, sizeof text);
-    keyfile_user_wipe(&key);
     return err;
 }
 
@@ -274,7 +297,10 @@ enum tally_err keyfile_user_public_load(const char *path, struct vkey *ret_vkey,
 
 void keyfile_user_wipe(struct user_key *key)
 {
-    secret_wipe(key, sizeof *key);
+    if (key->signer.sign != sign_by_source) return;
+    secret_wipe(key->signer.context, sizeof(struct source));
+    free(key->signer.context);
+    *key = (struct user_key){.name = ""};
 }
 
 /* ---- nodes --------------------------------------------------------------------------- */

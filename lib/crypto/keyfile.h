@@ -15,11 +15,15 @@
 #include "crypto/vkey.h"
 #include <stdint.h>
 #include <tally/err.h>
+#include <tally/event.h>
 
-/* A person's or a program's key, with which it signs events. Secret: wipe it. */
+/* A person's or a program's key, with which it signs events. */
 struct user_key {
     char name[LIMIT_NAME_SIZE + 1];
-    struct sign_key key;
+    uint8_t public_key[SIGN_PUBLIC_BYTES];
+    /* Signs with the key; see crypto/signer.h. The signer and its copies stay valid until
+     * keyfile_user_wipe(), even if this struct is moved. */
+    struct tally_signer signer;
 };
 
 /* The keys of a node, all made from one seed. Secret: wipe them. */
@@ -75,6 +79,7 @@ void keyfile_node_derive(const char *name, uint64_t incarnation,
                          const uint8_t seed[SIGN_SEED_BYTES], struct node_keys *ret_keys);
 void keyfile_node_public(const struct node_keys *keys, struct node_public *ret_public);
 
+/* Wipes and frees what keyfile_user_load() allocated. A zeroed struct is accepted. */
 void keyfile_user_wipe(struct user_key *key);
 void keyfile_node_wipe(struct node_keys *keys);
 

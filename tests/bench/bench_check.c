@@ -98,7 +98,9 @@ static struct bytes make_batch(uint32_t count, struct arena *arena)
         event_id_make(clock_wall_ms(), random[i], copy + id_offset);
         events[i] = bytes_of(copy, event.size);
     }
-    batch_sign(events, count, &ledger_id, MEANING_AUTHOR, &key.key, &signer);
+    struct tally_diag diag = {""};
+    must(batch_sign_by(events, count, &ledger_id, MEANING_AUTHOR, &key.signer, &signer, &diag),
+         &diag);
     if (load == FORGED) signer.signature[40] ^= 1;
     return batch_encode(events, count, &signer, 1, arena);
 }

@@ -123,8 +123,8 @@ static void seal_genesis(struct driver *driver, char *request)
         principals[spec.principals_count++] = principal_of(driver, driver_word(&request));
     driver_must(driver, genesis_new(&spec, arena, &file, diag));
     driver_must(driver, genesis_decode(file, arena, genesis, diag));
-    driver_must(driver,
-                genesis_sign(genesis, &fixture->root, arena, &fixture->genesis_file, diag));
+    driver_must(driver, genesis_sign(genesis, SIGNER_OF_PAIR(&fixture->root), arena,
+                                     &fixture->genesis_file, diag));
     driver_must(driver, genesis_decode(fixture->genesis_file, arena, genesis, diag));
     driver_must(driver, genesis_seal(genesis, arena, &record, &fixture->ledger_id,
                                      &fixture->genesis_block, diag));

@@ -41,8 +41,10 @@ static void try_key(int kind, const char *path)
         ASSERT(strlen(vkey.name) <= LIMIT_KEY_NAME_SIZE);
     if (kind == 1 && keyfile_node_public_load(path, &public, &diag) == TALLY_OK)
         ASSERT(keyfile_name_valid(public.name) && public.incarnation != 0);
-    if (kind == 2 && keyfile_user_load(path, &user, &diag) == TALLY_OK)
+    if (kind == 2 && keyfile_user_load(path, &user, &diag) == TALLY_OK) {
         ASSERT(keyfile_name_valid(user.name));
+        keyfile_user_wipe(&user);
+    }
     if (kind == 3 && keyfile_node_load(path, &node, &diag) == TALLY_OK)
         ASSERT(keyfile_name_valid(node.name) && node.incarnation != 0);
 }

@@ -104,7 +104,8 @@ struct bytes words_signed_by(struct bytes file, uint32_t root)
     const struct genesis genesis = words_decoded(file);
     struct bytes ret_file = {0};
 
-    ck_assert_int_eq(genesis_sign(&genesis, &words.roots[root], words.arena, &ret_file, NULL),
+    ck_assert_int_eq(genesis_sign(&genesis, SIGNER_OF_PAIR(&words.roots[root]), words.arena,
+                                  &ret_file, NULL),
                      TALLY_OK);
     return ret_file;
 }

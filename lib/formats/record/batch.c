@@ -214,13 +214,12 @@ void batch_if_signed(const struct event *event, struct batch_signer *signers,
                                 .signers_count = event->signers_count};
 }
 
-void batch_sign(const struct bytes *events, uint32_t events_count,
-                const struct tally_hash *ledger_id, uint8_t meaning, const struct sign_key *key,
-                struct batch_signer *ret_signer)
+static void message_of_events(const struct bytes *events, uint32_t events_count,
+                              const struct tally_hash *ledger_id, uint8_t meaning,
+                              uint8_t message[BATCH_MESSAGE_BYTES])
 {
     struct merkle_frontier frontier = {0};
     struct tally_hash hashes[HASH_TOGETHER], root;
-    uint8_t message[BATCH_MESSAGE_BYTES];
 
     ASSERT(events_count >= 1 && events_count <= LIMIT_BLOCK_EVENTS);
     for (uint32_t at = 0; at < events_count; at += HASH_TOGETHER) {
@@ -232,10 +231,31 @@ void batch_sign(const struct bytes *events, uint32_t events_count,
     }
     merkle_frontier_root(&frontier, &root);
     batch_message(ledger_id, meaning, events_count, &root, message);
+}
+
+enum tally_err batch_sign_by(const struct bytes *events, uint32_t events_count,
+                             const struct tally_hash *ledger_id, uint8_t meaning,
+                             const struct tally_signer *key, struct batch_signer *ret_signer,
+                             struct tally_diag *diag)
+{
+    uint8_t message[BATCH_MESSAGE_BYTES];
+
+    message_of_events(events, events_count, ledger_id, meaning, message);
     memcpy(ret_signer->public_key, key->public_key, SIGN_PUBLIC_BYTES);
     sign_key_id(key->public_key, &ret_signer->key_id);
     ret_signer->meaning = meaning;
-    sign_detached(key, message, sizeof message, ret_signer->signature);
+    return key->sign(key->context, message, sizeof message, ret_signer->signature, diag);
+}
+
+void batch_sign(const struct bytes *events, uint32_t events_count,
+                const struct tally_hash *ledger_id, uint8_t meaning, const struct sign_key *key,
+                struct batch_signer *ret_signer)
+{
+    const struct tally_signer signer = signer_of_pair(key);
+    const enum tally_err err =
+        batch_sign_by(events, events_count, ledger_id, meaning, &signer, ret_signer, NULL);
+
+    ASSERT(err == TALLY_OK);
 }
 
 struct bytes batch_encode(const struct bytes *events, uint32_t events_count,

@@ -12,7 +12,7 @@
 
 #include "base/arena.h"
 #include "base/bytes.h"
-#include "crypto/sign.h"
+#include "crypto/signer.h"
 #include "formats/event/event.h"
 
 struct batch_signer {
@@ -85,7 +85,14 @@ void batch_if_signed(const struct event *event, struct batch_signer *signers,
 /* Map an error of batch_decode(), batch_verify() or event_decode() to a fault. */
 enum batch_fault batch_fault(enum tally_err err);
 
-/* Sign events that form a batch: fills key, key id, meaning and signature. */
+/* Sign events that form a batch: fills key, key id, meaning and signature. Errors: those of the
+ * signer's callback. */
+TALLY_NODISCARD enum tally_err batch_sign_by(const struct bytes *events, uint32_t events_count,
+                                             const struct tally_hash *ledger_id,
+                                             uint8_t meaning, const struct tally_signer *key,
+                                             struct batch_signer *ret_signer,
+                                             struct tally_diag *diag);
+/* The same with a key pair in memory. */
 void batch_sign(const struct bytes *events, uint32_t events_count,
                 const struct tally_hash *ledger_id, uint8_t meaning, const struct sign_key *key,
                 struct batch_signer *ret_signer);

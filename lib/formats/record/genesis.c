@@ -360,7 +360,7 @@ enum tally_err genesis_decode(struct bytes file, struct arena *arena,
     return err;
 }
 
-enum tally_err genesis_sign(const struct genesis *genesis, const struct sign_key *root_key,
+enum tally_err genesis_sign(const struct genesis *genesis, const struct tally_signer *root_key,
                             struct arena *arena, struct bytes *ret_file,
                             struct tally_diag *diag)
 {
@@ -378,7 +378,9 @@ enum tally_err genesis_sign(const struct genesis *genesis, const struct sign_key
         tally_diag_set(diag, "this key is not one of the root keys");
         return TALLY_E_SIGNERS;
     }
-    batch_sign(&genesis->event_bytes, 1, &no_ledger, MEANING_AUTHOR, root_key, &own);
+    const enum tally_err err = batch_sign_by(&genesis->event_bytes, 1, &no_ledger,
+                                             MEANING_AUTHOR, root_key, &own, diag);
+    if (err != TALLY_OK) return err;
     for (uint32_t i = 0; i < genesis->signers_count; i++) {
         const int order = memcmp(own.key_id.bytes, genesis->signers[i].key_id.bytes, 32);
 

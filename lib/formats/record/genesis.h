@@ -58,9 +58,9 @@ TALLY_NODISCARD enum tally_err genesis_decode(struct bytes file, struct arena *a
                                               struct genesis *ret_genesis,
                                               struct tally_diag *diag);
 /* Add one root key's signature. Errors: TALLY_E_SIGNERS (no root key), TALLY_E_CONFLICT (it
- * signed already), TALLY_E_NO_MEMORY. */
+ * signed already), TALLY_E_NO_MEMORY, and those of the signer. */
 TALLY_NODISCARD enum tally_err genesis_sign(const struct genesis *genesis,
-                                            const struct sign_key *root_key,
+                                            const struct tally_signer *root_key,
                                             struct arena *arena, struct bytes *ret_file,
                                             struct tally_diag *diag);
 /* List the root keys that have not signed, as indexes into event.genesis.root_keys, and return

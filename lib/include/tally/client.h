@@ -158,6 +158,14 @@ TALLY_API TALLY_NODISCARD enum tally_err tally_client_transfer(struct tally_clie
                                                                const uint8_t seed[32],
                                                                struct tally_diag *diag);
 
+struct tally_signer;
+
+/* Works like tally_client_transfer() with an Ed25519 signer (tally/event.h) instead of a seed.
+ * It can also return the errors of the signer's callback. */
+TALLY_API TALLY_NODISCARD enum tally_err
+tally_client_transfer_by(struct tally_client *client, uint32_t member,
+                         const struct tally_signer *signer, struct tally_diag *diag);
+
 /* Looks up a key by its id. Returns TALLY_E_UNKNOWN_KEY if the key is not enrolled. */
 TALLY_API TALLY_NODISCARD enum tally_err
 tally_client_key(struct tally_client *client, const uint8_t key_id[32],

@@ -155,7 +155,8 @@ void fixture_open_level(struct fixture *ret_fixture, uint32_t members_count,
 
     must(genesis_new(&spec, fixture->arena, &unsigned_file, &diag), &diag);
     must(genesis_decode(unsigned_file, fixture->arena, genesis, &diag), &diag);
-    must(genesis_sign(genesis, &fixture->root, fixture->arena, &fixture->genesis_file, &diag),
+    must(genesis_sign(genesis, SIGNER_OF_PAIR(&fixture->root), fixture->arena,
+                      &fixture->genesis_file, &diag),
          &diag);
     must(genesis_decode(fixture->genesis_file, fixture->arena, genesis, &diag), &diag);
     must(genesis_seal(genesis, fixture->arena, &record, &fixture->ledger_id,

@@ -38,7 +38,7 @@ static void must(enum tally_err err)
 
 static struct sample make_sample(const char *json, struct arena *arena)
 {
-    const struct tally_signer signer = {.name = key.name, .public_key = key.key.public_key};
+    const struct tally_signer signer = {.name = key.name, .public_key = key.public_key};
     const struct draft_fill fill = {.ledger_id = &ledger_id,
                                     .signers = &signer,
                                     .signers_count = 1,
@@ -84,7 +84,7 @@ static void append(struct tally_client *client, const struct bytes *events, uint
     struct batch_signer signer;
     enum tally_err err;
 
-    batch_sign(events, count, &ledger_id, MEANING_AUTHOR, &key.key, &signer);
+    must(batch_sign_by(events, count, &ledger_id, MEANING_AUTHOR, &key.signer, &signer, NULL));
     const struct bytes batch = batch_encode(events, count, &signer, 1, arena);
 
     do

@@ -44,7 +44,9 @@ static struct bytes make_batch(const struct steady *steady, struct arena *arena)
     memcpy(copy, steady->event.data, steady->event.size);
     event_id_make(clock_wall_ms(), random, copy + steady->id_offset);
     const struct bytes event = bytes_of(copy, steady->event.size);
-    batch_sign(&event, 1, &steady->ledger_id, MEANING_AUTHOR, &steady->key.key, &signer);
+    if (batch_sign_by(&event, 1, &steady->ledger_id, MEANING_AUTHOR, &steady->key.signer,
+                      &signer, NULL) != TALLY_OK)
+        abort();
     return batch_encode(&event, 1, &signer, 1, arena);
 }
 

@@ -33,7 +33,7 @@ START_TEST(known_answer)
     char text[LINK_TEXT_SIZE];
     struct link found;
 
-    link_sign(&link, HOST, &key, text);
+    ck_assert_int_eq(link_sign(&link, HOST, SIGNER_OF_PAIR(&key), text, NULL), TALLY_OK);
     ck_assert_str_eq(text, "4000000000.carol." SIGNATURE);
     ck_assert(link_verify(text, HOST, key.public_key, &found));
     ck_assert_str_eq(found.name, "carol");
@@ -83,7 +83,7 @@ START_TEST(longest)
     memset(link.name, 'n', LIMIT_NAME_SIZE);
     memset(host, 'h', sizeof host - 1);
     host[sizeof host - 1] = '\0';
-    link_sign(&link, host, &key, text);
+    ck_assert_int_eq(link_sign(&link, host, SIGNER_OF_PAIR(&key), text, NULL), TALLY_OK);
     ck_assert(link_verify(text, host, key.public_key, &found));
     ck_assert_str_eq(found.name, link.name);
 }

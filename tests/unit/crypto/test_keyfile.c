@@ -63,9 +63,9 @@ START_TEST(user_round_trip)
     ck_assert_int_eq(keyfile_user_public_load(public_path, &vkey, NULL), TALLY_OK);
     ck_assert_str_eq(vkey.name, "alice");
     ck_assert_uint_eq(vkey.type, VKEY_ED25519);
-    ck_assert_mem_eq(vkey.public_key, key.key.public_key, SIGN_PUBLIC_BYTES);
+    ck_assert_mem_eq(vkey.public_key, key.public_key, SIGN_PUBLIC_BYTES);
     keyfile_user_wipe(&key);
-    ck_assert_int_eq(key.name[0] | key.key.secret[0] | key.key.secret[63], 0);
+    ck_assert(key.name[0] == 0 && key.signer.context == NULL);
 }
 END_TEST
 
@@ -130,7 +130,9 @@ START_TEST(never_overwrites)
     ck_assert_int_eq(keyfile_user_create(path, "alice", NULL), TALLY_E_CONFLICT);
     ck_assert_int_eq(keyfile_node_create(path, "n1", NULL), TALLY_E_CONFLICT);
     ck_assert_int_eq(keyfile_user_load(path, &after, NULL), TALLY_OK);
-    ck_assert_mem_eq(&before, &after, sizeof before);
+    ck_assert_mem_eq(before.public_key, after.public_key, sizeof before.public_key);
+    keyfile_user_wipe(&before);
+    keyfile_user_wipe(&after);
     /* Only the public file is there: no secret one without it. */
     ck_assert_int_eq(unlink(path), 0);
     ck_assert_int_eq(keyfile_user_create(path, "alice", NULL), TALLY_E_CONFLICT);
@@ -152,6 +154,7 @@ START_TEST(refuses_files_open_to_others)
     }
     ck_assert_int_eq(chmod(path, 0400), 0);
     ck_assert_int_eq(keyfile_user_load(path, &key, NULL), TALLY_OK);
+    keyfile_user_wipe(&key);
     /* A public key is for others to read. */
     ck_assert_int_eq(keyfile_user_load(public_path, &key, &diag), TALLY_E_INVALID);
     ck_assert_ptr_nonnull(strstr(diag.text, "k.pub: this is a public key"));
@@ -182,6 +185,7 @@ START_TEST(a_group_may_read_a_file_of_root)
         ck_assert_int_eq(chmod(path, rows[i].mode), 0);
         ck_assert_int_eq(setegid(4321) | seteuid(4321), 0);
         const enum tally_err got = keyfile_user_load(path, &key, &diag);
+        if (got == TALLY_OK) keyfile_user_wipe(&key);
         ck_assert_int_eq(seteuid(0) | setegid(group), 0);
         ck_assert_msg(got == rows[i].want, "%03o: %s", (unsigned)rows[i].mode, diag.text);
         ck_assert(got == TALLY_OK || strstr(diag.text, "as root: chmod 440 /") != NULL);
@@ -189,6 +193,7 @@ START_TEST(a_group_may_read_a_file_of_root)
     /* Many containers run as root. */
     ck_assert_int_eq(chmod(path, 0440), 0);
     ck_assert_int_eq(keyfile_user_load(path, &key, NULL), TALLY_OK);
+    keyfile_user_wipe(&key);
 }
 END_TEST
 
@@ -236,6 +241,7 @@ START_TEST(secret_texts)
 
     write_file(path, texts[_i].text, strlen(texts[_i].text), 0600);
     const enum tally_err got = keyfile_user_load(path, &key, NULL);
+    if (got == TALLY_OK) keyfile_user_wipe(&key);
     ck_assert_msg(got == (texts[_i].good ? TALLY_OK : TALLY_E_MALFORMED), "%s: %s",
                   texts[_i].name, tally_err_text(got));
 }

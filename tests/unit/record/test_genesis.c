@@ -54,16 +54,16 @@ START_TEST(signatures_are_counted)
             TALLY_E_SIGNERS);
         ck_assert_ptr_null(record.data);
         ck_assert_ptr_null(block.data);
-        ck_assert_int_eq(
-            genesis_sign(&genesis, &words.roots[WORDS_STRANGER], words.arena, &unused, NULL),
-            TALLY_E_SIGNERS);
+        ck_assert_int_eq(genesis_sign(&genesis, SIGNER_OF_PAIR(&words.roots[WORDS_STRANGER]),
+                                      words.arena, &unused, NULL),
+                         TALLY_E_SIGNERS);
         file = words_signed_by(file, signed_so_far);
 
         const struct genesis again = words_decoded(file);
 
-        ck_assert_int_eq(
-            genesis_sign(&again, &words.roots[signed_so_far], words.arena, &unused, NULL),
-            TALLY_E_CONFLICT);
+        ck_assert_int_eq(genesis_sign(&again, SIGNER_OF_PAIR(&words.roots[signed_so_far]),
+                                      words.arena, &unused, NULL),
+                         TALLY_E_CONFLICT);
         ck_assert_ptr_null(unused.data);
     }
 }

@@ -149,7 +149,7 @@ enum tally_err pending_create(const char *path, const struct pending *pending,
     return store(path, pending, false, arena, diag);
 }
 
-enum tally_err pending_sign(struct pending *pending, const struct sign_key *key,
+enum tally_err pending_sign(struct pending *pending, const struct tally_signer *key,
                             bool *ret_added, struct tally_diag *diag)
 {
     struct tally_hash key_id;
@@ -164,10 +164,14 @@ enum tally_err pending_sign(struct pending *pending, const struct sign_key *key,
                        hex);
         return TALLY_E_SIGNERS;
     }
-    *ret_added = !signed_by(pending, &key_id);
-    if (*ret_added)
-        batch_sign(&pending->event.bytes, 1, &pending->event.ledger_id, want->meaning, key,
-                   &pending->signers[pending->signers_count++]);
+    *ret_added = false;
+    if (signed_by(pending, &key_id)) return TALLY_OK;
+    const enum tally_err err =
+        batch_sign_by(&pending->event.bytes, 1, &pending->event.ledger_id, want->meaning, key,
+                      &pending->signers[pending->signers_count], diag);
+    if (err != TALLY_OK) return err;
+    pending->signers_count++;
+    *ret_added = true;
     return TALLY_OK;
 }
 

@@ -16,16 +16,20 @@ static size_t message_of(const struct link *link, const char *host, char to[MESS
                             (unsigned long long)link->until_s, link->name);
 }
 
-void link_sign(const struct link *link, const char *host, const struct sign_key *key,
-               char ret_text[LINK_TEXT_SIZE])
+enum tally_err link_sign(const struct link *link, const char *host,
+                         const struct tally_signer *key, char ret_text[LINK_TEXT_SIZE],
+                         struct tally_diag *diag)
 {
     uint8_t signature[SIGN_SIGNATURE_BYTES];
     char message[MESSAGE_SIZE], hex[2 * SIGN_SIGNATURE_BYTES + 1];
 
-    sign_detached(key, message, message_of(link, host, message), signature);
+    const enum tally_err err =
+        signer_sign(key, bytes_of(message, message_of(link, host, message)), signature, diag);
+    if (err != TALLY_OK) return err;
     bytes_hex(signature, sizeof signature, hex);
     (void)snprintf(ret_text, LINK_TEXT_SIZE, "%llu.%s.%s", (unsigned long long)link->until_s,
                    link->name, hex);
+    return TALLY_OK;
 }
 
 bool link_verify(const char *text, const char *host,

@@ -10,7 +10,7 @@
 
 #include "base/limits.h"
 #include "base/text/decimal.h"
-#include "crypto/sign.h"
+#include "crypto/signer.h"
 
 enum { LINK_TEXT_SIZE = DECIMAL_TEXT_MAX + LIMIT_NAME_SIZE + 2 * SIGN_SIGNATURE_BYTES + 3 };
 
@@ -19,9 +19,11 @@ struct link {
     uint64_t until_s;               /* the expiry, in seconds since 1970 */
 };
 
-/* `host` is the console's host name, as web_host() returns it. */
-void link_sign(const struct link *link, const char *host, const struct sign_key *key,
-               char ret_text[LINK_TEXT_SIZE]);
+/* `host` is the console's host name, as web_host() returns it. Errors: those of signer_sign(). */
+TALLY_NODISCARD enum tally_err link_sign(const struct link *link, const char *host,
+                                         const struct tally_signer *key,
+                                         char ret_text[LINK_TEXT_SIZE],
+                                         struct tally_diag *diag);
 /* Return whether this key signed the text for this host. The caller checks the expiry. */
 bool link_verify(const char *text, const char *host,
                  const uint8_t public_key[SIGN_PUBLIC_BYTES], struct link *ret_link);

@@ -333,7 +333,7 @@ static enum tally_err load_key(struct explain *explain)
     if (err == TALLY_E_MALFORMED) return keyfile_user_load(path, key, &other);
     if (err != TALLY_OK) return err;
     (void)snprintf(key->name, sizeof key->name, "%.*s", LIMIT_NAME_SIZE, public_key.name);
-    memcpy(key->key.public_key, public_key.public_key, sizeof key->key.public_key);
+    memcpy(key->public_key, public_key.public_key, sizeof key->public_key);
     return TALLY_OK;
 }
 
@@ -376,7 +376,7 @@ static enum tally_err take_state(void *context, struct ledger_replay *replay)
     struct explain *explain = context;
     const uint64_t now_ms = clock_wall_ms();
     const struct tally_signer signer = {.name = explain->key.name,
-                                        .public_key = explain->key.key.public_key};
+                                        .public_key = explain->key.public_key};
     const struct draft_fill fill = {.ledger_id = replay_ledger_id(replay),
                                     .signers = &signer,
                                     .signers_count = 1,
@@ -386,7 +386,7 @@ static enum tally_err take_state(void *context, struct ledger_replay *replay)
 
     if (explain->draft != NULL && explain->key.name[0] == '\0')
         err = replay_key_of(replay, json_string_value(json_object_get(explain->draft, "actor")),
-                            explain->key.key.public_key, &explain->diag);
+                            explain->key.public_key, &explain->diag);
     if (err == TALLY_OK && explain->draft != NULL) {
         err = draft_encode(explain->draft, &fill, explain->arena, &event, &explain->diag);
         if (err == TALLY_OK)

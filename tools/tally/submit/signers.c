@@ -28,7 +28,7 @@ enum tally_err signers_load(struct cli *cli, const char *option, char *text,
     if (err != TALLY_OK)
         return cli_failf(cli, err, "--%s: %s", option,
                          err == TALLY_E_INVALID ? other.text : diag.text);
-    memcpy(signer->public_key, signer->key.key.public_key, sizeof signer->public_key);
+    memcpy(signer->public_key, signer->key.public_key, sizeof signer->public_key);
     signer->signs_now = true;
     return TALLY_OK;
 }
@@ -55,8 +55,7 @@ static enum tally_err open_all(struct submit *submit, struct signers *signers)
 static enum tally_err list_signers(struct submit *submit, enum event_type type, json_t *event,
                                    const struct signers *signers)
 {
-    struct tally_signer list[LIMIT_EVENT_SIGNERS] = {
-        {.public_key = submit->key.key.public_key}};
+    struct tally_signer list[LIMIT_EVENT_SIGNERS] = {{.public_key = submit->key.public_key}};
 
     if (!submit->has_key)
         return cli_failf(submit->cli, TALLY_E_INVALID,
@@ -101,7 +100,7 @@ enum tally_err signers_sign(struct signers *signers)
 
     for (uint32_t i = 0; i < signers->count && err == TALLY_OK; i++)
         if (signers->items[i].signs_now)
-            err = submit_sign(signers->submit, &signers->items[i].key.key);
+            err = submit_sign(signers->submit, &signers->items[i].key.signer);
     return err;
 }
 

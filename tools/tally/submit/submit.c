@@ -190,7 +190,7 @@ static enum tally_err reserve_output(struct submit *submit)
 }
 
 /* Signs with `key` unless it is NULL, and writes OUT.pending if anything changed. */
-static enum tally_err sign_pending(struct submit *submit, const struct sign_key *key,
+static enum tally_err sign_pending(struct submit *submit, const struct tally_signer *key,
                                    bool changed)
 {
     struct cli *cli = submit->cli;
@@ -228,10 +228,10 @@ static enum tally_err ask_and_sign(struct submit *submit, bool changed)
     if (err == TALLY_OK && (!submit->expects_denial || submit->pending.event.signers_count > 1))
         err = store_documents(submit);
     if (err != TALLY_OK) return err;
-    return sign_pending(submit, submit->has_key ? &submit->key.key : NULL, changed);
+    return sign_pending(submit, submit->has_key ? &submit->key.signer : NULL, changed);
 }
 
-enum tally_err submit_sign(struct submit *submit, const struct sign_key *key)
+enum tally_err submit_sign(struct submit *submit, const struct tally_signer *key)
 {
     return sign_pending(submit, key, false);
 }
@@ -241,7 +241,7 @@ enum tally_err submit_draft(struct submit *submit, struct json_t *draft)
     struct tally_diag diag = {""};
     struct bytes event = {0};
     const struct tally_signer signer = {.name = submit->key.name,
-                                        .public_key = submit->key.key.public_key};
+                                        .public_key = submit->key.public_key};
     const struct draft_fill fill = {
         .signers = &signer,
         .signers_count = submit->has_key ? 1 : 0,

@@ -108,7 +108,8 @@ TALLY_NODISCARD enum tally_err submit_draft(struct submit *submit, struct json_t
 /* Like submit_draft(), for a pending event that others may already have signed. */
 TALLY_NODISCARD enum tally_err submit_file(struct submit *submit, struct bytes file);
 /* Adds a signature by another secret key. */
-TALLY_NODISCARD enum tally_err submit_sign(struct submit *submit, const struct sign_key *key);
+TALLY_NODISCARD enum tally_err submit_sign(struct submit *submit,
+                                           const struct tally_signer *key);
 /* Sends the event and writes the receipt. TALLY_E_DENIED: the event was recorded as denied. */
 TALLY_NODISCARD enum tally_err submit_send(struct submit *submit);
 

@@ -17,8 +17,9 @@ static enum tally_err make(struct cli *cli, const char *authority, const struct 
     if (err == TALLY_OK) err = keyfile_user_load(cli_text(cli, "key"), &key, &diag);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     web_host(authority, host);
-    link_sign(link, host, &key.key, text);
+    err = link_sign(link, host, &key.signer, text, &diag);
     keyfile_user_wipe(&key);
+    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     (void)fprintf(cli->out, "https://%s/?link=%s\n", authority, text);
     return TALLY_OK;
 }

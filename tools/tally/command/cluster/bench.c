@@ -83,17 +83,17 @@ void bench_times_free(struct bench_times *times)
 
 /* ---- load ---------------------------------------------------------------------------- */
 
-/* Builds a batch of copies of the template event, each with a new id. The result's data is NULL
- * if memory runs out. */
-static struct bytes make_batch(const struct bench_load *load, uint32_t count,
-                               struct arena *arena)
+/* Builds a batch of copies of the template event, each with a new id. */
+static enum tally_err make_batch(const struct bench_load *load, uint32_t count,
+                                 struct arena *arena, struct bytes *ret_batch,
+                                 struct tally_diag *diag)
 {
     struct bytes *events = arena_alloc(arena, count * sizeof *events);
     uint8_t *copies = arena_alloc(arena, count * load->event.size);
     uint8_t(*random)[10] = arena_alloc(arena, count * sizeof *random);
     struct batch_signer signer;
 
-    if (events == NULL || copies == NULL || random == NULL) return (struct bytes){0};
+    if (events == NULL || copies == NULL || random == NULL) return TALLY_E_NO_MEMORY;
     secret_random(random, count * sizeof *random);
     for (uint32_t i = 0; i < count; i++) {
         uint8_t *copy = copies + i * load->event.size;
@@ -102,8 +102,11 @@ static struct bytes make_batch(const struct bench_load *load, uint32_t count,
         event_id_make(clock_wall_ms(), random[i], copy + load->id_offset);
         events[i] = bytes_of(copy, load->event.size);
     }
-    batch_sign(events, count, &load->ledger_id, MEANING_AUTHOR, &load->key->key, &signer);
-    return batch_encode(events, count, &signer, 1, arena);
+    const enum tally_err err = batch_sign_by(events, count, &load->ledger_id, MEANING_AUTHOR,
+                                             &load->key->signer, &signer, diag);
+    if (err != TALLY_OK) return err;
+    *ret_batch = batch_encode(events, count, &signer, 1, arena);
+    return ret_batch->data == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
 
 /* Sends one request. Every `proof_every`-th request waits for its proofs. */
@@ -117,13 +120,13 @@ static void request(struct worker *worker, uint64_t number)
     struct tally_diag diag = {""};
 
     arena_reset(worker->arena, 0);
-    const struct bytes batch = make_batch(load, count, worker->arena);
+    struct bytes batch = {0};
+    enum tally_err err = make_batch(load, count, worker->arena, &batch, &diag);
     const uint64_t begin_us = clock_monotonic_us();
-    const enum tally_err err =
-        batch.data == NULL ? TALLY_E_NO_MEMORY
-                           : tally_client_append(worker->client, batch.data, batch.size,
-                                                 proof ? TALLY_ACK_PROOF : TALLY_ACK_COMMITTED,
-                                                 &result, &diag);
+    if (err == TALLY_OK)
+        err =
+            tally_client_append(worker->client, batch.data, batch.size,
+                                proof ? TALLY_ACK_PROOF : TALLY_ACK_COMMITTED, &result, &diag);
     if (err != TALLY_OK) {
         if (worker->refused++ == 0) {
             worker->err = err;

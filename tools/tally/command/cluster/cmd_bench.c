@@ -68,9 +68,8 @@ enum tally_err bench_event(const struct user_key *key, const struct tally_hash *
     struct event event;
     uint64_t pad = 0;
 
-    const struct tally_signer signer = {.name = key->name, .public_key = key->key.public_key};
     const struct draft_fill fill = {.ledger_id = ledger_id,
-                                    .signers = &signer,
+                                    .signers = &key->signer,
                                     .signers_count = 1,
                                     .time_ms = clock_wall_ms()};
     enum tally_err err = encode(&fill, subject, 0, arena, ret_event, diag);

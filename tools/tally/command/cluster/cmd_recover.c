@@ -136,7 +136,8 @@ static enum tally_err sign(struct recover *recover, struct tally_diag *diag)
         bool added;
 
         if (recover->signers[i].signs_now)
-            err = pending_sign(&recover->pending, &recover->signers[i].key.key, &added, diag);
+            err =
+                pending_sign(&recover->pending, &recover->signers[i].key.signer, &added, diag);
     }
     return err;
 }

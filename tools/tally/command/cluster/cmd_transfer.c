@@ -11,7 +11,7 @@ enum { TRANSFER_S = 30, ONE_MS = 2000, TRANSFER_ARENA_SIZE = 1024 * 1024 };
 
 /* A leadership transfer request and its result. */
 struct order {
-    const uint8_t *seed; /* of the signing key: the first half of the secret key */
+    const struct tally_signer *signer;
     uint32_t id;
     enum tally_err err; /* TALLY_OK if any node accepted the request */
     struct tally_diag diag;
@@ -21,7 +21,8 @@ static bool give_order(void *context, struct tally_client *client)
 {
     struct order *order = context;
     struct tally_diag diag = {""};
-    const enum tally_err err = tally_client_transfer(client, order->id, order->seed, &diag);
+    const enum tally_err err =
+        tally_client_transfer_by(client, order->id, order->signer, &diag);
 
     if (err != TALLY_OK && order->err != TALLY_E_TIMEOUT) return true;
     order->err = err;
@@ -56,7 +57,7 @@ static enum tally_err hand_over(struct submit *submit, struct members *now)
         tally_client_result_free(status);
         if (leads) return leads_now(submit->cli, member);
         struct order order = {
-            .seed = submit->key.key.secret, .id = member->id, .err = TALLY_E_TIMEOUT};
+            .signer = &submit->key.signer, .id = member->id, .err = TALLY_E_TIMEOUT};
         cluster_each(submit->cli, ONE_MS, give_order, &order);
         if (order.err != TALLY_OK) return cluster_fail(submit->cli, order.err, &order.diag);
         members_pause();

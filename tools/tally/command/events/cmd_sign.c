@@ -40,7 +40,7 @@ static enum tally_err sign(struct cli *cli, const struct user_key *key, struct a
     bool added = false;
 
     enum tally_err err = pending_read(path, arena, &pending, &diag);
-    if (err == TALLY_OK) err = pending_sign(&pending, &key->key, &added, &diag);
+    if (err == TALLY_OK) err = pending_sign(&pending, &key->signer, &added, &diag);
     if (err == TALLY_OK && added) err = pending_write(path, &pending, arena, &diag);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     if (cli_flag(cli, "json")) return print_json(cli, &pending, added);

@@ -220,7 +220,7 @@ static enum tally_err add_signature(struct cli *cli, struct arena *arena,
 
     enum tally_err err = keyfile_user_load(cli_text(cli, "key"), &key, &diag);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
-    err = genesis_sign(genesis, &key.key, arena, ret_file, &diag);
+    err = genesis_sign(genesis, &key.signer, arena, ret_file, &diag);
     keyfile_user_wipe(&key);
     if (err == TALLY_OK) err = genesis_decode(*ret_file, arena, genesis, &diag);
     return err == TALLY_OK ? TALLY_OK : cli_fail(cli, err, &diag);

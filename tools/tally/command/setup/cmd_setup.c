@@ -187,13 +187,13 @@ static enum tally_err begin(struct setup *setup)
 static enum tally_err seal(struct setup *setup)
 {
     struct tally_diag diag = {""};
-    struct user_key root;
+    struct user_key root = {.name = ""};
 
     enum tally_err err = keyfile_user_load("root", &root, &diag);
     if (err == TALLY_OK)
         err = genesis_decode(setup->file, setup->arena, &setup->genesis, &diag);
     if (err == TALLY_OK)
-        err = genesis_sign(&setup->genesis, &root.key, setup->arena, &setup->file, &diag);
+        err = genesis_sign(&setup->genesis, &root.signer, setup->arena, &setup->file, &diag);
     keyfile_user_wipe(&root);
     if (err == TALLY_OK)
         err = genesis_decode(setup->file, setup->arena, &setup->genesis, &diag);
