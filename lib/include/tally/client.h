@@ -32,6 +32,7 @@
 #include <stdint.h>
 #include <tally/client_types.h>
 #include <tally/err.h>
+#include <tally/event.h>
 #include <tally/verify.h>
 
 #ifdef __cplusplus
@@ -157,8 +158,6 @@ TALLY_API TALLY_NODISCARD enum tally_err tally_client_transfer(struct tally_clie
                                                                uint32_t member,
                                                                const uint8_t seed[32],
                                                                struct tally_diag *diag);
-
-struct tally_signer;
 
 /* Works like tally_client_transfer() with an Ed25519 signer (tally/event.h) instead of a seed.
  * It can also return the errors of the signer's callback. */
