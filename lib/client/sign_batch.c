@@ -5,6 +5,7 @@
 #include "base/limits.h"
 #include "crypto/hash.h"
 #include "crypto/keyfile.h"
+#include "crypto/pubkey.h"
 
 enum tally_err sign_batch_check(const struct tally_signer *signers, size_t count,
                                 struct tally_diag *diag)
@@ -38,7 +39,7 @@ static const struct tally_signer *signer_with(const struct tally_signer *signers
     for (uint32_t i = 0; i < count; i++) {
         struct tally_hash own;
 
-        sign_key_id(signers[i].public_key, &own);
+        pubkey_id(pubkey_unwrap(signers[i].public_key), &own);
         if (hash_equal(&own, key_id)) return &signers[i];
     }
     return NULL;

@@ -21,10 +21,11 @@
 extern "C" {
 #endif
 
-/* A callback that signs `message` with Ed25519 (RFC 8032). It signs the message itself, not a
- * hash of it; `size` is less than 256. The callback may block. If it returns an error, the
- * calling function stops and returns that error. `diag` may be NULL, which tally_diag_set()
- * accepts. */
+/* A callback that signs `message`; `size` is less than 256. An Ed25519 key signs the message
+ * itself (RFC 8032). A P-256 key signs its SHA-256 hash with ECDSA and returns r || s, with a
+ * high or a low s; tally_signature_from_der() converts a DER signature. The callback may block.
+ * If it returns an error, the calling function stops and returns that error. `diag` may be
+ * NULL, which tally_diag_set() accepts. */
 typedef enum tally_err tally_sign(void *context, const uint8_t *message, size_t size,
                                   uint8_t ret_signature[64], struct tally_diag *diag);
 
@@ -33,7 +34,7 @@ typedef enum tally_err tally_sign(void *context, const uint8_t *message, size_t 
 struct tally_signer {
     /* The key signs for principal/<name>. */
     const char *name;
-    /* The Ed25519 public key (32 bytes). */
+    /* An Ed25519 public key (32 bytes), or the `bytes` of a struct tally_public_key. */
     const uint8_t *public_key;
     /* The meaning of the signature: "author", "review", "approve", "responsibility", "witness"
      * or "execute". NULL selects the default that tally_batch_sign() describes. */
@@ -43,6 +44,40 @@ struct tally_signer {
     /* The first argument of `sign`. */
     void *context;
 };
+
+/* A public key of any type, in the form that `tally_signer.public_key` can point to. It needs
+ * no freeing, may be copied, and must outlive the signer. */
+struct tally_public_key {
+    /* The key in a private format. Do not store or send these bytes. */
+    uint8_t bytes[256];
+};
+
+/* Prepares a public key for a signer. P-256 keys need a ledger at feature level 4.
+ *
+ * Parameters:
+ *   data  An Ed25519 key (32 bytes), an uncompressed P-256 point (65 bytes), a key as the
+ *         ledger encodes it, or a SubjectPublicKeyInfo in DER or PEM.
+ *
+ * Errors:
+ *   TALLY_E_MALFORMED  The data has none of these forms.
+ *   TALLY_E_INVALID    The key is of another type, or the point is not on the curve.
+ *   TALLY_E_NO_MEMORY  An allocation failed. */
+TALLY_API TALLY_NODISCARD enum tally_err tally_public_key_parse(
+    const void *data, size_t size, struct tally_public_key *ret_key, struct tally_diag *diag);
+
+/* Returns a signer's public key as the ledger encodes it, for example for `key.enrolled`: 32
+ * bytes for Ed25519, and the byte 1 followed by the point for P-256. The result borrows from
+ * `signer->public_key`. */
+TALLY_API const uint8_t *tally_signer_public_key(const struct tally_signer *signer,
+                                                 size_t *ret_size);
+
+/* Converts a DER-encoded ECDSA P-256 signature to the 64 bytes that a tally_sign callback
+ * returns.
+ *
+ * Errors:
+ *   TALLY_E_MALFORMED  The data is not such a signature. */
+TALLY_API TALLY_NODISCARD enum tally_err tally_signature_from_der(const void *der, size_t size,
+                                                                  uint8_t ret_signature[64]);
 
 /* Creates a signer from a secret key file that `tally keygen` wrote.
  *

@@ -1,0 +1,177 @@
+#include "crypto/pubkey.h"
+
+#include <openssl/core_names.h>
+#include <openssl/err.h>
+#include <openssl/evp.h>
+#include <openssl/pem.h>
+#include <openssl/x509.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "crypto/hash.h"
+#include "crypto/pem.h"
+
+_Static_assert(P256_SIGNATURE_BYTES == SIGN_SIGNATURE_BYTES, "one size of signature");
+
+/* A wrapped typed key is the marker, the key's size as one byte, and the key. The marker is
+ * text, so nobody has an Ed25519 secret key for it. */
+static const char marker[] = "tally/typed-public-key/wrapped/1";
+_Static_assert(sizeof marker - 1 == SIGN_PUBLIC_BYTES, "it takes the place of an Ed25519 key");
+_Static_assert(SIGN_PUBLIC_BYTES + 1 + PUBKEY_SIZE_MAX <= sizeof(struct tally_public_key),
+               "the longest key fits");
+
+struct pubkey pubkey_of(struct bytes key)
+{
+    struct pubkey copy = {.size = (uint8_t)key.size};
+
+    ASSERT(key.size <= sizeof copy.data);
+    if (key.size > 0) memcpy(copy.data, key.data, key.size);
+    return copy;
+}
+
+struct pubkey pubkey_of_ed25519(const uint8_t key[SIGN_PUBLIC_BYTES])
+{
+    return pubkey_of(bytes_of(key, SIGN_PUBLIC_BYTES));
+}
+
+struct pubkey pubkey_of_p256(const uint8_t point[P256_POINT_BYTES])
+{
+    struct pubkey key = {.size = PUBKEY_P256_BYTES, .data = {PUBKEY_P256}};
+
+    memcpy(key.data + 1, point, P256_POINT_BYTES);
+    return key;
+}
+
+enum pubkey_type pubkey_type(struct bytes key)
+{
+    if (key.size == SIGN_PUBLIC_BYTES) return PUBKEY_ED25519;
+    if (key.size == PUBKEY_P256_BYTES && key.data[0] == PUBKEY_P256 && key.data[1] == 0x04)
+        return PUBKEY_P256;
+    return PUBKEY_UNKNOWN;
+}
+
+const char *pubkey_type_name(enum pubkey_type type)
+{
+    return type == PUBKEY_ED25519 ? "ed25519" : type == PUBKEY_P256 ? "p256" : "unknown";
+}
+
+enum tally_err pubkey_check(struct bytes key)
+{
+    const enum pubkey_type type = pubkey_type(key);
+
+    if (type == PUBKEY_P256) return p256_point_check(key.data + 1);
+    return type == PUBKEY_ED25519 ? TALLY_OK : TALLY_E_INVALID;
+}
+
+void pubkey_id(struct bytes key, struct tally_hash *ret_key_id)
+{
+    if (key.size == SIGN_PUBLIC_BYTES)
+        sign_key_id(key.data, ret_key_id);
+    else
+        hash_tagged("tally/key/v2", key.data, key.size, ret_key_id);
+}
+
+enum tally_err pubkey_verify(struct bytes key, struct bytes message,
+                             const uint8_t signature[SIGN_SIGNATURE_BYTES])
+{
+    const enum pubkey_type type = pubkey_type(key);
+
+    if (type == PUBKEY_ED25519)
+        return sign_verify(key.data, message.data, message.size, signature,
+                           SIGN_SIGNATURE_BYTES);
+    if (type == PUBKEY_P256) return p256_verify(key.data + 1, message, signature);
+    return TALLY_E_SIGNATURE;
+}
+
+enum tally_err pubkey_signature_import(struct bytes key, struct bytes signature,
+                                       uint8_t ret_signature[SIGN_SIGNATURE_BYTES])
+{
+    const bool ecdsa = pubkey_type(key) == PUBKEY_P256;
+
+    /* A DER signature has 64 bytes with a probability of about 2^-47. */
+    if (signature.size != SIGN_SIGNATURE_BYTES)
+        return ecdsa ? p256_signature_from_der(signature, ret_signature) : TALLY_E_MALFORMED;
+    memmove(ret_signature, signature.data, SIGN_SIGNATURE_BYTES);
+    if (ecdsa) p256_normalise(ret_signature);
+    return TALLY_OK;
+}
+
+/* ---- SubjectPublicKeyInfo ---- */
+
+/* Returns NULL unless `spki` is one DER key, or a text with a PEM key. */
+static EVP_PKEY *read_spki(struct bytes spki)
+{
+    const uint8_t *at = spki.data;
+
+    if (spki.size == 0 || spki.size > PEM_SIZE_MAX) return NULL;
+    EVP_PKEY *key = d2i_PUBKEY(NULL, &at, (long)spki.size);
+    if (key != NULL && at == spki.data + spki.size) return key;
+    EVP_PKEY_free(key);
+    BIO *text = BIO_new_mem_buf(spki.data, (int)spki.size);
+    key = text == NULL ? NULL : PEM_read_bio_PUBKEY(text, NULL, pem_no_passphrase, NULL);
+    BIO_free(text);
+    return key;
+}
+
+static enum tally_err take_key(EVP_PKEY *from, struct pubkey *ret_key)
+{
+    uint8_t raw[P256_POINT_BYTES];
+    char group[64] = "";
+    size_t size = sizeof raw;
+
+    if (EVP_PKEY_get_base_id(from) == EVP_PKEY_ED25519) {
+        if (EVP_PKEY_get_raw_public_key(from, raw, &size) != 1) return TALLY_E_NO_MEMORY;
+        *ret_key = pubkey_of_ed25519(raw);
+        return TALLY_OK;
+    }
+    if (EVP_PKEY_get_group_name(from, group, sizeof group, NULL) != 1 ||
+        strcmp(group, "prime256v1") != 0 ||
+        EVP_PKEY_set_utf8_string_param(from, OSSL_PKEY_PARAM_EC_POINT_CONVERSION_FORMAT,
+                                       "uncompressed") != 1 ||
+        EVP_PKEY_get_octet_string_param(from, OSSL_PKEY_PARAM_ENCODED_PUBLIC_KEY, raw,
+                                        sizeof raw, &size) != 1 ||
+        size != sizeof raw)
+        return TALLY_E_INVALID;
+    *ret_key = pubkey_of_p256(raw);
+    return p256_point_check(raw);
+}
+
+enum tally_err pubkey_from_spki(struct bytes spki, struct pubkey *ret_key,
+                                struct tally_diag *diag)
+{
+    EVP_PKEY *key = read_spki(spki);
+    const enum tally_err err = key == NULL ? TALLY_E_MALFORMED : take_key(key, ret_key);
+
+    EVP_PKEY_free(key);
+    ERR_clear_error();
+    if (err == TALLY_E_MALFORMED)
+        tally_diag_set(diag,
+                       "the public key is not a valid SubjectPublicKeyInfo in DER or PEM");
+    if (err == TALLY_E_INVALID)
+        tally_diag_set(diag, "the key type is not supported; use Ed25519 or ECDSA P-256");
+    return err;
+}
+
+/* ---- keys in struct tally_signer ---- */
+
+void pubkey_wrap(struct bytes key, struct tally_public_key *ret_wrapped)
+{
+    struct tally_public_key wrapped = {{0}};
+    struct bytes_writer writer = bytes_writer(wrapped.bytes, sizeof wrapped.bytes);
+
+    ASSERT(pubkey_type(key) != PUBKEY_UNKNOWN);
+    if (key.size != SIGN_PUBLIC_BYTES || memcmp(key.data, marker, SIGN_PUBLIC_BYTES) == 0) {
+        bytes_put(&writer, marker, SIGN_PUBLIC_BYTES);
+        bytes_put_u8(&writer, (uint8_t)key.size);
+    }
+    bytes_put(&writer, key.data, key.size);
+    *ret_wrapped = wrapped;
+}
+
+struct bytes pubkey_unwrap(const uint8_t *signer_public_key)
+{
+    if (memcmp(signer_public_key, marker, SIGN_PUBLIC_BYTES) != 0)
+        return bytes_of(signer_public_key, SIGN_PUBLIC_BYTES);
+    return bytes_of(signer_public_key + SIGN_PUBLIC_BYTES + 1,
+                    signer_public_key[SIGN_PUBLIC_BYTES]);
+}

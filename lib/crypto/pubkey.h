@@ -1,0 +1,87 @@
+/* crypto/pubkey - Public keys of any type, with their encoding, id and signatures.
+ *
+ * An encoded key of 32 bytes is Ed25519. A longer one is a typed key, `u8 type || key`. Type 1
+ * is a P-256 point. Types 2 and 3 are reserved for WebAuthn keys, which end with an origin.
+ * Root keys and node keys are always Ed25519 and use crypto/sign.h directly.
+ *
+ * Functions take an encoded key as a borrowed `struct bytes`; `struct pubkey` stores a copy.
+ * Thread-safe. */
+#ifndef CRYPTO_PUBKEY_H
+#define CRYPTO_PUBKEY_H
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <tally/err.h>
+#include <tally/event.h>
+#include <tally/verify.h>
+
+#include "base/bytes.h"
+#include "crypto/p256.h"
+#include "crypto/sign.h"
+
+enum pubkey_type {
+    PUBKEY_UNKNOWN = -1, /* not the encoding of a key */
+    PUBKEY_ED25519 = 0,
+    PUBKEY_P256 = 1, /* the first byte of its encoding */
+};
+
+enum {
+    PUBKEY_P256_BYTES = 1 + P256_POINT_BYTES,
+    PUBKEY_SIZE_MAX = PUBKEY_P256_BYTES,
+};
+
+/* A copy of an encoded key. A zeroed one holds no key. */
+struct pubkey {
+    uint8_t size;
+    uint8_t data[PUBKEY_SIZE_MAX];
+};
+
+static inline struct bytes pubkey_bytes(const struct pubkey *key)
+{
+    return bytes_of(key->data, key->size);
+}
+
+/* Copies a key of at most PUBKEY_SIZE_MAX bytes (asserted). */
+struct pubkey pubkey_of(struct bytes key);
+struct pubkey pubkey_of_ed25519(const uint8_t key[SIGN_PUBLIC_BYTES]);
+struct pubkey pubkey_of_p256(const uint8_t point[P256_POINT_BYTES]);
+
+/* Returns the type that the size and the first bytes indicate. It does no curve arithmetic. */
+enum pubkey_type pubkey_type(struct bytes key);
+/* "ed25519" or "p256", as in options and JSON; "unknown" otherwise. */
+const char *pubkey_type_name(enum pubkey_type type);
+
+/* Returns TALLY_E_INVALID if the type is unknown or a P-256 point is not on the curve. Any 32
+ * bytes pass as Ed25519. Can return TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err pubkey_check(struct bytes key);
+
+/* Computes the id by which events name a key: sign_key_id() for 32 bytes, and otherwise
+ * SHA-256("tally/key/v2" || 0x00 || key). */
+void pubkey_id(struct bytes key, struct tally_hash *ret_key_id);
+
+/* Verifies a signature of `message`. Returns TALLY_E_SIGNATURE if the signature or the key is
+ * invalid, and TALLY_E_NO_MEMORY if it could not decide. */
+TALLY_NODISCARD enum tally_err pubkey_verify(struct bytes key, struct bytes message,
+                                             const uint8_t signature[SIGN_SIGNATURE_BYTES]);
+
+/* Converts a signature as other software returns it to the form that pubkey_verify() accepts.
+ * The input is 64 raw bytes, or DER for P-256, with a high or a low s. The buffers may overlap.
+ * Returns TALLY_E_MALFORMED for any other input. */
+TALLY_NODISCARD enum tally_err pubkey_signature_import(
+    struct bytes key, struct bytes signature, uint8_t ret_signature[SIGN_SIGNATURE_BYTES]);
+
+/* Parses a SubjectPublicKeyInfo, in DER or PEM. Errors: TALLY_E_MALFORMED, TALLY_E_INVALID
+ * (neither Ed25519 nor P-256), TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err pubkey_from_spki(struct bytes spki, struct pubkey *ret_key,
+                                                struct tally_diag *diag);
+
+/* `tally_signer.public_key` has no size. It points either to 32 bytes of Ed25519, or to the
+ * bytes of a struct tally_public_key, in which a fixed 32-byte marker precedes a typed key.
+ *
+ * pubkey_wrap() fills such a struct from a key of a known type (asserted). pubkey_unwrap()
+ * returns the encoded key behind either kind of pointer, and borrows from it. Wrap every key
+ * from untrusted input, because 32 such bytes could be the marker. */
+void pubkey_wrap(struct bytes key, struct tally_public_key *ret_wrapped);
+struct bytes pubkey_unwrap(const uint8_t *signer_public_key);
+
+#endif

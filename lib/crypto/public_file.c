@@ -1,0 +1,128 @@
+#include "crypto/public_file.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "base/os/file.h"
+#include "base/text/lines.h"
+#include "crypto/keyfile.h"
+#include "crypto/secret.h"
+#include "crypto/vkey.h"
+
+static const char typed_start[] = "tally-public v2\n";
+
+size_t public_file_format(const char *name, struct bytes key,
+                          char ret_text[PUBLIC_FILE_TEXT_MAX])
+{
+    char line[VKEY_TEXT_MAX], hex[2 * PUBKEY_SIZE_MAX + 1];
+    struct vkey vkey;
+
+    ASSERT(keyfile_name_valid(name) && pubkey_type(key) != PUBKEY_UNKNOWN);
+    if (pubkey_type(key) != PUBKEY_ED25519) {
+        bytes_hex(key.data, key.size, hex);
+        return (size_t)snprintf(ret_text, PUBLIC_FILE_TEXT_MAX, "%sname %s\nkey %s\n",
+                                typed_start, name, hex);
+    }
+    const enum tally_err made = vkey_make(name, VKEY_ED25519, key.data, &vkey);
+    ASSERT(made == TALLY_OK);
+    vkey_format(&vkey, line);
+    return (size_t)snprintf(ret_text, PUBLIC_FILE_TEXT_MAX, "%s\n", line);
+}
+
+/* Removes the first line from `text` if it begins with `start`, and returns the rest of it. */
+static bool take_line(struct bytes *text, const char *start, struct bytes *ret_value)
+{
+    const size_t skip = strlen(start);
+
+    if (text->size <= skip || memcmp(text->data, start, skip) != 0) return false;
+    const uint8_t *end = memchr(text->data + skip, '\n', text->size - skip);
+    if (end == NULL) return false;
+    const size_t size = (size_t)(end - text->data);
+
+    *ret_value = bytes_of(text->data + skip, size - skip);
+    *text = bytes_of(end + 1, text->size - size - 1);
+    return true;
+}
+
+/* `text` follows the first line. */
+static enum tally_err parse_typed(struct bytes text, struct public_file *file,
+                                  struct tally_diag *diag)
+{
+    struct bytes name = {0}, hex = {0};
+    const bool lines = take_line(&text, "name ", &name) && take_line(&text, "key ", &hex) &&
+                       text.size == 0 && name.size <= LIMIT_NAME_SIZE;
+
+    if (lines) memcpy(file->name, name.data, name.size);
+    if (!lines || strlen(file->name) != name.size || !keyfile_name_valid(file->name)) {
+        tally_diag_set(diag, "a public key file must continue with the lines 'name NAME' and "
+                             "'key HEX'; ask the key's owner for a new copy");
+        return TALLY_E_MALFORMED;
+    }
+    enum tally_err err = TALLY_E_INVALID;
+
+    if (hex.size <= 2 * sizeof file->key.data &&
+        bytes_unhex((const char *)hex.data, hex.size, file->key.data, hex.size / 2)) {
+        file->key.size = (uint8_t)(hex.size / 2);
+        err = pubkey_check(pubkey_bytes(&file->key));
+    }
+    if (err != TALLY_E_INVALID) return err;
+    tally_diag_set(diag, "the key is damaged, or of a type that this version does not support; "
+                         "ask the key's owner for a new copy");
+    return TALLY_E_MALFORMED;
+}
+
+static enum tally_err parse_vkey(struct bytes text, struct public_file *file,
+                                 struct tally_diag *diag)
+{
+    struct vkey vkey;
+
+    if (text.size == 0 || text.data[text.size - 1] != '\n') {
+        tally_diag_set(diag, "this is not a user's public key file");
+        return TALLY_E_MALFORMED;
+    }
+    const enum tally_err err = vkey_parse((const char *)text.data, text.size - 1, &vkey, diag);
+    if (err != TALLY_OK) return err;
+    memcpy(file->name, vkey.name, sizeof file->name);
+    file->key = pubkey_of_ed25519(vkey.public_key);
+    return TALLY_OK;
+}
+
+enum tally_err public_file_parse(struct bytes text, struct public_file *ret_file,
+                                 struct tally_diag *diag)
+{
+    const size_t skip = sizeof typed_start - 1;
+    struct public_file file = {.name = ""};
+    const enum tally_err err =
+        text.size >= skip && memcmp(text.data, typed_start, skip) == 0
+            ? parse_typed(bytes_of(text.data + skip, text.size - skip), &file, diag)
+            : parse_vkey(text, &file, diag);
+
+    if (err == TALLY_OK) *ret_file = file;
+    return err;
+}
+
+enum tally_err public_file_load(const char *path, struct public_file *ret_file,
+                                struct tally_diag *diag)
+{
+    uint8_t text[PUBLIC_FILE_TEXT_MAX + 1]; /* lines_tidy() may add a newline */
+    struct tally_diag detail = {""};
+    uint8_t *data = NULL;
+    size_t size = 0;
+    enum tally_err err = file_read_input(path, PUBLIC_FILE_TEXT_MAX, &data, &size, diag);
+
+    if (err == TALLY_E_TOO_LARGE) {
+        tally_diag_set(diag, "%s: the file is too large to be a key file", path);
+        return TALLY_E_MALFORMED;
+    }
+    if (err != TALLY_OK) return err;
+    memcpy(text, data, size);
+    secret_wipe(data, size); /* the user may have named a secret key file */
+    free(data);
+    err = lines_tidy(text, &size, true, &detail);
+    if (err == TALLY_OK) err = public_file_parse(bytes_of(text, size), ret_file, &detail);
+    if (err != TALLY_OK) tally_diag_set(diag, "%s: %s", path, detail.text);
+    secret_wipe(text, sizeof text);
+    return err;
+}
