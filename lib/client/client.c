@@ -124,6 +124,13 @@ static enum tally_err options_check(const struct tally_client_options *options,
 enum tally_err tally_client_open(const struct tally_client_options *options,
                                  struct tally_client **ret_client, struct tally_diag *diag)
 {
+    return tally_client_open_as(options, NULL, ret_client, diag);
+}
+
+enum tally_err tally_client_open_as(const struct tally_client_options *options,
+                                    const struct tally_certificate *certificate,
+                                    struct tally_client **ret_client, struct tally_diag *diag)
+{
     enum tally_err err = process_check(diag);
 
     if (err == TALLY_OK) err = options_check(options, diag);
@@ -133,7 +140,7 @@ enum tally_err tally_client_open(const struct tally_client_options *options,
     client->answer_ms = ANSWER_MS_FIRST;
     client->fresh = options->fresh;
     client->timeout_ms = options->timeout_ms == 0 ? TIMEOUT_MS_DEFAULT : options->timeout_ms;
-    err = reach_open(options->urls, options->ca_file, &client->reach, diag);
+    err = reach_open(options->urls, options->ca_file, certificate, &client->reach, diag);
     if (err == TALLY_OK && options->ca_file != NULL) {
         client->tls.path = strdup(options->ca_file);
         if (client->tls.path == NULL) err = TALLY_E_NO_MEMORY;
@@ -152,42 +159,6 @@ void tally_client_close(struct tally_client *client)
     reach_close(client->reach);
     free(client->tls.path);
     free(client);
-}
-
-/* ---- results ---- */
-
-static enum tally_err result_new(struct bytes bytes, struct result **ret_result,
-                                 struct tally_diag *diag)
-{
-    struct arena *arena = NULL;
-    struct result *result = NULL;
-    enum tally_err err = arena_open(0, &arena);
-
-    if (err != TALLY_OK) return err;
-    result = arena_alloc(arena, sizeof *result);
-    err = result == NULL ? TALLY_E_NO_MEMORY
-                         : rpc_response_decode(bytes, arena, &result->response, diag);
-    if (err != TALLY_OK) {
-        arena_close(arena);
-        return err;
-    }
-    result->arena = arena;
-    members_add_chain(result);
-    *ret_result = result;
-    return TALLY_OK;
-}
-
-static void result_free(struct result *result)
-{
-    if (result != NULL) arena_close(result->arena); /* also frees `result` */
-}
-
-void tally_client_result_free(const void *public_result)
-{
-    /* Every public struct is a member of the same union. */
-    enum { AT = offsetof(struct result, response.append) };
-    if (public_result == NULL) return;
-    result_free((struct result *)(uintptr_t)((const char *)public_result - AT));
 }
 
 /* ---- one attempt ---- */
@@ -337,6 +308,12 @@ static bool take_answer(struct call *call, bool unknown_before, const struct res
         if (call->request->kind == RPC_APPEND || ++call->troubled < reach_count(reach))
             return false;
         break;
+    case TALLY_E_ACCESS:
+        call->unknown = unknown_before;
+        if (reach_renew(reach)) return false;
+        if (call->request->kind != RPC_APPEND || !unknown_before) break;
+        reach_next(reach); /* a refusal does not settle the outcome of the earlier attempt */
+        return false;
     default:
         break;
     }
@@ -378,7 +355,7 @@ static bool attempt(struct call *call, struct result **ret_result, enum tally_er
         reach_next(reach);
         return false;
     }
-    err = result_new(buffer_bytes(answer), &result, NULL);
+    err = client_result_new(buffer_bytes(answer), &result, NULL);
     buffer_release(answer);
     if (err != TALLY_OK) {
         set_last(call, "the response cannot be decoded");
@@ -389,7 +366,7 @@ static bool attempt(struct call *call, struct result **ret_result, enum tally_er
     if (over && *ret_err == TALLY_OK)
         *ret_result = result;
     else
-        result_free(result);
+        client_result_free(result);
     return over;
 }
 

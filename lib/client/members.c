@@ -106,6 +106,7 @@ static void follow_selected(struct members_tls *tls, struct reach *reach, uint64
         .urls = reach_url(reach),
         .ca_file = WIRE_ANYONE,
         .timeout_ms = left_ms < ASK_MS ? (uint32_t)left_ms : ASK_MS};
+    const struct tally_certificate certificate = reach_certificate(reach);
     const struct timespec read = modified(tls->path);
     struct trust_chain *chain = open_chain(tls->path);
     struct tally_client *client = NULL;
@@ -113,8 +114,8 @@ static void follow_selected(struct members_tls *tls, struct reach *reach, uint64
     if (chain == NULL) return;
     const struct trust *now = trust_chain_now(chain);
 
-    if (tally_client_open(&options, &client, NULL) == TALLY_OK && follow_all(client, chain) &&
-        now->tls_count > 0 && is_newer(chain, tls) &&
+    if (tally_client_open_as(&options, &certificate, &client, NULL) == TALLY_OK &&
+        follow_all(client, chain) && now->tls_count > 0 && is_newer(chain, tls) &&
         reach_trust(reach, identity_keys_of(now))) {
         tls->modified = read;
         tls->recovered_ms = trust_chain_recovered_ms(chain);

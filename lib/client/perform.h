@@ -16,6 +16,11 @@ struct result {
     struct rpc_response response;
 };
 
+/* Decodes a response. Errors: those of rpc_response_decode(). */
+TALLY_NODISCARD enum tally_err client_result_new(struct bytes bytes, struct result **ret_result,
+                                                 struct tally_diag *diag);
+void client_result_free(struct result *result); /* NULL is accepted */
+
 /* Performs `request`, retrying until the client's deadline. `wait_ms` extends the deadline for
  * requests that wait at the node. Free *ret_result with
  * tally_client_result_free(&result->response.append). The errors are those of

@@ -7,6 +7,7 @@
 #include "base/assert.h"
 #include "base/limits.h"
 #include "base/os/clock.h"
+#include "client/credentials.h"
 #include "wire/dialer.h"
 
 /* Each node has one dialer, which is opened at first use and kept. A dialer's callbacks acquire
@@ -33,6 +34,7 @@ struct reach {
     size_t count;
     size_t wanted;
     char *ca;
+    struct credentials credentials;
     char trouble[DIALER_TROUBLE_SIZE];
     uint32_t number;        /* of the newest request */
     pthread_mutex_t lock;   /* also guards `answer` */
@@ -121,7 +123,8 @@ static enum tally_err add_urls(struct reach *reach, const char *urls, struct tal
     }
 }
 
-enum tally_err reach_open(const char *urls, const char *ca_file, struct reach **ret_reach,
+enum tally_err reach_open(const char *urls, const char *ca_file,
+                          const struct tally_certificate *certificate, struct reach **ret_reach,
                           struct tally_diag *diag)
 {
     struct reach *reach = calloc(1, sizeof *reach);
@@ -136,6 +139,8 @@ enum tally_err reach_open(const char *urls, const char *ca_file, struct reach **
         if (reach->ca == NULL) err = TALLY_E_NO_MEMORY;
     }
     if (err == TALLY_OK) err = add_urls(reach, urls, diag);
+    if (err == TALLY_OK && wire_url_tls(urls))
+        err = credentials_take(certificate, &reach->credentials, diag);
     /* Dial the first node at once, so that an unusable certificate file is reported here. */
     if (err == TALLY_OK) err = reach_connect(reach, 0, &connected, diag);
     if (err != TALLY_OK) {
@@ -152,6 +157,7 @@ void reach_close(struct reach *reach)
     for (size_t i = 0; i < reach->count; i++) dialer_close(reach->nodes[i].dialer);
     buffer_release(reach->answer);
     free(reach->ca);
+    credentials_free(&reach->credentials);
     (void)pthread_cond_destroy(&reach->changed);
     (void)pthread_mutex_destroy(&reach->lock);
     free(reach);
@@ -201,9 +207,8 @@ bool reach_rejected(struct reach *reach)
     return dialer != NULL && dialer_rejected(dialer);
 }
 
-bool reach_trust(struct reach *reach, char *ca)
+static void close_dialers(struct reach *reach)
 {
-    if (ca == NULL) return false;
     for (size_t i = 0; i < reach->count; i++) {
         struct node *node = &reach->nodes[i];
 
@@ -212,8 +217,26 @@ bool reach_trust(struct reach *reach, char *ca)
         node->had_start = false;
         set_connected(node, false);
     }
+}
+
+bool reach_trust(struct reach *reach, char *ca)
+{
+    if (ca == NULL) return false;
+    close_dialers(reach);
     free(reach->ca);
     reach->ca = ca;
+    return true;
+}
+
+struct tally_certificate reach_certificate(const struct reach *reach)
+{
+    return (struct tally_certificate){reach->credentials.cert, reach->credentials.key};
+}
+
+bool reach_renew(struct reach *reach)
+{
+    if (!credentials_renewed(&reach->credentials)) return false;
+    close_dialers(reach);
     return true;
 }
 
@@ -280,8 +303,9 @@ bool reach_want(struct reach *reach, const char *url)
 /* Starts dialling the node, unless it already has a dialer. */
 static enum tally_err dial(struct node *node, uint64_t now_ms, struct tally_diag *diag)
 {
+    const struct credentials *own = &node->reach->credentials;
     const struct dialer_config config = {.url = node->url,
-                                         .tls = {.ca = node->reach->ca},
+                                         .tls = {own->cert, own->key, node->reach->ca},
                                          .message_max = LIMIT_RESPONSE_SIZE,
                                          .patience_ms = PATIENCE_MS_MIN,
                                          .patience_ms_max = PATIENCE_MS_MAX,

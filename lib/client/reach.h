@@ -13,6 +13,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <tally/client.h>
 #include <tally/err.h>
 
 #include "base/buffer.h"
@@ -21,10 +22,11 @@ enum { REACH_NODES_MAX = 32 };
 
 struct reach;
 
-/* Opens a handle and starts to dial the first node. `urls` and `ca_file` are as in
+/* Opens a handle and starts to dial the first node. The arguments are as in
  * tally/client.h. Errors: TALLY_E_INVALID (a bad URL, or a missing or unexpected `ca_file`),
  * TALLY_E_IO (an unusable file), TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err reach_open(const char *urls, const char *ca_file,
+                                          const struct tally_certificate *certificate,
                                           struct reach **ret_reach, struct tally_diag *diag);
 void reach_close(struct reach *reach); /* NULL is accepted */
 
@@ -40,6 +42,11 @@ bool reach_rejected(struct reach *reach);
 /* Closes all connections, and uses `ca` (a path or PEM text) for the next ones. Takes ownership
  * of it. Returns false, and does nothing, if `ca` is NULL. */
 bool reach_trust(struct reach *reach, char *ca);
+/* Returns the certificate that the connections present. It is valid until reach_close(). */
+struct tally_certificate reach_certificate(const struct reach *reach);
+/* If the certificate's file has changed, closes all connections, which still use the previous
+ * certificate, and returns true. */
+bool reach_renew(struct reach *reach);
 /* Reconnects to the selected URL. Behind a load balancer or a name with several addresses, the
  * new connection can lead to another node. */
 void reach_redial(struct reach *reach);

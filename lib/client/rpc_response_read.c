@@ -123,6 +123,7 @@ static enum tally_err take_status(struct arena *arena, const Tally__StatusRespon
     to->next_member = from->next_member;
     to->trouble = from->trouble;
     to->trouble_kind = from->trouble_kind;
+    to->readers = from->readers;
     to->scrubbed_ms = from->scrubbed_ms;
     to->scrubbed_records = from->scrubbed_records;
     to->policy_version = from->policy_version;

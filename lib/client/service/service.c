@@ -39,15 +39,18 @@ static void service_free(struct tally_service *service)
 
 static enum tally_err open_clients(struct tally_service *service,
                                    const struct tally_service_options *options,
+                                   const struct tally_certificate *certificate,
                                    struct tally_diag *diag)
 {
     const struct tally_client_options client = {.urls = options->urls,
                                                 .ca_file = options->ca_file,
                                                 .timeout_ms = CALL_MS,
                                                 .fresh = true};
-    const enum tally_err err = tally_client_open(&client, &service->sender, diag);
+    const enum tally_err err =
+        tally_client_open_as(&client, certificate, &service->sender, diag);
 
-    return err == TALLY_OK ? tally_client_open(&client, &service->prover, diag) : err;
+    return err == TALLY_OK ? tally_client_open_as(&client, certificate, &service->prover, diag)
+                           : err;
 }
 
 static enum tally_err take_signers(struct tally_service *service,
@@ -164,6 +167,14 @@ static void stop(struct tally_service *service)
 enum tally_err tally_service_open(const struct tally_service_options *options,
                                   struct tally_service **ret_service, struct tally_diag *diag)
 {
+    return tally_service_open_as(options, NULL, ret_service, diag);
+}
+
+enum tally_err tally_service_open_as(const struct tally_service_options *options,
+                                     const struct tally_certificate *certificate,
+                                     struct tally_service **ret_service,
+                                     struct tally_diag *diag)
+{
     struct tally_service *service = calloc(1, sizeof *service);
 
     if (service == NULL) return TALLY_E_NO_MEMORY;
@@ -178,7 +189,7 @@ enum tally_err tally_service_open(const struct tally_service_options *options,
     clock_condition_init(&service->space);
     enum tally_err err = take_trust(service, options, diag);
     if (err == TALLY_OK) err = take_signers(service, options, diag);
-    if (err == TALLY_OK) err = open_clients(service, options, diag);
+    if (err == TALLY_OK) err = open_clients(service, options, certificate, diag);
     if (err == TALLY_OK) err = open_outbox(service, options, diag);
     if (err == TALLY_OK) err = start(service);
     if (err != TALLY_OK) {

@@ -166,7 +166,7 @@ static enum tally_err append(struct tally_service *service, const struct part *p
 static enum tally_err deliver(struct tally_service *service, struct part *part,
                               struct tally_diag *diag)
 {
-    for (;;) {
+    for (bool first = true;; first = false) {
         enum tally_err err = TALLY_OK;
 
         if (part->batch == NULL)
@@ -174,6 +174,8 @@ static enum tally_err deliver(struct tally_service *service, struct part *part,
         if (part->batch != NULL) {
             err = append(service, part, diag);
             if (err == TALLY_OK || is_verdict(service, err)) return err;
+            /* A refusal does not settle the outcome of an earlier attempt. */
+            if (err == TALLY_E_ACCESS && first && service->outbox == NULL) return err;
         }
         service_trouble(service, diag);
         if (pause_or_stop(service, PAUSE_MS) || too_late(service, part->first))

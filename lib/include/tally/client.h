@@ -23,6 +23,8 @@
  *   TALLY_E_TIMEOUT    No final response arrived before the deadline.
  *   TALLY_E_BUSY       The nodes refused the request because of a limit until the deadline
  *                      passed. Nothing was recorded.
+ *   TALLY_E_ACCESS     The node restricts access, and the client's certificate is missing or
+ *                      does not permit the request. Nothing was read or recorded.
  *   TALLY_E_NO_MEMORY  An allocation failed. */
 #ifndef TALLY_CLIENT_H
 #define TALLY_CLIENT_H
@@ -59,6 +61,15 @@ struct tally_client_options {
     bool fresh;
 };
 
+/* The certificate that a client presents to nodes that restrict access. Other nodes do not ask
+ * for it, and tcp:// URLs do not use it. Changed files apply to the next connection. */
+struct tally_certificate {
+    /* A PEM file with the certificate and any intermediate ones; NULL presents none. */
+    const char *cert_file;
+    /* A PEM file with the private key; NULL if the key is in `cert_file`. */
+    const char *key_file;
+};
+
 /* Selects when tally_client_append() returns. */
 enum tally_ack {
     /* The events are on the disks of a majority, and each has been allowed or denied. */
@@ -67,15 +78,22 @@ enum tally_ack {
     TALLY_ACK_PROOF = 2,
 };
 
-/* Creates a client. No request is sent, and no node needs to be running.
+/* Creates a client. No request is sent, and no node needs to be running. The client presents
+ * the certificate that the environment variables TALLY_CERT and TALLY_CERT_KEY name, if any.
  *
  * Errors:
  *   TALLY_E_INVALID    An option is invalid; `diag` names it.
- *   TALLY_E_IO         `ca_file` cannot be used.
+ *   TALLY_E_IO         `ca_file` or the certificate cannot be used.
  *   TALLY_E_NO_MEMORY  An allocation failed. */
 TALLY_API TALLY_NODISCARD enum tally_err
 tally_client_open(const struct tally_client_options *options, struct tally_client **ret_client,
                   struct tally_diag *diag);
+
+/* Works like tally_client_open(), but presents `certificate` and ignores TALLY_CERT and
+ * TALLY_CERT_KEY. If `certificate` is NULL, the variables apply. */
+TALLY_API TALLY_NODISCARD enum tally_err tally_client_open_as(
+    const struct tally_client_options *options, const struct tally_certificate *certificate,
+    struct tally_client **ret_client, struct tally_diag *diag);
 
 /* Closes a client. Its results stay valid. NULL is accepted. */
 TALLY_API void tally_client_close(struct tally_client *client);

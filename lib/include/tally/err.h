@@ -57,7 +57,8 @@ extern "C" {
     X(E_FAILED, 28, false, "an evaluation failed or was retracted")                            \
     X(E_IN_DOUBT, 29, false, "the approval was signed with a compromised key")                 \
     X(E_WARNING, 30, false, "approved with a warning, which a strict check refuses")           \
-    X(E_LOST, 31, false, "the record was lost in a disaster recovery")
+    X(E_LOST, 31, false, "the record was lost in a disaster recovery")                         \
+    X(E_ACCESS, 32, false, "the node refused access to this client")
 
 /* The error codes. Each row of TALLY_ERR_TABLE defines one, with the prefix `TALLY_`. */
 enum tally_err {

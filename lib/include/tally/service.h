@@ -113,6 +113,13 @@ TALLY_API TALLY_NODISCARD enum tally_err
 tally_service_open(const struct tally_service_options *options,
                    struct tally_service **ret_service, struct tally_diag *diag);
 
+/* Works like tally_service_open(), with a certificate as in tally_client_open_as(). While the
+ * nodes refuse access, events wait in the outbox; without one, they fail with
+ * TALLY_E_ACCESS. */
+TALLY_API TALLY_NODISCARD enum tally_err tally_service_open_as(
+    const struct tally_service_options *options, const struct tally_certificate *certificate,
+    struct tally_service **ret_service, struct tally_diag *diag);
+
 /* Closes a service. Without an outbox, it first waits up to `timeout_ms` for the queued events.
  * With an outbox, they stay in the file. NULL is accepted. */
 TALLY_API void tally_service_close(struct tally_service *service);

@@ -353,6 +353,22 @@ static int check_variables(struct cli *cli)
     return 0;
 }
 
+/* libtally reads the certificate's variables in every client that a command opens, so an option
+ * on the command line sets its variable. No other thread exists yet: the commands that run
+ * inside another one never get these options. */
+static bool export_certificate(const struct cli *cli)
+{
+    for (size_t i = 0; i < cli->command->options_count; i++) {
+        const char *variable = cli->command->options[i].variable,
+                   *value = cli->options[i].value;
+
+        if (variable != NULL && value != NULL && strstr(variable, "TALLY_CERT") == variable &&
+            setenv(variable, value, 1) != 0)
+            return false;
+    }
+    return true;
+}
+
 static bool is_required(const struct cli *cli, const struct cli_option *option)
 {
     if (option->unless == NULL) return option->required;
@@ -365,7 +381,8 @@ static int check_complete(struct cli *cli, struct texts *texts)
 {
     const struct cli_command *command = cli->command;
 
-    if (take_variables(cli, texts) != TALLY_OK) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
+    if (!export_certificate(cli) || take_variables(cli, texts) != TALLY_OK)
+        return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
     if (check_variables(cli) != 0) return CLI_USAGE;
     for (size_t i = 0; i < command->options_count; i++)
         if (is_required(cli, &command->options[i]) && cli->options[i].value == NULL)

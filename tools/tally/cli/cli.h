@@ -23,7 +23,7 @@
 
 enum {
     CLI_USAGE = 64, /* exit status of an invalid command line */
-    CLI_OPTIONS_MAX = 32,
+    CLI_OPTIONS_MAX = 40,
     CLI_ARGUMENTS_MAX = 7,
 };
 
@@ -120,13 +120,27 @@ void cli_note(struct cli *cli, const char *format, ...) __attribute__((format(pr
      .variable = "TALLY_CLUSTER"}
 #define CLI_KEY(whose)                                                                         \
     {.name = "key", .type = CLI_TEXT, .required = true, .argument = "FILE", .text = (whose)}
+#define CLI_CERT                                                                               \
+    {.name = "cert",                                                                           \
+     .type = CLI_TEXT,                                                                         \
+     .argument = "FILE",                                                                       \
+     .text = "PEM file with your reader certificate, for nodes that restrict access",          \
+     .variable = "TALLY_CERT"}
+#define CLI_CERT_KEY                                                                           \
+    {.name = "cert-key",                                                                       \
+     .type = CLI_TEXT,                                                                         \
+     .argument = "FILE",                                                                       \
+     .text = "PEM file with the certificate's private key, unless it is in the same file",     \
+     .variable = "TALLY_CERT_KEY"}
+/* The three TLS options of a client. */
 #define CLI_CA                                                                                 \
     {.name = "ca",                                                                             \
      .type = CLI_TEXT,                                                                         \
      .argument = "FILE",                                                                       \
      .text = "PEM file with the nodes' certificates, or a trust file with their keys; if "     \
              "none is set, the file of --trust or $TALLY_TRUST is used",                       \
-     .variable = "TALLY_CA"}
+     .variable = "TALLY_CA"},                                                                  \
+        CLI_CERT, CLI_CERT_KEY
 #define CLI_DOCUMENTS                                                                          \
     {.name = "documents",                                                                      \
      .type = CLI_TEXT,                                                                         \

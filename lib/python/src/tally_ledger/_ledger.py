@@ -64,8 +64,11 @@ class Ledger:
         timeout_s: float,
         left_over: Callable[[Future[Receipt]], None] | None,
         documents: str | os.PathLike[str] | None = None,
+        cert: str | os.PathLike[str] | None = None,
+        cert_key: str | os.PathLike[str] | None = None,
     ) -> None:
         self._documents = documents
+        self._cert, self._cert_key = cert, cert_key
         self._cluster, self._ca, self._trust = cluster, ca, trust
         self._outbox, self._left_over = outbox, left_over
         self._timeout_s, self._timeout_ms = timeout_s, max(1, round(timeout_s * 1000))
@@ -583,6 +586,7 @@ class Ledger:
     def _service(self) -> Service:
         with self._lock:
             if self._opened is None:
+                keep: list[Any] = []
                 self._opened = Service(
                     self._cluster,
                     self._ca,
@@ -591,8 +595,15 @@ class Ledger:
                     self._outbox,
                     self._timeout_ms,
                     self._left_over,
+                    self._certificate(keep),
                 )
             return self._opened
+
+    def _certificate(self, keep: list[Any]) -> Any:
+        certificate = ffi.new("struct tally_certificate *")
+        certificate.cert_file = chars(rereadable(self._cert), keep)
+        certificate.key_file = chars(rereadable(self._cert_key), keep)
+        return certificate
 
     def open_client(self, *, fresh: bool) -> Any:
         enter_network()
@@ -602,7 +613,7 @@ class Ledger:
         options.ca_file = chars(rereadable(self._ca), keep)
         options.timeout_ms, options.fresh = self._timeout_ms, fresh
         client = ffi.new("struct tally_client **")
-        call(lib.tally_client_open, options, client)
+        call(lib.tally_client_open_as, options, self._certificate(keep), client)
         return ffi.gc(client[0], closing(lib.tally_client_close))
 
     @contextlib.contextmanager
@@ -693,6 +704,8 @@ def connect(
     timeout: float = 30.0,
     left_over: Callable[[Future[Receipt]], None] | None = None,
     documents: str | os.PathLike[str] | None = None,
+    cert: str | os.PathLike[str] | None = None,
+    cert_key: str | os.PathLike[str] | None = None,
 ) -> Ledger:
     """Return a `Ledger` for a cluster.
 
@@ -715,6 +728,10 @@ def connect(
             process left in the outbox.
         documents: The folder of the document store. The default is TALLY_DOCUMENTS, or else the
             ledger's folder below ~/.local/share/tally.
+        cert: A PEM file with a reader certificate, for nodes that restrict access. The default is
+            TALLY_CERT.
+        cert_key: A PEM file with the certificate's private key, unless it is in the same file. If
+            `cert` is not given either, the default is TALLY_CERT_KEY.
     """
     cluster = cluster or setting("TALLY_CLUSTER")
     if not cluster:
@@ -724,4 +741,6 @@ def connect(
     ca = ca or setting("TALLY_CA")
     if not ca and cluster.startswith("tls+"):
         ca = os.fspath(trust or setting("TALLY_TRUST") or "") or None
-    return Ledger(cluster, ca, trust, keys, outbox, timeout, left_over, documents)
+    if not cert:
+        cert, cert_key = setting("TALLY_CERT"), cert_key or setting("TALLY_CERT_KEY")
+    return Ledger(cluster, ca, trust, keys, outbox, timeout, left_over, documents, cert, cert_key)

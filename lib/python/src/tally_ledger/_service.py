@@ -84,6 +84,7 @@ class Service:
         outbox: str | os.PathLike[str] | None,
         timeout_ms: int,
         left_over: Callable[[Future[Receipt]], None] | None,
+        certificate: Any,
     ) -> None:
         enter_network()
         signers.demand()
@@ -98,7 +99,7 @@ class Service:
             keep.append(ffi.new_handle((left_over, trust)))
             options.left_over, options.left_over_context = lib.on_left_over, keep[-1]
         opened = ffi.new("struct tally_service **")
-        call(lib.tally_service_open, options, opened)
+        call(lib.tally_service_open_as, options, certificate, opened)
         # This also runs at exit, so that the program waits for events that are not in an outbox.
         self._end = weakref.finalize(self, _close, opened[0], keep)
 

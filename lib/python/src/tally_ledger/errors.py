@@ -273,6 +273,13 @@ class LostError(TallyError):
     remedy = "record the event again, or create a new status proof"
 
 
+class AccessError(TallyError):
+    """The node restricts access, and the client's certificate does not permit the request."""
+
+    code = 32
+    remedy = "pass connect(cert=FILE) or set TALLY_CERT; the ledger's operator issues certificates"
+
+
 class TooLargeError(TallyError, ValueError):
     """An event or a request exceeds a size limit."""
 

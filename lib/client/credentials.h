@@ -1,0 +1,26 @@
+/* credentials - The files of the certificate that a client presents to the nodes.
+ *
+ * A struct belongs to one thread at a time. */
+#ifndef CLIENT_CREDENTIALS_H
+#define CLIENT_CREDENTIALS_H
+
+#include <stdbool.h>
+#include <tally/client.h>
+#include <time.h>
+
+struct credentials {
+    char *cert, *key;         /* paths, or PEM texts; both NULL: no certificate */
+    struct timespec modified; /* of `cert`, when it was last examined */
+};
+
+/* Copies `given`, or $TALLY_CERT and $TALLY_CERT_KEY if it is NULL. The files are not read.
+ * Call credentials_free() even after an error. Errors: TALLY_E_INVALID (a key without a
+ * certificate), TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err credentials_take(const struct tally_certificate *given,
+                                                struct credentials *ret_credentials,
+                                                struct tally_diag *diag);
+void credentials_free(struct credentials *credentials);
+/* Returns true, once, if the certificate's file has changed. */
+bool credentials_renewed(struct credentials *credentials);
+
+#endif
