@@ -9,7 +9,7 @@ import sys
 LIB = {"base", "crypto", "merkle", "state_tree", "note", "artifact", "event", "record", "receipt", "wire", "client", "service", "documents", "workflow",
        "config", "policy", "state", "authority", "eligibility", "proof", "rules"}
 NODE = {"fastpath", "raft", "store", "ledger", "net", "core", "run"}
-TOOL = {"cli", "log", "explain", "submit", "report", "console", "command"}
+TOOL = {"cli", "http", "log", "explain", "submit", "report", "console", "command"}
 
 # Folder -> the folders it may include, all of which stand above it. A file directly in a top-level folder belongs
 # to that folder.
@@ -51,7 +51,8 @@ MAY = {
     "tools/tally/explain": LIB | {"cli", "log", "ledger"},
     "tools/tally/submit": LIB | {"cli", "log", "explain"},
     "tools/tally/report": LIB | {"cli", "log", "explain", "ledger"},
-    "tools/tally/console": LIB | {"cli", "log"},
+    "tools/tally/http": {"base", "crypto"},
+    "tools/tally/console": LIB | {"cli", "http", "log"},
     "tools/tally/command": LIB | TOOL,
     "tools/tally": {"cli"},
     "tests": LIB | NODE | TOOL,
@@ -62,9 +63,10 @@ PURE = {"node/raft": {"stdbool.h", "stddef.h", "stdint.h", "stdlib.h", "string.h
 
 # Third-party header (its first path component, or the whole name) -> files that may include it.
 THIRD = {
-    "openssl": r"lib/crypto/(hash|digest|pem|p256|pubkey|certificate)\.c|lib/wire/tls/\w+\.[ch]|tools/tally/console/(secure|visitors)\.c",  # also what others hash and sign with
+    "openssl": r"lib/crypto/(hash|digest|pem|p256|pubkey|certificate)\.c|lib/wire/tls/\w+\.[ch]|tools/tally/http/\w+\.c|tools/tally/console/(secure|visitors)\.c",  # also what others hash and sign with
     "sodium.h": r"lib/crypto/\w+\.c|node/fastpath/known_keys\.c",
     "nng": r"lib/wire/\w+\.[ch]",
+    "event2": r"tools/tally/http/\w+\.c",
     "microhttpd.h": r"node/net/page_net\.c",
     "rocksdb": r"node/store/store_rocksdb\w*\.[ch]",
     "jansson.h": r"(lib/(artifact|formats/event|formats/record|client/workflow)/[\w/]+|tools/tally/\w+/[\w/]+|tools/tally/main|node/main|node/run/memory)\.c",

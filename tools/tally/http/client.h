@@ -1,0 +1,39 @@
+/* client - A blocking HTTP/1.1 and HTTPS client on libevent's evhttp.
+ *
+ * Each call uses a new connection. The client verifies the server's certificate and name,
+ * follows no redirects and ignores proxy variables. Thread-safe. It makes the process ignore
+ * SIGPIPE. */
+#ifndef HTTP_CLIENT_H
+#define HTTP_CLIENT_H
+
+#include <tally/err.h>
+
+#include "http/message.h"
+
+enum { HTTP_CALL_MS = 10 * 1000, HTTP_REPLY_SIZE = 1024 * 1024 };
+
+struct http_call {
+    const char *method;         /* "GET", "POST" or "PUT" */
+    const char *url;            /* see http_url_parse() */
+    struct http_fields headers; /* the client adds Host, Content-Length and Connection */
+    struct bytes body;
+    const char *ca_file; /* PEM; NULL: the system's authorities */
+    uint32_t timeout_ms; /* for the whole call, but the system's resolver is not interrupted;
+                            0: HTTP_CALL_MS */
+    size_t body_max;     /* of the reply, in bytes; 0: HTTP_REPLY_SIZE */
+};
+struct http_reply {
+    unsigned status;
+    char *body; /* followed by a NUL; the caller frees it */
+    size_t size;
+    uint32_t retry_after_s; /* the Retry-After header if it is a number, otherwise 0 */
+};
+
+/* Send a request. A reply with any status is a success. Errors: TALLY_E_INVALID (the method,
+ * the URL, a header or `ca_file`), TALLY_E_TIMEOUT, TALLY_E_IO (no connection, a certificate
+ * that is not trusted, or a malformed or oversized reply), TALLY_E_NO_MEMORY. Messages name
+ * only the host and port, because the rest of a URL can be a secret. */
+TALLY_NODISCARD enum tally_err http_call(const struct http_call *call,
+                                         struct http_reply *ret_reply, struct tally_diag *diag);
+
+#endif

@@ -1,0 +1,19 @@
+/* options - The command-line options that every command with an HTTP server shares. */
+#ifndef HTTP_OPTIONS_H
+#define HTTP_OPTIONS_H
+
+/* Rows of a table of struct cli_option, for the fields of struct http_server_options. */
+#define HTTP_OPTION_PUBLIC_URL                                                                 \
+    {.name = "public-url",                                                                     \
+     .type = CLI_TEXT,                                                                         \
+     .argument = "URL",                                                                        \
+     .text = "URL at which users reach this server through a reverse proxy, such as "          \
+             "https://acme.example/tally/"}
+#define HTTP_OPTION_PROXY_SECRET                                                               \
+    {.name = "proxy-secret-file",                                                              \
+     .type = CLI_TEXT,                                                                         \
+     .argument = "FILE",                                                                       \
+     .text = "serve only requests whose X-Tally-Proxy-Secret header equals the line in this "  \
+             "file, and log their X-Forwarded-User header"}
+
+#endif

@@ -1,0 +1,62 @@
+#include "http/url.h"
+
+#include <arpa/inet.h>
+#include <ctype.h>
+#include <event2/http.h>
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+
+#include "base/text/text.h"
+
+void http_host(const char *authority, char ret_host[HTTP_HOST_SIZE])
+{
+    const bool six = authority[0] == '[';
+    const char *from = authority + (six ? 1 : 0);
+
+    (void)snprintf(ret_host, HTTP_HOST_SIZE, "%.*s", (int)strcspn(from, six ? "]" : ":/"),
+                   from);
+    for (char *at = ret_host; *at != '\0'; at++) *at = (char)tolower((unsigned char)*at);
+}
+
+bool http_host_is_loopback(const char *host)
+{
+    struct in_addr four;
+
+    if (inet_pton(AF_INET, host, &four) == 1) return ntohl(four.s_addr) >> 24 == IN_LOOPBACKNET;
+    return strcmp(host, "localhost") == 0 || strcmp(host, "::1") == 0;
+}
+
+static bool convert(const struct evhttp_uri *uri, struct http_url *url)
+{
+    const char *scheme = evhttp_uri_get_scheme(uri), *host = evhttp_uri_get_host(uri);
+    const char *path = evhttp_uri_get_path(uri), *query = evhttp_uri_get_query(uri);
+    const int port = evhttp_uri_get_port(uri);
+
+    if (scheme == NULL || host == NULL || host[0] == '\0' || strlen(host) >= HTTP_HOST_SIZE ||
+        port == 0 || evhttp_uri_get_userinfo(uri) != NULL ||
+        evhttp_uri_get_fragment(uri) != NULL)
+        return false;
+    url->tls = strcasecmp(scheme, "https") == 0;
+    if (!url->tls && strcasecmp(scheme, "http") != 0) return false;
+    const unsigned default_port = url->tls ? 443 : 80;
+    struct text authority = text_begin(url->authority, sizeof url->authority);
+    url->port = port < 0 ? default_port : (unsigned)port;
+    http_host(host, url->host);
+    text_put(&authority, host[0] == '[' ? "[%s]" : "%s", url->host);
+    if (url->port != default_port) text_put(&authority, ":%u", url->port);
+    return (size_t)snprintf(url->target, sizeof url->target, "%s%s%s",
+                            path == NULL || path[0] == '\0' ? "/" : path,
+                            query == NULL ? "" : "?",
+                            query == NULL ? "" : query) < sizeof url->target;
+}
+
+bool http_url_parse(const char *text, struct http_url *ret_url)
+{
+    struct evhttp_uri *uri = evhttp_uri_parse(text);
+
+    if (uri == NULL) return false;
+    const bool valid = convert(uri, ret_url);
+    evhttp_uri_free(uri);
+    return valid;
+}

@@ -1,0 +1,26 @@
+/* url - Parses http and https URLs with libevent. Thread-safe. */
+#ifndef HTTP_URL_H
+#define HTTP_URL_H
+
+#include <stdbool.h>
+
+#include "http/message.h"
+
+enum { HTTP_HOST_SIZE = 256, HTTP_AUTHORITY_SIZE = HTTP_HOST_SIZE + 8 };
+
+struct http_url {
+    bool tls;
+    unsigned port;
+    char host[HTTP_HOST_SIZE];           /* in lower case, without brackets */
+    char authority[HTTP_AUTHORITY_SIZE]; /* as in a Host header, without a default port */
+    char target[HTTP_URL_SIZE];          /* the path and query, not decoded; at least "/" */
+};
+
+/* Returns false unless `text` is an http or https URL without a user name or a fragment. */
+bool http_url_parse(const char *text, struct http_url *ret_url);
+/* Extract the lower-case host from "Ledger.example:7700" or "[::1]:7700/". */
+void http_host(const char *authority, char ret_host[HTTP_HOST_SIZE]);
+/* Return whether a host is "localhost" or a loopback address. It resolves no names. */
+bool http_host_is_loopback(const char *host);
+
+#endif
