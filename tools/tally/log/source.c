@@ -215,8 +215,10 @@ enum tally_err source_open_nodes(struct cli *cli, const char *urls, struct sourc
     for (;;) {
         err = ask_checkpoint(source, &diag);
         if (err == TALLY_OK) err = check_trust(source, &diag);
-        /* Retry while cosignatures, the first checkpoint or newer records may still arrive. */
-        const bool behind = err == TALLY_E_STALE && !has_expired(source->trust);
+        /* Retry while cosignatures, the first checkpoint or newer records may still arrive. A
+         * node that has just caught up may also lack the proofs of the newest Configs. */
+        const bool behind = (err == TALLY_E_STALE && !has_expired(source->trust)) ||
+                            (err == TALLY_E_SIGNATURE && source->followed);
         if (err != TALLY_E_QUORUM && err != TALLY_E_NOT_FOUND && !behind) break;
         if (clock_monotonic_ms() >= deadline_ms) break;
         (void)nanosleep(&pause, NULL);
