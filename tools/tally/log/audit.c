@@ -277,7 +277,7 @@ static enum tally_err begin_window(struct audit *audit, struct audit_window *win
 static enum tally_err run_windows(struct audit *audit)
 {
     const uint64_t size = audit->options->source->checkpoint.checkpoint.size;
-    enum tally_err err = begin_window(audit, &audit->windows[0], 0);
+    enum tally_err err = begin_window(audit, &audit->windows[0], audit->builder.size);
 
     for (uint32_t turn = 0; err == TALLY_OK && audit->builder.size < size && !enough(audit);
          turn++) {
@@ -295,14 +295,14 @@ static enum tally_err run_windows(struct audit *audit)
     return err;
 }
 
-static enum tally_err run(struct audit *audit)
+enum tally_err audit_continue(struct audit *audit)
 {
     const uint64_t begin_ms = clock_monotonic_ms();
     struct cli *cli = audit->options->cli;
     enum tally_err err;
 
-    audit->progress =
-        progress_begin(cli->err, !cli_flag(cli, "json"), PROGRESS_RECORDS, 0, begin_ms);
+    audit->progress = progress_begin(cli->err, !cli_flag(cli, "json"), PROGRESS_RECORDS,
+                                     audit->builder.size, begin_ms);
     err = run_windows(audit);
     for (uint32_t i = 0; i < WINDOWS; i++) {
         pool_wait(audit->pool, &audit->windows[i].decode);
@@ -338,24 +338,44 @@ uint32_t audit_threads(const struct cli *cli)
     return threads > POOL_THREADS_MAX ? POOL_THREADS_MAX : (uint32_t)threads;
 }
 
-enum tally_err audit_run(const struct audit_options *options, struct audit_result *ret_result)
+enum tally_err audit_open(const struct audit_options *options, struct audit_result *ret_result,
+                          struct audit **ret_audit)
 {
     struct audit *audit = calloc(1, sizeof *audit);
-    enum tally_err err;
 
     *ret_result = (struct audit_result){0};
+    *ret_audit = audit;
     if (audit == NULL) return TALLY_E_NO_MEMORY;
     audit->options = options;
     audit->result = ret_result;
     const struct replay_sink sink = sink_of(audit);
-    err = sign_init();
+    enum tally_err err = sign_init();
+
     if (err == TALLY_OK) err = replay_open(&sink, &audit->replay);
-    if (err == TALLY_OK) err = pool_open(options->threads, &audit->pool);
-    if (err == TALLY_OK) err = run(audit);
-    if (err == TALLY_OK) err = tell_state(audit, true);
+    return err == TALLY_OK ? pool_open(options->threads, &audit->pool) : err;
+}
+
+struct ledger_replay *audit_replay(const struct audit *audit)
+{
+    return audit->replay;
+}
+
+void audit_close(struct audit *audit)
+{
+    if (audit == NULL) return;
     pool_close(audit->pool);
     replay_close(audit->replay);
     for (uint32_t i = 0; i < WINDOWS; i++) audit_window_free(&audit->windows[i]);
     free(audit);
+}
+
+enum tally_err audit_run(const struct audit_options *options, struct audit_result *ret_result)
+{
+    struct audit *audit = NULL;
+    enum tally_err err = audit_open(options, ret_result, &audit);
+
+    if (err == TALLY_OK) err = audit_continue(audit);
+    if (err == TALLY_OK) err = tell_state(audit, true);
+    audit_close(audit);
     return err;
 }

@@ -82,4 +82,18 @@ struct audit_result {
 TALLY_NODISCARD enum tally_err audit_run(const struct audit_options *options,
                                          struct audit_result *ret_result);
 
+/* An audit in steps, for following a growing log. The options and the result must outlive it.
+ * Close it even after an error. Errors: TALLY_E_NO_MEMORY. */
+struct audit;
+TALLY_NODISCARD enum tally_err audit_open(const struct audit_options *options,
+                                          struct audit_result *ret_result,
+                                          struct audit **ret_audit);
+/* Audits the records up to the source's present checkpoint, which must not be smaller than the
+ * previous one. The errors are those of audit_run(); after one, the audit can only be closed.
+ */
+TALLY_NODISCARD enum tally_err audit_continue(struct audit *audit);
+/* Returns the replay, which the sink may also read. */
+struct ledger_replay *audit_replay(const struct audit *audit);
+void audit_close(struct audit *audit); /* NULL is accepted */
+
 #endif

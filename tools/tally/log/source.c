@@ -208,6 +208,7 @@ enum tally_err source_open_nodes(struct cli *cli, const char *urls, struct sourc
     err = cluster_check_ca(cli, urls, &diag);
     source->nodes = (struct tally_client_options){.urls = urls,
                                                   .ca_file = cli_text(cli, "ca"),
+                                                  .fresh = source->fresh,
                                                   .timeout_ms = (uint32_t)source->timeout_ms};
     const uint64_t deadline_ms = clock_monotonic_ms() + source->timeout_ms;
     if (err == TALLY_OK) err = open_client(source, &diag);
@@ -250,6 +251,22 @@ static void ahead_end(struct source *source)
     }
 }
 
+enum tally_err source_refresh(struct source *source, struct tally_diag *diag)
+{
+    struct arena *arena = NULL;
+    enum tally_err err = arena_open(0, &arena);
+
+    if (err != TALLY_OK) return err;
+    ahead_end(source);
+    if (source->opened == NULL)
+        source->opened = source->arena;
+    else
+        arena_close(source->arena);
+    source->arena = arena;
+    err = ask_checkpoint(source, diag);
+    return err == TALLY_OK ? check_trust(source, diag) : err;
+}
+
 struct links source_links(struct source *source)
 {
     if (source->directory != NULL) return export_chain_read(source->directory, source->arena);
@@ -264,6 +281,7 @@ void source_close(struct source *source)
         tally_client_close(source->ahead[i].client);
     free(source->ahead);
     arena_close(source->arena);
+    arena_close(source->opened);
     trust_chain_close(source->chain);
     *source = (struct source){0};
 }

@@ -41,11 +41,13 @@ enum source_trust {
 
 struct source {
     enum source_trust asked;           /* set by the caller; opening sets the other fields */
+    bool fresh;                        /* likewise; see tally_client_options */
     const char *directory;             /* NULL when reading from nodes */
     struct tally_client *client;       /* the first client of `ahead`; NULL for a directory */
     struct tally_client_options nodes; /* for new clients; points into the command line */
     uint64_t timeout_ms;
-    struct arena *arena; /* holds the checkpoint */
+    struct arena *arena;  /* holds the checkpoint */
+    struct arena *opened; /* after source_refresh(): the first arena, with the trust file */
     struct export_checkpoint checkpoint;
     uint64_t next;                 /* the end of the previous page */
     struct source_ahead *ahead;    /* pages being prefetched from the nodes */
@@ -66,7 +68,7 @@ struct source_page {
     size_t size; /* bytes in `data`, for a page from nodes */
 };
 
-/* Each open function requires a struct that is zeroed except for `asked`.
+/* Each open function requires a struct that is zeroed except for `asked` and `fresh`.
  *
  * Opens an export directory. Errors, reported through cli_fail: those of
  * export_checkpoint_read() and of the trust check. */
@@ -79,6 +81,10 @@ TALLY_NODISCARD enum tally_err source_open_directory(struct cli *cli, const char
  * of the trust check. */
 TALLY_NODISCARD enum tally_err source_open_nodes(struct cli *cli, const char *urls,
                                                  struct source *ret_source);
+/* Replaces the checkpoint of a source of nodes with their newest one, which may be smaller if
+ * the node is behind. After an error no page may be read until a refresh succeeds. The errors
+ * are those of source_open_nodes(), but are not printed. */
+TALLY_NODISCARD enum tally_err source_refresh(struct source *source, struct tally_diag *diag);
 /* Opens the value of --from-log: nodes if it is a URL, otherwise a directory. */
 TALLY_NODISCARD enum tally_err source_open(struct cli *cli, const char *from,
                                            struct source *ret_source);
