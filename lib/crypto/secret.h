@@ -17,5 +17,8 @@ uint64_t secret_random_u64(void);
 void secret_wipe(void *data, size_t size);
 /* Are both byte strings the same? Time depends on `size` only. */
 bool secret_equal(const void *a, const void *b, size_t size);
+/* Compute the HMAC-SHA256 of `size` bytes under a key of any size. */
+void secret_hmac(const void *key, size_t key_size, const void *data, size_t size,
+                 uint8_t ret_code[32]);
 
 #endif

@@ -9,7 +9,7 @@ import sys
 LIB = {"base", "crypto", "merkle", "state_tree", "note", "artifact", "event", "record", "receipt", "wire", "client", "service", "documents", "workflow",
        "config", "policy", "state", "authority", "eligibility", "proof", "rules"}
 NODE = {"fastpath", "raft", "store", "ledger", "net", "core", "run"}
-TOOL = {"cli", "http", "log", "explain", "submit", "report", "console", "command"}
+TOOL = {"cli", "http", "log", "explain", "submit", "report", "delivery", "notify", "console", "command"}
 
 # Folder -> the folders it may include, all of which stand above it. A file directly in a top-level folder belongs
 # to that folder.
@@ -52,6 +52,8 @@ MAY = {
     "tools/tally/submit": LIB | {"cli", "log", "explain"},
     "tools/tally/report": LIB | {"cli", "log", "explain", "ledger"},
     "tools/tally/http": {"base", "crypto"},
+    "tools/tally/delivery": LIB | {"cli", "http"},
+    "tools/tally/notify": LIB | {"cli", "http", "log", "explain", "report", "delivery", "ledger"},
     "tools/tally/console": LIB | {"cli", "http", "log"},
     "tools/tally/command": LIB | TOOL,
     "tools/tally": {"cli"},
