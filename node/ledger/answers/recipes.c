@@ -61,6 +61,15 @@ static enum tally_err is_waiting(const struct waiting *waiting, const struct eve
     return TALLY_OK;
 }
 
+enum tally_err ledger_recipe_waits(const struct gate *gate, const struct event *proposal,
+                                   bool *ret_waiting)
+{
+    struct waiting waiting = {.gate = gate, .entries = gate->govern.entries};
+
+    if (gate->govern.policy.version > 0) read_clauses(&gate->govern.policy.policy, &waiting);
+    return is_waiting(&waiting, proposal, ret_waiting);
+}
+
 static enum tally_err add_recipe(struct waiting *waiting, struct store *store, uint64_t index)
 {
     struct arena *arena = waiting->gate->govern.entries.arena;

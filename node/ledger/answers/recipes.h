@@ -14,5 +14,9 @@ struct store;
 TALLY_NODISCARD enum tally_err ledger_recipe_duties(struct store *store,
                                                     const struct gate *gate,
                                                     struct tally_approvals_result *result);
+/* Would this recipe.proposed event be among those duties? */
+TALLY_NODISCARD enum tally_err ledger_recipe_waits(const struct gate *gate,
+                                                   const struct event *proposal,
+                                                   bool *ret_waiting);
 
 #endif

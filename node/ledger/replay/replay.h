@@ -146,6 +146,14 @@ TALLY_NODISCARD enum tally_err replay_eligibility(struct ledger_replay *replay,
 TALLY_NODISCARD enum tally_err replay_failed(struct ledger_replay *replay, const char *version,
                                              bool *ret_failed, struct tally_diag *diag);
 
+/* Check whether an allowed approval.requested or recipe.proposed event waits for the vote of
+ * principal/<id>. For a request, votes that were already cast are ignored. Call it only between
+ * batches. */
+TALLY_NODISCARD enum tally_err replay_waits_for(struct ledger_replay *replay,
+                                                const struct event *request,
+                                                const char *principal, bool *ret_waits,
+                                                struct tally_diag *diag);
+
 /* Count the records about exactly this subject. Call it only between batches. */
 TALLY_NODISCARD enum tally_err replay_story(struct ledger_replay *replay, const char *subject,
                                             uint64_t *ret_records, struct tally_diag *diag);

@@ -6,6 +6,7 @@
 #include "crypto/hash.h"
 #include "governance/eligibility/verdict.h"
 #include "governance/rules/ingress.h"
+#include "ledger/answers/recipes.h"
 #include "ledger/apply/apply.h"
 #include "ledger/replay/replay_internal.h"
 
@@ -164,4 +165,31 @@ enum tally_err replay_failed(struct ledger_replay *replay, const char *version,
     if (err != TALLY_OK) return err;
     *ret_failed = (verdict.reasons & REASON(EVALUATION_FAILED)) != 0;
     return inquiry.out_of_memory ? TALLY_E_NO_MEMORY : TALLY_OK;
+}
+
+enum tally_err replay_waits_for(struct ledger_replay *replay, const struct event *request,
+                                const char *principal, bool *ret_waits, struct tally_diag *diag)
+{
+    struct gate gate;
+    enum tally_err err = gate_open(replay_entries(replay, diag), replay_size(replay),
+                                   ledger_time_ms(replay->ledger), principal, &gate);
+
+    *ret_waits = false;
+    if (err == TALLY_OK && request->type == EVENT_RECIPE_PROPOSED) {
+        err = ledger_recipe_waits(&gate, request, ret_waits);
+    } else if (err == TALLY_OK) {
+        const struct event_transition *terms = &request->transition;
+        struct tally_approval row = {.version = request->subject,
+                                     .environment = request->environment,
+                                     .by = request->actor,
+                                     .stuck = ""};
+
+        memcpy(row.request, request->hash.bytes, sizeof row.request);
+        memcpy(row.manifest_root, terms->manifest_root.bytes, sizeof row.manifest_root);
+        memcpy(row.policy_digest, terms->policy_digest.bytes, sizeof row.policy_digest);
+        err = gate_try(&gate, &row, NULL);
+        *ret_waits = row.waits;
+    }
+    gate_close(&gate);
+    return err;
 }

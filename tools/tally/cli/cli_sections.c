@@ -25,7 +25,7 @@ static const struct cli_section sections[] = {
      "dataset release, dataset withdraw, override"},
     {"Handle incidents and emergencies", CLI_SECTION_OTHER,
      "incident open, incident update, incident close, breakglass open, breakglass close, "
-     "breakglass review"},
+     "breakglass review, notify"},
     {"Read and maintain documents", CLI_SECTION_OTHER,
      "documents get, documents check, documents add, documents restore, documents purge"},
     {"Retain and erase data", CLI_SECTION_OTHER,

@@ -28,6 +28,7 @@ static const struct cli_command *const rest[] = {
     &command_delegation_list,
     &command_console,
     &command_console_link,
+    &command_notify,
     &command_verify,
     &command_export,
     &command_audit,

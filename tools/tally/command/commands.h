@@ -26,6 +26,7 @@ extern const struct cli_command command_check;
 extern const struct cli_command command_status;
 extern const struct cli_command command_delegation_list;
 extern const struct cli_command command_console, command_console_link;
+extern const struct cli_command command_notify;
 extern const struct cli_command command_verify;
 extern const struct cli_command command_cluster_recover;
 extern const struct cli_command command_cluster_add, command_cluster_promote,
