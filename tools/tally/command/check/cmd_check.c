@@ -9,9 +9,9 @@
 #include "client/status_cache.h"
 #include "client/workflow/register/folder.h"
 #include "client/workflow/register/same_weights.h"
-#include "command/check/answer.h"
 #include "command/check/question.h"
 #include "command/commands.h"
+#include "explain/answer.h"
 #include "log/cluster.h"
 #include "submit/receipt_file.h"
 

@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "cli/out.h"
-#include "command/check/serving.h"
 #include "command/commands.h"
+#include "explain/serving_list.h"
 #include "formats/event/level.h"
 #include "log/cluster.h"
 #include "submit/members.h"

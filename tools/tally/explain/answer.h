@@ -1,7 +1,7 @@
 /* answer - Prints the answer to "may this artifact run in this environment?" and checks the
  * age of status proofs. 'tally check', 'verify', 'status' and 'log' use it. */
-#ifndef CHECK_ANSWER_H
-#define CHECK_ANSWER_H
+#ifndef EXPLAIN_ANSWER_H
+#define EXPLAIN_ANSWER_H
 
 #include <stdint.h>
 #include <tally/status.h>

@@ -1,11 +1,11 @@
-#include "command/check/serving.h"
+#include "explain/serving_list.h"
 
 #include <jansson.h>
 #include <string.h>
 
 #include "base/limits.h"
 #include "cli/out.h"
-#include "command/check/answer.h"
+#include "explain/answer.h"
 #include "log/cluster.h"
 
 enum tally_err serving_each(struct cli *cli, struct tally_client *client,

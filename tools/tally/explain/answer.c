@@ -1,5 +1,5 @@
 /* Prints eligibility answers, from an unverified response or from a status proof. */
-#include "command/check/answer.h"
+#include "explain/answer.h"
 
 #include <jansson.h>
 #include <string.h>

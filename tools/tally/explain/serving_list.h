@@ -1,7 +1,7 @@
-/* serving - Fetches and prints the list of serving artifacts, for 'tally status' and 'tally
+/* serving_list - Fetches and prints the list of serving artifacts, for 'tally status' and 'tally
  * cluster upgrade'. */
-#ifndef CHECK_SERVING_H
-#define CHECK_SERVING_H
+#ifndef EXPLAIN_SERVING_LIST_H
+#define EXPLAIN_SERVING_LIST_H
 
 #include <tally/eligibility.h>
 
