@@ -4,6 +4,7 @@
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
+#include <tally/client.h>
 
 #include "base/text/inert.h"
 #include "governance/rules/rules.h"
@@ -62,4 +63,17 @@ void out_line(struct cli *cli, const char *label, const char *format, ...)
     (void)inert_copy(bytes_of(text, strlen(text)), false, text);
     if (label != NULL) (void)fprintf(cli->out, "%-10s ", label);
     (void)fprintf(cli->out, "%s\n", text);
+}
+
+struct json_t *out_json_subject(const char *subject, const struct tally_subject_result *result)
+{
+    json_t *object = json_pack(
+        "{s:s, s:o, s:o, s:o, s:o}", "subject", subject, "event_hash",
+        out_json_hex(result->registered, 32), "head", out_json_hex(result->head, 32), "index",
+        out_json_number(result->index), "events", out_json_number(result->events));
+
+    if (object != NULL && result->has_manifest_root)
+        (void)json_object_set_new(object, "manifest_root",
+                                  out_json_hex(result->manifest_root, 32));
+    return object;
 }

@@ -10,6 +10,7 @@
 #include "client/workflow/out_values.h"
 
 struct json_t;
+struct tally_subject_result;
 
 /* Prints a JSON object, indented, and releases the caller's reference to it. Errors, reported
  * through cli_fail: TALLY_E_NO_MEMORY (also when `object` is NULL). */
@@ -23,6 +24,8 @@ const char *out_decision(bool allowed, const uint16_t *failed_rules, size_t coun
                          size_t size);
 /* Returns the failed rules as a JSON list of {id, name, text}. */
 struct json_t *out_json_rules(const uint16_t *failed_rules, size_t count);
+/* Returns the state of a subject, as 'tally get --subject --json' prints it. */
+struct json_t *out_json_subject(const char *subject, const struct tally_subject_result *result);
 
 /* Prints `label` (NULL: none) and a printf-style text, with control characters replaced. */
 void out_line(struct cli *cli, const char *label, const char *format, ...)

@@ -9,6 +9,8 @@
 #include "cli/out.h"
 #include "client/status_cache.h"
 
+static const struct tally_same_weights no_same_weights;
+
 static bool is_automatic(const struct tally_answer *answer)
 {
     return answer->recipe != NULL && answer->recipe[0] != '\0';
@@ -55,11 +57,11 @@ json_t *answer_add_json(json_t *object, const struct tally_answer *answer)
     return NULL;
 }
 
-static enum tally_err print_json(struct cli *cli, const struct tally_answer *answer,
-                                 const struct tally_status *status,
-                                 const struct tally_cache_result *cache,
-                                 const struct tally_same_weights *same)
+json_t *answer_json(const struct tally_answer *answer, const struct tally_status *status,
+                    const struct tally_cache_result *cache,
+                    const struct tally_same_weights *same)
 {
+    if (same == NULL) same = &no_same_weights;
     const struct tally_check_result *result = &answer->check;
     json_t *approvers = json_array();
     json_t *object;
@@ -94,7 +96,7 @@ static enum tally_err print_json(struct cli *cli, const struct tally_answer *ans
         (void)json_object_set_new(object, "cached", json_boolean(cache->cached));
         (void)json_object_set_new(object, "age_ms", out_json_number(cache->age_ms));
     }
-    return out_json(cli, object);
+    return object;
 }
 
 /* ---- text ---- */
@@ -208,6 +210,15 @@ static const struct {
     {TALLY_E_WARNING, NULL, "resolve the warnings; without --strict the answer is yes"},
 };
 
+const char *answer_remedy(const struct tally_answer *answer)
+{
+    for (size_t i = 0; i < CLI_COUNT(advice); i++)
+        if (advice[i].code == answer->check.answer &&
+            (advice[i].reason == NULL || strcmp(advice[i].reason, answer->reason) == 0))
+            return advice[i].text;
+    return NULL;
+}
+
 static void advise(struct cli *cli, const struct tally_answer *answer,
                    const struct tally_same_weights *same)
 {
@@ -219,13 +230,7 @@ static void advise(struct cli *cli, const struct tally_answer *answer,
                  same->version);
         return;
     }
-    for (size_t i = 0; i < CLI_COUNT(advice); i++) {
-        if (advice[i].code != answer->check.answer ||
-            (advice[i].reason != NULL && strcmp(advice[i].reason, answer->reason) != 0))
-            continue;
-        cli_note(cli, "%s", advice[i].text);
-        return;
-    }
+    if (answer_remedy(answer) != NULL) cli_note(cli, "%s", answer_remedy(answer));
 }
 
 static enum tally_err print(struct cli *cli, const struct tally_answer *answer,
@@ -233,12 +238,10 @@ static enum tally_err print(struct cli *cli, const struct tally_answer *answer,
                             const struct tally_cache_result *cache,
                             const struct tally_same_weights *same)
 {
-    static const struct tally_same_weights none;
-
-    if (same == NULL) same = &none;
+    if (same == NULL) same = &no_same_weights;
     if (cli_flag(cli, "quiet")) return TALLY_OK;
     if (cli_flag(cli, "json")) {
-        const enum tally_err err = print_json(cli, answer, status, cache, same);
+        const enum tally_err err = out_json(cli, answer_json(answer, status, cache, same));
 
         if (err != TALLY_OK) return err;
     } else {
@@ -274,7 +277,25 @@ enum tally_err answer_print_cached(struct cli *cli, const struct tally_cache_res
     return err;
 }
 
-/* ---- the age of a proof ---- */
+/* ---- status proofs ---- */
+
+enum tally_err answer_verify(struct tally_question asked, const struct tally_answer *answer,
+                             struct bytes trust, struct tally_status **ret_status,
+                             struct tally_diag *diag)
+{
+    const struct tally_check_result *result = &answer->check;
+    struct tally_check_query *query = &asked.check;
+
+    /* The node supplies what was not named: the root of a version, and the environment and the
+     * deployed model of an endpoint. */
+    if (query->manifest_root == NULL) query->manifest_root = result->manifest_root;
+    if (query->environment == NULL) query->environment = result->environment;
+    if (query->endpoint != NULL && query->model == NULL) query->model = answer->model;
+    query->endpoint = NULL;
+    return tally_status_verify_at(trust.data, trust.size, result->proof.data,
+                                  result->proof.size, &asked, clock_wall_ms(), ret_status,
+                                  diag);
+}
 
 /* `remedy` ends the error message for a proof that is too old. */
 static enum tally_err check_age(struct cli *cli, uint64_t time_ms, uint64_t max_age_ms,
@@ -284,14 +305,15 @@ static enum tally_err check_age(struct cli *cli, uint64_t time_ms, uint64_t max_
     const uint64_t now_ms = clock_wall_ms();
 
     if (time_ms > now_ms + STATUS_FUTURE_MS)
-        return cli_failf(cli, TALLY_E_STALE,
-                         "the proof is dated %s, which is in the future; check whether this "
-                         "machine's clock is behind",
-                         out_time_ms(time_ms, time));
+        return context_failf(
+            &cli->context, TALLY_E_STALE,
+            "the proof is dated %s, which is in the future; check whether this "
+            "machine's clock is behind",
+            out_time_ms(time_ms, time));
     if (now_ms < time_ms || now_ms - time_ms <= max_age_ms) return TALLY_OK;
-    return cli_failf(cli, TALLY_E_STALE,
-                     "the proof is dated %s and exceeds the maximum age of %s; %s",
-                     out_time_ms(time_ms, time), duration_format(max_age_ms, age), remedy);
+    return context_failf(&cli->context, TALLY_E_STALE,
+                         "the proof is dated %s and exceeds the maximum age of %s; %s",
+                         out_time_ms(time_ms, time), duration_format(max_age_ms, age), remedy);
 }
 
 enum tally_err answer_check_age(struct cli *cli, uint64_t time_ms, uint64_t max_age_ms)

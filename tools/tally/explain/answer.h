@@ -6,6 +6,7 @@
 #include <stdint.h>
 #include <tally/status.h>
 
+#include "base/bytes.h"
 #include "cli/cli.h"
 
 struct json_t;
@@ -21,12 +22,25 @@ TALLY_NODISCARD enum tally_err answer_print(struct cli *cli, const struct tally_
 TALLY_NODISCARD enum tally_err answer_print_cached(struct cli *cli,
                                                    const struct tally_cache_result *result,
                                                    const struct tally_same_weights *same);
+/* Returns the output of 'tally check --json'. All arguments but `answer` may be NULL. */
+struct json_t *answer_json(const struct tally_answer *answer, const struct tally_status *status,
+                           const struct tally_cache_result *cache,
+                           const struct tally_same_weights *same);
+/* Returns what to do about a negative answer, or NULL. */
+const char *answer_remedy(const struct tally_answer *answer);
 /* Adds the status, reason, inputs, warnings and expiry of an answer to a JSON object, and
  * returns the object. If memory runs out or `object` is NULL, frees it and returns NULL. */
 struct json_t *answer_add_json(struct json_t *object, const struct tally_answer *answer);
 /* Prints one warning on a line, with `prefix` before its text. */
 void answer_print_warning(struct cli *cli, const char *label, const char *prefix,
                           const char *type, const char *text);
+/* Verifies the status proof in a node's answer to `asked`. Errors: those of
+ * tally_status_verify_at(). */
+TALLY_NODISCARD enum tally_err answer_verify(struct tally_question asked,
+                                             const struct tally_answer *answer,
+                                             struct bytes trust,
+                                             struct tally_status **ret_status,
+                                             struct tally_diag *diag);
 /* Checks that a proof dated `time_ms` is at most `max_age_ms` old, and at most 5 minutes in the
  * future. Errors, reported through cli_fail: TALLY_E_STALE. */
 TALLY_NODISCARD enum tally_err answer_check_age(struct cli *cli, uint64_t time_ms,

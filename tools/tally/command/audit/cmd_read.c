@@ -1,5 +1,4 @@
 /* The commands that read records: get, log. */
-#include <jansson.h>
 #include <string.h>
 #include <tally/status.h>
 
@@ -110,17 +109,7 @@ static enum tally_err print_subject(struct cli *cli, const char *subject,
 {
     char hex[OUT_HEX_SIZE];
 
-    if (cli_flag(cli, "json")) {
-        json_t *object = json_pack(
-            "{s:s, s:o, s:o, s:o, s:o}", "subject", subject, "event_hash",
-            out_json_hex(result->registered, 32), "head", out_json_hex(result->head, 32),
-            "index", out_json_number(result->index), "events", out_json_number(result->events));
-
-        if (object != NULL && result->has_manifest_root)
-            (void)json_object_set_new(object, "manifest_root",
-                                      out_json_hex(result->manifest_root, 32));
-        return out_json(cli, object);
-    }
+    if (cli_flag(cli, "json")) return out_json(cli, out_json_subject(subject, result));
     out_line(cli, "subject", "%s", subject);
     out_line(cli, "event", "%s registered it", out_hex(result->registered, hex));
     out_line(cli, "head", "%s, record %llu", out_hex(result->head, hex),

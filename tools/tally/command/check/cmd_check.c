@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "base/limits.h"
-#include "base/os/clock.h"
 #include "base/os/disk.h"
 #include "base/text/duration.h"
 #include "client/status_cache.h"
@@ -119,25 +118,6 @@ static enum tally_err write_proof(struct cli *cli, struct tally_bytes proof)
     return err == TALLY_OK ? err : cli_fail(cli, err, &diag);
 }
 
-static enum tally_err verify_proof(const struct check *check, struct bytes trust,
-                                   struct tally_status **ret_status, struct tally_diag *diag)
-{
-    const struct tally_check_result *result = &check->reply.answer->check;
-    struct tally_question asked = check->question.asked;
-    struct tally_check_query *query = &asked.check;
-
-    /* The node supplies what was not named: the root of a version, and the environment and the
-     * deployed model of an endpoint. */
-    if (query->manifest_root == NULL) query->manifest_root = result->manifest_root;
-    if (query->environment == NULL) query->environment = result->environment;
-    if (query->endpoint != NULL && query->model == NULL)
-        query->model = check->reply.answer->model;
-    query->endpoint = NULL;
-    return tally_status_verify_at(trust.data, trust.size, result->proof.data,
-                                  result->proof.size, &asked, clock_wall_ms(), ret_status,
-                                  diag);
-}
-
 static bool has_no_proof(const struct tally_answer *answer)
 {
     return answer->check.proof.size == 0;
@@ -160,12 +140,15 @@ static enum tally_err keep_proof(struct check *check, struct tally_status **ret_
     enum tally_err err =
         disk_read_trust(path, LIMIT_TRUST_FILE_SIZE, check->arena, &trust, &diag);
 
-    if (err == TALLY_OK) err = verify_proof(check, trust, ret_status, &diag);
+    if (err == TALLY_OK)
+        err =
+            answer_verify(check->question.asked, check->reply.answer, trust, ret_status, &diag);
     for (int pause_ms = STATUS_PAUSE_MS_MIN;
          pause_ms <= STATUS_PAUSE_MS_MAX && err == TALLY_E_QUORUM; pause_ms *= 2) {
         (void)poll(NULL, 0, pause_ms);
         if (!ask_again(check, has_no_proof)) break;
-        err = verify_proof(check, trust, ret_status, &diag);
+        err =
+            answer_verify(check->question.asked, check->reply.answer, trust, ret_status, &diag);
     }
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     if (answer_check_new(cli, (*ret_status)->time_ms) != TALLY_OK) return TALLY_E_STALE;

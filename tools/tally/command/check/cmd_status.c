@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "artifact/weights.h"
-#include "base/os/clock.h"
 #include "base/text/text.h"
 #include "cli/out.h"
 #include "client/workflow/workflow.h"
@@ -13,12 +12,12 @@
 #include "crypto/keyfile.h"
 #include "explain/answer.h"
 #include "explain/delegations.h"
-#include "explain/packs.h"
+#include "explain/overview.h"
 #include "explain/serving_list.h"
 #include "log/cluster.h"
 #include "log/recovery_notice.h"
 
-enum { ARENA_SIZE_MAX = 64 * 1024 * 1024, FILES_MAX = 1024 };
+enum { FILES_MAX = 1024 };
 
 /* Computes the digest of the weights from the file hashes in --file. */
 static enum tally_err take_files(struct cli *cli, struct tally_hash *ret_weights)
@@ -39,20 +38,6 @@ static enum tally_err take_files(struct cli *cli, struct tally_hash *ret_weights
                          cli_text(cli, "file"));
     weights_name_of(files, count, ret_weights);
     return TALLY_OK;
-}
-
-/* The entries that may not run (bad) and those that may (good). */
-struct rows {
-    json_t *bad, *good;
-};
-
-static bool add_row(void *context, const struct tally_serving *item)
-{
-    const struct rows *rows = context;
-
-    return json_array_append_new(item->answer->check.answer == TALLY_OK ? rows->good
-                                                                        : rows->bad,
-                                 serving_json(item)) == 0;
 }
 
 static const char *text_in(const json_t *row, const char *name)
@@ -84,41 +69,6 @@ static void print(struct cli *cli, const json_t *rows)
     }
 }
 
-/* Returns the rows of the JSON field "live". Scripts assume that everything may run if this
- * list has no negative answer, so it also includes every other serving artifact that may not
- * run. */
-static json_t *live_of(const json_t *rows)
-{
-    json_t *live = json_array(), *row;
-    size_t i;
-
-    json_array_foreach(rows, i, row)
-    {
-        if (may_run(row) && strcmp(text_in(row, "how"), "live") != 0) continue;
-        if (json_array_append(live, row) == 0) continue;
-        json_decref(live);
-        return NULL;
-    }
-    return live;
-}
-
-/* Looks for a newer installed edition of the policy, which takes effect only when someone
- * publishes it. Errors are ignored, so that they do not prevent the status listing. */
-static json_t *find_newer(struct cli *cli, struct tally_client *client)
-{
-    struct history_policy policy;
-    struct arena *arena = NULL;
-    json_t *newer = NULL;
-    uint32_t level = 0;
-
-    if (arena_open(ARENA_SIZE_MAX, &arena) == TALLY_OK &&
-        cluster_level(cluster_of(client), &level, NULL) == TALLY_OK &&
-        history_policy_now(cluster_of(client), arena, &policy, NULL) == TALLY_OK)
-        newer = packs_newer(cli, &policy, level);
-    arena_close(arena);
-    return newer;
-}
-
 static void tell_newer(struct cli *cli, const json_t *newer)
 {
     const json_t *rules = json_object_get(newer, "rules");
@@ -138,16 +88,6 @@ static void tell_newer(struct cli *cli, const json_t *newer)
     }
 }
 
-static void add_duty(const struct tally_duty *duty, json_t *duties)
-{
-    const struct event_type_info *type = event_type_info((enum event_type)duty->type);
-
-    (void)json_array_append_new(
-        duties, json_pack("{s:s, s:s, s:b, s:o}", "event", type == NULL ? "" : type->name,
-                          "subject", duty->subject, "late", duty->due_ms < clock_wall_ms(),
-                          "due", out_json_time(duty->due_ms)));
-}
-
 /* principal/<name of the key>; "": no key was named. */
 static enum tally_err find_me(struct cli *cli, char ret_me[LIMIT_SUBJECT_SIZE + 1])
 {
@@ -164,44 +104,18 @@ static enum tally_err find_me(struct cli *cli, char ret_me[LIMIT_SUBJECT_SIZE + 
     return TALLY_OK;
 }
 
-/* Counts the requests that can still be completed or, if `me` is not "", those that are waiting
- * for `me`. Adds due tasks to `duties`. Returns NULL if the query fails. */
-static json_t *count_open(struct tally_client *client, const char *me, json_t *duties)
+static enum tally_err tell(struct cli *cli, json_t *overview)
 {
-    char after[2 * LIMIT_SUBJECT_SIZE] = "";
-    const struct tally_approvals_query query = {.person = me, .after = after};
-    json_int_t count = 0;
-
-    do {
-        const struct tally_approvals_result *result = NULL;
-
-        if (cluster_calls->approvals(client, &query, &result, NULL) != TALLY_OK) return NULL;
-        for (size_t i = 0; i < result->approvals_count; i++)
-            count += (me[0] == '\0' ? result->approvals[i].stuck[0] == '\0'
-                                    : result->approvals[i].waits)
-                         ? 1
-                         : 0;
-        for (size_t i = 0; i < result->duties_count; i++) add_duty(&result->duties[i], duties);
-        (void)snprintf(after, sizeof after, "%s", result->next);
-        cluster_calls->free_result(result);
-    } while (after[0] != '\0');
-    return json_integer(count);
-}
-
-static enum tally_err tell(struct cli *cli, json_t *rows, size_t bad, json_t *newer,
-                           json_t *open, json_t *duties, json_t *recovery, json_t *delegations)
-{
-    const json_t *first = json_array_get(rows, 0);
+    const json_t *rows = json_object_get(overview, "serving"), *first = json_array_get(rows, 0);
+    const json_t *duties = json_object_get(overview, "due");
+    const json_t *open = json_object_get(overview, "open_requests");
     enum tally_err err = TALLY_OK;
-    size_t i;
+    size_t i, bad = 0;
     json_t *duty;
 
+    while (bad < json_array_size(rows) && !may_run(json_array_get(rows, bad))) bad++;
     if (cli_flag(cli, "json"))
-        err = out_json(cli, json_pack("{s:o, s:O, s:O*, s:O*, s:O, s:O*, s:O*}", "live",
-                                      live_of(rows), "serving", rows, "newer_policy", newer,
-                                      "open_requests", open, "due", duties,
-                                      "unacknowledged_recovery", recovery,
-                                      "delegations_at_risk", delegations));
+        err = out_json(cli, json_incref(overview));
     else
         print(cli, rows);
     if (err != TALLY_OK) return err;
@@ -209,9 +123,9 @@ static enum tally_err tell(struct cli *cli, json_t *rows, size_t bad, json_t *ne
         cli, "%s %s: the response to %s of %s; run 'tally pending' for the command to use",
         json_is_true(json_object_get(duty, "late")) ? "overdue since" : "due by",
         text_in(duty, "due"), text_in(duty, "event"), text_in(duty, "subject"));
-    recovery_notice_print(cli, recovery);
-    delegations_print_notices(cli, delegations);
-    tell_newer(cli, newer);
+    recovery_notice_print(cli, json_object_get(overview, "unacknowledged_recovery"));
+    delegations_print_notices(cli, json_object_get(overview, "delegations_at_risk"));
+    tell_newer(cli, json_object_get(overview, "newer_policy"));
     if (json_integer_value(open) > 0)
         cli_note(cli, "approval requests that %s: %lld; run 'tally pending' to list yours",
                  cli_text(cli, "key") == NULL ? "are open" : "are waiting for you",
@@ -233,8 +147,7 @@ static enum tally_err run(struct cli *cli)
     char subject[LIMIT_SUBJECT_SIZE + 1], me[LIMIT_SUBJECT_SIZE + 1];
     struct tally_client *client = NULL;
     struct tally_hash weights;
-    json_t *bad = json_array(), *good = json_array(), *newer = NULL, *open = NULL;
-    json_t *duties = json_array(), *recovery = NULL, *delegations = NULL;
+    json_t *overview = NULL;
     enum tally_err err = find_me(cli, me);
 
     if (err == TALLY_OK && text != NULL) {
@@ -246,27 +159,11 @@ static enum tally_err run(struct cli *cli)
     if (by_file) query.weights = weights.bytes;
     if (err == TALLY_OK) err = cluster_open(cli, true, &client);
     if (err == TALLY_OK) {
-        err = serving_each(cli, client, query, add_row, &(struct rows){bad, good});
-        if (err == TALLY_OK) newer = find_newer(cli, client);
-        if (err == TALLY_OK) open = count_open(client, me, duties);
-        if (err == TALLY_OK) recovery = recovery_notice_find(cluster_of(client));
-        if (err == TALLY_OK)
-            delegations = delegations_notices(cluster_of(client), clock_wall_ms());
+        err = overview_read(cli, client, query, me, &overview);
         cluster_calls->close(client);
     }
-    if (err == TALLY_OK) {
-        const size_t count = json_array_size(bad);
-
-        (void)json_array_extend(bad, good);
-        err = tell(cli, bad, count, newer, open, duties, recovery, delegations);
-    }
-    json_decref(bad);
-    json_decref(good);
-    json_decref(newer);
-    json_decref(open);
-    json_decref(duties);
-    json_decref(recovery);
-    json_decref(delegations);
+    if (err == TALLY_OK) err = tell(cli, overview);
+    json_decref(overview);
     return err;
 }
 
