@@ -49,6 +49,7 @@ static const struct cli_section sections[] = {
      "cluster status, cluster watch, cluster add, cluster promote, cluster remove, "
      "cluster move, cluster transfer, cluster upgrade, snapshot save, snapshot status, "
      "cluster recover, cluster acknowledge, bench"},
+    {"Serve the HTTP API", CLI_SECTION_OTHER, "gateway, gateway token"},
     {"Work with raw events", CLI_SECTION_OTHER,
      "append, sign, outbox, events, events describe, schema"},
     {"Get help", CLI_SECTION_OTHER, "help, man, version"},

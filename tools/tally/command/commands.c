@@ -29,6 +29,8 @@ static const struct cli_command *const rest[] = {
     &command_console,
     &command_console_link,
     &command_notify,
+    &command_gateway,
+    &command_gateway_token,
     &command_verify,
     &command_export,
     &command_audit,

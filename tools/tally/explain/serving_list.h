@@ -1,5 +1,5 @@
-/* serving_list - Fetches and prints the list of serving artifacts, for 'tally status' and 'tally
- * cluster upgrade'. */
+/* serving_list - Fetches and prints the list of serving artifacts, for 'tally status' and
+ * 'tally cluster upgrade'. */
 #ifndef EXPLAIN_SERVING_LIST_H
 #define EXPLAIN_SERVING_LIST_H
 

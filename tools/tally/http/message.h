@@ -42,6 +42,7 @@ struct http_request {
     bool cross_site;    /* a link on another site led to "/", so strict cookies are absent */
     unsigned worker;    /* in `handle`: the number of the thread, from 0 */
     bool expired;       /* in `handle`: the request was parked and must be answered now */
+    bool crowded;       /* `expired` is set because too many requests are parked */
     const void *caller; /* for `screen` to set and `handle` to read; the server ignores it */
 };
 

@@ -109,7 +109,7 @@ static void park(struct job *job)
     const struct timeval wait = {ms / 1000, (suseconds_t)(ms % 1000) * 1000};
 
     if (job->timer == NULL && server->parked >= server->options.connections / 2) {
-        job->late = true;
+        job->late = job->request.crowded = true;
     } else if (job->timer == NULL) {
         job->timer = allocated(evtimer_new(server->base, on_wait_end, job));
         (void)evtimer_add(job->timer, &wait);

@@ -1,0 +1,97 @@
+#include "gateway/api.h"
+
+#include <stdlib.h>
+
+#include "base/alloc.h"
+#include "base/limits.h"
+#include "crypto/sign.h"
+#include "gateway/erased.h"
+#include "gateway/uploads.h"
+#include "log/cluster.h"
+
+/* The caller holds the lock. */
+static enum tally_err refresh_trust(struct api *api, struct tally_diag *diag)
+{
+    if (!watched_file_changed(&api->trust_file)) return TALLY_OK;
+    arena_reset(api->trust_arena, 0);
+    const enum tally_err err = disk_read_trust(api->trust_file.path, LIMIT_TRUST_FILE_SIZE,
+                                               api->trust_arena, &api->trust, diag);
+    if (err != TALLY_OK) api->trust_file.settled = false;
+    return err;
+}
+
+enum tally_err api_trust(struct api *api, struct arena *arena, struct bytes *ret_trust,
+                         struct tally_diag *diag)
+{
+    if (api->trust_file.path == NULL) {
+        tally_diag_set(diag, "the server has no trust file; start it with --trust=FILE");
+        return TALLY_E_NOT_FOUND;
+    }
+    (void)pthread_mutex_lock(&api->lock);
+    const enum tally_err err = refresh_trust(api, diag);
+    if (err == TALLY_OK) *ret_trust = arena_copy(arena, api->trust);
+    (void)pthread_mutex_unlock(&api->lock);
+    if (err != TALLY_OK) return TALLY_E_IO;
+    return ret_trust->data == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+}
+
+enum tally_err api_take_client(struct api *api, struct tally_client **ret_client,
+                               struct tally_diag *diag)
+{
+    const struct tally_client_options options = {.urls = cli_text(api->cli, "cluster"),
+                                                 .ca_file = cli_text(api->cli, "ca"),
+                                                 .timeout_ms = api->timeout_ms,
+                                                 .fresh = true};
+
+    (void)pthread_mutex_lock(&api->lock);
+    *ret_client = api->idle_count > 0 ? api->idle[--api->idle_count] : NULL;
+    (void)pthread_mutex_unlock(&api->lock);
+    return *ret_client != NULL ? TALLY_OK : cluster_calls->open(&options, ret_client, diag);
+}
+
+void api_return_client(struct api *api, struct tally_client *client)
+{
+    if (client == NULL) return;
+    (void)pthread_mutex_lock(&api->lock);
+    const bool kept = api->idle_count < API_CLIENTS_MAX;
+    if (kept) api->idle[api->idle_count++] = client;
+    (void)pthread_mutex_unlock(&api->lock);
+    if (!kept) cluster_calls->close(client);
+}
+
+enum tally_err api_open(struct cli *cli, uint32_t timeout_ms, struct api **ret_api)
+{
+    struct api *api = alloc_or_stop(sizeof *api);
+    struct tally_client *client = NULL;
+    struct tally_diag diag = {""};
+
+    *api = (struct api){.cli = cli,
+                        .timeout_ms = timeout_ms,
+                        .erased = erased_open(),
+                        .lock = PTHREAD_MUTEX_INITIALIZER,
+                        .watch_extended = PTHREAD_COND_INITIALIZER,
+                        .trust_file.path = cli_text(cli, "trust")};
+    enum tally_err err = sign_init();
+    if (err == TALLY_OK) err = arena_open(0, &api->trust_arena);
+    if (err == TALLY_OK && api->trust_file.path != NULL) err = refresh_trust(api, &diag);
+    if (err == TALLY_OK) err = cluster_check_ca(cli, cli_text(cli, "cluster"), &diag);
+    /* This reports an invalid URL or certificate file now, and not at the first request. */
+    if (err == TALLY_OK) err = api_take_client(api, &client, &diag);
+    api_return_client(api, client);
+    if (err == TALLY_OK) {
+        *ret_api = api;
+        return TALLY_OK;
+    }
+    api_close(api);
+    return cli_fail(cli, err, &diag);
+}
+
+void api_close(struct api *api)
+{
+    if (api == NULL) return;
+    while (api->idle_count > 0) cluster_calls->close(api->idle[--api->idle_count]);
+    uploads_close(api->uploads);
+    erased_close(api->erased);
+    arena_close(api->trust_arena);
+    free(api);
+}
