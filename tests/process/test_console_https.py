@@ -18,8 +18,8 @@ from runner.console import console
 from support import Cluster, check, good, until
 
 NAME = "console.example"
-PLACES = 128  # VISITORS_MAX
-THREADS = 8  # WEB_THREADS
+PLACES = 128  # HTTP_CONNECTIONS
+THREADS = 8  # HTTP_WORKERS
 
 
 class Answer(NamedTuple):

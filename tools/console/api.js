@@ -3,9 +3,12 @@
 
 async function ask(what, parameters = {}) {
   const given = Object.entries(parameters).filter(([, value]) => value !== undefined && value !== '');
-  const response = await fetch(`/api/${what}?${new URLSearchParams(given)}`).catch(() => null);
+  const response = await fetch(`api/${what}?${new URLSearchParams(given)}`).catch(() => null);
   if (response === null)
-    throw new Error("the console is not responding; ask its operator to check that 'tally console' is running");
+    throw new Error(
+      "the console is not responding; reload the page, or ask its operator to check that 'tally console' is running",
+    );
+  if (response.status === 401) throw new Error('your session has ended; reload the page to sign in again');
   const text = await response.text();
   if (!response.ok)
     throw Object.assign(new Error(text.trim().replace(/^tally [a-z ]+: /, '')), { status: response.status });

@@ -11,7 +11,9 @@ import { readSchema } from './schema.js';
 import { chainOf, checkStory } from './story.js';
 import { decimal, metricsOf, word } from './words.js';
 
-const KEPT = 'tally.trust'; // where the browser keeps the trust file, or ...
+// Consoles under different paths of one host share the browser's storage.
+const PATH = location.pathname.replace(/\/[^/]*$/, '');
+const KEPT = `tally.trust${PATH}`; // where the browser keeps the trust file, or ...
 export const LOCAL = 'local'; // ... that it is the one of this machine
 
 let trust = null;
@@ -94,7 +96,7 @@ export async function checkComplete(subject, rows) {
 
 // ---- what the browser saw before ----
 
-const SEEN = 'tally.seen'; // {origin, size, root, since}: the newest tree that it checked, and when it began
+const SEEN = `tally.seen${PATH}`; // {origin, size, root, since}: the newest tree that it checked, and when it began
 
 // Does the ledger still have all that this browser saw of it? Since when that is so; null: this is the first time.
 export async function checkGrown() {

@@ -18,6 +18,13 @@ static const struct {
      "add --certificate=FILE --key=FILE"},
     {"console --cluster=tcp://127.0.0.1:7500 --listen=127.0.0.1", "expected ADDRESS:PORT"},
     {"console --cluster=tcp://127.0.0.1:7500 --certificate=a", "must be given together"},
+    {"console --cluster=tcp://127.0.0.1:7500 --public-url=acme.example/tally", "use the form"},
+    {"console --cluster=tcp://127.0.0.1:7500 --public-url=https://a.example/?b=c",
+     "use the form"},
+    {"console --cluster=tcp://127.0.0.1:7500 --public-url=https://a.example//b",
+     "use the form"},
+    {"console --cluster=tcp://127.0.0.1:7500 --public-url=http://a.example --links-by=a.pub",
+     "only over HTTPS"},
 };
 
 START_TEST(refused)

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "console/link.h"
-#include "console/web.h"
+#include "http/url.h"
 #include "support/check_main.h"
 #include "support/command/cli_run.h"
 
@@ -78,7 +78,7 @@ END_TEST
 START_TEST(longest)
 {
     struct link link = {.until_s = INT64_MAX / 1000}, found;
-    char host[WEB_HOST_SIZE], text[LINK_TEXT_SIZE];
+    char host[HTTP_HOST_SIZE], text[LINK_TEXT_SIZE];
 
     memset(link.name, 'n', LIMIT_NAME_SIZE);
     memset(host, 'h', sizeof host - 1);
@@ -96,10 +96,10 @@ START_TEST(hosts)
         {"127.0.0.1:7700", "127.0.0.1"},  {"[::1]:7700/", "::1"},
         {"[2001:DB8::1]", "2001:db8::1"}, {"", ""},
     };
-    char host[WEB_HOST_SIZE];
+    char host[HTTP_HOST_SIZE];
 
     for (size_t i = 0; i < sizeof pairs / sizeof pairs[0]; i++) {
-        web_host(pairs[i][0], host);
+        http_host(pairs[i][0], host);
         ck_assert_str_eq(host, pairs[i][1]);
     }
 }
@@ -126,6 +126,11 @@ START_TEST(command)
         0);
     ck_assert_str_eq(cli_run_out,
                      "https://" HOST ":7700/?link=4000000000.carol." SIGNATURE "\n");
+    ck_assert_int_eq(cli_run("console link --key=alice --for=carol "
+                             "--until=2096-10-02T07:06:40Z https://" HOST "/tally"),
+                     0);
+    ck_assert_str_eq(cli_run_out,
+                     "https://" HOST "/tally/?link=4000000000.carol." SIGNATURE "\n");
     for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++)
         ck_assert_msg(cli_run("console link --key=alice %s", wrong[i]) == TALLY_E_INVALID, "%s",
                       wrong[i]);

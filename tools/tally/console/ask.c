@@ -49,31 +49,12 @@ static const struct question {
 
 /* ---- queries ------------------------------------------------------------------------- */
 
-static int digit(char c)
+/* Returns the value of a query parameter, or "" if it is absent. */
+static const char *parameter(const struct http_request *request, const char *name)
 {
-    if (c >= '0' && c <= '9') return c - '0';
-    return c >= 'A' && c <= 'F' ? c - 'A' + 10 : c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
-}
+    const char *value = http_query(request, name);
 
-/* Decodes the value of `name` in a=b&c=d. The result is "" if it is absent or empty. */
-static void take(const char *query, const char *name, char ret_value[WEB_QUERY_SIZE])
-{
-    const size_t size = strlen(name);
-    size_t to = 0;
-
-    while (*query != '\0' && !(strncmp(query, name, size) == 0 && query[size] == '=')) {
-        query += strcspn(query, "&");
-        query += *query == '&';
-    }
-    if (*query != '\0') query += size + 1;
-    while (*query != '\0' && *query != '&' && to + 1 < WEB_QUERY_SIZE) {
-        const int high = *query == '%' ? digit(query[1]) : -1;
-        const int low = high < 0 ? -1 : digit(query[2]);
-
-        ret_value[to++] = (char)(low < 0 ? *query : high * 16 + low);
-        query += low < 0 ? 1 : 3;
-    }
-    ret_value[to] = '\0';
+    return value == NULL ? "" : value;
 }
 
 /* ---- answers ------------------------------------------------------------------------- */
@@ -84,22 +65,19 @@ static unsigned http_status(enum tally_err err)
     return err == TALLY_E_TIMEOUT || err == TALLY_E_BUSY ? 504 : 400;
 }
 
-static struct web_answer refuse(enum tally_err err, const struct tally_diag *diag)
+static struct http_response refuse(enum tally_err err, const struct tally_diag *diag)
 {
     char text[2 * sizeof diag->text];
 
     (void)snprintf(text, sizeof text, "%s: %s\n", tally_err_text(err), diag->text);
-    struct web_answer answer = web_answer_copy(text_plain, bytes_of(text, strlen(text)));
-
-    answer.status = http_status(err);
-    return answer;
+    return http_response_text(http_status(err), text);
 }
 
 /* Runs a `tally` command. The response is its output, or else its error message. */
-static struct web_answer run(int count, const char *const *words)
+static struct http_response run(int count, const char *const *words)
 {
-    struct web_answer errors = {.type = text_plain};
-    struct web_answer answer = {.status = 200, .type = "application/json"};
+    struct http_response errors = {.type = text_plain};
+    struct http_response answer = {.status = 200, .type = "application/json"};
     FILE *out = open_memstream(&answer.body, &answer.size);
     FILE *err = open_memstream(&errors.body, &errors.size);
     int status = TALLY_E_NO_MEMORY;
@@ -109,7 +87,7 @@ static struct web_answer run(int count, const char *const *words)
     if (err != NULL) (void)fclose(err);
     errors.status = http_status((enum tally_err)status);
     if (status != 0 && answer.size == 0) {
-        const struct web_answer nothing = answer;
+        const struct http_response nothing = answer;
 
         answer = errors;
         errors = nothing;
@@ -118,11 +96,11 @@ static struct web_answer run(int count, const char *const *words)
     return answer;
 }
 
-static struct web_answer answer_question(const struct cli *cli, const struct question *question,
-                                         const char *query)
+static struct http_response answer_question(const struct cli *cli,
+                                            const struct question *question,
+                                            const struct http_request *request)
 {
     const char *words[WORDS_MAX] = {"tally"};
-    char values[OPTIONS_MAX][WEB_QUERY_SIZE];
     int count = 1;
 
     for (int i = 0; i < COMMAND_MAX && question->words[i] != NULL; i++)
@@ -135,10 +113,11 @@ static struct web_answer answer_question(const struct cli *cli, const struct que
         words[count++] = cli_text(cli, "ca");
     }
     for (int i = 0; i < OPTIONS_MAX && question->options[i] != NULL; i++) {
-        take(query, question->options[i] + strlen("--"), values[i]);
-        if (values[i][0] == '\0') continue;
+        const char *value = parameter(request, question->options[i] + strlen("--"));
+
+        if (value[0] == '\0') continue;
         words[count++] = question->options[i];
-        words[count++] = values[i];
+        words[count++] = value;
     }
     return run(count, words);
 }
@@ -160,16 +139,16 @@ static enum tally_err open_client(const struct cli *cli, struct tally_client **r
 }
 
 /* The number of the record that the query names: index=N or event=HASH. */
-static enum tally_err find_index(struct tally_client *client, const char *query,
-                                 uint64_t *ret_index, struct tally_diag *diag)
+static enum tally_err find_index(struct tally_client *client,
+                                 const struct http_request *request, uint64_t *ret_index,
+                                 struct tally_diag *diag)
 {
     const struct tally_get_result *result = NULL;
-    char text[WEB_QUERY_SIZE];
+    const char *text = parameter(request, "index");
     uint8_t hash[TALLY_HASH_BYTES];
 
-    take(query, "index", text);
     if (decimal_parse(text, strlen(text), INT64_MAX, ret_index)) return TALLY_OK;
-    take(query, "event", text);
+    text = parameter(request, "event");
     if (!bytes_unhex(text, strlen(text), hash, sizeof hash)) {
         tally_diag_set(diag, "the request identifies no record; add index=N or event=HASH");
         return TALLY_E_INVALID;
@@ -181,59 +160,60 @@ static enum tally_err find_index(struct tally_client *client, const char *query,
 }
 
 /* The query's `cosignatures` is the minimum number of cosignatures in the receipt. */
-static struct web_answer answer_receipt(const struct cli *cli, const char *query)
+static struct http_response answer_receipt(const struct cli *cli,
+                                           const struct http_request *request)
 {
     const struct tally_prove_result *result = NULL;
     struct tally_client *client = NULL;
     struct tally_diag diag = {""};
-    char text[WEB_QUERY_SIZE];
+    const char *text = parameter(request, "cosignatures");
     uint64_t index = 0, cosignatures = 0;
     enum tally_err err = open_client(cli, &client, &diag);
 
-    take(query, "cosignatures", text);
     (void)decimal_parse(text, strlen(text), LIMIT_MEMBERS, &cosignatures);
-    if (err == TALLY_OK) err = find_index(client, query, &index, &diag);
+    if (err == TALLY_OK) err = find_index(client, request, &index, &diag);
     if (err == TALLY_OK)
         err = cluster_calls->prove(client, index, (uint32_t)cosignatures, PROVE_WAIT_MS,
                                    &result, &diag);
     if (err != TALLY_OK) return refuse(err, &diag);
-    const struct web_answer answer =
-        web_answer_copy(text_plain, bytes_of(result->proof.data, result->proof.size));
+    const struct http_response answer =
+        http_response_copy(200, text_plain, bytes_of(result->proof.data, result->proof.size));
     cluster_calls->free_result(result);
     return answer;
 }
 
 /* Returns the proof of the count and hash of the records about exactly this subject. */
-static struct web_answer answer_story(const struct cli *cli, const char *query)
+static struct http_response answer_story(const struct cli *cli,
+                                         const struct http_request *request)
 {
     const struct tally_subject_result *result = NULL;
     struct tally_client *client = NULL;
     struct tally_diag diag = {""};
-    char subject[WEB_QUERY_SIZE];
+    const char *subject = parameter(request, "subject");
     enum tally_err err = open_client(cli, &client, &diag);
 
-    take(query, "subject", subject);
     if (err == TALLY_OK) err = tally_client_subject_proof(client, subject, &result, &diag);
     if (err != TALLY_OK) return refuse(err, &diag);
-    const struct web_answer answer =
-        web_answer_copy(text_plain, bytes_of(result->proof.data, result->proof.size));
+    const struct http_response answer =
+        http_response_copy(200, text_plain, bytes_of(result->proof.data, result->proof.size));
     tally_client_result_free(result);
     return answer;
 }
 
 /* Returns a consistency proof from the tree of the first `since` records to the newest
  * checkpoint: the proof's hashes, one per line, and a receipt under that checkpoint. */
-static struct web_answer answer_growth(const struct cli *cli, const char *query)
+static struct http_response answer_growth(const struct cli *cli,
+                                          const struct http_request *request)
 {
     struct tally_prove_query asked = {.count = 1, .wait_ms = PROVE_WAIT_MS};
     const struct tally_prove_result *result = NULL;
-    struct web_answer answer = {.status = 200, .type = text_plain};
+    struct http_response answer = {.status = 200, .type = text_plain};
     struct tally_client *client = NULL;
     struct tally_diag diag = {""};
-    char text[WEB_QUERY_SIZE], hex[2 * TALLY_HASH_BYTES + 1];
+    const char *text = parameter(request, "since");
+    char hex[2 * TALLY_HASH_BYTES + 1];
     enum tally_err err = open_client(cli, &client, &diag);
 
-    take(query, "since", text);
     (void)decimal_parse(text, strlen(text), INT64_MAX, &asked.since);
     if (err == TALLY_OK) err = tally_client_prove_many(client, &asked, &result, &diag);
     if (err != TALLY_OK) return refuse(err, &diag);
@@ -251,14 +231,15 @@ static struct web_answer answer_growth(const struct cli *cli, const char *query)
 }
 
 /* Returns {ledger, records}. It must be fast, because every list starts with this request. */
-static struct web_answer answer_ledger(const struct cli *cli, const char *query)
+static struct http_response answer_ledger(const struct cli *cli,
+                                          const struct http_request *request)
 {
     const struct tally_status_result *result = NULL;
     struct tally_client *client = NULL;
     struct tally_diag diag = {""};
     enum tally_err err = open_client(cli, &client, &diag);
 
-    (void)query;
+    (void)request;
     if (err == TALLY_OK) err = cluster_calls->status(client, &result, &diag);
     if (err != TALLY_OK) return refuse(err, &diag);
     json_t *object = json_pack("{s:s, s:I}", "ledger", result->ledger, "records",
@@ -266,17 +247,18 @@ static struct web_answer answer_ledger(const struct cli *cli, const char *query)
     char *text = object == NULL ? NULL : json_dumps(object, 0);
     json_decref(object);
     cluster_calls->free_result(result);
-    return (struct web_answer){.status = 200,
-                               .type = "application/json",
-                               .body = text,
-                               .size = text == NULL ? 0 : strlen(text)};
+    return (struct http_response){.status = 200,
+                                  .type = "application/json",
+                                  .body = text,
+                                  .size = text == NULL ? 0 : strlen(text)};
 }
 
 /* Returns the trust file that `tally` uses on this machine, so that the user need not find
  * it. */
-static struct web_answer answer_trust(const struct cli *cli, const char *query)
+static struct http_response answer_trust(const struct cli *cli,
+                                         const struct http_request *request)
 {
-    (void)query;
+    (void)request;
     struct tally_diag diag = {"this console has no trust file; start it with --trust=FILE"};
     struct bytes trust = {0};
     struct arena *arena = NULL;
@@ -286,30 +268,30 @@ static struct web_answer answer_trust(const struct cli *cli, const char *query)
     if (err == TALLY_OK)
         err = disk_read_trust(cli_text(cli, "trust"), LIMIT_TRUST_FILE_SIZE, arena, &trust,
                               &diag);
-    const struct web_answer answer =
-        err == TALLY_OK ? web_answer_copy(text_plain, trust) : refuse(err, &diag);
+    const struct http_response answer =
+        err == TALLY_OK ? http_response_copy(200, text_plain, trust) : refuse(err, &diag);
     arena_close(arena);
     return answer;
 }
 
 static const struct {
     const char *path;
-    struct web_answer (*answer)(const struct cli *cli, const char *query);
+    struct http_response (*answer)(const struct cli *cli, const struct http_request *request);
 } files[] = {{"/api/growth", answer_growth},
              {"/api/ledger", answer_ledger},
              {"/api/receipt", answer_receipt},
              {"/api/story", answer_story},
              {"/api/trust", answer_trust}};
 
-struct web_answer ask(const struct cli *cli, const char *path, const char *query)
+struct http_response ask(const struct cli *cli, const struct http_request *request)
 {
     const struct tally_diag diag = {"the console has no such API path"};
 
     for (size_t i = 0; i < CLI_COUNT(files); i++)
-        if (strcmp(path, files[i].path) == 0) return files[i].answer(cli, query);
+        if (strcmp(request->path, files[i].path) == 0) return files[i].answer(cli, request);
     for (size_t i = 0; i < CLI_COUNT(questions); i++)
-        if (strcmp(path, questions[i].path) == 0)
-            return answer_question(cli, &questions[i], query);
+        if (strcmp(request->path, questions[i].path) == 0)
+            return answer_question(cli, &questions[i], request);
     return refuse(TALLY_E_NOT_FOUND, &diag);
 }
 

@@ -7,12 +7,12 @@
 #define CONSOLE_ASK_H
 
 #include "cli/cli.h"
-#include "console/web.h"
+#include "http/message.h"
 
 /* Check the options --cluster and --ca, which select the nodes. `cli` must stay valid.
  * Errors, reported through cli_fail: TALLY_E_INVALID (--ca is missing). */
 TALLY_NODISCARD enum tally_err ask_open(struct cli *cli);
-/* Answer one request; `path` and `query` are as in struct web_request. */
-struct web_answer ask(const struct cli *cli, const char *path, const char *query);
+/* Answer one request. */
+struct http_response ask(const struct cli *cli, const struct http_request *request);
 
 #endif

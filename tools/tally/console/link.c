@@ -4,10 +4,10 @@
 #include <string.h>
 
 #include "base/bytes.h"
-#include "console/web.h"
 #include "crypto/keyfile.h"
+#include "http/url.h"
 
-enum { MESSAGE_SIZE = 16 + WEB_HOST_SIZE + LINK_TEXT_SIZE };
+enum { MESSAGE_SIZE = 16 + HTTP_HOST_SIZE + LINK_TEXT_SIZE };
 
 /* Builds the message to sign, and returns its size. */
 static size_t message_of(const struct link *link, const char *host, char to[MESSAGE_SIZE])

@@ -19,7 +19,7 @@ struct link {
     uint64_t until_s;               /* the expiry, in seconds since 1970 */
 };
 
-/* `host` is the console's host name, as web_host() returns it. Errors: those of
+/* `host` is the console's host name, as http_host() returns it. Errors: those of
  * signer_sign(). */
 TALLY_NODISCARD enum tally_err link_sign(const struct link *link, const char *host,
                                          const struct tally_signer *key,

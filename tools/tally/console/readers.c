@@ -58,21 +58,22 @@ static enum tally_err check(const struct readers *readers, const char *from, con
     return TALLY_E_SIGNATURE;
 }
 
-static struct web_answer enter(const char *text, const struct link *link)
+static struct http_response enter(const char *base, const char *text, const struct link *link)
 {
-    struct web_answer answer = web_answer_copy("text/plain", bytes_of("", 0));
+    struct http_response answer = http_response_text(303, "");
+    char cookie[LINK_TEXT_SIZE + 128];
 
-    answer.status = 303;
-    (void)snprintf(answer.headers, sizeof answer.headers,
-                   "Location: /\r\nSet-Cookie: " COOKIE
-                   "%s; Path=/; Max-Age=%llu; Secure; HttpOnly; SameSite=Strict\r\n",
-                   text, (unsigned long long)(link->until_s - clock_wall_ms() / 1000));
+    (void)snprintf(cookie, sizeof cookie,
+                   COOKIE "%s; Path=/; Max-Age=%llu; Secure; HttpOnly; SameSite=Strict", text,
+                   (unsigned long long)(link->until_s - clock_wall_ms() / 1000));
+    http_response_header(&answer, "Location", base);
+    http_response_header(&answer, "Set-Cookie", cookie);
     return answer;
 }
 
 /* Builds a refusal: an HTML page if `page` is set, otherwise a text for a script to display. */
-static struct web_answer refuse(const struct readers *readers, enum tally_err err,
-                                const struct link *link, bool page)
+static struct http_response refuse(const struct readers *readers, enum tally_err err,
+                                   const struct link *link, bool page)
 {
     char buffer[2048 + READERS_LINKERS_MAX * LIMIT_KEY_NAME_SIZE], until[OUT_TIME_SIZE];
     struct text text = text_begin(buffer, sizeof buffer);
@@ -80,7 +81,7 @@ static struct web_answer refuse(const struct readers *readers, enum tally_err er
     if (page)
         text_put(&text, "<!doctype html><html lang=\"en\"><meta charset=\"utf-8\">"
                         "<meta name=\"viewport\" content=\"width=device-width\">"
-                        "<title>Tally</title><link rel=\"stylesheet\" href=\"/style.css\">"
+                        "<title>Tally</title><link rel=\"stylesheet\" href=\"style.css\">"
                         "<main><h1>");
     text_put(&text, "%s%s",
              err == TALLY_E_NOT_FOUND ? "You need an access link to read this ledger."
@@ -95,31 +96,31 @@ static struct web_answer refuse(const struct readers *readers, enum tally_err er
     for (size_t i = 0; i < readers->count; i++)
         text_put(&text, "%s%s", i == 0 ? "Ask " : " or ", readers->linkers[i].name);
     text_put(&text, " for a link, and open it in this browser.\n");
-    struct web_answer answer = web_answer_copy(page ? "text/html; charset=utf-8" : "text/plain",
-                                               bytes_of(buffer, text.at));
-    answer.status = 403;
-    return answer;
+    return http_response_copy(403, page ? "text/html; charset=utf-8" : "text/plain",
+                              bytes_of(buffer, text.at));
 }
 
-bool readers_admit(const struct readers *readers, const struct web_request *request,
-                   struct web_answer *ret_answer)
+bool readers_admit(const struct readers *readers, const struct http_request *request,
+                   struct http_response *ret_answer)
 {
     const bool page = strcmp(request->path, "/") == 0;
-    const char *cookie = strstr(request->cookies, COOKIE);
+    const char *cookies = http_header(request, "Cookie"), *given = http_query(request, "link");
+    const char *cookie = cookies == NULL ? NULL : strstr(cookies, COOKIE);
     enum tally_err err = TALLY_E_NOT_FOUND;
     char text[LINK_TEXT_SIZE];
     struct link link = {.until_s = 0};
 
     if (!page && strncmp(request->path, "/api/", 5) != 0) return true;
-    if (page && strncmp(request->query, "link=", 5) == 0) {
-        err = check(readers, request->query + 5, request->host, text, &link);
-        *ret_answer = err == TALLY_OK ? enter(text, &link) : refuse(readers, err, &link, page);
+    if (page && given != NULL) {
+        err = check(readers, given, request->host, text, &link);
+        *ret_answer = err == TALLY_OK ? enter(request->base, text, &link)
+                                      : refuse(readers, err, &link, page);
         return false;
     }
     if (cookie != NULL)
         err = check(readers, cookie + strlen(COOKIE), request->host, text, &link);
     /* A browser that comes from another site sends the cookie only with later requests. */
-    if (err == TALLY_OK || (page && request->linked)) return true;
+    if (err == TALLY_OK || (page && request->cross_site)) return true;
     *ret_answer = refuse(readers, err, &link, page);
     return false;
 }

@@ -8,7 +8,7 @@
 #include <stdbool.h>
 #include <tally/err.h>
 
-#include "console/web.h"
+#include "http/message.h"
 
 enum { READERS_LINKERS_MAX = 16 }; /* keys that may sign links */
 
@@ -19,7 +19,7 @@ struct readers;
 TALLY_NODISCARD enum tally_err readers_open(const char *files, struct readers **ret_readers,
                                             struct tally_diag *diag);
 /* Return whether the request may be served. If not, *ret_answer is a refusal or a redirect. */
-bool readers_admit(const struct readers *readers, const struct web_request *request,
-                   struct web_answer *ret_answer);
+bool readers_admit(const struct readers *readers, const struct http_request *request,
+                   struct http_response *ret_answer);
 
 #endif

@@ -110,9 +110,7 @@ static bool is_ambiguous(const struct http_request *request)
     for (size_t i = 0; i < sizeof single / sizeof single[0]; i++)
         if (count_headers(request, single[i]) > 1) return true;
     for (size_t i = 0; i < request->headers.count; i++)
-        if (!consists_of(request->headers.items[i].name,
-                         "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ-0123456789"
-                         "!#$%&'*+.^_`|~"))
+        if (!consists_of(request->headers.items[i].name, HTTP_ALPHANUMERIC "!#$%&'*+-.^_`|~"))
             return true;
     if (encoding != NULL) return length != NULL || strcasecmp(encoding, "chunked") != 0;
     return length != NULL && !consists_of(length, "0123456789");

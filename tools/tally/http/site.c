@@ -7,8 +7,6 @@
 
 #include "base/os/file.h"
 
-#define ALPHANUMERIC "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789"
-
 static const char *scheme_of(bool tls)
 {
     return tls ? "https://" : "http://";
@@ -17,17 +15,12 @@ static const char *scheme_of(bool tls)
 static enum tally_err set_public_url(struct http_site *site, const char *text,
                                      struct tally_diag *diag)
 {
-    char *path = site->public.target;
-
-    if (!http_url_parse(text, &site->public) || strlen(path) >= HTTP_HOST_SIZE ||
-        path[strspn(path, ALPHANUMERIC "/-._~")] != '\0' || strstr(path, "//") != NULL) {
+    if (!http_url_parse_base(text, &site->public)) {
         tally_diag_set(diag,
                        "--public-url is not valid; use the form https://HOST[:PORT]/PATH/, "
                        "with only letters, digits and - . _ ~ in the path");
         return TALLY_E_INVALID;
     }
-    const size_t size = strlen(path);
-    if (path[size - 1] != '/') memcpy(path + size, "/", sizeof "/");
     (void)snprintf(site->origin, sizeof site->origin, "%s%s", scheme_of(site->public.tls),
                    site->public.authority);
     return TALLY_OK;
@@ -45,7 +38,7 @@ static enum tally_err read_secret(struct http_site *site, const char *path,
     if (size >= HTTP_SECRET_MIN && size <= HTTP_SECRET_MAX) memcpy(site->secret, data, size);
     OPENSSL_cleanse(data, size);
     free(data);
-    if (size > 0 && strspn(site->secret, ALPHANUMERIC "+/=-._~") == size) return TALLY_OK;
+    if (size > 0 && strspn(site->secret, HTTP_ALPHANUMERIC "+/=-._~") == size) return TALLY_OK;
     tally_diag_set(diag,
                    "the proxy secret in %.80s must be one line of %d to %d letters, digits or "
                    "+/=-._~; create it with 'openssl rand -hex 32'",

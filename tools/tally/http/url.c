@@ -60,3 +60,15 @@ bool http_url_parse(const char *text, struct http_url *ret_url)
     evhttp_uri_free(uri);
     return valid;
 }
+
+bool http_url_parse_base(const char *text, struct http_url *ret_url)
+{
+    char *path = ret_url->target;
+
+    if (!http_url_parse(text, ret_url)) return false;
+    const size_t size = strspn(path, HTTP_ALPHANUMERIC "/-._~");
+    if (path[size] != '\0' || size >= HTTP_HOST_SIZE || strstr(path, "//") != NULL)
+        return false;
+    if (path[size - 1] != '/') memcpy(path + size, "/", sizeof "/");
+    return true;
+}

@@ -6,6 +6,8 @@
 
 #include "http/message.h"
 
+#define HTTP_ALPHANUMERIC "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789"
+
 enum { HTTP_HOST_SIZE = 256, HTTP_AUTHORITY_SIZE = HTTP_HOST_SIZE + 8 };
 
 struct http_url {
@@ -18,6 +20,9 @@ struct http_url {
 
 /* Returns false unless `text` is an http or https URL without a user name or a fragment. */
 bool http_url_parse(const char *text, struct http_url *ret_url);
+/* Likewise for the URL of a site. It has no query, and its path has only letters, digits and
+ * - . _ ~ between single slashes. A missing final slash is added. */
+bool http_url_parse_base(const char *text, struct http_url *ret_url);
 /* Extract the lower-case host from "Ledger.example:7700" or "[::1]:7700/". */
 void http_host(const char *authority, char ret_host[HTTP_HOST_SIZE]);
 /* Return whether a host is "localhost" or a loopback address. It resolves no names. */

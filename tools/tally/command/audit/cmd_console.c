@@ -5,8 +5,11 @@
 #include "console/ask.h"
 #include "console/pages.h"
 #include "console/readers.h"
-#include "console/web.h"
+#include "http/options.h"
+#include "http/server.h"
 #include "log/cluster.h"
+
+enum { BODY_MAX = 64 * 1024 }; /* a request with a body up to this size gets 405, not 413 */
 
 static const char default_address[] = "127.0.0.1:7700";
 
@@ -16,42 +19,50 @@ struct console {
 };
 
 /* Serves a static page or refuses access. Returns false if the request is for neither. */
-static bool answer_now(void *context, const struct web_request *request,
-                       struct web_answer *ret_answer)
+static bool screen(void *context, struct http_request *request,
+                   struct http_response *ret_answer)
 {
     const struct console *console = context;
     const char *path = request->path;
     const struct page *page = page_named(strcmp(path, "/") == 0 ? "index.html" : path + 1);
 
+    if (strcmp(request->method, "GET") != 0 && strcmp(request->method, "HEAD") != 0) {
+        *ret_answer =
+            http_response_text(405, "the console accepts only GET and HEAD requests\n");
+        http_response_header(ret_answer, "Allow", "GET, HEAD");
+        return true;
+    }
     if (console->readers != NULL && !readers_admit(console->readers, request, ret_answer))
         return true;
-    if (page != NULL) *ret_answer = web_answer_copy(page->type, page->text);
+    if (page != NULL) *ret_answer = http_response_copy(200, page->type, page->text);
     return page != NULL;
 }
 
 /* Handles an API request from a page. */
-static void answer(void *context, const struct web_request *request,
-                   struct web_answer *ret_answer)
+static struct http_response handle(void *context, const struct http_request *request)
 {
     const struct console *console = context;
 
-    *ret_answer = ask(console->cli, request->path, request->query);
+    return ask(console->cli, request);
 }
 
-static void tell(void *context, const char *url)
+static void log_line(void *context, const char *text)
 {
     const struct console *console = context;
 
-    (void)fprintf(console->cli->out, "%s\n", url);
-    (void)fflush(console->cli->out);
+    cli_note(console->cli, "%s", text);
 }
 
-static void warn(void *context, const char *text)
+static enum tally_err serve(struct cli *cli, const struct http_server_options *web,
+                            struct tally_diag *diag)
 {
-    const struct console *console = context;
+    struct http_server *server = NULL;
+    const enum tally_err err = http_server_open(web, &server, diag);
 
-    cli_note(console->cli,
-             "cannot reload the certificate, so the previous one stays in use: %s", text);
+    if (err != TALLY_OK) return err;
+    (void)fprintf(cli->out, "%s\n", http_server_url(server));
+    (void)fflush(cli->out);
+    return http_server_run(server, diag);
 }
 
 static enum tally_err run(struct cli *cli)
@@ -59,14 +70,16 @@ static enum tally_err run(struct cli *cli)
     const char *file = cli_text(cli, "save-verifier"), *address = cli_text(cli, "listen"),
                *linkers = cli_text(cli, "links-by");
     struct console console = {.cli = cli};
-    const struct web_options web = {
+    const struct http_server_options web = {
         .address = address == NULL ? default_address : address,
         .certificate = cli_text(cli, "certificate"),
         .key = cli_text(cli, "key"),
-        .answer_now = answer_now,
-        .answer = answer,
-        .begun = tell,
-        .warn = warn,
+        .public_url = cli_text(cli, "public-url"),
+        .proxy_secret_file = cli_text(cli, "proxy-secret-file"),
+        .body_max = BODY_MAX,
+        .screen = screen,
+        .handle = handle,
+        .log = log_line,
         .context = &console,
     };
     struct tally_diag diag = {""};
@@ -82,14 +95,17 @@ static enum tally_err run(struct cli *cli)
     if ((web.certificate == NULL) != (web.key == NULL))
         return cli_failf(cli, TALLY_E_INVALID,
                          "--certificate and --key must be given together");
-    if (linkers != NULL && web.certificate == NULL)
+    if (linkers != NULL && web.certificate == NULL &&
+        (web.public_url == NULL ||
+         strncmp(web.public_url, "https://", strlen("https://")) != 0))
         return cli_failf(cli, TALLY_E_INVALID,
-                         "--links-by requires --certificate and --key, because browsers store "
+                         "--links-by requires --certificate and --key, or an https "
+                         "--public-url, because browsers store "
                          "an access link only over HTTPS");
     err = ask_open(cli);
     if (err != TALLY_OK) return err;
     if (linkers != NULL) err = readers_open(linkers, &console.readers, &diag);
-    if (err == TALLY_OK) err = web_run(&web, &diag);
+    if (err == TALLY_OK) err = serve(cli, &web, &diag);
     return err == TALLY_OK ? TALLY_OK : cli_fail(cli, err, &diag);
 }
 
@@ -113,6 +129,8 @@ static const struct cli_option options[] = {
      .argument = "FILE[,FILE]",
      .text = "require an access link signed by one of these public keys, such as alice.pub "
              "(default: anyone who can connect has access)"},
+    HTTP_OPTION_PUBLIC_URL,
+    HTTP_OPTION_PROXY_SECRET,
     {.name = "save-verifier",
      .type = CLI_TEXT,
      .argument = "FILE",
@@ -133,7 +151,7 @@ static const struct cli_option options[] = {
 static const struct cli_exit exits[] = {
     {TALLY_E_INVALID, "a non-local address has no usable certificate, or the nodes or their "
                       "certificates are not specified"},
-    {TALLY_E_NOT_FOUND, "a file named in --links-by does not exist"},
+    {TALLY_E_NOT_FOUND, "a file named in --links-by or --proxy-secret-file does not exist"},
     {TALLY_E_IO, "the address cannot be bound, or a file cannot be read or written"},
 };
 const struct cli_command command_console = {
@@ -149,11 +167,16 @@ const struct cli_command command_console = {
         "To serve other machines, pass --certificate and --key. Users must then open the "
         "console by a host name that is in the certificate. To restrict access, pass "
         "--links-by and create access links with 'tally console link'.\n\n"
+        "Behind a reverse proxy, pass --public-url. If the proxy authenticates users, also "
+        "pass "
+        "--proxy-secret-file, so that nobody can bypass it.\n\n"
         "The file that --save-verifier writes verifies receipts in any browser, without a node "
         "or a network connection.",
     .examples = "tally console\n"
                 "tally console --listen=0.0.0.0:7700 --certificate=console.crt "
                 "--key=console.key --links-by=alice.pub\n"
+                "tally console --public-url=https://acme.example/tally/ "
+                "--proxy-secret-file=proxy.secret\n"
                 "tally console --save-verifier=verifier.html",
     .exits = exits,
     .exits_count = CLI_COUNT(exits),

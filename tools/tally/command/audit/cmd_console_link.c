@@ -3,43 +3,33 @@
 
 #include "command/commands.h"
 #include "console/link.h"
-#include "console/web.h"
 #include "crypto/keyfile.h"
+#include "http/url.h"
 
-/* `authority` is a host and port, such as console.example:7700. */
-static enum tally_err make(struct cli *cli, const char *authority, const struct link *link)
+static enum tally_err make(struct cli *cli, const struct http_url *url, const struct link *link)
 {
-    char host[WEB_HOST_SIZE], text[LINK_TEXT_SIZE];
+    char text[LINK_TEXT_SIZE];
     struct tally_diag diag = {""};
     struct user_key key;
 
     enum tally_err err = sign_init();
     if (err == TALLY_OK) err = keyfile_user_load(cli_text(cli, "key"), &key, &diag);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
-    web_host(authority, host);
-    err = link_sign(link, host, &key.signer, text, &diag);
+    err = link_sign(link, url->host, &key.signer, text, &diag);
     keyfile_user_wipe(&key);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
-    (void)fprintf(cli->out, "https://%s/?link=%s\n", authority, text);
+    (void)fprintf(cli->out, "https://%s%s?link=%s\n", url->authority, url->target, text);
     return TALLY_OK;
 }
 
 static enum tally_err run(struct cli *cli)
 {
-    static const char scheme[] = "https://";
-    static const char letters[] =
-        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789"
-        "._-:[]"; /* other hosts must be in Punycode: xn--... */
     const char *url = cli->arguments[0], *name = cli_text(cli, "for");
-    const char *from = url + (strncmp(url, scheme, strlen(scheme)) == 0 ? strlen(scheme) : 0);
-    const size_t size = strspn(from, letters);
-    char authority[WEB_HOST_SIZE];
+    struct http_url parsed;
     struct link link = {.until_s = 0};
     uint64_t until_ms = 0;
 
-    (void)snprintf(authority, sizeof authority, "%.*s", (int)size, from);
-    if (from == url || size == 0 || size >= sizeof authority ||
-        (from[size] != '\0' && strcmp(from + size, "/") != 0))
+    if (!http_url_parse_base(url, &parsed) || !parsed.tls)
         return cli_failf(
             cli, TALLY_E_INVALID,
             "'%s' is not a valid console URL; use the form https://console.example:7700/", url);
@@ -51,7 +41,7 @@ static enum tally_err run(struct cli *cli)
     if (err != TALLY_OK) return err;
     (void)snprintf(link.name, sizeof link.name, "%s", name);
     link.until_s = until_ms / 1000;
-    return make(cli, authority, &link);
+    return make(cli, &parsed, &link);
 }
 
 static const struct cli_option options[] = {
