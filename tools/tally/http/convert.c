@@ -53,7 +53,7 @@ static const char *method_name(enum evhttp_cmd_type method)
     return "OTHER";
 }
 
-static const char *copy_text(struct arena *arena, const char *text)
+static char *copy_text(struct arena *arena, const char *text)
 {
     const size_t size = strlen(text) + 1;
 
@@ -65,12 +65,12 @@ static struct http_fields copy_fields(struct arena *arena, const struct evkeyval
     const struct evkeyval *field;
     size_t count = 0;
 
-    TAILQ_FOREACH(field, list, next) count++;
+    for (field = TAILQ_FIRST(list); field != NULL; field = TAILQ_NEXT(field, next)) count++;
     struct http_field *items = allocated(arena_alloc(arena, (count + 1) * sizeof *items));
     count = 0;
-    TAILQ_FOREACH(field, list, next)
-    items[count++] =
-        (struct http_field){copy_text(arena, field->key), copy_text(arena, field->value)};
+    for (field = TAILQ_FIRST(list); field != NULL; field = TAILQ_NEXT(field, next))
+        items[count++] =
+            (struct http_field){copy_text(arena, field->key), copy_text(arena, field->value)};
     return (struct http_fields){items, count};
 }
 
@@ -79,8 +79,9 @@ static size_t head_size(struct evhttp_request *from)
     const struct evkeyval *field;
     size_t size = strlen(evhttp_request_get_uri(from));
 
-    TAILQ_FOREACH(field, evhttp_request_get_input_headers(from), next)
-    size += strlen(field->key) + strlen(": \r\n") + strlen(field->value);
+    for (field = TAILQ_FIRST(evhttp_request_get_input_headers(from)); field != NULL;
+         field = TAILQ_NEXT(field, next))
+        size += strlen(field->key) + strlen(": \r\n") + strlen(field->value);
     return size;
 }
 
@@ -116,23 +117,43 @@ static bool is_ambiguous(const struct http_request *request)
     return length != NULL && !consists_of(length, "0123456789");
 }
 
+static const char *decode(struct arena *arena, const char *text, bool plus_is_space)
+{
+    char *decoded = allocated(evhttp_uridecode(text, plus_is_space, NULL));
+    const char *copy = copy_text(arena, decoded);
+
+    free(decoded);
+    return copy;
+}
+
+/* evhttp_parse_query_str() rejects a name without a value, and does not decode names. */
+static struct http_fields copy_query(struct arena *arena, const char *query)
+{
+    char *rest = query == NULL ? NULL : copy_text(arena, query), *value;
+    struct http_field *items = NULL;
+    uint32_t count = 0;
+
+    while ((value = strsep(&rest, "&")) != NULL) {
+        if (value[0] == '\0') continue;
+        const char *name = strsep(&value, "=");
+        items = allocated(arena_grow(arena, items, count, sizeof *items));
+        items[count++] = (struct http_field){decode(arena, name, true),
+                                             value == NULL ? "" : decode(arena, value, true)};
+    }
+    return (struct http_fields){items, count};
+}
+
 static bool copy_url(struct evhttp_request *from, struct arena *arena,
                      struct http_request *request)
 {
     const struct evhttp_uri *uri = evhttp_request_get_evhttp_uri(from);
     const char *text = evhttp_request_get_uri(from);
-    struct evkeyvalq parameters;
 
     if (text[0] != '/' || text[1] == '/' || strstr(text, "%00") != NULL || uri == NULL ||
         evhttp_uri_get_path(uri) == NULL)
         return false;
-    const char *query = evhttp_uri_get_query(uri);
-    if (evhttp_parse_query_str(query == NULL ? "" : query, &parameters) != 0) return false;
-    request->query = copy_fields(arena, &parameters);
-    evhttp_clear_headers(&parameters);
-    char *path = allocated(evhttp_uridecode(evhttp_uri_get_path(uri), 0, NULL));
-    request->path = copy_text(arena, path);
-    free(path);
+    request->query = copy_query(arena, evhttp_uri_get_query(uri));
+    request->path = decode(arena, evhttp_uri_get_path(uri), false);
     return request->path[0] == '/';
 }
 
