@@ -145,6 +145,22 @@ def upgrade():
         pass
 
 
+def notify():
+    """The notifier has a message for each event of the release."""
+    events = sum("event_hash" in json.loads(line) for line in good("tally", "log", "--json").out.splitlines())
+    target = {"name": "all", "start": "beginning", "command": [shutil.which("tee"), "-a", "messages"],
+              "types": ["request", "finding", "failure", "breach", "denial", "record"]}
+    pathlib.Path("notify.yaml").write_text(json.dumps({"state": "notified", "targets": [target]}))
+    messages = pathlib.Path("messages")
+    messages.touch()
+    with subprocess.Popen(["tally", "notify", "--config=notify.yaml"]) as process:
+        try:
+            until(lambda: process.poll() is not None or messages.read_text().count("\n") == events, "every message")
+        finally:
+            process.terminate()
+    check(process.returncode == 0, "tally notify: exit status %d" % process.returncode)
+
+
 def go_on(archive):
     """Use the ledger of one release."""
     with tempfile.TemporaryDirectory(prefix="tally-released-") as folder:
@@ -162,6 +178,7 @@ def go_on(archive):
             for command, status in TYPED.items():
                 result = run(*command.format(**names).split())
                 check(result.status == status, "%s: exit status %d, not %d\n%s" % (command, result.status, status, result.text))
+            notify()
             editions()
             upgrade()
             if has_history:

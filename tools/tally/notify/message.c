@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/os/clock.h"
+#include "base/text/inert.h"
 #include "cli/out.h"
 #include "crypto/secret.h"
 #include "delivery/plain.h"
@@ -124,7 +125,7 @@ json_t *notify_message_new(const struct notify_log *log, const struct notify_hea
     (void)out_hex(replay_ledger_id(log->report.replay)->bytes, ledger);
     if (head->subject == NULL)
         text_put(&text, "record/%" PRIu64, head->index);
-    else
+    else if (head->subject[0] != '\0')
         text_put(&text, "subject/");
     for (const char *at = head->subject; at != NULL && *at != '\0'; at++)
         if ((*at >= 'a' && *at <= 'z') || (*at >= '0' && *at <= '9') || *at == '-')
@@ -181,6 +182,7 @@ static enum tally_err describe_result(struct notify_log *log, const struct repla
 {
     const struct event *event = &item->event;
     const bool monitors = event->type == EVENT_MONITORING_REPORTED;
+    char miss[DELIVERY_TEXT_SIZE];
     struct judgement judgement;
     const enum tally_err err =
         judgement_of(&log->report, event, item->record.index, &judgement);
@@ -191,8 +193,11 @@ static enum tally_err describe_result(struct notify_log *log, const struct repla
         delivery_put_quoted(text, " failed the suite ", event->judged.suite);
     else
         text_put(text, monitors ? " is outside its limits" : " has an attestation that failed");
-    if (judgement.miss[0] != '\0') delivery_put_quoted(text, ", because ", judgement.miss);
-    return json_object_set_new(data, "missed_threshold", json_string(judgement.miss)) == 0
+    /* The text may have been shortened within a character, which JSON would refuse. */
+    const struct bytes stored = bytes_of(judgement.miss, strnlen(judgement.miss, sizeof miss - 1));
+
+    if (inert_copy(stored, false, miss) > 0) delivery_put_quoted(text, ", because ", miss);
+    return json_object_set_new(data, "missed_threshold", json_string(miss)) == 0
                ? TALLY_OK
                : TALLY_E_NO_MEMORY;
 }
@@ -254,7 +259,7 @@ enum tally_err notify_message_of(struct notify_log *log, const struct replay_ite
                                      .time_ms = item->record.time_ms,
                                      .text = line,
                                      .subject =
-                                         topic->type == NOTIFY_REQUEST ? topic->subject : NULL,
+                                         topic->type == NOTIFY_REQUEST ? "" : NULL,
                                      .index = item->record.index};
 
     *ret_message = notify_message_new(log, &head, data);

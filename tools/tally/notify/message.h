@@ -43,7 +43,9 @@ struct notify_head {
     enum notify_type type;
     uint64_t time_ms;
     const char *text;
-    const char *subject; /* the link leads to its page; if NULL, to that of record `index` */
+    /* The link leads to the page of this subject; with "", to the open requests; and with NULL,
+     * to record `index`. */
+    const char *subject;
     uint64_t index;
 };
 /* Returns a new message, and takes ownership of `data`. NULL if `data` is NULL. */
