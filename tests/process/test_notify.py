@@ -308,7 +308,7 @@ def deliveries():
     tally("revoke --key=bob --with=carol --version=scorer/1 --cause=safety")
     start(down)
     log = [json.loads(line) for line in tally("log --json").out.splitlines()]
-    events = [int(record.get("index", 0)) for record in log if "event_hash" in record]
+    events = [int(record.get("index", 0)) for record in log if "event" in record]
     with notifier("notify.yaml"):
         until(lambda: len(verified("/down")) >= len(events), "all records")
         until(lambda: "was revoked" in lines("all.out")[-1]["text"], "the revocation")

@@ -147,7 +147,7 @@ def upgrade():
 
 def notify():
     """The notifier has a message for each event of the release."""
-    events = sum("event_hash" in json.loads(line) for line in good("tally", "log", "--json").out.splitlines())
+    events = sum("event" in json.loads(line) for line in good("tally", "log", "--json").out.splitlines())
     target = {"name": "all", "start": "beginning", "command": [shutil.which("tee"), "-a", "messages"],
               "types": ["request", "finding", "failure", "breach", "denial", "record"]}
     pathlib.Path("notify.yaml").write_text(json.dumps({"state": "notified", "targets": [target]}))
