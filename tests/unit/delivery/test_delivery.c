@@ -108,7 +108,8 @@ START_TEST(queue_follows_the_model)
             delivered++;
         }
         ck_assert_int_eq(peek(queue), delivered < committed ? delivered + 1 : 0);
-        ck_assert_int_eq((json_int_t)delivery_queue_counts(queue).waiting, committed - delivered);
+        ck_assert_int_eq((json_int_t)delivery_queue_counts(queue).waiting,
+                         committed - delivered);
     }
     ck_assert_int_gt(delivered, 30);
     delivery_queue_discard(queue);

@@ -194,7 +194,8 @@ static enum tally_err describe_result(struct notify_log *log, const struct repla
     else
         text_put(text, monitors ? " is outside its limits" : " has an attestation that failed");
     /* The text may have been shortened within a character, which JSON would refuse. */
-    const struct bytes stored = bytes_of(judgement.miss, strnlen(judgement.miss, sizeof miss - 1));
+    const struct bytes stored =
+        bytes_of(judgement.miss, strnlen(judgement.miss, sizeof miss - 1));
 
     if (inert_copy(stored, false, miss) > 0) delivery_put_quoted(text, ", because ", miss);
     return json_object_set_new(data, "missed_threshold", json_string(miss)) == 0
@@ -258,8 +259,7 @@ enum tally_err notify_message_of(struct notify_log *log, const struct replay_ite
                                      .type = topic->type,
                                      .time_ms = item->record.time_ms,
                                      .text = line,
-                                     .subject =
-                                         topic->type == NOTIFY_REQUEST ? "" : NULL,
+                                     .subject = topic->type == NOTIFY_REQUEST ? "" : NULL,
                                      .index = item->record.index};
 
     *ret_message = notify_message_new(log, &head, data);
