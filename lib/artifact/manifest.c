@@ -22,7 +22,6 @@
 
 enum {
     FILES_MAX = 10 * 1000 * 1000,
-    DEPTH_MAX = 64, /* nested directories */
 };
 
 struct list {
@@ -169,7 +168,7 @@ static enum tally_err read_directory(struct walk *walk, int root, const char *pa
     for (const char *at = path; *at != '\0'; at++) depth += *at == '/' ? 1 : 0;
     if (fd < 0) return refuse_errno(walk, path);
     directory = fdopendir(fd);
-    if (directory == NULL || depth > DEPTH_MAX) {
+    if (directory == NULL || depth > MANIFEST_DEPTH_MAX) {
         err = directory == NULL ? refuse_errno(walk, path)
                                 : refuse(walk, TALLY_E_INVALID, path,
                                          "the directories are nested too deeply");
@@ -201,8 +200,7 @@ static int compare_files(const void *a, const void *b)
     return strcmp(x->path, y->path);
 }
 
-/* As strcmp, with A-Z as a-z. */
-static int compare_folded(const void *a, const void *b)
+int manifest_compare_folded(const void *a, const void *b)
 {
     const char *x = *(const char *const *)a, *y = *(const char *const *)b;
 
@@ -224,9 +222,9 @@ static enum tally_err check_collisions(const struct walk *walk)
 
     if (folded == NULL) return TALLY_E_NO_MEMORY;
     for (size_t i = 0; i < count; i++) folded[i] = walk->files[i].path;
-    qsort(folded, count, sizeof *folded, compare_folded);
+    qsort(folded, count, sizeof *folded, manifest_compare_folded);
     for (size_t i = 1; i < count && err == TALLY_OK; i++) {
-        if (compare_folded(&folded[i - 1], &folded[i]) == 0) {
+        if (manifest_compare_folded(&folded[i - 1], &folded[i]) == 0) {
             err = refuse(
                 walk, TALLY_E_INVALID, folded[i],
                 "another path differs from this one only in letter case; rename one of them");

@@ -11,6 +11,7 @@
 #include "artifact/manifest_hash.h"
 
 enum { MANIFEST_PATH_MAX = 4096 }; /* bytes */
+enum { MANIFEST_DEPTH_MAX = 64 };  /* slashes in the path of a folder */
 
 /* As tally_manifest_read(), with at most `threads` threads. 0 means one per available
  * processor, or only the calling thread if there is little to read. */
@@ -49,6 +50,17 @@ TALLY_NODISCARD enum tally_err manifest_read_copy(const char *directory,
                                                   const struct tally_manifest *original,
                                                   struct tally_manifest *ret_manifest,
                                                   struct tally_diag *diag);
+
+/* Build the manifest of a model from a list of its files, as tally_manifest_read_model() would
+ * from the folder. The function sorts `files` and removes the leftovers; the manifest borrows
+ * the list. No file is read. Errors: TALLY_E_INVALID (no folder can have these paths and sizes,
+ * or it would be empty). */
+TALLY_NODISCARD enum tally_err manifest_of_list(struct tally_manifest_file *files, size_t count,
+                                                struct tally_manifest *ret_manifest,
+                                                struct tally_diag *diag);
+
+/* Compare two `const char *` for qsort(), as strcmp() does but with A-Z as a-z. */
+int manifest_compare_folded(const void *a, const void *b);
 
 /* The root of the tree over `count` files in the order of their paths. */
 void manifest_root(const struct tally_manifest_file *files, size_t count,

@@ -66,6 +66,12 @@ enum tally_err documents_open(const char *folder, const struct tally_hash *ledge
     return TALLY_E_INVALID;
 }
 
+const char *documents_path(const struct documents *store, const struct document_id *id,
+                           char to[DISK_PATH_MAX])
+{
+    return path_of(store, id, "", to);
+}
+
 static enum tally_err fail_at(const char *path, struct tally_diag *diag)
 {
     tally_diag_set(diag, "%s: %s", path, strerror(errno));

@@ -33,6 +33,10 @@ TALLY_NODISCARD enum tally_err documents_open(const char *folder,
                                               struct documents *ret_store,
                                               struct tally_diag *diag);
 
+/* Writes the path at which the store keeps a document, and returns `to`. */
+const char *documents_path(const struct documents *store, const struct document_id *id,
+                           char to[DISK_PATH_MAX]);
+
 /* Stores a document atomically and durably. An intact copy is left alone, and a damaged one is
  * replaced. Errors: TALLY_E_TOO_LARGE, TALLY_E_IO. */
 TALLY_NODISCARD enum tally_err documents_put(const struct documents *store,

@@ -14,6 +14,8 @@
 #include <tally/manifest.h>
 #include <tally/workflow.h>
 
+struct command_remote;
+
 struct command_context {
     const struct tally_option *options; /* a NULL value means that the option is absent */
     size_t options_count;
@@ -22,6 +24,8 @@ struct command_context {
     void (*say)(void *context, enum tally_err err, const char *text);
     tally_manifest_progress *progress; /* of hashing, 0 of 0 at the end; or NULL */
     void *context;                     /* passed to both callbacks */
+    /* Set if the options come from another machine and must not name files; see remote.h. */
+    const struct command_remote *remote;
 };
 
 /* Return the value of an option, or NULL if it is absent. */

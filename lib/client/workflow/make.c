@@ -45,7 +45,7 @@ static void show(void *context, uint64_t done, uint64_t total)
 
 /* ---- arguments ----------------------------------------------------------------------- */
 
-static const struct workflow *row_named(const char *name)
+const struct workflow *workflow_named(const char *name)
 {
     const struct workflow *row = &workflow_register;
 
@@ -90,8 +90,7 @@ static enum tally_err check_option(const struct command_context *context,
     return TALLY_OK;
 }
 
-/* Repeats the checks that the command-line parser of `tally` makes. */
-static enum tally_err check(const struct command_context *context, const struct workflow *row)
+enum tally_err workflow_check(const struct command_context *context, const struct workflow *row)
 {
     const bool takes_directory = event_type_info(row->type)->artifact != NULL;
     struct workflow_option option;
@@ -104,7 +103,7 @@ static enum tally_err check(const struct command_context *context, const struct 
     for (size_t n = 0; workflow_option_at(row, n, &option); n++)
         if (option.required && context_text(context, option.name) == NULL)
             return context_failf(context, TALLY_E_INVALID, "--%s is missing", option.name);
-    if (takes_directory != (context->directory != NULL))
+    if (context->remote == NULL && takes_directory != (context->directory != NULL))
         return context_failf(context, TALLY_E_INVALID, "%s %s directory", row->name,
                              takes_directory ? "needs a" : "takes no");
     return TALLY_OK;
@@ -148,7 +147,7 @@ static enum tally_err make(struct tally_client *client, const struct tally_workf
                                                 workflow->progress == NULL ? NULL : show,
                                             .context = &listener};
     struct workflow_run run = {.context = &context,
-                               .row = row_named(workflow->command),
+                               .row = workflow_named(workflow->command),
                                .cluster = {&cluster_client_calls, client},
                                .signer = workflow->signers};
 
@@ -160,7 +159,7 @@ static enum tally_err make(struct tally_client *client, const struct tally_workf
         return context_failf(
             &context, TALLY_E_INVALID,
             "no signer was given; the first signer needs a name and a public key");
-    enum tally_err err = check(&context, run.row);
+    enum tally_err err = workflow_check(&context, run.row);
     if (err == TALLY_OK) err = sign_init();
     if (err == TALLY_OK) err = arena_open(ARENA_SIZE_MAX, &run.arena);
     if (err == TALLY_OK) err = workflow_begin(&run);

@@ -11,6 +11,7 @@
 #include "client/workflow/out_values.h"
 #include "client/workflow/register/register.h"
 #include "client/workflow/register/workflow_folder.h"
+#include "client/workflow/remote.h"
 #include "client/workflow/workflow_documents.h"
 #include "formats/event/event_describe.h"
 #include "formats/event/event_json.h"
@@ -36,9 +37,8 @@ enum tally_err workflow_set_hash(struct workflow_run *run, const char *field,
     return workflow_set(run, field, out_json_hex(hash, TALLY_HASH_BYTES));
 }
 
-/* "none" leaves a field out that the command would fill. */
-static bool is_none(const struct workflow *row, const struct event_field *field,
-                    const char *text)
+bool workflow_is_none(const struct workflow *row, const struct event_field *field,
+                      const char *text)
 {
     return field->optional && workflow_word_in(row->filled, field->name) &&
            strcmp(text, "none") == 0;
@@ -54,7 +54,7 @@ static enum tally_err take_options(struct workflow_run *run)
 
         if (workflow_word_in(run->row->found, field->name)) continue;
         const char *text = context_text(run->context, workflow_option(field->name, option));
-        if (text == NULL || is_none(run->row, field, text)) continue;
+        if (text == NULL || workflow_is_none(run->row, field, text)) continue;
         enum tally_err err = TALLY_OK;
         if (workflow_is_add(field)) {
             err = find_require_level(run, LEVEL_ELIGIBILITY, "--add");
@@ -75,6 +75,7 @@ static enum tally_err take_bytes(struct workflow_run *run)
     uint8_t root[TALLY_HASH_BYTES];
 
     if (role == NULL) return TALLY_OK;
+    if (run->context->remote != NULL) return workflow_described(run, role);
     if (!bytes_unhex(text, strlen(text), root, sizeof root))
         return run->row->type == EVENT_BASE_MODEL_REGISTERED ? workflow_base_folder(run, role)
                                                              : workflow_folder(run, role, NULL);
@@ -187,7 +188,9 @@ enum tally_err workflow_begin(struct workflow_run *run)
 {
     const enum event_subject_kind kind = event_type_info(run->row->type)->subject;
     const char *option = event_subject_word(kind);
+    const enum tally_err err = run->context->remote == NULL ? TALLY_OK : remote_admit(run);
 
+    if (err != TALLY_OK) return err;
     if (run->row == &workflow_register) return register_subject(run);
     return workflow_subject(run->context, option, kind, context_text(run->context, option),
                             run->subject);

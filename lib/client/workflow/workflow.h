@@ -104,7 +104,8 @@ struct workflow_run {
     const struct tally_serving_result *serving;     /* a cached query result, or NULL */
 };
 
-/* Set run->subject from run->context and run->row. Errors, reported: TALLY_E_INVALID. */
+/* Set run->subject from run->context and run->row. A remote context also needs run->arena.
+ * Errors, reported: TALLY_E_INVALID, and those of remote_admit(). */
 TALLY_NODISCARD enum tally_err workflow_begin(struct workflow_run *run);
 /* Build run->event; nothing is signed or sent. Errors, reported: TALLY_E_INVALID,
  * TALLY_E_NOT_FOUND, TALLY_E_NO_MEMORY, and those of files and of the client. */
@@ -119,6 +120,12 @@ extern const struct workflow workflow_register; /* which reads a folder: registe
 /* Return the n-th row of the two tables, or NULL after the last. */
 const struct workflow *workflow_row(size_t n);
 size_t workflow_rows_count(void);
+/* Return the row with this name, which may be workflow_register; or NULL. */
+const struct workflow *workflow_named(const char *name);
+/* Repeat the checks that the command-line parser of `tally` makes. Errors, reported:
+ * TALLY_E_INVALID. */
+TALLY_NODISCARD enum tally_err workflow_check(const struct command_context *context,
+                                              const struct workflow *row);
 
 /* Get the n-th option of a row. The subject comes first, then the options in `more`, the
  * fields, and those of notes.h. Returns false after the last option. */
@@ -131,6 +138,9 @@ const char *workflow_words(const struct event_message *message, const struct eve
                            char to[WORKFLOW_WORDS_SIZE]);
 /* Return whether this is the field `mode`, whose only value is offered as the flag --add. */
 bool workflow_is_add(const struct event_field *field);
+/* Return whether `text` is "none", which leaves out a field that the command would fill. */
+bool workflow_is_none(const struct workflow *row, const struct event_field *field,
+                      const char *text);
 bool workflow_word_in(const char *words, const char *word); /* `words` may be NULL */
 bool workflow_ends(const char *text, const char *ending);
 

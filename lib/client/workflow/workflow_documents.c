@@ -5,6 +5,7 @@
 
 #include "base/text/text.h"
 #include "client/workflow/out_values.h"
+#include "client/workflow/remote.h"
 #include "crypto/hash.h"
 #include "crypto/secret.h"
 
@@ -22,6 +23,13 @@ enum tally_err workflow_store(struct workflow_run *run, struct documents *ret_st
     const struct tally_status_result *status = NULL;
     struct tally_hash ledger_id;
 
+    if (run->context->remote != NULL) {
+        const struct documents *store = run->context->remote->store;
+
+        *ret_store = store != NULL ? *store : (struct documents){.configured = true};
+        if (store == NULL) tally_diag_set(diag, "the server has no document store");
+        return store != NULL ? TALLY_OK : TALLY_E_INVALID;
+    }
     if (folder != NULL || run->ledger_id != NULL || run->cluster.client == NULL)
         return documents_open(folder, run->ledger_id, ret_store, diag);
     ret_store->configured = false;
@@ -170,6 +178,17 @@ enum tally_err workflow_store_staged(struct workflow_run *run)
                      at->name, diag.text);
     }
     return TALLY_OK;
+}
+
+const struct document *workflow_staged_at(const struct workflow_run *run, size_t n,
+                                          const char **ret_name)
+{
+    const struct workflow_staged *at = run->staged;
+
+    for (; at != NULL && n > 0; n--) at = at->next;
+    if (at == NULL) return NULL;
+    *ret_name = at->name;
+    return &at->document;
 }
 
 void workflow_drop_staged(struct workflow_run *run)

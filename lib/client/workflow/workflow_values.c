@@ -329,6 +329,12 @@ static enum tally_err key_value(struct workflow_run *run, const struct event_fie
                                 const char *option, const char *path, json_t **ret_value)
 {
     struct vkey key;
+
+    if (run->context->remote != NULL) { /* the key in hex, which the event's encoder checks */
+        *ret_value = json_string(path);
+        return *ret_value == NULL ? context_fail(run->context, TALLY_E_NO_MEMORY, NULL)
+                                  : TALLY_OK;
+    }
     const enum tally_err err = public_key(run->context, path, &key);
 
     (void)field;

@@ -5,6 +5,7 @@
 
 #include "artifact/file_list.h"
 #include "base/os/disk.h"
+#include "client/workflow/remote.h"
 #include "client/workflow/workflow_documents.h"
 #include "crypto/hash.h"
 
@@ -21,7 +22,7 @@ enum tally_err model_card_take(struct workflow_run *run)
     const struct tally_manifest_file *file =
         find_card(run->manifest.files, run->manifest.files_count);
     struct tally_diag diag = {""};
-    char path[DISK_PATH_MAX];
+    char path[DISK_PATH_MAX] = "";
     struct document card;
 
     /* A pending event of an earlier release has no card, and a retry must be identical. */
@@ -35,8 +36,17 @@ enum tally_err model_card_take(struct workflow_run *run)
                      file->path, MODEL_CARD_SIZE_MAX);
         return TALLY_OK;
     }
-    (void)snprintf(path, sizeof path, "%s/%s", run->context->directory, file->path);
-    enum tally_err err = document_load(path, NULL, &card, &diag);
+    enum tally_err err = TALLY_OK;
+    if (run->context->remote == NULL) {
+        (void)snprintf(path, sizeof path, "%s/%s", run->context->directory, file->path);
+        err = document_load(path, NULL, &card, &diag);
+    } else if (!remote_file(run, file->path, &card)) {
+        return TALLY_OK;
+    } else if (card.size != file->size) {
+        document_free(&card);
+        return context_failf(run->context, TALLY_E_INVALID, "the listed size of %s is wrong",
+                             file->path);
+    }
     if (err != TALLY_OK) return context_fail(run->context, err, &diag);
     if (hash_equal(&card.id.hash, &file->digest))
         err = workflow_commit(run, MODEL_CARD_KIND, bytes_of(card.data, (size_t)card.size),

@@ -14,6 +14,7 @@
 #include "client/workflow/history.h"
 #include "client/workflow/out_values.h"
 #include "client/workflow/register/adapter_text.h"
+#include "client/workflow/register/described.h"
 #include "client/workflow/register/model_card.h"
 #include "client/workflow/register/register_names.h"
 #include "client/workflow/register/workflow_folder.h"
@@ -112,6 +113,7 @@ static void find_hint(const struct command_context *context, struct arena *arena
     glob_t found;
 
     *ret_view = adapter_nothing();
+    if (directory == NULL) return;
     for (size_t i = 0; i < sizeof suffixes / sizeof suffixes[0] && !ret_view->found; i++) {
         (void)snprintf(pattern, sizeof pattern, "%s%s/adapter_config.json", directory,
                        suffixes[i]);
@@ -274,7 +276,7 @@ static void tell(const struct command_context *context, const struct adapter *ad
 {
     const struct adapter_view *config = &adapter->config;
 
-    adapter_warn(context, adapter);
+    if (context->remote == NULL) adapter_warn(context, adapter);
     adapter_warn_calls(context, kind->config, kind->calls, kind->calls_count);
     tell_base(context, config);
     if (strchr(config->file, '/') != NULL)
@@ -359,6 +361,21 @@ static enum tally_err read_directory(struct workflow_run *run)
     return err;
 }
 
+static enum tally_err inspect_directory(struct workflow_run *run, struct adapter *adapter,
+                                        struct kind_view *view)
+{
+    const char *directory = run->context->directory;
+    struct tally_diag diag = {""};
+    enum tally_err err = read_directory(run);
+
+    if (err != TALLY_OK) return err;
+    err = adapter_read(directory, &run->manifest, run->arena, adapter, &diag);
+    if (err == TALLY_OK)
+        err = kind_find(directory, &run->manifest, adapter, run->arena, view, &diag);
+    if (err != TALLY_OK) return context_fail(run->context, err, &diag);
+    return check_adapter(run->context, adapter, view);
+}
+
 /* ---- the event ----------------------------------------------------------------------- */
 
 static enum tally_err set_payload(struct workflow_run *run, const struct adapter *adapter,
@@ -411,20 +428,14 @@ enum tally_err register_subject(struct workflow_run *run)
 
 enum tally_err register_make(struct workflow_run *run)
 {
-    const char *directory = run->context->directory;
     struct adapter adapter = {.pickles_count = 0};
     struct kind_view view = {.calls_count = 0};
     enum kind kind = KIND_UNKNOWN;
-    struct tally_diag diag = {""};
     enum tally_err err = check_base(run->context, run->arena);
 
-    if (err == TALLY_OK) err = read_directory(run);
-    if (err != TALLY_OK) return err;
-    err = adapter_read(directory, &run->manifest, run->arena, &adapter, &diag);
     if (err == TALLY_OK)
-        err = kind_find(directory, &run->manifest, &adapter, run->arena, &view, &diag);
-    if (err != TALLY_OK) return context_fail(run->context, err, &diag);
-    err = check_adapter(run->context, &adapter, &view);
+        err = run->context->remote != NULL ? described_inspect(run, &adapter, &view)
+                                           : inspect_directory(run, &adapter, &view);
     if (err == TALLY_OK) err = choose_kind(run, &view, &kind);
     /* Some models come with adapters in folders: their configuration is not the model's. */
     if (view.whole != NULL && kind != KIND_ADAPTER) adapter.config = adapter_nothing();
@@ -437,13 +448,13 @@ enum tally_err register_make(struct workflow_run *run)
 
 /* The help texts of these options are in the command 'tally register'. */
 static const struct workflow_option options[] = {
-    {.name = "model", .required = true},
-    {.name = "base"}, /* required, but check_base() gives a better error */
-    {.name = "trained-on"},
-    {.name = "merges"},
-    {.name = "quantises"},
-    {.name = "run"},
-    {.name = "kind"},
+    {.name = "model", .argument = "NAME", .required = true},
+    {.name = "base", .argument = "NAME"}, /* required, but check_base() gives a better error */
+    {.name = "trained-on", .argument = "DATASET[,...]"},
+    {.name = "merges", .argument = "MODEL/VERSION[,...]"},
+    {.name = "quantises", .argument = "MODEL/VERSION"},
+    {.name = "run", .argument = "NAME"},
+    {.name = "kind", .argument = "KIND"},
     {.name = "any-files", .flag = true},
     {.name = ""},
 };

@@ -10,6 +10,7 @@
 #include "client/workflow/out_values.h"
 #include "client/workflow/register/differences.h"
 #include "client/workflow/register/folder.h"
+#include "client/workflow/remote.h"
 #include "crypto/hash.h"
 
 static bool add_alias(json_t *aliases, const char *kind, const struct tally_hash *digest)
@@ -132,6 +133,35 @@ enum tally_err workflow_folder(struct workflow_run *run, const char *role,
     if (err == TALLY_OK && !keep_earlier(run, earlier)) err = set_artifacts(run, role, tensors);
     tensors_close(tensors);
     return err;
+}
+
+enum tally_err workflow_described(struct workflow_run *run, const char *role)
+{
+    const struct remote_artifact *artifact = run->context->remote->artifact;
+    const bool listed = artifact->manifest.files_count > 0;
+    const bool model = run->row->type == EVENT_VERSION_REGISTERED ||
+                       run->row->type == EVENT_BASE_MODEL_REGISTERED;
+    struct weight_digests weights = artifact->weights;
+    enum tally_err err = TALLY_OK;
+
+    run->manifest = artifact->manifest;
+    if (!model && weights.count > 0)
+        return context_failf(run->context, TALLY_E_INVALID,
+                             "only a version or a base takes weight digests");
+    if (artifact->pickle && run->row->type != EVENT_VERSION_REGISTERED)
+        return context_failf(run->context, TALLY_E_INVALID, "only a version takes 'pickle'");
+    if (listed && run->row->type == EVENT_DATASET_REGISTERED)
+        err = weights_of_data(&run->manifest, &weights);
+    else if (listed)
+        (void)weights_name(&run->manifest, &weights.name);
+    if (model && weights.count == 0)
+        context_note(run->context,
+                     "warning: the artifact has no weight digests, so findings do not follow "
+                     "its weights into a folder that packages them differently");
+    if (err != TALLY_OK ||
+        json_object_set_new(run->event, "artifacts", artifacts_of(run, role, &weights)) != 0)
+        return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
+    return TALLY_OK;
 }
 
 enum tally_err workflow_base_folder(struct workflow_run *run, const char *role)

@@ -16,5 +16,8 @@ TALLY_NODISCARD enum tally_err workflow_folder(struct workflow_run *run, const c
 /* Like workflow_folder(), for a base model. If no such path exists, the argument may be a hub
  * id (tally/inputs.h), which also provides the defaults of the payload's name and revision. */
 TALLY_NODISCARD enum tally_err workflow_base_folder(struct workflow_run *run, const char *role);
+/* Like workflow_folder(), for the artifact that a remote caller has described (remote.h). No
+ * file is read. Errors, reported: TALLY_E_INVALID, TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err workflow_described(struct workflow_run *run, const char *role);
 
 #endif
