@@ -5,6 +5,7 @@
 
 #include "base/os/clock.h"
 #include "client/service/service_internal.h"
+#include "client/service/service_post.h"
 #include "client/sign_batch.h"
 #include "crypto/hash.h"
 #include "formats/event/draft.h"
@@ -70,58 +71,56 @@ static enum tally_err post(struct tally_service *service, struct outgoing_batch 
     return waiter.err;
 }
 
-/* Encodes a JSON event, and checks that it requires exactly the service's signers and belongs
- * to its ledger. */
-static enum tally_err queued_event_from_json(const struct tally_service *service,
-                                             const char *json, struct arena *arena,
-                                             struct queued_event **ret_queued,
-                                             struct tally_diag *diag)
+const struct tally_hash *service_ledger_id(const struct tally_service *service)
 {
-    const struct draft_fill fill = {.signers = service->signers,
-                                    .signers_count = service->signers_count,
-                                    .ledger_id = &service->ledger_id,
-                                    .time_ms = clock_wall_ms()};
-    struct bytes bytes = {0};
-    struct event event;
-    enum tally_err err =
-        draft_text_encode(bytes_of(json, strlen(json)), &fill, arena, &bytes, diag);
+    return &service->ledger_id;
+}
 
-    if (err == TALLY_OK) err = event_decode(bytes, arena, &event, diag);
-    if (err == TALLY_OK)
-        err = sign_batch_fits(&event, service->signers, service->signers_count, diag);
-    if (err == TALLY_OK && !hash_equal(&event.ledger_id, &service->ledger_id)) {
-        tally_diag_set(diag, "the event's ledger_id does not match the trust file");
-        err = TALLY_E_WRONG_LEDGER;
-    }
+enum tally_err service_post_event(struct tally_service *service, const struct event *event,
+                                  tally_done *done, void *context, struct tally_diag *diag)
+{
+    const enum tally_err err =
+        sign_batch_fits(event, service->signers, service->signers_count, diag);
+
     if (err != TALLY_OK) return err;
-    *ret_queued = queued_event_new(&event, true, NULL, NULL);
-    return *ret_queued == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+    if (!hash_equal(&event->ledger_id, &service->ledger_id)) {
+        tally_diag_set(diag, "the event's ledger_id does not match the trust file");
+        return TALLY_E_WRONG_LEDGER;
+    }
+    struct queued_event *queued = queued_event_new(event, true, done, context);
+    struct outgoing_batch *outgoing = queued == NULL ? NULL : calloc(1, sizeof *outgoing);
+
+    if (outgoing == NULL) {
+        if (queued != NULL) queued_event_free(queued);
+        return TALLY_E_NO_MEMORY;
+    }
+    outgoing->loose = true;
+    outgoing_add(outgoing, queued);
+    return post(service, outgoing, diag);
 }
 
 enum tally_err tally_service_post(struct tally_service *service, const char *event,
                                   tally_done *done, void *context, uint8_t ret_event_hash[32],
                                   struct tally_diag *diag)
 {
-    struct outgoing_batch *outgoing = NULL;
-    struct queued_event *queued = NULL;
+    const struct draft_fill fill = {.signers = service->signers,
+                                    .signers_count = service->signers_count,
+                                    .ledger_id = &service->ledger_id,
+                                    .time_ms = clock_wall_ms()};
     struct arena *arena = NULL;
+    struct bytes bytes = {0};
+    struct event decoded;
     enum tally_err err = check_process(service, diag);
 
     if (err == TALLY_OK) err = arena_open(0, &arena);
-    if (err == TALLY_OK) err = queued_event_from_json(service, event, arena, &queued, diag);
+    if (err == TALLY_OK)
+        err = draft_text_encode(bytes_of(event, strlen(event)), &fill, arena, &bytes, diag);
+    if (err == TALLY_OK) err = event_decode(bytes, arena, &decoded, diag);
+    if (err == TALLY_OK && ret_event_hash != NULL)
+        memcpy(ret_event_hash, decoded.hash.bytes, TALLY_HASH_BYTES);
+    if (err == TALLY_OK) err = service_post_event(service, &decoded, done, context, diag);
     arena_close(arena);
-    if (err != TALLY_OK) return err;
-    queued->done = done;
-    queued->context = context;
-    if (ret_event_hash != NULL) memcpy(ret_event_hash, queued->hash.bytes, TALLY_HASH_BYTES);
-    outgoing = calloc(1, sizeof *outgoing);
-    if (outgoing == NULL) {
-        queued_event_free(queued);
-        return TALLY_E_NO_MEMORY;
-    }
-    outgoing->loose = true;
-    outgoing_add(outgoing, queued);
-    return post(service, outgoing, diag);
+    return err;
 }
 
 enum tally_err tally_service_post_batch(struct tally_service *service,

@@ -209,6 +209,12 @@ static bool send_outgoing(struct tally_service *service, struct outgoing_batch *
     uint32_t left = outgoing->count;
     bool over = true;
 
+    /* During an outage, one more attempt for each expired batch would delay all later ones. */
+    if (service->stalled && too_late(service, outgoing->last)) {
+        tally_diag_set(&diag, "the ledger could not be reached in time");
+        outgoing_end(service, outgoing, TALLY_E_TIMEOUT, &diag);
+        return false;
+    }
     outgoing->batch = NULL;
     while (left > 0 && over) {
         const enum tally_err err = deliver(service, &part, &diag);
@@ -230,6 +236,7 @@ static bool send_outgoing(struct tally_service *service, struct outgoing_batch *
         part.batch = NULL;
     }
     client_leader(service->sender, outgoing->leader_url);
+    service->stalled = !over;
     if (!over) outgoing_end(service, outgoing, TALLY_E_TIMEOUT, &diag);
     return over;
 }
