@@ -37,6 +37,8 @@ struct job {
     struct event *timer; /* ends the wait; NULL until the job is first parked */
     bool asleep;         /* it is in the list `asleep` */
     bool late;           /* its wait has ended */
+    bool deferred;       /* http_answer() supplies the response */
+    _Atomic int holders; /* of a deferred job: its worker and the thread that answers */
     LIST_ENTRY(job) link;
 };
 
@@ -55,6 +57,34 @@ struct http_server {
 
 /* ---- jobs ---------------------------------------------------------------------------- */
 
+static void complete(struct job *job)
+{
+    const struct http_server *server = job->server;
+    const bool queued = queue_push(server->done, job);
+
+    ASSERT(queued);
+    (void)eventfd_write(server->signal, 1);
+}
+
+static struct job *job_of(const struct http_request *request)
+{
+    return (struct job *)((uintptr_t)request - offsetof(struct job, request));
+}
+
+void http_defer(const struct http_request *request)
+{
+    job_of(request)->deferred = true;
+    job_of(request)->holders = 2;
+}
+
+void http_answer(const struct http_request *request, struct http_response response)
+{
+    struct job *job = job_of(request);
+
+    job->response = response;
+    if (--job->holders == 0) complete(job);
+}
+
 static void *work(void *argument)
 {
     struct http_server *server = argument;
@@ -63,10 +93,14 @@ static void *work(void *argument)
 
     while ((job = queue_pop(server->todo, UINT64_MAX)) != NULL) {
         job->request.worker = number;
-        job->response = server->options.handle(server->options.context, &job->request);
-        const bool queued = queue_push(server->done, job);
-        ASSERT(queued);
-        (void)eventfd_write(server->signal, 1);
+        struct http_response response =
+            server->options.handle(server->options.context, &job->request);
+
+        if (job->deferred)
+            http_response_free(&response);
+        else
+            job->response = response;
+        if (!job->deferred || --job->holders == 0) complete(job);
     }
     return NULL;
 }
