@@ -49,6 +49,25 @@ struct http_response call_end(struct call *call, enum tally_err err)
     return call->response;
 }
 
+struct call *call_defer(struct call *call)
+{
+    struct call *deferred = alloc_or_stop(sizeof *deferred);
+
+    api_return_client(call->api, call->client);
+    *deferred = *call;
+    deferred->client = NULL;
+    deferred->cli.context.context = deferred;
+    *call = (struct call){.api = call->api, .response.status = 202}; /* which is discarded */
+    http_defer(deferred->request);
+    return deferred;
+}
+
+void call_answer(struct call *deferred, enum tally_err err)
+{
+    http_answer(deferred->request, call_end(deferred, err));
+    free(deferred);
+}
+
 enum tally_err call_client(struct call *call, struct tally_client **ret_client)
 {
     if (call->client == NULL &&

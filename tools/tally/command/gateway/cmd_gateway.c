@@ -4,11 +4,13 @@
 
 #include "cli/out.h"
 #include "command/commands.h"
+#include "crypto/keyfile.h"
 #include "gateway/callers.h"
 #include "gateway/openapi.h"
 #include "gateway/response.h"
 #include "gateway/routes.h"
 #include "gateway/uploads.h"
+#include "gateway/writer.h"
 #include "http/options.h"
 #include "http/url.h"
 
@@ -18,6 +20,7 @@ struct gateway {
     struct api *api;
     struct callers callers;
     struct documents documents;
+    struct user_key key; /* of a sidecar */
 };
 
 /* ---- requests ---- */
@@ -65,11 +68,18 @@ static bool is_loopback(const struct cli *cli)
 
 static enum tally_err check_needs(struct cli *cli)
 {
-    static const char *const needs[][2] = {
-        {"certificate", "certificate-key"}, {"certificate-key", "certificate"},
-        {"client-ca", "certificate"},       {"full-clients", "client-ca"},
-        {"gate-clients", "client-ca"},      {"proxy-access", "proxy-secret-file"},
-        {"upload-quota", "documents"},      {"upload-size", "upload-quota"}};
+    static const char *const needs[][2] = {{"certificate", "certificate-key"},
+                                           {"certificate-key", "certificate"},
+                                           {"client-ca", "certificate"},
+                                           {"full-clients", "client-ca"},
+                                           {"gate-clients", "client-ca"},
+                                           {"proxy-access", "proxy-secret-file"},
+                                           {"upload-quota", "documents"},
+                                           {"upload-size", "upload-quota"},
+                                           {"key", "state"},
+                                           {"state", "key"},
+                                           {"key", "tokens"},
+                                           {"key", "trust"}};
 
     if (cli_text(cli, "cluster") == NULL)
         return cli_failf(cli, TALLY_E_INVALID,
@@ -149,6 +159,44 @@ static enum tally_err open_documents(struct cli *cli, struct gateway *gateway)
     return TALLY_OK;
 }
 
+/* Every caller with full access can sign as the service, so only a local token may grant it. */
+static enum tally_err check_sidecar(struct cli *cli)
+{
+    static const char *const excluded[] = {"public-url", "full-clients", "proxy-access"};
+    const char *anonymous = cli_text(cli, "anonymous");
+
+    if (cli_text(cli, "key") == NULL) return TALLY_OK;
+    if (!is_loopback(cli))
+        return cli_failf(cli, TALLY_E_INVALID,
+                         "--key requires a loopback address, but --listen is %s; other "
+                         "machines can sign for themselves with /v1/drafts and /v1/batches",
+                         address_of(cli));
+    for (size_t i = 0; i < CLI_COUNT(excluded); i++)
+        if (cli_text(cli, excluded[i]) != NULL)
+            return cli_failf(cli, TALLY_E_INVALID,
+                             "--key cannot be used with --%s, because only local callers with "
+                             "a token may sign",
+                             excluded[i]);
+    if (anonymous != NULL && access_named(anonymous) == ACCESS_FULL)
+        return cli_failf(cli, TALLY_E_INVALID,
+                         "--key cannot be used with --anonymous=full, because only callers "
+                         "with a token may sign");
+    return TALLY_OK;
+}
+
+static enum tally_err open_writer(struct cli *cli, struct gateway *gateway)
+{
+    const char *key = cli_text(cli, "key");
+    struct tally_diag diag = {""};
+
+    if (cli_text(cli, "trust") == NULL) return TALLY_OK;
+    enum tally_err err = key == NULL ? TALLY_OK : keyfile_user_load(key, &gateway->key, &diag);
+    if (err == TALLY_OK)
+        err = writer_open(gateway->api, key == NULL ? NULL : &gateway->key.signer,
+                          cli_text(cli, "state"), &diag);
+    return err == TALLY_OK ? err : cli_fail(cli, err, &diag);
+}
+
 /* ---- the command ---- */
 
 static enum tally_err listen_on(struct cli *cli, struct gateway *gateway)
@@ -184,13 +232,17 @@ static enum tally_err run(struct cli *cli)
 
     if (cli_flag(cli, "openapi")) return out_json(cli, openapi_describe(false));
     enum tally_err err = check_needs(cli);
+    if (err == TALLY_OK) err = check_sidecar(cli);
     if (err == TALLY_OK) err = open_callers(cli, &gateway.callers);
     if (err == TALLY_OK)
         err = api_open(cli, (uint32_t)cli_number(cli, "timeout", API_TIMEOUT_S) * 1000,
                        &gateway.api);
     if (err == TALLY_OK) err = open_documents(cli, &gateway);
+    if (err == TALLY_OK) err = open_writer(cli, &gateway);
     if (err == TALLY_OK) err = listen_on(cli, &gateway);
     if (err != TALLY_OK) {
+        if (gateway.api != NULL) writer_close(gateway.api->writer);
+        keyfile_user_wipe(&gateway.key);
         api_close(gateway.api);
         tokens_close(gateway.callers.tokens);
         return err;
@@ -261,6 +313,16 @@ static const struct cli_option options[] = {
      .max = DOCUMENT_SIZE_MAX / MIB,
      .argument = "MIB",
      .text = "size limit of an uploaded document (default 16)"},
+    {.name = "key",
+     .type = CLI_TEXT,
+     .argument = "FILE",
+     .text = "act as a service's sidecar, and sign the commands of callers with this key; "
+             "requires --state, --tokens and a loopback address"},
+    {.name = "state",
+     .type = CLI_TEXT,
+     .argument = "DIR",
+     .text = "folder in which a sidecar keeps its events for a day, so that retries are "
+             "idempotent"},
     {.name = "connections",
      .type = CLI_NUMBER,
      .min = 2,
@@ -295,6 +357,7 @@ static const struct cli_exit exits[] = {
      "the options would give nobody access, or would expose the ledger to a network"},
     {TALLY_E_MALFORMED, "a line of the token file is invalid"},
     {TALLY_E_NOT_FOUND, "the token file, the trust file or the document store does not exist"},
+    {TALLY_E_BUSY, "another gateway is using the folder of --state"},
     {TALLY_E_IO, "the address cannot be bound, or a file cannot be read"},
 };
 const struct cli_command command_gateway = {
@@ -314,6 +377,7 @@ const struct cli_command command_gateway = {
     .examples = "tally gateway --tokens=gateway.tokens\n"
                 "tally gateway --listen=0.0.0.0:7800 --certificate=gateway.crt "
                 "--certificate-key=gateway.key --tokens=gateway.tokens\n"
+                "tally gateway --tokens=gateway.tokens --key=ci --state=gateway-state\n"
                 "tally gateway --openapi",
     .exits = exits,
     .exits_count = CLI_COUNT(exits),

@@ -1,0 +1,229 @@
+#include "gateway/writer.h"
+
+#include <jansson.h>
+#include <stdlib.h>
+#include <tally/receipt.h>
+
+#include "base/alloc.h"
+#include "client/service/service_post.h"
+#include "client/workflow/out_values.h"
+#include "explain/denial.h"
+#include "formats/record/batch.h"
+
+enum { QUEUED_EVENTS_MAX = 4096 };
+
+/* A call that waits for its events. It lives in the call's arena. */
+struct sending {
+    struct sidecar_waiter waiter; /* first, so that on_synced() can convert the pointer */
+    struct call *call;
+    struct event event;         /* of a command */
+    const struct event *events; /* `event`, or those of a batch */
+    uint32_t count, ended;
+    json_t *members;    /* of the response */
+    json_t *outcomes;   /* the array in `members`, or NULL for a command */
+    json_t *denial;     /* the failed rules of the first denied event, or NULL */
+    enum tally_err err; /* of the first event that has no receipt */
+};
+
+/* ---- responses ----------------------------------------------------------------------- */
+
+enum tally_err writer_deny(struct call *call, bool recorded, json_t *members)
+{
+    const json_t *rule = json_array_get(json_object_get(members, "failed_rules"), 0);
+    const char *name = json_string_value(json_object_get(rule, "name"));
+    const char *text = json_string_value(json_object_get(rule, "text"));
+
+    tally_diag_set(&call->diag, "%s: %s: %s",
+                   recorded ? "the ledger recorded a denial"
+                            : "nothing was recorded, because a precondition fails",
+                   name == NULL ? "" : name, text == NULL ? "" : text);
+    (void)json_object_set_new(members, "recorded", json_boolean(recorded));
+    if (json_object_get(rule, "remedy") != NULL)
+        (void)json_object_set(members, "remedy", json_object_get(rule, "remedy"));
+    return call_problem(call, 0, TALLY_E_DENIED, members);
+}
+
+/* Describes the rules of a denial. Only the receipt says which policy has defined them. */
+static json_t *failed_rules(struct call *call, const struct event *event,
+                            const struct tally_recorded *recorded)
+{
+    struct tally_outcome outcome = {.index = recorded->index,
+                                    .time_ms = recorded->time_ms,
+                                    .failed_rules = recorded->failed_rules,
+                                    .failed_rules_count = recorded->failed_rules_count};
+    enum tally_verdict verdict = TALLY_VERDICT_NONE;
+    struct tally_receipt *receipt = NULL;
+    struct tally_client *client = NULL;
+    struct bytes trust = {0};
+
+    if (recorded->err == TALLY_OK || call_client(call, &client) != TALLY_OK)
+        return json_array();
+    if (api_trust(call->api, call->arena, &trust, NULL) == TALLY_OK &&
+        tally_receipt_verify(trust.data, trust.size, recorded->receipt.data,
+                             recorded->receipt.size, NULL, &verdict, &receipt,
+                             NULL) == TALLY_OK)
+        outcome.policy_version = receipt->policy_version;
+    tally_receipt_free(receipt);
+    return denial_json(client, call->arena, event, &outcome);
+}
+
+static void add_outcome(struct sending *sending, const struct tally_recorded *recorded)
+{
+    json_t *rules = failed_rules(sending->call, &sending->events[sending->ended], recorded);
+    json_t *outcome = json_pack(
+        "{s:o, s:o, s:o, s:s, s:o, s:o, s:s%}", "index", out_json_number(recorded->index),
+        "time_ms", out_json_number(recorded->time_ms), "time", out_json_time(recorded->time_ms),
+        "verdict", recorded->err == TALLY_OK ? "allow" : "deny", "failed_rules", rules,
+        "event_hash", out_json_hex(recorded->event_hash, TALLY_HASH_BYTES), "receipt",
+        (const char *)recorded->receipt.data, recorded->receipt.size);
+
+    ALLOCATED(outcome != NULL);
+    if (recorded->err != TALLY_OK && sending->denial == NULL)
+        sending->denial = json_incref(rules);
+    if (sending->outcomes != NULL)
+        ALLOCATED(json_array_append_new(sending->outcomes, outcome) == 0);
+    else
+        ALLOCATED(json_object_update_new(sending->members, outcome) == 0);
+}
+
+static void finish(struct sending *sending, enum tally_err err)
+{
+    struct call *call = sending->call;
+
+    if (err != TALLY_OK) {
+        json_decref(sending->members);
+        json_decref(sending->denial);
+    } else if (sending->denial != NULL) {
+        (void)json_object_set_new(sending->members, "failed_rules", sending->denial);
+        err = writer_deny(call, true, sending->members);
+    } else {
+        err = call_json(call, sending->members);
+    }
+    call_answer(call, err);
+}
+
+/* The service reports the events of a batch in order, and never two at once. */
+static void on_recorded(void *context, const struct tally_recorded *recorded)
+{
+    struct sending *sending = context;
+
+    if (recorded->err == TALLY_OK || recorded->err == TALLY_E_DENIED) {
+        add_outcome(sending, recorded);
+    } else if (sending->err == TALLY_OK) {
+        sending->err =
+            call_fail(sending->call, recorded->err, "%s%s",
+                      recorded->err == TALLY_E_TIMEOUT
+                          ? "the outcome is unknown, so send the same request again: "
+                          : "",
+                      recorded->why);
+    }
+    if (++sending->ended == sending->count) finish(sending, sending->err);
+}
+
+/* ---- sending ------------------------------------------------------------------------- */
+
+static void on_synced(struct sidecar_waiter *waiter, enum tally_err err)
+{
+    struct sending *sending = (struct sending *)waiter;
+    struct call *call = sending->call;
+
+    if (err == TALLY_OK)
+        err = service_post_event(call->api->writer->service, &sending->event, on_recorded,
+                                 sending, &call->diag);
+    else
+        (void)call_fail(call, err, "cannot sync the state folder; check its disk");
+    if (err != TALLY_OK) finish(sending, err);
+}
+
+enum tally_err writer_send_event(struct call *call, struct bytes event, json_t *members)
+{
+    struct sending *sending = arena_zalloc(call->arena, 1, sizeof *sending);
+    const enum tally_err err =
+        sending == NULL || members == NULL
+            ? TALLY_E_NO_MEMORY
+            : event_decode(event, call->arena, &sending->event, &call->diag);
+
+    if (err != TALLY_OK) {
+        json_decref(members);
+        return err;
+    }
+    sending->waiter.synced = on_synced;
+    sending->call = call_defer(call);
+    sending->events = &sending->event;
+    sending->count = 1;
+    sending->members = members;
+    sidecar_state_sync(call->api->writer->state, &sending->waiter);
+    return TALLY_OK;
+}
+
+enum tally_err writer_send_batch(struct call *call, struct bytes batch)
+{
+    const struct writer *writer = call->api->writer;
+    struct sending *sending = arena_alloc(call->arena, sizeof *sending);
+    struct batch decoded;
+    enum tally_err err = sending == NULL ? TALLY_E_NO_MEMORY
+                                         : batch_decode(batch, &writer->ledger_id, call->arena,
+                                                        &decoded, &call->diag);
+
+    if (err != TALLY_OK) return err;
+    *sending = (struct sending){.call = call_defer(call),
+                                .events = decoded.events,
+                                .count = decoded.events_count,
+                                .outcomes = json_array()};
+    sending->members = json_pack("{s:o}", "outcomes", sending->outcomes);
+    ALLOCATED(sending->members != NULL);
+    err = tally_service_post_batch(
+        writer->service, &(struct tally_batch){.data = batch.data, .size = batch.size},
+        on_recorded, sending, &sending->call->diag);
+    if (err != TALLY_OK) finish(sending, err);
+    return TALLY_OK;
+}
+
+/* ---- opening and closing ------------------------------------------------------------- */
+
+static enum tally_err open_service(struct api *api, struct writer *writer, struct bytes trust,
+                                   struct tally_diag *diag)
+{
+    const struct tally_service_options options = {.urls = cli_text(api->cli, "cluster"),
+                                                  .ca_file = cli_text(api->cli, "ca"),
+                                                  .trust = trust.data,
+                                                  .trust_size = trust.size,
+                                                  .signers = writer->signer,
+                                                  .signers_count =
+                                                      writer->signer == NULL ? 0 : 1,
+                                                  .events_max = QUEUED_EVENTS_MAX,
+                                                  .timeout_ms = api->timeout_ms};
+    const enum tally_err err = tally_service_open(&options, &writer->service, diag);
+
+    if (err == TALLY_OK) writer->ledger_id = *service_ledger_id(writer->service);
+    return err;
+}
+
+enum tally_err writer_open(struct api *api, const struct tally_signer *signer,
+                           const char *folder, struct tally_diag *diag)
+{
+    struct writer *writer = alloc_or_stop(sizeof *writer);
+    struct arena *arena = NULL;
+    struct bytes trust = {0};
+    enum tally_err err = arena_open(0, &arena);
+
+    *writer = (struct writer){.signer = signer};
+    if (err == TALLY_OK) err = api_trust(api, arena, &trust, diag);
+    if (err == TALLY_OK) err = open_service(api, writer, trust, diag);
+    if (err == TALLY_OK && signer != NULL)
+        err = sidecar_state_open(folder, &writer->state, diag);
+    arena_close(arena);
+    if (err == TALLY_OK)
+        api->writer = writer;
+    else
+        writer_close(writer);
+    return err;
+}
+
+void writer_close(struct writer *writer)
+{
+    if (writer == NULL) return;
+    sidecar_state_close(writer->state);
+    tally_service_close(writer->service);
+    free(writer);
+}
