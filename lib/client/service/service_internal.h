@@ -63,8 +63,8 @@ struct outgoing_batch {
     bool loose;           /* the service may regroup its events and sign them again */
     uint32_t kept;        /* the number of outbox frames that it contains */
     bool awaited;         /* its caller is still blocked, so other batches may overtake it */
-    /* The node that ordered it. A leader makes a checkpoint at once for a client that waits for a
-     * receipt; a follower must wait for the next periodic one. */
+    /* The node that ordered it. A leader makes a checkpoint at once for a client that waits for
+     * a receipt; a follower must wait for the next periodic one. */
     char leader_url[LIMIT_URL_SIZE + 1];
 };
 

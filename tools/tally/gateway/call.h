@@ -34,8 +34,8 @@ void call_begin(struct call *call, struct api *api, const struct caller *caller,
 /* Releases the call, and returns its response, or a problem if `err` is an error. */
 struct http_response call_end(struct call *call, enum tally_err err);
 
-/* Moves the call to the heap and gives up its client, so that the handler can pass it to another
- * thread and return TALLY_OK. That thread ends the call with call_answer(). */
+/* Moves the call to the heap and gives up its client, so that the handler can pass it to
+ * another thread and return TALLY_OK. That thread ends the call with call_answer(). */
 struct call *call_defer(struct call *call);
 void call_answer(struct call *deferred, enum tally_err err);
 

@@ -38,8 +38,8 @@ static enum tally_err make(struct call *call, const struct write_request *reques
     return err == TALLY_OK ? write_draft_make(draft, request) : err;
 }
 
-/* Sets the problem for an event that was not sent. Its outcome is known even after a timeout, so
- * the status is never 504. */
+/* Sets the problem for an event that was not sent. Its outcome is known even after a timeout,
+ * so the status is never 504. */
 static enum tally_err refuse(struct call *call, enum tally_err err,
                              const struct write_draft *draft)
 {
@@ -62,8 +62,8 @@ static const char *why_of(const struct write_draft *draft)
 
 /* ---- drafts -------------------------------------------------------------------------- */
 
-/* The response has no hash and no decoded fields, so that a caller cannot sign or check anything
- * but the bytes themselves. */
+/* The response has no hash and no decoded fields, so that a caller cannot sign or check
+ * anything but the bytes themselves. */
 static json_t *describe_draft(const struct write_draft *draft)
 {
     const struct bytes event = draft->event.bytes;
@@ -114,8 +114,8 @@ static enum tally_err post_batch(struct call *call)
 /* ---- commands ------------------------------------------------------------------------ */
 
 /* Builds the event and puts it into the state. TALLY_E_DENIED: a precondition would fail. As on
- * the command line, the documents of an event that would be denied are not stored, and a dry run
- * that a node cannot perform leaves the decision to the append. */
+ * the command line, the documents of an event that would be denied are not stored, and a dry
+ * run that a node cannot perform leaves the decision to the append. */
 static enum tally_err prepare(struct call *call, const struct write_request *request,
                               struct write_draft *draft, struct sidecar_entry *entry)
 {

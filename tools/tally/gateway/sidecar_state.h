@@ -4,11 +4,11 @@
  * instead of building them again. The ledger itself records an id at most once. Losing an entry
  * therefore never duplicates a record; it only makes a retry fail with a conflict.
  *
- * The folder holds append-only segments, NUMBER.events, with an index in memory. A frame has the
- * event's size (u32), the event id, the request's fingerprint, the event, and the 8 bytes of
- * hash_short() over these. A segment receives frames for at most an hour, and is deleted a day
- * after its last one, or earlier if there are too many segments. One thread syncs all frames
- * that have accumulated with a single fdatasync().
+ * The folder holds append-only segments, NUMBER.events, with an index in memory. A frame has
+ * the event's size (u32), the event id, the request's fingerprint, the event, and the 8 bytes
+ * of hash_short() over these. A segment receives frames for at most an hour, and is deleted a
+ * day after its last one, or earlier if there are too many segments. One thread syncs all
+ * frames that have accumulated with a single fdatasync().
  *
  * Thread-safe. The folder is locked for one process. */
 #ifndef GATEWAY_SIDECAR_STATE_H

@@ -1,7 +1,7 @@
 /* write_request - Decodes the bodies of the routes that record events.
  *
- * Each body must already be valid for its schema (write_schemas.h). Results borrow from the body
- * and the arena. No function reads a file or uses the network. Thread-safe.
+ * Each body must already be valid for its schema (write_schemas.h). Results borrow from the
+ * body and the arena. No function reads a file or uses the network. Thread-safe.
  *
  * Errors: TALLY_E_INVALID, TALLY_E_NO_MEMORY, and those that a function lists. */
 #ifndef GATEWAY_WRITE_REQUEST_H

@@ -1,4 +1,5 @@
-/* writer - Sends the events of calls to the ledger, and answers each call with verified receipts.
+/* writer - Sends the events of calls to the ledger, and answers each call with verified
+ * receipts.
  *
  * A call holds no worker and no connection to a node while it waits. The sidecar's events pass
  * through its state (sidecar_state.h), and then share batches and signatures in a service
@@ -18,8 +19,8 @@ struct writer {
     struct sidecar_state *state;       /* set if `signer` is */
 };
 
-/* Sets api->writer. `signer` and `folder` are both NULL, or else select sidecar mode; the signer
- * must outlive the writer. Errors: those of api_trust(), tally_service_open() and
+/* Sets api->writer. `signer` and `folder` are both NULL, or else select sidecar mode; the
+ * signer must outlive the writer. Errors: those of api_trust(), tally_service_open() and
  * sidecar_state_open(). */
 TALLY_NODISCARD enum tally_err writer_open(struct api *api, const struct tally_signer *signer,
                                            const char *folder, struct tally_diag *diag);
@@ -35,8 +36,8 @@ TALLY_NODISCARD enum tally_err writer_send_event(struct call *call, struct bytes
 /* Verifies and sends an encoded Batch that is in the call's arena. */
 TALLY_NODISCARD enum tally_err writer_send_batch(struct call *call, struct bytes batch);
 
-/* Sets a problem with status 422 and the members of the object `members`, which is released. Its
- * detail names the first of the object's failed_rules. Returns TALLY_OK. */
+/* Sets a problem with status 422 and the members of the object `members`, which is released.
+ * Its detail names the first of the object's failed_rules. Returns TALLY_OK. */
 enum tally_err writer_deny(struct call *call, bool recorded, struct json_t *members);
 
 #endif

@@ -64,9 +64,9 @@ TALLY_NODISCARD enum tally_err http_server_run(struct http_server *server,
 /* Pass all parked requests to `handle` again. Thread-safe. */
 void http_server_wake(struct http_server *server);
 
-/* Call http_defer() in `handle` to release the worker while another thread finishes the request.
- * The server then discards the result of `handle`, and keeps the request until any thread calls
- * http_answer(), which must happen exactly once. */
+/* Call http_defer() in `handle` to release the worker while another thread finishes the
+ * request. The server then discards the result of `handle`, and keeps the request until any
+ * thread calls http_answer(), which must happen exactly once. */
 void http_defer(const struct http_request *request);
 void http_answer(const struct http_request *request, struct http_response response);
 

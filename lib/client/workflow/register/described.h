@@ -5,8 +5,8 @@
 #include "artifact/kind.h"
 #include "client/workflow/workflow.h"
 
-/* Add the artifact to the event, and fill the zeroed `adapter` and `view` with what the names of
- * the files and an uploaded adapter_config.json show. adapter->pickles stays NULL. Errors,
+/* Add the artifact to the event, and fill the zeroed `adapter` and `view` with what the names
+ * of the files and an uploaded adapter_config.json show. adapter->pickles stays NULL. Errors,
  * reported: those of workflow_described() and adapter_parse(), and TALLY_E_TOO_LARGE. */
 TALLY_NODISCARD enum tally_err described_inspect(struct workflow_run *run,
                                                  struct adapter *adapter,
