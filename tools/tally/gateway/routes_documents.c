@@ -1,5 +1,7 @@
 /* The routes that download and upload documents. */
+#include <fcntl.h>
 #include <jansson.h>
+#include <unistd.h>
 
 #include "base/os/clock.h"
 #include "cli/out.h"
@@ -8,13 +10,20 @@
 #include "gateway/routes.h"
 #include "gateway/uploads.h"
 
-enum { FREE_BYTES_MIN = 256 * 1024 * 1024 };
+enum { FREE_BYTES_MIN = 256 * 1024 * 1024, COPIED_SIZE_MAX = 256 * 1024 };
 
 static enum tally_err no_store(struct call *call)
 {
     return call_fail(
         call, TALLY_E_NOT_FOUND,
         "the server has no document store; start 'tally gateway' with --documents=DIR");
+}
+
+static enum tally_err no_document(struct call *call)
+{
+    return call_fail(
+        call, TALLY_E_NOT_FOUND,
+        "the store does not have this document; it was never stored, or was erased");
 }
 
 /* Sets a problem if the document is erased. The ledger must confirm that it is not. */
@@ -33,47 +42,76 @@ static enum tally_err refuse_erased(struct call *call, const struct document_id 
 
 /* ---- download ---- */
 
-/* A browser saves the response, and never displays or runs it. */
-static enum tally_err attach(struct call *call, struct document *document)
+/* Opens the file that `before` describes, unless it has changed since. Returns -1 otherwise. */
+static int open_unchanged(const char *path, const struct stat *before)
 {
-    char hex[OUT_HEX_SIZE], disposition[128];
+    const int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    struct stat now;
 
-    (void)snprintf(disposition, sizeof disposition, "attachment; filename=\"%s\"",
-                   call_text(call, "hash"));
-    (void)call_bytes(call, route_document.response_type,
-                     bytes_of(document->data, (size_t)document->size));
-    http_response_header(&call->response, "Content-Disposition", disposition);
-    if (document->id.salted)
-        http_response_header(&call->response, "Tally-Salt", out_hex(document->salt, hex));
+    if (fd < 0 || (fstat(fd, &now) == 0 && watched_file_same(&now, before))) return fd;
+    (void)close(fd);
+    return -1;
+}
+
+/* A large document is sent from its file after it was verified, so that slow callers hold no
+ * copies of it in memory. */
+static enum tally_err set_content(struct call *call, const char *path,
+                                  const struct stat *before, const struct document *document)
+{
+    const char *type = route_document.response_type;
+
+    if (document->size <= COPIED_SIZE_MAX)
+        return call_bytes(call, type, bytes_of(document->data, (size_t)document->size));
+    const int fd = open_unchanged(path, before);
+    if (fd < 0)
+        return call_fail(
+            call, TALLY_E_BUSY,
+            "the document could not be opened again after it was verified; try again");
+    call->response = http_response_file(type, fd, (size_t)document->size);
     return TALLY_OK;
+}
+
+/* A browser saves the response, and never displays or runs it. */
+static enum tally_err attach(struct call *call, const struct document_id *id)
+{
+    static pthread_mutex_t one_large = PTHREAD_MUTEX_INITIALIZER; /* bounds the memory */
+    char path[DISK_PATH_MAX], hex[OUT_HEX_SIZE], disposition[128];
+    struct document document;
+    struct stat before = {0};
+
+    (void)stat(documents_path(call->api->documents, id, path), &before);
+    const bool large = before.st_size > COPIED_SIZE_MAX;
+    if (large) (void)pthread_mutex_lock(&one_large);
+    enum tally_err err = documents_get(call->api->documents, id, &document, &call->diag);
+    if (err == TALLY_OK) err = set_content(call, path, &before, &document);
+    if (err == TALLY_OK) {
+        (void)snprintf(disposition, sizeof disposition, "attachment; filename=\"%s\"",
+                       out_hex(id->hash.bytes, hex));
+        http_response_header(&call->response, "Content-Disposition", disposition);
+        if (id->salted)
+            http_response_header(&call->response, "Tally-Salt", out_hex(document.salt, hex));
+    }
+    document_free(&document);
+    if (large) (void)pthread_mutex_unlock(&one_large);
+    return err == TALLY_E_NOT_FOUND ? no_document(call) : err;
 }
 
 static enum tally_err get_document(struct call *call)
 {
     const struct documents *store = call->api->documents;
     struct document_id id = {0};
-    struct document document;
 
     if (store == NULL) return no_store(call);
     (void)call_hash(call, "hash", &id.hash);
     id.salted = !documents_has(store, &id);
-    if (!documents_has(store, &id))
-        return call_fail(
-            call, TALLY_E_NOT_FOUND,
-            "the store does not have this document; it was never stored, or was erased");
+    if (!documents_has(store, &id)) return no_document(call);
     if (id.salted && call->caller.access < ACCESS_FULL)
         return call_problem(
             call, 403,
             call_fail(call, TALLY_E_ACCESS, "a salted document needs the access level full"),
             NULL);
-    enum tally_err err = refuse_erased(call, &id);
-    if (err != TALLY_OK || call->response.status != 0) return err;
-    err = documents_get(store, &id, &document, &call->diag);
-    if (err == TALLY_E_NOT_FOUND)
-        return call_fail(call, err, "the store does not have this document");
-    if (err == TALLY_OK) err = attach(call, &document);
-    document_free(&document);
-    return err;
+    const enum tally_err err = refuse_erased(call, &id);
+    return err != TALLY_OK || call->response.status != 0 ? err : attach(call, &id);
 }
 
 static const struct api_field download_parameters[] = {

@@ -17,4 +17,7 @@ struct watched_file {
  * again. The first call returns true. */
 bool watched_file_changed(struct watched_file *file);
 
+/* Do both describe the same version of a file? */
+bool watched_file_same(const struct stat *a, const struct stat *b);
+
 #endif
