@@ -68,6 +68,7 @@ def reads_agree_with_the_commands(full):
     check(records == [json.loads(line) for line in lines], "the pages differ from the log")
     Path("receipt").write_bytes(full.ask("/v1/receipts/3").body)
     tally("verify receipt")
+    full.ask("/v1/receipts/3?cosignatures=2", status=400)
     for path in ("records/99999", "receipts/99999", "subjects?name=model/x", "none", "records/"):
         full.ask(f"/v1/{path}", status=404)
     for query in ("limit=0", "wait=26", "from=-1", "from=1&from=2", "type=x", "subject=%ff", "x=1"):
@@ -242,6 +243,16 @@ def certificates_and_proxies():
         Client(address).ask("/v1/records/1", status=403, X_Tally_Proxy_Secret="s" * 32)
 
 
+def the_console_reads():
+    with serve(command="console") as address:
+        Client(address).ask("/v1/check", LIVE)
+        check("names" not in Client(address).ask("/v1/pending").json(), "documents were read")
+        Client(address).ask("/v1/documents", b"text", 404)
+    with serve("--links-by=alice.pub", "--public-url=https://a.example/", command="console") as at:
+        for path in ("/v1/records", "/%76%31/records"):
+            Client(at).ask(path, status=403)
+
+
 def revocations_and_outages_are_no(gate, node):
     with serve("--anonymous=gate", "--timeout=1") as address:
         os.kill(node, signal.SIGSTOP)
@@ -278,6 +289,7 @@ def main():
             documents_are_verified(full(), gate())
             erased_documents_are_not_served(full())
             certificates_and_proxies()
+            the_console_reads()
             revocations_and_outages_are_no(gate(), node)
 
 

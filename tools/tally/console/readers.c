@@ -10,6 +10,7 @@
 #include "client/workflow/out_values.h"
 #include "console/link.h"
 #include "crypto/keyfile.h"
+#include "gateway/routes.h"
 
 /* Browsers accept a cookie with this prefix only over HTTPS, and only from this host. */
 #define COOKIE "__Host-tally="
@@ -110,7 +111,8 @@ bool readers_admit(const struct readers *readers, const struct http_request *req
     char text[LINK_TEXT_SIZE];
     struct link link = {.until_s = 0};
 
-    if (!page && strncmp(request->path, "/api/", 5) != 0) return true;
+    if (!page && strncmp(request->path, "/api/", 5) != 0 && !routes_own(request->path))
+        return true;
     if (page && given != NULL) {
         err = check(readers, given, request->host, text, &link);
         *ret_answer = err == TALLY_OK ? enter(request->base, text, &link)

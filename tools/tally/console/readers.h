@@ -1,7 +1,7 @@
 /* readers - Admits only readers who have an access link signed by an authorised key.
  *
  * The first visit moves the link into a cookie, so that it does not stay in the address bar.
- * Static files are public; the start page and /api/ require a link. Thread-safe. */
+ * Static files are public; the start page, /api/ and /v1/ require a link. Thread-safe. */
 #ifndef CONSOLE_READERS_H
 #define CONSOLE_READERS_H
 

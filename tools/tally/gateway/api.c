@@ -59,11 +59,9 @@ void api_return_client(struct api *api, struct tally_client *client)
     if (!kept) cluster_calls->close(client);
 }
 
-enum tally_err api_open(struct cli *cli, uint32_t timeout_ms, struct api **ret_api)
+struct api *api_open(struct cli *cli, uint32_t timeout_ms)
 {
     struct api *api = alloc_or_stop(sizeof *api);
-    struct tally_client *client = NULL;
-    struct tally_diag diag = {""};
 
     *api = (struct api){.cli = cli,
                         .timeout_ms = timeout_ms,
@@ -71,19 +69,21 @@ enum tally_err api_open(struct cli *cli, uint32_t timeout_ms, struct api **ret_a
                         .lock = PTHREAD_MUTEX_INITIALIZER,
                         .watch_extended = PTHREAD_COND_INITIALIZER,
                         .trust_file.path = cli_text(cli, "trust")};
-    enum tally_err err = sign_init();
-    if (err == TALLY_OK) err = arena_open(0, &api->trust_arena);
+    ALLOCATED(sign_init() == TALLY_OK && arena_open(0, &api->trust_arena) == TALLY_OK);
+    cluster_default_ca(cli, cli_text(cli, "cluster"));
+    return api;
+}
+
+enum tally_err api_check(struct api *api)
+{
+    struct tally_client *client = NULL;
+    struct tally_diag diag = {""};
+    enum tally_err err = cluster_check_ca(api->cli, cli_text(api->cli, "cluster"), &diag);
+
     if (err == TALLY_OK && api->trust_file.path != NULL) err = refresh_trust(api, &diag);
-    if (err == TALLY_OK) err = cluster_check_ca(cli, cli_text(cli, "cluster"), &diag);
-    /* This reports an invalid URL or certificate file now, and not at the first request. */
     if (err == TALLY_OK) err = api_take_client(api, &client, &diag);
     api_return_client(api, client);
-    if (err == TALLY_OK) {
-        *ret_api = api;
-        return TALLY_OK;
-    }
-    api_close(api);
-    return cli_fail(cli, err, &diag);
+    return err == TALLY_OK ? err : cli_fail(api->cli, err, &diag);
 }
 
 void api_close(struct api *api)

@@ -16,6 +16,11 @@ const struct route *route_at(size_t n)
     return n < CLI_COUNT(routes) ? routes[n] : NULL;
 }
 
+bool routes_own(const char *path)
+{
+    return strncmp(path, "/v1/", strlen("/v1/")) == 0;
+}
+
 static bool refuse(struct call *call, unsigned status, enum tally_err err)
 {
     (void)call_problem(call, status, err, NULL);

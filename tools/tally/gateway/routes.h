@@ -45,6 +45,8 @@ extern const struct route route_health, route_openapi, route_ledger, route_statu
 /* Returns the n-th route, or NULL after the last one. */
 const struct route *route_at(size_t n);
 
+/* Does this path belong to the API, whether or not it has a route? */
+bool routes_own(const char *path);
 /* Answers a request: it finds the route, checks the caller's access, validates the parameters
  * and the body, and runs the handler. */
 struct http_response routes_serve(struct api *api, const struct caller *caller,

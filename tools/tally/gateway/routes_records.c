@@ -124,6 +124,22 @@ const struct route route_record = {
     .handle = get_record,
 };
 
+/* Waiting for more cosignatures than there are members would look like a temporary failure. */
+static enum tally_err check_members(struct call *call, struct tally_client *client,
+                                    uint32_t wanted)
+{
+    const struct tally_status_result *status = NULL;
+    const enum tally_err err = cluster_calls->status(client, &status, &call->diag);
+
+    if (err != TALLY_OK) return err;
+    const size_t count = status->members_count;
+    cluster_calls->free_result(status);
+    if (wanted <= count) return TALLY_OK;
+    return call_fail(call, TALLY_E_INVALID,
+                     "'cosignatures' must not exceed the number of members, which is %zu",
+                     count);
+}
+
 static enum tally_err get_receipt(struct call *call)
 {
     const struct tally_prove_query query = {.index = call_number(call, "index", 0),
@@ -135,6 +151,8 @@ static enum tally_err get_receipt(struct call *call)
     struct tally_client *client = NULL;
     enum tally_err err = call_client(call, &client);
 
+    if (err == TALLY_OK && query.cosignatures_min > 1)
+        err = check_members(call, client, query.cosignatures_min);
     if (err == TALLY_OK) err = tally_client_prove_many(client, &query, &result, &call->diag);
     if (err != TALLY_OK) return err;
     err = call_bytes(call, route_receipt.response_type,

@@ -5,6 +5,8 @@
 #include "console/ask.h"
 #include "console/pages.h"
 #include "console/readers.h"
+#include "gateway/response.h"
+#include "gateway/routes.h"
 #include "http/options.h"
 #include "http/server.h"
 #include "log/cluster.h"
@@ -15,6 +17,7 @@ static const char default_address[] = "127.0.0.1:7700";
 
 struct console {
     struct cli *cli;
+    struct api *api;         /* for /v1/ */
     struct readers *readers; /* NULL: anyone who can connect has access */
 };
 
@@ -26,6 +29,14 @@ static bool screen(void *context, struct http_request *request,
     const char *path = request->path;
     const struct page *page = page_named(strcmp(path, "/") == 0 ? "index.html" : path + 1);
 
+    if (routes_own(path)) {
+        if (console->readers == NULL || readers_admit(console->readers, request, ret_answer))
+            return false;
+        http_response_free(ret_answer);
+        *ret_answer = problem_refuse(
+            NULL, 403, "the request has no valid access link; open one in this browser first");
+        return true;
+    }
     if (strcmp(request->method, "GET") != 0 && strcmp(request->method, "HEAD") != 0) {
         *ret_answer =
             http_response_text(405, "the console accepts only GET and HEAD requests\n");
@@ -43,6 +54,9 @@ static struct http_response handle(void *context, const struct http_request *req
 {
     const struct console *console = context;
 
+    if (routes_own(request->path))
+        return routes_serve(console->api,
+                            &(struct caller){ACCESS_FULL, .name = "a console user"}, request);
     return ask(console->cli, request);
 }
 
@@ -53,13 +67,14 @@ static void log_line(void *context, const char *text)
     cli_note(console->cli, "%s", text);
 }
 
-static enum tally_err serve(struct cli *cli, const struct http_server_options *web,
-                            struct tally_diag *diag)
+static enum tally_err serve(struct cli *cli, struct api *api,
+                            const struct http_server_options *web, struct tally_diag *diag)
 {
     struct http_server *server = NULL;
     const enum tally_err err = http_server_open(web, &server, diag);
 
     if (err != TALLY_OK) return err;
+    api->server = server;
     (void)fprintf(cli->out, "%s\n", http_server_url(server));
     (void)fflush(cli->out);
     return http_server_run(server, diag);
@@ -105,7 +120,11 @@ static enum tally_err run(struct cli *cli)
     err = ask_open(cli);
     if (err != TALLY_OK) return err;
     if (linkers != NULL) err = readers_open(linkers, &console.readers, &diag);
-    if (err == TALLY_OK) err = serve(cli, &web, &diag);
+    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
+    console.api = api_open(cli, API_TIMEOUT_S * 1000);
+    console.api->read_only = true;
+    err = serve(cli, console.api, &web, &diag);
+    if (console.api->server == NULL) api_close(console.api);
     return err == TALLY_OK ? TALLY_OK : cli_fail(cli, err, &diag);
 }
 

@@ -235,8 +235,8 @@ static enum tally_err run(struct cli *cli)
     if (err == TALLY_OK) err = check_sidecar(cli);
     if (err == TALLY_OK) err = open_callers(cli, &gateway.callers);
     if (err == TALLY_OK)
-        err = api_open(cli, (uint32_t)cli_number(cli, "timeout", API_TIMEOUT_S) * 1000,
-                       &gateway.api);
+        gateway.api = api_open(cli, (uint32_t)cli_number(cli, "timeout", API_TIMEOUT_S) * 1000);
+    if (err == TALLY_OK) err = api_check(gateway.api);
     if (err == TALLY_OK) err = open_documents(cli, &gateway);
     if (err == TALLY_OK) err = open_writer(cli, &gateway);
     if (err == TALLY_OK) err = listen_on(cli, &gateway);
