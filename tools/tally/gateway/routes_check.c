@@ -130,10 +130,16 @@ static const struct api_field question_fields[] = {
     {"strict", API_FLAG, .text = "Answer no if there is any warning.", .optional = true},
     {"proof", API_FLAG, .text = "Also return a status proof.", .optional = true},
 };
-static const struct api_schema question = {"Question",
-                                           "Give exactly one of `environment` and `endpoint`, "
-                                           "and at least one of `root` and `version`.",
-                                           API_FIELDS(question_fields)};
+static const struct api_schema question = {
+    "Question",
+    "Give exactly one of `environment` and `endpoint`, "
+    "and at least one of `root` and `version`.",
+    API_FIELDS(question_fields),
+    .keywords =
+        "{\"oneOf\": [{\"required\": [\"environment\"]}, {\"required\": [\"endpoint\"]}],"
+        " \"anyOf\": [{\"required\": [\"root\"]}, {\"required\": [\"version\"]}],"
+        " \"examples\": [{\"environment\": \"production\", \"version\": \"assistant/1\"},"
+        " {\"endpoint\": \"chat\", \"version\": \"scorer/1\", \"proof\": true}]}"};
 
 static const struct api_field result_fields[] = {
     {"allowed", API_FLAG, .text = "This is true with status 200, and false with status 422."},

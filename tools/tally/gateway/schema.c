@@ -266,6 +266,8 @@ json_t *schema_describe(const struct api_schema *schema, bool request, json_t *c
         json_t *object = schema->build != NULL ? schema->build(components)
                                                : describe_fields(schema, request, components);
 
+        if (schema->keywords != NULL)
+            (void)json_object_update_new(object, json_loads(schema->keywords, 0, NULL));
         (void)json_object_set_new(object, "description", json_string(schema->text));
         (void)json_object_set_new(components, schema->name, object);
     }

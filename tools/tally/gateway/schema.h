@@ -44,6 +44,8 @@ struct api_schema {
     const char *text;
     const struct api_field *fields;
     size_t fields_count;
+    /* Further JSON Schema keywords as a JSON object, or NULL. The handler enforces them. */
+    const char *keywords;
     /* If not NULL, returns the JSON Schema instead of `fields`, and may add further schemas to
      * `components`. The handler must then validate the object itself. */
     struct json_t *(*build)(struct json_t *components);
