@@ -28,9 +28,11 @@ static const char usage[] =
     "Run and maintain a node of a Tally ledger.\n"
     "\n"
     "tallyd setup --name=NAME --address=HOST [--site=SITE] [--data=DIR] [--config=FILE]\n"
+    "             [--restrict-reading]\n"
     "    Create a node's configuration file (default: NAME.yaml) and key, and print its\n"
     "    member line, which `tally setup` and `tally cluster add` use to add the node to a\n"
-    "    ledger. If the configuration file exists, only print the member line.\n"
+    "    ledger. If the configuration file exists, only print the member line. With\n"
+    "    --restrict-reading, the node serves only clients that have a reader certificate.\n"
     "\n"
     "tallyd keygen --name=NAME --out=FILE\n"
     "    Generate a node key. Write the secret key to FILE (mode 0600) and the public key\n"
@@ -66,7 +68,7 @@ static const char usage[] =
 
 struct options {
     char *name, *out, *genesis, *key, *data, *config, *address, *site;
-    int member, json, accept_loss;
+    int member, json, accept_loss, restrict_reading;
 };
 
 static char **restart_arguments; /* those of main() */
@@ -210,6 +212,7 @@ static int run_node(const struct node_config *node)
         .log_level = (enum run_log_level)node->log_level,
         .watch = node->watch,
         .rate_limits = rate_limits_of(&node->rate_limits, overrides),
+        .readers = node->readers,
     };
     struct tally_diag diag = {{0}};
     struct run *run = NULL;
@@ -242,24 +245,6 @@ static int run_node(const struct node_config *node)
     return err == TALLY_OK ? 0 : fail(err, &diag);
 }
 
-/* Describe the new files and the next steps on stderr. Only the member line goes to
- * stdout. */
-static void explain_setup(const char *path, const struct node_config *node, bool made)
-{
-    if (!made) return;
-    fprintf(stderr,
-            "Created the configuration file %s; review it before starting the node.\n"
-            "The node key is in %s; the first start moves it to %s.\n"
-            "\n"
-            "To create a ledger, pass the member line below and those of the other nodes to:\n"
-            "    tally setup --name=LEDGER --people=alice:admin,bob:admin LINE LINE LINE\n"
-            "To join a running ledger, ask one of its administrators to run:\n"
-            "    tally cluster add --key=ADMIN --with=SECOND_ADMIN LINE\n"
-            "Then copy the ledger's genesis file to %s and start the node:\n"
-            "    tallyd run --config=%s\n\n",
-            path, node->init.key.text, node->data, node->init.genesis.text, path);
-}
-
 static int setup(const struct options *options)
 {
     char path[4096], line[MEMBER_LINE_SIZE];
@@ -277,10 +262,16 @@ static int setup(const struct options *options)
     if (made && (options->name == NULL || options->address == NULL))
         return wrong_usage("a new node requires --name and --address", NULL);
     if (err == TALLY_OK && made)
-        err = setup_write(path, options->name, options->address, options->data, &diag);
+        err = setup_write(path, options->name, options->address, options->data,
+                          options->restrict_reading != 0, &diag);
     if (err == TALLY_OK) err = read_config(path, &config, &node, &diag);
+    if (err == TALLY_OK && options->restrict_reading != 0 && node.readers.count == 0) {
+        tally_diag_set(&diag, "%.120s already exists and lets anyone read; add 'readers' to it",
+                       path);
+        err = TALLY_E_CONFLICT;
+    }
     if (err == TALLY_OK) err = setup_line(&node, options->site, options->address, line, &diag);
-    if (err == TALLY_OK) explain_setup(path, &node, made);
+    if (err == TALLY_OK && made) setup_explain(path, &node);
     config_close(config);
     if (err != TALLY_OK) return fail(err, &diag);
     puts(line);
@@ -460,6 +451,7 @@ int main(int argc, char **argv)
         {"member", 0, POPT_ARG_INT, &options.member, 0, NULL, NULL},
         {"json", 0, POPT_ARG_NONE, &options.json, 0, NULL, NULL},
         {"accept-loss", 0, POPT_ARG_NONE, &options.accept_loss, 0, NULL, NULL},
+        {"restrict-reading", 0, POPT_ARG_NONE, &options.restrict_reading, 0, NULL, NULL},
         {"help", 0, POPT_ARG_NONE, NULL, 'h', NULL, NULL},
         POPT_TABLEEND,
     };

@@ -34,6 +34,7 @@ struct node_file {
     struct config_text profile, log, watch;
     struct config_number future_ms, memory_mib;
     struct node_config_rates rate_limits;
+    struct config_maps readers;
 };
 
 enum { FUTURE_MS_MIN = 500, FUTURE_MS_DEFAULT = 5000, FUTURE_MS_MAX = 600000 };
@@ -166,6 +167,12 @@ static const struct config_field node_fields[] = {
      .type = CONFIG_MAP,
      .offset = offsetof(struct node_file, rate_limits),
      .table = &node_config_rates_table},
+    {.key = "readers",
+     .type = CONFIG_MAPS,
+     .min = 1,
+     .max = NODE_CONFIG_READERS_MAX,
+     .offset = offsetof(struct node_file, readers),
+     .table = &node_config_reader_table},
 };
 static const struct config_table node_table = {node_fields, COUNT(node_fields),
                                                sizeof(struct node_file)};
@@ -222,6 +229,11 @@ static void check_file(struct config *config, const struct node_file *file)
                      "'%.80s' is not of the form address:port, such as 127.0.0.1:7600",
                      file->watch.text);
     node_config_rates_check(config, &file->rate_limits);
+    node_config_readers_check(config, &file->readers);
+    if (file->readers.count > 0 && file->listen.clients.text != NULL &&
+        !begins(file->listen.clients.text, scheme_tls))
+        config_fault(config, file->readers.location,
+                     "'readers' requires TLS; use a tls+tcp:// URL in listen.clients");
     check_url(config, &file->listen.peers);
     check_url(config, &file->listen.clients);
     check_url(config, &file->advertise);
@@ -303,6 +315,7 @@ enum tally_err node_config_read(struct config *config, struct node_config *ret_c
         .log_level = (enum node_log_level)choice(file.log.text, log_levels, NODE_LOG_INFO),
         .watch = file.watch.text,
         .rate_limits = file.rate_limits,
+        .readers = file.readers,
     };
     return TALLY_OK;
 }
@@ -361,6 +374,21 @@ static void print_rates(FILE *out, const struct node_config_rates *rates)
     }
 }
 
+static void print_readers(FILE *out, const struct config_maps *readers)
+{
+    const struct node_config_reader *all = readers->items;
+
+    if (readers->count > 0) (void)fputs("readers:\n", out);
+    for (uint32_t i = 0; i < readers->count; i++) {
+        print_pair(out, "  - ca: ", all[i].ca.text, "\n");
+        if (all[i].crl.text != NULL) print_pair(out, "    crl: ", all[i].crl.text, "\n");
+        if (all[i].names.count > 0) (void)fputs("    names:\n", out);
+        for (uint32_t k = 0; k < all[i].names.count; k++)
+            print_pair(out, "      - ", all[i].names.items[k].text, "\n");
+        (void)fprintf(out, "    access: %s\n", all[i].access.text);
+    }
+}
+
 void node_config_print(const struct node_config *config, FILE *out)
 {
     print_pair(out, "data: ", config->data, "\n");
@@ -389,4 +417,5 @@ void node_config_print(const struct node_config *config, FILE *out)
                   (unsigned)config->future_ms, log_levels[config->log_level]);
     if (config->watch != NULL) print_pair(out, "watch: ", config->watch, "\n");
     print_rates(out, &config->rate_limits);
+    print_readers(out, &config->readers);
 }

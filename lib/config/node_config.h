@@ -18,6 +18,7 @@
  *   log: info                               or debug, warning, error
  *   watch: 127.0.0.1:7600                   the HTTP monitoring endpoint; default: none
  *   rate_limits: ...                        see node_config_rates.h; default: none
+ *   readers: ...                            see node_config_readers.h; default: anyone
  *
  * Nothing that affects durability, identity or trust has a default. Relative paths start at the
  * file's folder. A struct belongs to one thread at a time. */
@@ -31,6 +32,7 @@
 
 #include "config/config.h"
 #include "config/node_config_rates.h"
+#include "config/node_config_readers.h"
 
 enum { NODE_MEMORY_MIB_MIN = 256, NODE_MEMORY_MIB_DEFAULT = 512 };
 
@@ -70,6 +72,7 @@ struct node_config {
     enum node_log_level log_level;
     const char *watch; /* NULL: off */
     struct node_config_rates rate_limits;
+    struct config_maps readers; /* of struct node_config_reader; none: anyone may read */
 };
 
 /* Read and validate the file. Faults are collected in `config`. Errors: TALLY_E_MALFORMED (see

@@ -171,7 +171,8 @@ static enum tally_err configure(const struct identity *identity, struct tls_conf
                                 struct tally_diag *diag)
 {
     const struct wire_tls *tls = &identity->tls;
-    const bool checks = tls->ca != NULL && strcmp(tls->ca, WIRE_ANYONE) != 0;
+    const bool asks = identity->server && tls->ca != NULL && strcmp(tls->ca, WIRE_ASK) == 0;
+    const bool checks = tls->ca != NULL && !asks && strcmp(tls->ca, WIRE_ANYONE) != 0;
     char *cert = NULL, *key = NULL, *ca = NULL;
     enum tally_err err = TALLY_OK;
 
@@ -180,7 +181,7 @@ static enum tally_err configure(const struct identity *identity, struct tls_conf
     if (err == TALLY_OK && checks) err = pem_read(tls->ca, &ca, diag);
     if (err == TALLY_OK && checks) err = take_keys(tls->ca, &ca, diag);
     if (err == TALLY_OK) {
-        const struct tls_texts texts = {cert, key, ca};
+        const struct tls_texts texts = {cert, key, ca, asks};
         struct tls_fault fault;
 
         *ret_config = tls_config_new(identity->server, &texts, &fault);

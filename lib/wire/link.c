@@ -317,6 +317,7 @@ void link_release(struct link *link)
     if (link->trying != NULL) nng_aio_reap(link->trying);
     if (link->receiving_apart != NULL) nng_aio_reap(link->receiving_apart);
     nng_stream_free(link->stream);
+    if (link->attached != NULL) link->release_attached(link->attached);
     tls_session_close(link->tls);
     buffer_release(link->message);
     byte_buffer_free(&link->waiting);
@@ -340,6 +341,26 @@ bool link_send(struct link *link, uint32_t number, struct bytes message)
 uint64_t link_source(const struct link *link)
 {
     return link->source;
+}
+
+struct stack_st_X509 *link_peer(struct link *link, const char **ret_address)
+{
+    pthread_mutex_lock(&link->lock);
+    STACK_OF(X509) *chain = tls_session_chain(link->tls);
+    *ret_address = tls_session_peer(link->tls);
+    pthread_mutex_unlock(&link->lock);
+    return chain;
+}
+
+void link_attach(struct link *link, void *data, void (*release)(void *data))
+{
+    link->attached = data;
+    link->release_attached = release;
+}
+
+void *link_attached(const struct link *link)
+{
+    return link->attached;
 }
 
 size_t link_waiting(struct link *link)

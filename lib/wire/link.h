@@ -19,6 +19,7 @@
 struct link;
 struct tls_config;
 struct nng_stream;
+struct stack_st_X509;
 
 struct link_events {
     void (*up)(void *context, struct link *link); /* the greeting has arrived */
@@ -58,6 +59,13 @@ void link_release(struct link *link); /* NULL is accepted */
 bool link_send(struct link *link, uint32_t number, struct bytes message);
 /* Return a hash of the remote IP address, without the port. */
 uint64_t link_source(const struct link *link);
+/* For a TLS link that is up, return tls_session_chain() and the remote address, which is valid
+ * as long as the link. */
+struct stack_st_X509 *link_peer(struct link *link, const char **ret_address);
+/* Attach the owner's data, once, in the `up` callback. `release` is called when the link is
+ * freed. */
+void link_attach(struct link *link, void *data, void (*release)(void *data));
+void *link_attached(const struct link *link); /* NULL: nothing */
 /* Return the number of queued bytes that have not been sent. */
 size_t link_waiting(struct link *link);
 /* Close the link. The `down` callback follows with `why`, unless the link was never started. */

@@ -23,6 +23,8 @@ struct link {
     struct link_config config;
     nng_stream *stream;
     uint64_t source; /* see link_source() */
+    void *attached;
+    void (*release_attached)(void *data);
     nng_aio *receiving, *sending, *trying;
     nng_aio *receiving_apart; /* used by the dedicated thread */
     bool apart;               /* that thread exists; receiving side only */

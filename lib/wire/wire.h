@@ -32,6 +32,9 @@ struct wire_tls {
 /* A client's `ca` value that trusts any server. Use it only for data that is verified
  * independently, such as a log. */
 #define WIRE_ANYONE "-----ANYONE-----"
+/* A server's `ca` value that asks clients for a certificate, but accepts any or none. The owner
+ * must verify it (link_peer()). */
+#define WIRE_ASK "-----ASK-----"
 
 /* Return true if the URL's scheme is tls+tcp. */
 bool wire_url_tls(const char *url);

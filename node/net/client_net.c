@@ -7,6 +7,7 @@
 #include "base/buffer.h"
 #include "base/limits.h"
 #include "net/connections.h"
+#include "net/readers.h"
 #include "wire/listener.h"
 
 enum { INJECTED_MAX = 4096 };
@@ -26,6 +27,7 @@ struct client_net {
     atomic_size_t held, held_size; /* requests, and their bytes */
     atomic_size_t injected;        /* those of them without a link */
     void (*on_request)(void *context, struct client_request *request);
+    void (*on_left)(void *context, const struct reader *reader);
     void *context;
 };
 
@@ -38,11 +40,30 @@ static void hang_up(struct link *victim)
     link_release(victim);
 }
 
+static void release_reader(void *reader)
+{
+    reader_close(reader);
+}
+
+static bool attach_reader(struct link *link)
+{
+    const char *address = NULL;
+    STACK_OF(X509) *chain = link_peer(link, &address);
+    struct reader *reader = reader_open(chain, address);
+
+    link_attach(link, reader, release_reader);
+    return reader != NULL;
+}
+
 static void on_up(void *context, struct link *link)
 {
     const struct client_net *net = context;
 
-    hang_up(connections_add(net->connections, link_hold(link), link_source(link)));
+    /* A link that is not in the table cannot send requests. */
+    if (net->on_left != NULL && !attach_reader(link))
+        link_end(link, "out of memory");
+    else
+        hang_up(connections_add(net->connections, link_hold(link), link_source(link)));
 }
 
 /* Return true if the link may send another request. The client may already have read its
@@ -81,9 +102,11 @@ static void on_sent(void *context, struct link *link)
 
 static void on_down(void *context, struct link *link, const char *why)
 {
+    const struct client_net *net = context;
+
     (void)why;
-    if (connections_remove(((const struct client_net *)context)->connections, link))
-        link_release(link);
+    if (link_attached(link) != NULL) net->on_left(net->context, link_attached(link));
+    if (connections_remove(net->connections, link)) link_release(link);
 }
 
 static bool on_crowded(void *context)
@@ -102,8 +125,9 @@ enum tally_err client_net_open(const struct client_net_config *config,
 {
     static const struct link_events events = {on_up, on_message, on_sent, on_down};
     struct client_net *net = calloc(1, sizeof *net);
+    const char *ca = config->on_left != NULL ? WIRE_ASK : NULL;
     const struct listener_config listener = {.url = config->listen_url,
-                                             .tls = {config->tls.cert, config->tls.key, NULL},
+                                             .tls = {config->tls.cert, config->tls.key, ca},
                                              .message_max = LIMIT_REQUEST_SIZE,
                                              .events = &events,
                                              .crowded = on_crowded,
@@ -111,6 +135,7 @@ enum tally_err client_net_open(const struct client_net_config *config,
 
     if (net == NULL) return TALLY_E_NO_MEMORY;
     net->on_request = config->on_request;
+    net->on_left = config->on_left;
     net->context = config->context;
     enum tally_err err = connections_open(&net->connections);
     if (err == TALLY_OK) err = listener_open(&listener, &net->listener, diag);
@@ -192,6 +217,11 @@ void client_net_reply(struct client_request *request, struct bytes response)
     buffer_release(request->bytes);
     link_release(link);
     free(request);
+}
+
+struct reader *client_request_reader(const struct client_request *request)
+{
+    return link_attached(request->link);
 }
 
 uint64_t client_request_source(const struct client_request *request)

@@ -5,9 +5,9 @@
  * should only enqueue. The owner calls client_net_reply() exactly once for each request, from
  * any thread.
  *
- * Requests are not authenticated: anyone who can reach the port may send one. A request larger
- * than LIMIT_REQUEST_SIZE closes its connection without being read. net/connections.h limits
- * the number of connections and their resources. */
+ * Anyone who can reach the port may send a request; the owner decides whom it serves. A request
+ * larger than LIMIT_REQUEST_SIZE closes its connection without being read. net/connections.h
+ * limits the number of connections and their resources. */
 #ifndef NET_CLIENT_NET_H
 #define NET_CLIENT_NET_H
 
@@ -19,15 +19,19 @@
 #include "base/bytes.h"
 #include "wire/wire.h"
 
+struct reader; /* net/readers.h */
 struct client_net;
 struct client_request; /* one request, until it is answered */
 
 struct client_net_config {
     const char *listen_url; /* tls+tcp:// or tcp://; a port 0 is allowed, see client_net_port */
-    struct wire_tls tls;    /* without `ca`; clients present no certificate */
+    struct wire_tls tls;    /* without `ca` */
     /* Called for each request, concurrently on connection threads. It should only enqueue the
      * request or call client_net_reply(). client_request_bytes() is valid until the reply. */
     void (*on_request)(void *context, struct client_request *request);
+    /* If set, the port asks clients for a certificate, which requires TLS. It is called on a
+     * connection thread when a connection closes. */
+    void (*on_left)(void *context, const struct reader *reader);
     void *context;
 };
 
@@ -50,6 +54,9 @@ bool client_request_injected(const struct client_request *request);
 
 /* The bytes of a request; the pointer is valid until client_net_reply. */
 struct bytes client_request_bytes(const struct client_request *request);
+/* Return the client of a request that was not injected, on a port that has `on_left`. It is
+ * valid until the reply. */
+struct reader *client_request_reader(const struct client_request *request);
 /* Return a hash of the client's IP address, or 0 if the request has no connection. */
 uint64_t client_request_source(const struct client_request *request);
 /* Return the total size of all unanswered requests, including this one. Thread-safe. */

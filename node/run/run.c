@@ -12,6 +12,7 @@
 #include "base/os/clock.h"
 #include "crypto/secret.h"
 #include "run/run_internal.h"
+#include "run/serve/access.h"
 #include "store/budget.h"
 #include "wire/listener.h"
 
@@ -183,6 +184,11 @@ static void limit_connections(void)
     (void)setrlimit(RLIMIT_NOFILE, &files);
     const rlim_t half = files.rlim_max / 2;
     listener_limit(files.rlim_max - (half < DESCRIPTORS_KEPT ? half : DESCRIPTORS_KEPT));
+}
+
+static void on_left(void *context, const struct reader *reader)
+{
+    access_left(((const struct run *)context)->access, reader);
 }
 
 /* Runs on connection threads. */
@@ -368,6 +374,8 @@ enum tally_err run_open(const struct run_config *config, struct run **ret_run,
     if (err == TALLY_OK && !run->read_only) err = open_peers(run, diag);
     if (err == TALLY_OK)
         err = run_certificate(run, clients.listen_url, "clients", &clients.tls, diag);
+    if (err == TALLY_OK) err = access_open(run, &run->access, diag);
+    if (run->access != NULL) clients.on_left = on_left;
     if (err == TALLY_OK) err = client_net_open(&clients, &run->clients, diag);
     if (err != TALLY_OK) goto out;
     blocks = store_last(run->store); /* read before the threads take ownership */

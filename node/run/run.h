@@ -23,6 +23,7 @@
 
 #include "base/bytes.h"
 #include "base/limits.h"
+#include "config/config.h"
 #include "core/rates.h"
 #include "wire/wire.h"
 
@@ -50,6 +51,7 @@ struct run_config {
     enum run_log_level log_level;
     const char *watch; /* address:port of the monitoring endpoint, or NULL */
     struct rate_limits rate_limits;
+    struct config_maps readers; /* as in struct node_config */
 };
 
 /* Create the data directory `data` from a sealed or recovered genesis file. The node's key file

@@ -178,6 +178,7 @@ struct run {
     struct safety_file *safety_file; /* writer thread */
     bool signed_before_checked;      /* writer thread: see job_signed_before */
     struct peer_net *peers;
+    struct access *access; /* NULL: anyone may read */
     struct client_net *clients;
     struct node *node;          /* the loop's */
     struct log_limit log_limit; /* of the node's own lines; the loop's */

@@ -9,6 +9,7 @@
 #include "base/os/clock.h"
 #include "run/run.h"
 #include "run/run_internal.h"
+#include "run/serve/access.h"
 #include "wire/wire.h"
 
 enum { STOP_S = 3 }; /* time for all threads to finish their work */
@@ -85,6 +86,7 @@ static void close_network(struct run *run)
     node_actions_free(&run->actions);
     node_close(run->node);
     client_net_close(run->clients);
+    access_close(run->access);
     wire_tls_tell(NULL, NULL);
 }
 

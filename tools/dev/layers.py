@@ -66,7 +66,7 @@ PURE = {"node/raft": {"stdbool.h", "stddef.h", "stdint.h", "stdlib.h", "string.h
 
 # Third-party header (its first path component, or the whole name) -> files that may include it.
 THIRD = {
-    "openssl": r"lib/crypto/(hash|digest|pem|p256|pubkey|certificate)\.c|lib/wire/tls/\w+\.[ch]|tools/tally/http/\w+\.c",  # also what others hash and sign with
+    "openssl": r"lib/crypto/(hash|digest|pem|p256|pubkey|certificate)\.c|lib/crypto/issuer\.c|node/net/reader\w+\.[ch]|lib/wire/tls/\w+\.[ch]|tools/tally/http/\w+\.c",  # also what others hash and sign with
     "sodium.h": r"lib/crypto/\w+\.c|node/fastpath/known_keys\.c",
     "nng": r"lib/wire/\w+\.[ch]",
     "event2": r"tools/tally/http/\w+\.c",

@@ -207,9 +207,7 @@ struct tally_status_result {
     /* `trouble` as an enum tally_trouble. A newer node can report values that are not
      * listed. */
     uint32_t trouble_kind;
-    /* 0 if anyone may read from the node. Otherwise a checksum of its rules for readers, which
-     * is equal on nodes that have the same rules. */
-    uint32_t readers;
+    uint32_t readers; /* A checksum of the node's rules for readers; 0 if anyone may read. */
 };
 
 /* The result of tally_client_key(). */

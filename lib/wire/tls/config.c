@@ -17,9 +17,11 @@
 
 #define NODES_NAME "tally" /* in the certificate of every node */
 
+enum { ASKED_CHAIN_SIZE_MAX = 16 * 1024 }; /* each connection keeps its unverified chain */
+
 struct tls_config {
     atomic_uint holders;
-    bool server;
+    bool server, asks;
     X509_STORE *trusted;               /* NULL trusts anyone */
     uint8_t (*keys)[TLS_PUBLIC_BYTES]; /* trusted Ed25519 public keys */
     size_t keys_count;
@@ -56,14 +58,15 @@ static bool has_trusted_key(const struct tls_config *config, const X509 *cert)
 
 static int config_index; /* ex_data index of an SSL's reference to its configuration */
 
-/* Accept a certificate with a trusted key directly. All others get OpenSSL's full
- * verification. */
+/* Accept a certificate directly if it has a trusted key, or if the owner verifies it. All
+ * others get OpenSSL's full verification. */
 static int check_peer(X509_STORE_CTX *store, void *context)
 {
     const SSL *ssl = X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx());
+    const struct tls_config *config = SSL_get_ex_data(ssl, config_index);
 
     (void)context;
-    if (!has_trusted_key(SSL_get_ex_data(ssl, config_index), X509_STORE_CTX_get0_cert(store)))
+    if (!config->asks && !has_trusted_key(config, X509_STORE_CTX_get0_cert(store)))
         return X509_verify_cert(store) == 1;
     X509_STORE_CTX_set_error(store, X509_V_OK);
     return 1;
@@ -132,6 +135,10 @@ static bool configure(SSL *ssl, struct tls_config *config)
     if (checks && SSL_set1_verify_cert_store(ssl, config->trusted) != 1) return false;
     SSL_set_verify(ssl, checks ? SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0,
                    tls_session_verify);
+    if (config->asks) {
+        SSL_set_verify(ssl, SSL_VERIFY_PEER, tls_session_verify);
+        (void)SSL_set_max_cert_list(ssl, ASKED_CHAIN_SIZE_MAX);
+    }
     if (config->cert != NULL &&
         SSL_use_cert_and_key(ssl, config->cert, config->key, config->chain, 1) != 1)
         return false;
@@ -235,6 +242,7 @@ struct tls_config *tls_config_new(bool server, const struct tls_texts *texts,
     if (config == NULL) return NULL;
     atomic_init(&config->holders, 1);
     config->server = server;
+    config->asks = server && texts->asks && texts->ca == NULL;
     if (context_of(server) != NULL) why = NULL;
     if (why == NULL && texts->cert != NULL) why = read_own(config, texts->cert, texts->key);
     if (why == NULL && texts->ca != NULL) {

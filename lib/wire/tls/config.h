@@ -14,6 +14,7 @@ enum { TLS_PUBLIC_BYTES = 32 };
 struct tls_texts {
     const char *cert, *key; /* PEM; NULL to present no certificate */
     const char *ca;         /* trusted certificates and keys in PEM; NULL trusts anyone */
+    bool asks; /* a server without `ca` requests a certificate, and accepts any or none */
 };
 
 struct tls_fault {

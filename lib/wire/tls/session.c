@@ -169,6 +169,24 @@ void tls_session_close(struct tls_session *session)
     free(session);
 }
 
+STACK_OF(X509) * tls_session_chain(const struct tls_session *session)
+{
+    X509 *own = SSL_get0_peer_certificate(session->ssl);
+    STACK_OF(X509) *rest = SSL_get_peer_cert_chain(session->ssl);
+    STACK_OF(X509) *chain = own == NULL ? NULL : sk_X509_new_null();
+
+    if (chain != NULL && X509_add_cert(chain, own, X509_ADD_FLAG_UP_REF) == 1 &&
+        X509_add_certs(chain, rest, X509_ADD_FLAG_UP_REF | X509_ADD_FLAG_NO_DUP) == 1)
+        return chain;
+    sk_X509_pop_free(chain, X509_free);
+    return NULL;
+}
+
+const char *tls_session_peer(const struct tls_session *session)
+{
+    return session->peer;
+}
+
 void tls_session_take(struct tls_session *session, struct bytes received)
 {
     session->received = received;

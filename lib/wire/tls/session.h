@@ -42,6 +42,11 @@ void tls_session_end(struct tls_session *session);
 /* Return why the session ended, or "" if the other side closed it normally. */
 const char *tls_session_why(const struct tls_session *session);
 
+/* Return the other side's certificates after the handshake, its own first, or NULL if it
+ * presented none or memory ran out. The caller frees them with sk_X509_pop_free(). */
+STACK_OF(X509) * tls_session_chain(const struct tls_session *session);
+const char *tls_session_peer(const struct tls_session *session); /* its address */
+
 /* For config.c: one-time initialisation, and OpenSSL's verify and info callbacks. */
 bool tls_session_start(void);
 int tls_session_verify(int good, X509_STORE_CTX *store);

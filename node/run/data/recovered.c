@@ -9,8 +9,8 @@
 #include "formats/record/genesis.h"
 #include "formats/record/recovered_genesis.h"
 #include "run/jobs/recovery.h"
+#include "run/peers/client.h"
 #include "run/run_internal.h"
-#include "wire/wire.h"
 
 static const char kept_name[] = "recovered";
 
@@ -253,17 +253,13 @@ void run_recovered_ask(struct run *run, const char *url, uint32_t timeout_ms)
 {
     enum { PAGES_MAX = 16 }; /* bounds the work that a lying node can cause */
     struct rpc_request request = {.kind = RPC_CONFIGS, .config_version = 1};
-    const struct tally_client_options options = {.urls = url,
-                                                 .ca_file =
-                                                     wire_url_tls(url) ? WIRE_ANYONE : NULL,
-                                                 .timeout_ms = timeout_ms};
     struct tally_client *client = NULL;
     struct result *result = NULL;
     struct recovery recovery;
     bool replaced = false;
     size_t count = 1;
 
-    if (tally_client_open(&options, &client, NULL) != TALLY_OK) return;
+    if (run_client_open(run, url, timeout_ms, &client) != TALLY_OK) return;
     for (int page = 0; page < PAGES_MAX && count > 0 && !replaced; page++) {
         if (client_perform(client, &request, 0, &result, NULL) != TALLY_OK) break;
         const struct tally_bytes *proofs = result->response.configs.proofs;

@@ -83,7 +83,7 @@ static enum tally_err check_address(const char *address, struct tally_diag *diag
 }
 
 enum tally_err setup_write(const char *path, const char *name, const char *address,
-                           const char *data, struct tally_diag *diag)
+                           const char *data, bool restricted, struct tally_diag *diag)
 {
     const char *slash = strrchr(path, '/');
     const char *file = slash == NULL ? path : slash + 1;
@@ -106,7 +106,33 @@ enum tally_err setup_write(const char *path, const char *name, const char *addre
     if (!disk_exists(key)) err = keyfile_node_create(key, name, diag);
     if (err != TALLY_OK) return err;
     text_put(&text, config_text, name, data == NULL ? own : data, stem, address, address);
+    text_put(&text, "\n%s",
+             restricted ? "# Only clients that have a certificate from `tally reader issue` "
+                          "may read the ledger.\n" NODE_CONFIG_READERS_ISSUED
+                        : "# Anyone who reaches listen.clients can read the ledger. To "
+                          "restrict that, see\n# `tally help reader init`.\n");
     return file_create(path, bytes_of(config, text.at), 0644, diag);
+}
+
+void setup_explain(const char *path, const struct node_config *node)
+{
+    fprintf(stderr,
+            "Created the configuration file %s; review it before starting the node.\n"
+            "The node key is in %s; the first start moves it to %s.\n"
+            "\n"
+            "To create a ledger, pass the member line below and those of the other nodes to:\n"
+            "    tally setup --name=LEDGER --people=alice:admin,bob:admin LINE LINE LINE\n"
+            "To join a running ledger, ask one of its administrators to run:\n"
+            "    tally cluster add --key=ADMIN --with=SECOND_ADMIN LINE\n"
+            "Then copy the ledger's genesis file to %s and start the node:\n"
+            "    tallyd run --config=%s\n\n",
+            path, node->init.key.text, node->data, node->init.genesis.text, path);
+    if (node->readers.count > 0)
+        fputs(
+            "The node serves only clients that have a reader certificate. Pass "
+            "--restrict-reading to\n"
+            "`tally setup`, and copy readers.ca and readers.crl next to the genesis file.\n\n",
+            stderr);
 }
 
 /* Copy `url`, replacing its host with `address` unless that is NULL. */

@@ -11,10 +11,14 @@
  * unless that exists.
  *   address  the host name or IP address at which other nodes and clients reach it
  *   data     the data directory; NULL means NAME.data beside the configuration file
+ *   restricted  admit only the certificates of `tally reader issue`
  * Errors: TALLY_E_INVALID, TALLY_E_CONFLICT (the configuration file exists), TALLY_E_IO. */
 TALLY_NODISCARD enum tally_err setup_write(const char *path, const char *name,
                                            const char *address, const char *data,
-                                           struct tally_diag *diag);
+                                           bool restricted, struct tally_diag *diag);
+
+/* Describe the new files and the next steps on stderr. */
+void setup_explain(const char *path, const struct node_config *node);
 
 /* Format the member line, which describes a node to `tally setup` and `tally cluster add`.
  *   site     NULL means the node's name

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/os/clock.h"
+#include "config/node_config_readers.h"
 #include "crypto/certificate.h"
 #include "crypto/pem.h"
 #include "run/run_internal.h"
@@ -61,6 +62,9 @@ void run_certificates(struct run *run)
     look(run, run->config->peer_tls.cert, now_s);
     look(run, run->config->peer_tls.ca, now_s);
     look(run, run->config->client_tls.cert, now_s);
+    for (uint32_t i = 0; i < run->config->readers.count; i++)
+        look(run, ((const struct node_config_reader *)run->config->readers.items)[i].ca.text,
+             now_s);
 }
 
 uint64_t run_certificates_end(const struct run *run)

@@ -18,8 +18,8 @@
 #include "formats/event/ledger_config.h"
 #include "formats/receipt/trust_file.h"
 #include "run/data/recovered.h"
+#include "run/peers/client.h"
 #include "run/run_internal.h"
-#include "wire/wire.h"
 
 enum {
     LOOK_MS = 1000,
@@ -200,13 +200,11 @@ static bool ask(struct follower *follower, const char *url)
 {
     const struct rpc_request request = {.kind = RPC_CONFIGS,
                                         .config_version = follower->known->version};
-    const struct tally_client_options options = {
-        .urls = url, .ca_file = wire_url_tls(url) ? WIRE_ANYONE : NULL, .timeout_ms = ASK_MS};
     struct tally_client *client = NULL;
     struct result *result = NULL;
     bool further = false;
 
-    follower->answered = tally_client_open(&options, &client, NULL) == TALLY_OK &&
+    follower->answered = run_client_open(follower->run, url, ASK_MS, &client) == TALLY_OK &&
                          client_perform(client, &request, 0, &result, NULL) == TALLY_OK;
     if (follower->answered) {
         const struct rpc_configs *configs = &result->response.configs;

@@ -7,6 +7,7 @@
 #include "base/assert.h"
 #include "base/os/clock.h"
 #include "run/run_internal.h"
+#include "run/serve/access.h"
 
 /* The limit on record bytes in one answer to `log`; the client requests further pages. It is
  * below the response limit because an answer stays in memory until the client reads it. */
@@ -329,7 +330,11 @@ void serve_wait_answer(struct run *run, const struct node_action *action)
     const struct buffer *checkpoint = action->answer_wait.checkpoint;
     struct tally_diag diag = {{0}};
 
-    if (request->reading) {
+    /* The client may have lost its access while it waited. An append has already happened. */
+    if (request->rpc.kind != RPC_APPEND &&
+        access_check(run->access, request->client, request->rpc.kind, &diag) != TALLY_OK) {
+        serve_error(run, request, TALLY_E_ACCESS, &diag);
+    } else if (request->reading) {
         request->reading = false;
         if (action->answer_wait.code == TALLY_OK) {
             dispatch(run, request);
@@ -475,6 +480,9 @@ void serve_request(struct run *run, struct client_request *client)
     ALLOCATED(err == TALLY_OK);
     err =
         rpc_request_decode(client_request_bytes(client), request->arena, &request->rpc, &diag);
+    const enum rpc_kind kind = err == TALLY_OK ? request->rpc.kind : RPC_NONE;
+
+    if (access_check(run->access, client, kind, &diag) != TALLY_OK) err = TALLY_E_ACCESS;
     if (err != TALLY_OK) {
         serve_error(run, request, err, &diag);
         return;

@@ -8,6 +8,7 @@
 #include "crypto/sign.h"
 #include "formats/event/level.h"
 #include "run/run_internal.h"
+#include "run/serve/access.h"
 
 enum { TRANSFER_MS = 60 * 1000 }; /* validity of a signed transfer request */
 
@@ -135,6 +136,7 @@ void serve_status(struct run *run, struct served_request *request)
     to->version = TALLY_VERSION;
     to->trouble = serve_trouble(status->trouble);
     to->trouble_kind = status->trouble;
+    to->readers = access_checksum(run->access);
     to->scrubbed_ms = atomic_load(&run->scrubbed.ended_ms);
     to->scrubbed_records = atomic_load(&run->scrubbed.records);
     if (ledger_read_identity(run->store, request->arena, &identity, NULL) == TALLY_OK) {

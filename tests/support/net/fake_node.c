@@ -151,6 +151,9 @@ static void on_request(void *context, struct client_request *request)
     case FAKE_UNKNOWN_KEY:
         reply_error(request, TALLY_E_UNKNOWN_KEY, NULL);
         break;
+    case FAKE_ACCESS:
+        reply_error(request, TALLY_E_ACCESS, NULL);
+        break;
     case FAKE_MALFORMED:
         reply_error(request, TALLY_E_MALFORMED, NULL);
         break;

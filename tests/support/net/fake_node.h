@@ -21,6 +21,7 @@ enum fake_act {
     FAKE_TIMEOUT,     /* TALLY_E_TIMEOUT */
     FAKE_NOT_LEADER,  /* with the URL in `leader` */
     FAKE_UNKNOWN_KEY, /* a final refusal */
+    FAKE_ACCESS,      /* the client's certificate is refused */
     FAKE_MALFORMED,   /* it does not know a field of the request */
     FAKE_CORRUPT,     /* its database is damaged */
     FAKE_GARBAGE,     /* bytes that do not decode */

@@ -135,6 +135,8 @@ static const struct {
      "may have been recorded"},
     {"unknown, then the result", {FAKE_TIMEOUT, FAKE_ANSWER}, 2, TALLY_OK, ""},
     {"refused", {FAKE_UNKNOWN_KEY}, 1, TALLY_E_UNKNOWN_KEY, "the node says why"},
+    {"no access", {FAKE_ACCESS, FAKE_ANSWER}, 2, TALLY_E_ACCESS, "the node says why"},
+    {"unknown, no access", {FAKE_TIMEOUT, FAKE_ACCESS}, 2, TALLY_E_TIMEOUT, "may have been"},
     {"damaged, then the result", {FAKE_CORRUPT, FAKE_ANSWER}, 2, TALLY_OK, ""},
     {"damaged, nobody else", {FAKE_CORRUPT}, 1, TALLY_E_TIMEOUT, "the node says why"},
     {"garbage, then the result", {FAKE_GARBAGE, FAKE_ANSWER}, 2, TALLY_OK, ""},

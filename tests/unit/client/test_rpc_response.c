@@ -128,6 +128,7 @@ START_TEST(status_response)
                                                .disk_written = 12,
                                                .uptime_ms = 13,
                                                .trouble_kind = TALLY_TROUBLE_LOG_LOST,
+                                               .readers = 77,
                                                .scrubbed_ms = 14,
                                                .scrubbed_records = 15,
                                                .feature_level = 2,
@@ -146,6 +147,7 @@ START_TEST(status_response)
     ck_assert_uint_eq(again.records - again.published, 1);
     ck_assert(same_bytes(again.checkpoint, response.status.checkpoint));
     ck_assert_uint_eq(again.time_ms + again.disk_written + again.uptime_ms, 36);
+    ck_assert_uint_eq(again.readers, 77);
     ck_assert_uint_eq(again.trouble_kind, TALLY_TROUBLE_LOG_LOST);
     ck_assert_uint_eq(again.scrubbed_ms * 100 + again.scrubbed_records, 1415);
     ck_assert_uint_eq(again.feature_level, 2);

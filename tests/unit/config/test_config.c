@@ -125,9 +125,11 @@ static char *print_node(void)
 /* It reads the same. */
 START_TEST(node_printed)
 {
-    ck_assert_int_eq(read_node(TLS "watch: '[::1]:7600'\ninit: {genesis: g, key: /k}\n"
-                                   "rate_limits: {default: {events_per_second: 5}, principals: "
-                                   "[{name: ci, events_per_second: 7, burst: 9}]}\n"),
+    ck_assert_int_eq(read_node(TLS
+                               "watch: '[::1]:7600'\ninit: {genesis: g, key: /k}\n"
+                               "rate_limits: {default: {events_per_second: 5}, principals: "
+                               "[{name: ci, events_per_second: 7, burst: 9}]}\n"
+                               "readers: [{ca: a, crl: b, names: ['x:y', z], access: gate}]\n"),
                      TALLY_OK);
     ck_assert_str_eq(node.init.genesis.text, "etc/g");
     ck_assert_str_eq(node.init.key.text, "/k");
@@ -146,6 +148,7 @@ START_TEST(node_printed)
     ck_assert_ptr_nonnull(strstr(text,
                                  "  default: {events_per_second: 5, burst: 5}\n  principals:\n"
                                  "    - {name: \"ci\", events_per_second: 7, burst: 9}\n"));
+    ck_assert_ptr_nonnull(strstr(text, "      - \"z\"\n    access: gate\n"));
     free(text);
     free(again);
 }
@@ -170,7 +173,7 @@ static const struct row node_rows[] = {
      "etc/n1.yaml:1:7: YAML tags (!...) are not supported\n"},
     {PLAIN "lok: info\n", "etc/n1.yaml:4:1: unknown key 'lok'; valid keys: data, init, listen, "
                           "advertise, peers, tls, "
-                          "profile, future_ms, memory_mib, log, watch, rate_limits\n"},
+                          "profile, future_ms, memory_mib, log, watch, rate_limits, readers\n"},
     {PLAIN "rate_limits: {default: {burst: 1}}\n",
      "etc/n1.yaml:4:24: key 'events_per_second' is missing\n"},
     {PLAIN
@@ -179,6 +182,16 @@ static const struct row node_rows[] = {
      "etc/n1.yaml:7:11: 'principal/a' appears twice\n"
      "etc/n1.yaml:8:11: 'model/a' is not the name of a principal, such as ci or "
      "principal/ci\n"},
+    {PLAIN "readers: [{ca: a, access: full}]\n",
+     "etc/n1.yaml:4:10: 'readers' requires TLS; use a tls+tcp:// URL in listen.clients\n"},
+    {PLAIN "readers:\n", "etc/n1.yaml:4:9: 'readers' must be a list of mappings\n"},
+    {PLAIN "readers: []\n", "etc/n1.yaml:4:10: 'readers' must have 1 to 32 entries, not 0\n"},
+    {TLS "readers: [{ca: a, names: [], access: full}]\n",
+     "etc/n1.yaml:8:26: 'names' must have 1 to 1024 entries, not 0\n"},
+    {TLS "readers: [{ca: a}]\n", "etc/n1.yaml:8:11: key 'access' is missing\n"},
+    {TLS "readers: [{ca: a, crl: b, access: full}, {ca: a, access: gate}]\n",
+     "etc/n1.yaml:8:42: rules with the same 'ca' must have the same 'crl', or one of them "
+     "would admit a revoked certificate\n"},
     {PLAIN "memory_mib: 255\n",
      "etc/n1.yaml:4:13: 'memory_mib' must be between 256 and 1048576, not 255\n"},
     {PLAIN "memory_mib: 99999999999\n",
@@ -214,7 +227,7 @@ static const struct row node_rows[] = {
     {"lok: 1\npeers: 3\ndata: ''\n",
      "etc/n1.yaml:1:1: unknown key 'lok'; valid keys: data, init, listen, advertise, peers, "
      "tls, "
-     "profile, future_ms, memory_mib, log, watch, rate_limits\n"
+     "profile, future_ms, memory_mib, log, watch, rate_limits, readers\n"
      "etc/n1.yaml:1:1: key 'listen' is missing\n"
      "etc/n1.yaml:2:8: 'peers' must be a list of mappings\n"
      "etc/n1.yaml:3:7: 'data' must have 1 to 1024 characters, not 0\n"},

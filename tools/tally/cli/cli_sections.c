@@ -45,6 +45,8 @@ static const struct cli_section sections[] = {
      "policy check, policy test, policy explain, policy compile, policy publish"},
     {"Set up a ledger", CLI_SECTION_OTHER,
      "setup, genesis new, genesis sign, genesis seal, trust"},
+    {"Restrict who may read", CLI_SECTION_OTHER,
+     "reader init, reader issue, reader revoke, reader list"},
     {"Operate a cluster", CLI_SECTION_OTHER,
      "cluster status, cluster watch, cluster add, cluster promote, cluster remove, "
      "cluster move, cluster transfer, cluster upgrade, snapshot save, snapshot status, "

@@ -375,6 +375,7 @@ static const struct cli_exit exits[] = {
      "no: the latest evaluation of a test suite failed, or a required pass was retracted"},
     {TALLY_E_IN_DOUBT, "no: the approval depends on a signature by a compromised key"},
     {TALLY_E_WARNING, "no: --strict was given, and there is a warning"},
+    {TALLY_E_ACCESS, "the node refused access; set TALLY_CERT to a valid reader certificate"},
 };
 const struct cli_command command_check = {
     .name = "check",

@@ -32,6 +32,38 @@ static enum tally_err ask_for_leader(struct nodes *nodes, uint32_t timeout_ms)
     }
 }
 
+enum reading { READING_OPEN, READING_RESTRICTED, READING_PARTLY_OPEN, READING_DIFFERS };
+
+static const struct {
+    const char *name, *text;
+} readings[] = {
+    [READING_OPEN] = {"open", "open: anyone who reaches a node can read the whole ledger"},
+    [READING_RESTRICTED] = {"restricted",
+                            "restricted to clients that have a reader certificate"},
+    [READING_PARTLY_OPEN] = {"partly_open", "warning: some nodes restrict reading, but others "
+                                            "let anyone read; add 'readers' to every node"},
+    [READING_DIFFERS] = {"differs", "warning: the nodes have different rules for readers; give "
+                                    "them the same 'readers' and the same files"},
+};
+
+/* Compares the nodes that responded, of which there must be one. A node that refused access
+ * evidently has other rules. */
+static enum reading reading_of(const struct nodes *nodes)
+{
+    const uint32_t first = nodes_first(nodes)->readers;
+    bool open = false, differs = false;
+
+    for (size_t i = 0; i < nodes->count; i++) {
+        const struct tally_status_result *status = nodes->list[i].status;
+
+        open |= status != NULL && status->readers == 0;
+        differs |=
+            status == NULL ? nodes->list[i].err == TALLY_E_ACCESS : status->readers != first;
+    }
+    if (differs) return open ? READING_PARTLY_OPEN : READING_DIFFERS;
+    return open ? READING_OPEN : READING_RESTRICTED;
+}
+
 static json_t *json_members(const struct tally_status_result *status)
 {
     json_t *list = json_array();
@@ -78,6 +110,7 @@ static json_t *json_node(const struct node *node)
     (void)json_object_set_new(object, "scrubbed_records",
                               out_json_number(status->scrubbed_records));
     (void)json_object_set_new(object, "feature_level", out_json_number(status->feature_level));
+    (void)json_object_set_new(object, "readers", out_json_number(status->readers));
     (void)json_object_set_new(object, "trouble", json_string(status->trouble));
     (void)json_object_set_new(object, "members", json_members(status));
     return object;
@@ -93,12 +126,13 @@ static enum tally_err print_json(struct cli *cli, const struct nodes *nodes,
         (void)json_array_append_new(list, json_node(&nodes->list[i]));
     return out_json(
         cli,
-        json_pack("{s:b, s:s, s:s, s:s, s:o, s:s, s:s, s:o, s:O*, s:o*}", "takes_events",
+        json_pack("{s:b, s:s, s:s, s:s, s:o, s:s, s:s, s:o, s:O*, s:o*, s:s}", "takes_events",
                   health->err == TALLY_OK, "why", health->why, "do", health->todo, "ledger",
                   any->ledger, "ledger_id", out_json_hex(any->ledger_id, 32), "origin",
                   any->origin, "leader", best == NULL ? "" : nodes_name(best, best->leader_id),
                   "nodes", list, "unacknowledged_recovery", recovery, "receipts",
-                  health->margin.voters == 0 ? NULL : publication_json(&health->margin)));
+                  health->margin.voters == 0 ? NULL : publication_json(&health->margin),
+                  "reading", readings[reading_of(nodes)].name));
 }
 
 /* Prints the leader's view of the members: the role and replication lag of each. */
@@ -136,12 +170,13 @@ static void print_scrubbed(struct cli *cli, const struct tally_status_result *st
     }
 }
 
-static void print_node(struct cli *cli, const struct node *node)
+static void print_node(struct cli *cli, const struct node *node, bool readers)
 {
     const struct tally_status_result *status = node->status;
 
     if (status == NULL) {
-        out_line(cli, NULL, "%-10s %-10s %47s  %.*s", "?", "no answer", "", (int)node->url_size,
+        out_line(cli, NULL, "%-10s %-10s %47s  %.*s", "?",
+                 node->err == TALLY_E_ACCESS ? "refused" : "no answer", "", (int)node->url_size,
                  node->url);
         out_line(cli, NULL, "%-10s %s", "", node->diag.text);
         return;
@@ -151,6 +186,11 @@ static void print_node(struct cli *cli, const struct node *node)
                   (unsigned long long)status->records, (unsigned long long)status->published,
                   (unsigned long long)status->blocks_applied, (int)node->url_size, node->url);
     if (status->trouble[0] != '\0') out_line(cli, NULL, "%-10s %s", "", status->trouble);
+    if (readers && status->readers == 0)
+        out_line(cli, NULL, "%-10s anyone can read from it", "");
+    if (readers && status->readers != 0)
+        out_line(cli, NULL, "%-10s its rules for readers have the checksum %08x", "",
+                 (unsigned)status->readers);
     print_scrubbed(cli, status);
 }
 
@@ -168,10 +208,13 @@ static void print_text(struct cli *cli, const struct nodes *nodes, const struct 
         out_line(cli, "leader", "%s",
                  best == NULL ? "unknown" : nodes_name(best, best->leader_id));
         publication_print(cli, &health->margin);
+        out_line(cli, "reading", "%s", readings[reading_of(nodes)].text);
     }
     (void)fprintf(cli->out, "\n%-10s %-10s %8s %12s %12s %12s  %s\n", "node", "role", "term",
                   "records", "published", "blocks", "url");
-    for (size_t i = 0; i < nodes->count; i++) print_node(cli, &nodes->list[i]);
+    for (size_t i = 0; i < nodes->count; i++)
+        print_node(cli, &nodes->list[i],
+                   any != NULL && reading_of(nodes) >= READING_PARTLY_OPEN);
     if (leader != NULL && strcmp(leader->role, "leader") == 0) print_members(cli, leader);
 }
 
@@ -214,7 +257,7 @@ static enum tally_err run(struct cli *cli)
     json_decref(recovery);
     if (err == TALLY_OK) err = health.err;
     if (nodes_first(&nodes) == NULL)
-        (void)cli_fail(cli, err, &nodes.list[0].diag);
+        (void)cli_fail(cli, err, &health_failed(&nodes)->diag);
     else if (health.err != TALLY_OK)
         cli_note(cli, "events are %s", health.why);
     nodes_free(&nodes);
@@ -246,6 +289,7 @@ static const struct cli_exit exits[] = {
      "events are not accepted because the leader has a problem, such as a full disk"},
     {TALLY_E_TIMEOUT, "no node responded"},
     {TALLY_E_QUORUM, "events are not accepted because there is no quorum or no leader"},
+    {TALLY_E_ACCESS, "the nodes refused access; set TALLY_CERT to a reader certificate"},
 };
 const struct cli_command command_cluster_status = {
     .name = "cluster status",

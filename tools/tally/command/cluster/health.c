@@ -242,6 +242,13 @@ static void judge(const struct nodes *nodes, struct health *health, struct text 
     }
 }
 
+const struct node *health_failed(const struct nodes *nodes)
+{
+    for (size_t i = 0; i < nodes->count; i++)
+        if (nodes->list[i].err == TALLY_E_ACCESS) return &nodes->list[i];
+    return &nodes->list[0];
+}
+
 void health_of(const struct nodes *nodes, struct health *health)
 {
     struct text why = text_begin(health->why, sizeof health->why);
@@ -253,7 +260,12 @@ void health_of(const struct nodes *nodes, struct health *health)
         judge(nodes, health, &why, &todo);
         return;
     }
-    health->err = nodes->list[0].err;
+    health->err = health_failed(nodes)->err;
+    if (health->err == TALLY_E_ACCESS) {
+        text_put(&why, "unknown: the nodes refused access");
+        text_put(&todo, "set TALLY_CERT to a valid reader certificate");
+        return;
+    }
     text_put(&why, "probably not accepted: no node responds");
     text_put(
         &todo,

@@ -20,5 +20,7 @@ struct health {
 };
 
 void health_of(const struct nodes *nodes, struct health *ret_health);
+/* If no node responded, returns the one whose error explains most. */
+const struct node *health_failed(const struct nodes *nodes);
 
 #endif

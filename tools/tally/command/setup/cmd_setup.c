@@ -10,6 +10,7 @@
 #include "base/text/text.h"
 #include "cli/out.h"
 #include "command/commands.h"
+#include "command/setup/reader_folder.h"
 #include "crypto/keyfile.h"
 #include "formats/event/level.h"
 #include "formats/event/member_line.h"
@@ -22,6 +23,8 @@ enum {
     PEOPLE_MAX = 64,
     WORD_SIZE = 512,
 };
+
+#define NODE_FILES READER_FOLDER "/readers.ca " READER_FOLDER "/readers.crl"
 
 static const char genesis_path[] = "ledger.genesis", trust_path[] = "ledger.trust";
 
@@ -36,6 +39,7 @@ struct setup {
     struct arena *arena;
     struct text yaml;
     struct made made;
+    struct made people; /* everyone in --people, if reading is restricted */
     struct genesis genesis;
     struct bytes file;
     struct genesis_trust trust;
@@ -66,6 +70,52 @@ static enum tally_err make_key(struct setup *setup, const char *name)
     if (err != TALLY_OK) return cli_fail(setup->cli, err, &diag);
     (void)snprintf(setup->made.names[setup->made.count++], LIMIT_NAME_SIZE + 1, "%s", name);
     return TALLY_OK;
+}
+
+/* ---- reader certificates ---------------------------------------------------------------- */
+
+static enum tally_err plan_certificate(struct setup *setup, const char *name)
+{
+    char path[LIMIT_NAME_SIZE + 8];
+
+    (void)snprintf(path, sizeof path, "%.*s.pem", LIMIT_NAME_SIZE, name);
+    if (disk_exists(path) || disk_exists(READER_FOLDER))
+        return cli_failf(setup->cli, TALLY_E_CONFLICT,
+                         "%s already exists; set up each ledger in its own directory",
+                         disk_exists(path) ? path : READER_FOLDER);
+    if (setup->people.count == PEOPLE_MAX)
+        return cli_failf(
+            setup->cli, TALLY_E_INVALID,
+            "--people lists too many people; at most %d certificates can be issued",
+            PEOPLE_MAX);
+    (void)snprintf(setup->people.names[setup->people.count++], LIMIT_NAME_SIZE + 1, "%.*s",
+                   LIMIT_NAME_SIZE, name);
+    return TALLY_OK;
+}
+
+static enum tally_err issue_certificates(struct setup *setup)
+{
+    struct reader_folder folder = {.lock = -1};
+    struct tally_diag diag = {""};
+    enum tally_err err = reader_folder_create(READER_FOLDER, &diag);
+
+    if (err == TALLY_OK) err = reader_folder_open(READER_FOLDER, &folder, &diag);
+    for (size_t i = 0; i < setup->people.count && err == TALLY_OK; i++) {
+        struct issued reader = {.access = "full",
+                                .end_s = clock_wall_ms() / 1000 +
+                                         UINT64_C(86400) * READER_VALID_DAYS};
+        char path[sizeof reader.name + 8];
+
+        (void)snprintf(reader.name, sizeof reader.name, "%s", setup->people.names[i]);
+        (void)snprintf(path, sizeof path, "%s.pem", reader.name);
+        err = reader_folder_issue(&folder, &reader, path, &diag);
+    }
+    reader_folder_close(&folder);
+    if (err == TALLY_OK) return TALLY_OK;
+    (void)cli_fail(setup->cli, err, &diag);
+    cli_note(setup->cli, "the ledger's files were written; continue with 'tally reader init' "
+                         "and 'tally reader issue'");
+    return err;
 }
 
 /* ---- the YAML input of `genesis new` --------------------------------------------------- */
@@ -106,6 +156,8 @@ static enum tally_err put_person(struct setup *setup, const char *word)
     }
     err = keyfile_user_public_load(path, &vkey, &diag);
     if (err != TALLY_OK) return cli_fail(setup->cli, err, &diag);
+    if (cli_flag(setup->cli, "restrict-reading")) err = plan_certificate(setup, vkey.name);
+    if (err != TALLY_OK) return err;
     text_put(&setup->yaml, "  - {id: '%s', kind: human, keys: [", vkey.name);
     put_quoted(&setup->yaml, path, strlen(path));
     text_put(&setup->yaml, "], roles: [");
@@ -227,17 +279,19 @@ static enum tally_err print_json(struct setup *setup, const char *urls)
         (void)json_array_append_new(members,
                                     json_string(setup->genesis.config.members[i].name));
     return out_json(setup->cli,
-                    json_pack("{s:s, s:o, s:s, s:s, s:o, s:o, s:s, s:o}", "name",
+                    json_pack("{s:s, s:o, s:s, s:s, s:o, s:o, s:s, s:o, s:s*}", "name",
                               setup->genesis.event.genesis.name, "ledger_id",
                               out_json_hex(setup->trust.ledger_id.bytes, TALLY_HASH_BYTES),
                               "genesis", genesis_path, "trust", trust_path, "members", members,
                               "keys", keys, "cluster", urls, "receipts",
-                              publication_json(&setup->margin)));
+                              publication_json(&setup->margin), "authority",
+                              setup->people.count > 0 ? READER_FOLDER : NULL));
 }
 
 /* A node that was set up in this directory needs no copy of the genesis. */
 static void print_starts(struct cli *cli, const struct ledger_config *config)
 {
+    const bool restricted = cli_flag(cli, "restrict-reading");
     char path[LIMIT_NAME_SIZE + 8], host[LIMIT_URL_SIZE + 1];
 
     (void)fputs(
@@ -249,7 +303,11 @@ static void print_starts(struct cli *cli, const struct ledger_config *config)
 
         (void)snprintf(path, sizeof path, "%s.yaml", config->members[i].name);
         put_host(&text, config->members[i].peer_url);
-        if (!disk_exists(path)) out_line(cli, NULL, "    scp %s %s:", genesis_path, host);
+        if (!disk_exists(path))
+            out_line(cli, NULL, "    scp %s%s %s:", genesis_path,
+                     restricted ? " " NODE_FILES : "", host);
+        else if (restricted)
+            out_line(cli, NULL, "    cp " NODE_FILES " .");
         out_line(cli, NULL, "    tallyd run --config=%s", path);
     }
 }
@@ -273,10 +331,16 @@ static enum tally_err print(struct setup *setup)
     if (setup->made.count > 1)
         out_line(cli, "keys", "%s (give each person their own key)", keys);
     out_line(cli, "root key", "root (store it securely, not on a node)");
+    if (setup->people.count > 0) {
+        out_line(cli, "readers", "NAME.pem (give each person their own certificate)");
+        out_line(cli, "authority", READER_FOLDER " (store it securely, not on a node)");
+    }
     publication_print(cli, &setup->margin);
     print_starts(cli, config);
     (void)fputs("Then check the state of the cluster:\n", cli->out);
     out_line(cli, NULL, "    export TALLY_CLUSTER=%s TALLY_TRUST=$PWD/%s", urls, trust_path);
+    if (setup->people.count > 0)
+        out_line(cli, NULL, "    export TALLY_CERT=$PWD/%s.pem", setup->people.names[0]);
     out_line(cli, NULL, "    tally cluster status");
     return TALLY_OK;
 }
@@ -306,6 +370,7 @@ static enum tally_err run(struct cli *cli)
     if (err == TALLY_OK) err = begin(setup);
     if (err == TALLY_OK) err = seal(setup);
     if (err != TALLY_OK) forget_keys(&setup->made);
+    if (err == TALLY_OK && setup->people.count > 0) err = issue_certificates(setup);
     if (err == TALLY_OK) err = print(setup);
 out:
     if (setup != NULL) arena_close(setup->arena);
@@ -343,6 +408,11 @@ static const struct cli_option options[] = {
      .argument = "N",
      .text = "start at an older feature level, for compatibility with older programs (default: "
              "the newest level)"},
+    {.name = "restrict-reading",
+     .type = CLI_FLAG,
+     .text =
+         "also create a certificate authority in the directory 'readers', and a reader "
+         "certificate WHO.pem for each person; use it with 'tallyd setup --restrict-reading'"},
     CLI_JSON,
 };
 static const struct cli_exit exits[] = {

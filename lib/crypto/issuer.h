@@ -1,0 +1,57 @@
+/* crypto/issuer - A small certificate authority for the readers of a ledger.
+ *
+ * OpenSSL builds and signs the certificates and the revocation list. All keys are P-256, which
+ * every TLS library accepts. A reader's certificate has the reader's name as its common name,
+ * and the alternative names "tally:ACCESS" and "tally:reader:NAME".
+ *
+ * Times are seconds since 1970. Results are PEM texts in the arena, and the caller wipes those
+ * that hold a key. Functions that return false have run out of memory. An issuer belongs to one
+ * thread at a time. */
+#ifndef CRYPTO_ISSUER_H
+#define CRYPTO_ISSUER_H
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <tally/err.h>
+
+#include "base/arena.h"
+#include "base/bytes.h"
+
+struct issuer;
+
+struct issuer_files {
+    struct bytes key, certificate, revocations;
+};
+
+/* What a reader's certificate says. */
+struct issued {
+    char name[65], access[8];
+    uint64_t serial, end_s;
+};
+
+/* Create the files of a new authority. Its certificate and its list never expire. */
+TALLY_NODISCARD bool issuer_create(uint64_t now_s, struct arena *arena,
+                                   struct issuer_files *ret_files);
+/* Errors: TALLY_E_MALFORMED (a file is damaged or belongs to another authority),
+ * TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err issuer_open(const struct issuer_files *files,
+                                           struct issuer **ret_issuer);
+void issuer_close(struct issuer *issuer); /* NULL is accepted */
+
+/* Generate a key and a certificate for `reader`, and set its serial number. The name and the
+ * access level must consist of a-z 0-9 . _ - */
+TALLY_NODISCARD bool issuer_issue(const struct issuer *issuer, struct issued *reader,
+                                  uint64_t now_s, struct arena *arena,
+                                  struct bytes *ret_certificate, struct bytes *ret_key);
+/* Describe a text of such certificates. Errors: TALLY_E_MALFORMED, TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err issuer_list(struct bytes pem, struct arena *arena,
+                                           struct issued **ret_list, size_t *ret_count);
+
+bool issuer_revoked(const struct issuer *issuer, uint64_t serial);
+/* Add a certificate to the revocation list in memory. */
+TALLY_NODISCARD bool issuer_revoke(struct issuer *issuer, uint64_t serial, uint64_t now_s);
+/* Sign the next edition of the revocation list. */
+TALLY_NODISCARD bool issuer_revocations(struct issuer *issuer, uint64_t now_s,
+                                        struct arena *arena, struct bytes *ret_list);
+
+#endif

@@ -1,0 +1,248 @@
+#include "net/readers.h"
+
+#include <ctype.h>
+#include <openssl/x509v3.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "net/reader_rule.h"
+
+/* How long a verdict is reused while the rules stay the same. A revocation list can expire,
+ * and a certificate can become valid. */
+enum { ADMITTED_S = 60, REFUSED_S = 1 };
+
+/* The change times cover a file that is replaced by one with an old modification time. */
+struct stamp {
+    struct timespec changed[2];
+    uint64_t inodes[2], sizes[2];
+};
+
+struct slot {
+    struct reader_rule rule; /* guarded by the lock */
+    struct stamp loaded, failed;
+};
+
+struct readers {
+    pthread_mutex_t lock;
+    _Atomic uint64_t generation; /* from 1; grows after each change of a rule */
+    const struct node_config_reader *configs;
+    uint32_t count;
+    struct slot slots[NODE_CONFIG_READERS_MAX];
+};
+
+/* ---- a reader ---- */
+
+static void put_name(const ASN1_STRING *name, struct reader *reader)
+{
+    const uint8_t *text = ASN1_STRING_get0_data(name);
+
+    for (size_t i = 0; i < (size_t)ASN1_STRING_length(name) && i < sizeof reader->name - 1; i++)
+        reader->name[i] =
+            (char)(isalnum(text[i]) || (text[i] != 0 && strchr("._-@:/", text[i]) != NULL)
+                       ? text[i]
+                       : '_');
+}
+
+/* Use the common name, or else the first alternative name. */
+static void find_name(const X509 *cert, struct reader *reader)
+{
+    const X509_NAME *subject = X509_get_subject_name(cert);
+    const int at = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
+    GENERAL_NAMES *names = X509_get_ext_d2i(cert, NID_subject_alt_name, NULL, NULL);
+
+    if (at >= 0) put_name(X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, at)), reader);
+    for (int i = 0; i < sk_GENERAL_NAME_num(names) && reader->name[0] == '\0'; i++) {
+        const GENERAL_NAME *name = sk_GENERAL_NAME_value(names, i);
+
+        if (name->type == GEN_DNS || name->type == GEN_URI || name->type == GEN_EMAIL)
+            put_name(name->d.ia5, reader);
+    }
+    GENERAL_NAMES_free(names);
+}
+
+struct reader *reader_open(STACK_OF(X509) * chain, const char *address)
+{
+    struct reader *reader = calloc(1, sizeof *reader);
+
+    if (reader == NULL) {
+        sk_X509_pop_free(chain, X509_free);
+        return NULL;
+    }
+    (void)pthread_mutex_init(&reader->lock, NULL);
+    reader->chain = chain;
+    if (chain != NULL) find_name(sk_X509_value(chain, 0), reader);
+    if (reader->name[0] == '\0') reader->name[0] = '-';
+    (void)snprintf(reader->address, sizeof reader->address, "%s", address);
+    return reader;
+}
+
+void reader_close(struct reader *reader)
+{
+    if (reader == NULL) return;
+    sk_X509_pop_free(reader->chain, X509_free);
+    (void)pthread_mutex_destroy(&reader->lock);
+    free(reader);
+}
+
+/* ---- the rules ---- */
+
+static struct stamp stamp_of(const struct node_config_reader *config)
+{
+    const char *const files[] = {config->ca.text, config->crl.text};
+    struct stamp stamp = {0};
+
+    for (size_t i = 0; i < 2; i++) {
+        struct stat status;
+
+        stamp.sizes[i] = UINT64_MAX; /* a missing file differs from a zeroed stamp */
+        if (files[i] == NULL || stat(files[i], &status) != 0) continue;
+        stamp.changed[i] = status.st_ctim;
+        stamp.inodes[i] = status.st_ino;
+        stamp.sizes[i] = (uint64_t)status.st_size;
+    }
+    return stamp;
+}
+
+enum tally_err readers_open(const struct config_maps *rules, struct readers **ret_readers,
+                            struct tally_diag *diag)
+{
+    struct readers *readers = calloc(1, sizeof *readers);
+    enum tally_err err = TALLY_OK;
+
+    if (readers == NULL) return TALLY_E_NO_MEMORY;
+    (void)pthread_mutex_init(&readers->lock, NULL);
+    atomic_init(&readers->generation, 1);
+    readers->configs = rules->items;
+    readers->count = rules->count;
+    for (uint32_t i = 0; i < readers->count && err == TALLY_OK; i++) {
+        readers->slots[i].loaded = stamp_of(&readers->configs[i]);
+        err = reader_rule_load(&readers->configs[i], &readers->slots[i].rule, diag);
+    }
+    if (err == TALLY_OK)
+        *ret_readers = readers;
+    else
+        readers_close(readers);
+    return err;
+}
+
+void readers_close(struct readers *readers)
+{
+    if (readers == NULL) return;
+    for (uint32_t i = 0; i < readers->count; i++) reader_rule_release(&readers->slots[i].rule);
+    (void)pthread_mutex_destroy(&readers->lock);
+    free(readers);
+}
+
+void readers_reload(struct readers *readers, readers_tell *tell, void *context)
+{
+    for (uint32_t i = 0; i < readers->count; i++) {
+        const struct stamp stamp = stamp_of(&readers->configs[i]);
+        struct slot *slot = &readers->slots[i];
+        struct tally_diag diag = {"out of memory"};
+        struct reader_rule rule;
+
+        if (memcmp(&stamp, &slot->loaded, sizeof stamp) == 0) continue;
+        if (reader_rule_load(&readers->configs[i], &rule, &diag) != TALLY_OK) {
+            if (memcmp(&stamp, &slot->failed, sizeof stamp) != 0)
+                tell(context, i + 1, diag.text);
+            slot->failed = stamp;
+            continue;
+        }
+        pthread_mutex_lock(&readers->lock);
+        reader_rule_release(&slot->rule);
+        slot->rule = rule;
+        pthread_mutex_unlock(&readers->lock);
+        atomic_fetch_add(&readers->generation, 1);
+        slot->loaded = stamp;
+        slot->failed = (struct stamp){0};
+        tell(context, i + 1, NULL);
+    }
+}
+
+uint32_t readers_checksum(struct readers *readers)
+{
+    uint32_t sum = 0;
+
+    pthread_mutex_lock(&readers->lock);
+    for (uint32_t i = 0; i < readers->count; i++) sum += readers->slots[i].rule.checksum;
+    pthread_mutex_unlock(&readers->lock);
+    return sum == 0 ? 1 : sum;
+}
+
+/* ---- verdicts ---- */
+
+/* Returns NULL if the error only means that the rule is for other issuers. */
+static const char *reason_of(int error)
+{
+    switch (error) {
+    case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT:
+    case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY:
+    case X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE:
+    case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
+    case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
+        return NULL;
+    case X509_V_ERR_CERT_REVOKED:
+        return "is revoked";
+    case X509_V_ERR_CERT_HAS_EXPIRED:
+        return "has expired";
+    case X509_V_ERR_CERT_NOT_YET_VALID:
+        return "is not valid yet";
+    case X509_V_ERR_HOSTNAME_MISMATCH:
+        return "has no name that the node lists";
+    case X509_V_ERR_INVALID_PURPOSE:
+        return "is not for client authentication";
+    case X509_V_ERR_UNABLE_TO_GET_CRL:
+    case X509_V_ERR_CRL_HAS_EXPIRED:
+    case X509_V_ERR_CRL_NOT_YET_VALID:
+        return "cannot be checked, because the node has no current revocation list for it";
+    default:
+        return "is invalid, or its key or signature is too weak";
+    }
+}
+
+/* Under the reader's lock. */
+static void verify(struct readers *readers, struct reader *reader, uint64_t now_s)
+{
+    struct reader_verdict verdict = {READER_NONE, "has an issuer that the node does not trust"};
+
+    reader->from_s = now_s;
+    reader->until_s = now_s + REFUSED_S;
+    for (uint32_t i = 0; i < readers->count; i++) {
+        const enum reader_access access =
+            strcmp(readers->configs[i].access.text, "full") == 0 ? READER_FULL : READER_GATE;
+        uint64_t end_s = 0;
+
+        if (access <= verdict.access) continue;
+        pthread_mutex_lock(&readers->lock);
+        struct reader_rule rule = reader_rule_hold(&readers->slots[i].rule);
+        pthread_mutex_unlock(&readers->lock);
+        const int error = reader_rule_match(&rule, reader->chain, now_s, &end_s);
+
+        reader_rule_release(&rule);
+        if (error == X509_V_OK) {
+            verdict.access = access;
+            reader->until_s = end_s < now_s + ADMITTED_S ? end_s : now_s + ADMITTED_S;
+        } else if (reason_of(error) != NULL) {
+            verdict.why = reason_of(error);
+        }
+    }
+    reader->verdict = verdict;
+}
+
+struct reader_verdict readers_judge(struct readers *readers, struct reader *reader,
+                                    uint64_t now_s)
+{
+    if (reader->chain == NULL) return (struct reader_verdict){READER_NONE, "is missing"};
+    pthread_mutex_lock(&reader->lock);
+    /* Read first, so that a reload during the verification invalidates its result. */
+    const uint64_t generation = atomic_load(&readers->generation);
+
+    if (generation != reader->generation || now_s < reader->from_s || now_s >= reader->until_s)
+        verify(readers, reader, now_s);
+    reader->generation = generation;
+    const struct reader_verdict verdict = reader->verdict;
+    pthread_mutex_unlock(&reader->lock);
+    return verdict;
+}

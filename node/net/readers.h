@@ -1,0 +1,66 @@
+/* readers - Decides the access level of each connection to a client port that restricts access.
+ *
+ * The TLS handshake only proves that the client has the private key of the certificate that it
+ * presents. This module verifies the certificate against the rules that are in force at the
+ * time of each request. A reload or an expiry therefore applies to open connections too, and
+ * the client gets a refusal with a reason instead of a failed handshake.
+ *
+ * All functions except those that open, close and reload are thread-safe. */
+#ifndef NET_READERS_H
+#define NET_READERS_H
+
+#include <openssl/x509.h>
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdbool.h>
+#include <stdint.h>
+#include <tally/err.h>
+
+#include "config/config.h"
+
+/* Each level includes the lower ones. */
+enum reader_access { READER_NONE, READER_GATE, READER_FULL };
+
+struct reader_verdict {
+    enum reader_access access;
+    const char *why; /* with READER_NONE: static text that continues "the certificate ..." */
+};
+
+/* The client of one connection. */
+struct reader {
+    STACK_OF(X509) * chain; /* as presented; NULL: no certificate */
+    char name[80];          /* from the certificate, in characters that are safe in a log */
+    char address[64];
+    atomic_uint served, refused; /* bit sets of request kinds, for the owner's log */
+
+    pthread_mutex_t lock; /* guards the cached verdict below */
+    struct reader_verdict verdict;
+    uint64_t generation, from_s, until_s;
+};
+
+/* Takes ownership of `chain`, even on failure. Returns NULL if out of memory. */
+struct reader *reader_open(STACK_OF(X509) * chain, const char *address);
+void reader_close(struct reader *reader); /* NULL is accepted */
+
+struct readers;
+
+/* Load a list of struct node_config_reader, which must outlive the result. Errors: TALLY_E_IO
+ * (`diag` names an unusable file), TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err readers_open(const struct config_maps *rules,
+                                            struct readers **ret_readers,
+                                            struct tally_diag *diag);
+void readers_close(struct readers *readers); /* NULL is accepted */
+
+/* Load each rule again whose files have changed. A rule whose files are unusable stays as it
+ * was, and the next call tries again. `tell` is called once for each change, with the rule's
+ * number (from 1) and with the error or NULL. One thread at a time may reload. */
+typedef void readers_tell(void *context, uint32_t rule, const char *error);
+void readers_reload(struct readers *readers, readers_tell *tell, void *context);
+
+/* Return the highest level that a rule gives the reader at `now_s` (seconds since 1970). */
+struct reader_verdict readers_judge(struct readers *readers, struct reader *reader,
+                                    uint64_t now_s);
+/* Return a checksum of the rules in force, which ignores their order and is never 0. */
+uint32_t readers_checksum(struct readers *readers);
+
+#endif

@@ -1,0 +1,186 @@
+#include "run/serve/access.h"
+
+#include <stdlib.h>
+
+#include "base/os/clock.h"
+#include "base/text/text.h"
+#include "client/rpc_kind.h"
+#include "run/run_internal.h"
+#include "run/serve/member_keys.h"
+#include "wire/timer.h"
+#include "wire/tls/config.h"
+
+enum { RELOAD_MS = 1000, KINDS = 32, KINDS_SIZE = 256 };
+
+struct access {
+    struct run *run;
+    struct readers *readers;
+    struct timer *reloading;
+    struct member_keys members;
+    pthread_mutex_t lock; /* guards `limit` */
+    struct log_limit limit;
+};
+
+enum reader_access access_needed(enum rpc_kind kind)
+{
+    return kind == RPC_CHECK || kind == RPC_STATUS || kind == RPC_CONFIGS ? READER_GATE
+                                                                          : READER_FULL;
+}
+
+/* ---- the log ---- */
+
+static const char *kind_names(unsigned kinds, char ret_text[KINDS_SIZE])
+{
+    struct text text = text_begin(ret_text, KINDS_SIZE);
+
+    for (unsigned kind = 0; kind < KINDS; kind++)
+        if ((kinds >> kind & 1) != 0)
+            text_put(&text, "%s%s", text.at == 0 ? "" : ",", rpc_kind_name(kind));
+    return kinds == 0 ? "-" : ret_text;
+}
+
+static bool may_log(struct access *access, enum run_log_level level, const char *event)
+{
+    uint64_t left_out = 0;
+
+    pthread_mutex_lock(&access->lock);
+    const bool pass = log_limit_pass(&access->limit, event, clock_monotonic_ms(), &left_out);
+    pthread_mutex_unlock(&access->lock);
+    if (left_out > 0)
+        run_log(access->run, level, event, "left_out=%llu", (unsigned long long)left_out);
+    return pass;
+}
+
+void access_left(struct access *access, const struct reader *reader)
+{
+    char served[KINDS_SIZE], refused[KINDS_SIZE];
+
+    if (access == NULL || reader->served == 0 || !may_log(access, RUN_LOG_INFO, "reader_left"))
+        return;
+    run_log(access->run, RUN_LOG_INFO, "reader_left",
+            "reader=%s from=\"%s\" served=%s refused=%s", reader->name, reader->address,
+            kind_names(reader->served, served), kind_names(reader->refused, refused));
+}
+
+/* ---- opening, reloading and closing ---- */
+
+static void tell_reload(void *context, uint32_t rule, const char *error)
+{
+    const struct access *access = context;
+
+    if (error == NULL)
+        run_log(access->run, RUN_LOG_INFO, "readers_reloaded", "rule=%u", (unsigned)rule);
+    else
+        run_log(access->run, RUN_LOG_ERROR, "readers_not_reloaded",
+                "rule=%u why=\"%s; the previous files stay in force\"", (unsigned)rule, error);
+}
+
+static void reload(void *context)
+{
+    struct access *access = context;
+
+    readers_reload(access->readers, tell_reload, access);
+    timer_set(access->reloading, RELOAD_MS);
+}
+
+enum tally_err access_open(struct run *run, struct access **ret_access, struct tally_diag *diag)
+{
+    *ret_access = NULL;
+    if (run->config->readers.count == 0) return TALLY_OK;
+    struct access *access = calloc(1, sizeof *access);
+
+    if (access == NULL) return TALLY_E_NO_MEMORY;
+    access->run = run;
+    (void)pthread_mutex_init(&access->lock, NULL);
+    member_keys_init(&access->members);
+    access->reloading = timer_open(reload, access);
+    const enum tally_err err =
+        access->reloading == NULL ? TALLY_E_NO_MEMORY
+                                  : readers_open(&run->config->readers, &access->readers, diag);
+
+    if (err != TALLY_OK) {
+        access_close(access);
+        return err;
+    }
+    timer_set(access->reloading, RELOAD_MS);
+    *ret_access = access;
+    return TALLY_OK;
+}
+
+void access_close(struct access *access)
+{
+    if (access == NULL) return;
+    timer_close(access->reloading);
+    readers_close(access->readers);
+    member_keys_free(&access->members);
+    (void)pthread_mutex_destroy(&access->lock);
+    free(access);
+}
+
+uint32_t access_checksum(struct access *access)
+{
+    return access == NULL ? 0 : readers_checksum(access->readers);
+}
+
+/* ---- requests ---- */
+
+static bool is_member(struct access *access, const struct reader *reader)
+{
+    uint8_t key[TLS_PUBLIC_BYTES];
+
+    return reader->chain != NULL &&
+           tls_public_bytes(X509_get0_pubkey(sk_X509_value(reader->chain, 0)), key) &&
+           member_keys_has(&access->members, access->run->store, key);
+}
+
+/* Add a kind to a set. Returns true if it is new there. */
+static bool is_first(atomic_uint *kinds, enum rpc_kind kind)
+{
+    const unsigned bit = 1U << ((unsigned)kind % KINDS);
+
+    return (atomic_fetch_or(kinds, bit) & bit) == 0;
+}
+
+static void explain(const struct reader *reader, struct reader_verdict verdict,
+                    enum rpc_kind kind, struct tally_diag *diag)
+{
+    if (reader->chain == NULL)
+        tally_diag_set(diag, "access refused: this ledger requires a reader certificate; get "
+                             "one from its operator and set TALLY_CERT to the file");
+    else if (verdict.access == READER_NONE)
+        tally_diag_set(diag,
+                       "access refused: the certificate of '%.40s' %s; set TALLY_CERT to a "
+                       "valid reader certificate",
+                       reader->name, verdict.why);
+    else
+        tally_diag_set(diag,
+                       "access refused: the certificate of '%.40s' has the access level "
+                       "'gate', which does not permit the request '%s'; set TALLY_CERT to a "
+                       "certificate with the level 'full'",
+                       reader->name, rpc_kind_name(kind));
+}
+
+enum tally_err access_check(struct access *access, const struct client_request *client,
+                            enum rpc_kind kind, struct tally_diag *diag)
+{
+    if (access == NULL || client_request_injected(client)) return TALLY_OK;
+    struct reader *reader = client_request_reader(client);
+    const struct reader_verdict verdict =
+        readers_judge(access->readers, reader, clock_wall_ms() / 1000);
+
+    if (verdict.access >= access_needed(kind) ||
+        (kind == RPC_CONFIGS && is_member(access, reader))) {
+        if (is_first(&reader->served, kind) && may_log(access, RUN_LOG_INFO, "reader_served"))
+            run_log(access->run, RUN_LOG_INFO, "reader_served",
+                    "reader=%s from=\"%s\" request=%s", reader->name, reader->address,
+                    rpc_kind_name(kind));
+        return TALLY_OK;
+    }
+    if (is_first(&reader->refused, kind) && may_log(access, RUN_LOG_WARNING, "reader_refused"))
+        run_log(access->run, RUN_LOG_WARNING, "reader_refused",
+                "reader=%s from=\"%s\" request=%s why=\"the certificate %s\"", reader->name,
+                reader->address, rpc_kind_name(kind),
+                verdict.access == READER_NONE ? verdict.why : "has the access level gate");
+    explain(reader, verdict, kind, diag);
+    return TALLY_E_ACCESS;
+}

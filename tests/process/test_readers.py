@@ -1,0 +1,243 @@
+#!/usr/bin/env python3
+"""Goal: a node with `readers` serves nothing without a certificate, and only check, status and
+configs to a gate. Method: a ledger is set up as docs/operations/read-access.md shows. A TLS client
+that keeps its connection open sends every kind of request in rpc.proto while certificates are
+revoked, expire, or belong to other authorities."""
+
+import json
+import re
+import socket
+import ssl
+import struct
+from pathlib import Path
+
+from machines import Machines, commands
+from support import SOURCE, check, until
+
+ACCESS = 32
+GATE_KINDS = {"check", "status", "configs"}
+CHECK = "tally check --environment=production adapter"
+BOTH = "--key=alice --with=bob"
+
+
+def field(number, value):
+    """Encode a protobuf field."""
+
+    def varint(n):
+        return bytes([n]) if n < 128 else bytes([n & 127 | 128]) + varint(n >> 7)
+
+    if isinstance(value, int):
+        return varint(number << 3) + varint(value)
+    return varint(number << 3 | 2) + varint(len(value)) + value
+
+
+PROTO = Path(SOURCE, "proto/rpc.proto").read_text(encoding="utf-8")
+ONEOF = PROTO.partition("message Request {")[2].partition("}")[0]
+KINDS = {name: int(number) for name, number in re.findall(r"Request (\w+) = (\d+);", ONEOF)}
+# The kinds that are not listed here have a valid empty body.
+BODIES = {
+    "append": field(1, b"x") + field(2, 1) + field(3, 1000),
+    "get": field(1, 0),
+    "log": field(5, 1),
+    "key": field(1, bytes(32)),
+    "subject": field(1, b"model/scorer"),
+    "transfer": field(2, 1) + field(3, bytes(32)) + field(4, bytes(64)),
+    "check": field(1, bytes(32)) + field(2, b"production"),
+    "ask": field(1, b"x"),
+    "configs": field(1, 1),
+}
+
+
+class Connection:
+    def __init__(self, machines, certificate, node=1, version=ssl.TLSVersion.TLSv1_3):
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+        context.maximum_version = version
+        if certificate:
+            context.load_cert_chain(machines.path("n1", certificate))
+        address = (f"{machines.net}.{node}", 7500)
+        self.tls = context.wrap_socket(socket.create_connection(address, timeout=30))
+        self.file = self.tls.makefile("rb")
+        self.tls.sendall(b"\0SP\0\0\x30\0\0")
+        self.file.read(8)
+
+    def send(self, request):
+        self.tls.sendall(struct.pack(">QI", len(request) + 4, 1 << 31) + request)
+
+    def receive(self):
+        """Return the message of a refusal, which must hold nothing else, or else None."""
+        response = self.file.read(struct.unpack(">Q", self.file.read(8))[0])[4:]
+        if not response.startswith(field(1, ACCESS)):
+            return None
+        message = response[response.index(b"access refused") :]
+        check(response == field(1, ACCESS) + field(2, message), f"it says more: {response}")
+        check(b"TALLY_CERT" in message, f"no remedy: {message}")
+        return message.decode()
+
+    def refusal(self, kind, fresh=False):
+        self.send((field(9, 1) if fresh else b"") + field(KINDS[kind], BODIES.get(kind, b"")))
+        return self.receive()
+
+    def served(self):
+        return {kind for kind in KINDS if self.refusal(kind) is None}
+
+
+def refused(machines, command, text):
+    done = machines.ask("n1", command)
+    good = done.returncode == ACCESS and text in done.stderr and "TALLY_CERT" in done.stderr
+    check(good, f"{command}: exit {done.returncode}\n{done.stderr}")
+
+
+def log(machines, node="n1"):
+    return Path(machines.path(node, "log")).read_text(encoding="utf-8")
+
+
+def set_up(machines):
+    for name, command in commands("docs/operations/read-access.md", "Create a restricted ledger"):
+        roles = "admin+author+approver+deployer+evaluator --policy=small"
+        people = f"--people=alice:{roles.split()[0]},bob:{roles}"
+        machines.type(name, re.sub(r"--people=\S+", people, command))
+    low = "--key=alice --owner=alice --risk-tier=low"
+    for command in (
+        f"{SOURCE}/cluster/sample-adapter adapter && mkdir base && echo weights >base/weights",
+        f"tally environment register --environment=production --kind=production {BOTH}",
+        "tally base register --key=alice --base=tinyllama-1.1b base",
+        f"tally model create --model=scorer {low}",
+        "tally register --key=alice --model=scorer --version=1 --base=tinyllama-1.1b adapter",
+        "tally request --key=alice --version=scorer/1 --environment=production",
+        "tally approve --key=bob --version=scorer/1",
+        "tally promote --key=alice --version=scorer/1 --environment=production",
+        "tally endpoint register --key=alice --endpoint=api --kind=online --environment=production",
+    ):
+        machines.type("n1", command)
+
+
+def every_kind(machines, node):
+    gate, nobody = Connection(machines, "serving.pem", node), Connection(machines, None, node)
+    check(len(KINDS) >= 14, f"rpc.proto has only {KINDS}")
+    for kind in KINDS:
+        for fresh in (False, True) if kind not in ("append", "transfer") else (False,):
+            why = gate.refusal(kind, fresh)
+            check(why is None if kind in GATE_KINDS else f"'{kind}'" in why, f"{kind}: {why}")
+            check(nobody.refusal(kind, fresh), f"{kind} is served without a certificate")
+    # A future kind, no kind, garbage, and a permitted kind that a forbidden one overrides.
+    hidden = field(KINDS["status"], b"") + field(KINDS["log"], BODIES["log"])
+    for request in (field(31, b""), b"", b"\xff", hidden):
+        for connection in (gate, nobody):
+            connection.send(request)
+            check(connection.receive(), f"{request} is not refused")
+    check(Connection(machines, "alice.pem", node).served() == set(KINDS), "full is refused")
+
+
+def commands_of_a_gate(machines):
+    for command in (
+        CHECK,
+        f"{CHECK} --out=status && tally verify --environment=production --max-age=5m status adapter",
+        f"{CHECK} --cache=cache --max-age=1h",
+        "tally check --endpoint=api --base=base adapter",
+        "tally cluster status",
+    ):
+        machines.type("n1", f"export TALLY_CERT=serving.pem; {command}")
+    for command in (
+        "log",
+        "get --index=0",
+        "prove --index=0 --out=proof",
+        "audit",
+        "trust update",
+        "status",
+        "model create --model=other --key=alice --owner=alice --risk-tier=low",
+    ):
+        refused(machines, f"tally {command} --cert=serving.pem", "access level 'gate'")
+    for command in (CHECK, f"{CHECK} --cache=cache --max-age=1h", "tally cluster status"):
+        refused(machines, f"TALLY_CERT= {command}", "requires a reader certificate")
+
+
+def revocation(machines):
+    for version in (ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3):
+        one = Connection(machines, "serving.pem", version=version)
+        check(one.served() == GATE_KINDS, f"{version} differs")
+        session = one.tls.session
+        check(not session or not (session.has_ticket or session.id), "a session can be resumed")
+    machines.type("n1", "tally reader issue brief --access=full --valid=3s")
+    brief, bob, waiting = (Connection(machines, f"{n}.pem") for n in ("brief", "bob", "bob"))
+    check(brief.refusal("log") is None and bob.refusal("log") is None, "refused too early")
+    models = field(3, b"model/later") + field(5, 1) + field(6, 30000)
+    waiting.send(field(KINDS["log"], field(1, records(machines)) + models))
+    machines.type("n1", "tally reader revoke bob && cp readers/readers.crl .")
+    check("is revoked" in until(lambda: bob.refusal("log"), "bob is refused"), "another reason")
+    machines.type("n1", "tally model create --model=later --key=alice --owner=alice --risk-tier=low")
+    check(waiting.receive(), "a waiting request outlived its certificate")
+
+    # Unusable files leave the previous rules in force.
+    machines.type("n1", "head -c 200 readers/readers.crl >readers.crl && rm readers.ca")
+    until(lambda: "readers_not_reloaded" in log(machines), "the failure is logged")
+    for certificate, kinds in (("bob.pem", set()), (None, set()), ("serving.pem", GATE_KINDS)):
+        check(Connection(machines, certificate).served() == kinds, f"{certificate} changed")
+    machines.type("n1", "cp readers/readers.c* .")
+    check("has expired" in until(lambda: brief.refusal("log"), "brief expires"), "another reason")
+    listed = json.loads(machines.type("n1", "tally reader list --json"))["certificates"]
+    states = {one["name"]: one["state"] for one in listed}
+    expected = {"alice": "valid", "bob": "revoked", "serving": "valid", "brief": "expired"}
+    check(states == expected, f"the list has {states}")
+
+    machines.type("n1", "tally reader init --authority=other")
+    machines.type("n1", "tally reader issue alice --access=full --authority=other --out=other.pem")
+    refused(machines, "tally log --cert=other.pem", "does not trust")
+
+
+def status(machines):
+    urls = ",".join(f"tls+tcp://10.0.{n}.1:7500" for n in range(len(machines.nodes)))
+    return json.loads(machines.ask("n1", f"tally cluster status --json --cluster={urls}").stdout or "{}")
+
+
+def records(machines):
+    return status(machines)["nodes"][0]["records"]
+
+
+def second_node(machines):
+    """It joins while it is still open, and is then restricted like a node of a running cluster."""
+    machines.type("n2", "tallyd setup --name=n2 --address=10.0.1.1 && cp ../n1/ledger.genesis .")
+    machines.type("n1", f"tally cluster add {BOTH} LINE2")
+    machines.type("n2", "tallyd run --config=n2.yaml --member=2")
+    until(lambda: status(machines).get("reading") == "partly_open", "the open node is reported")
+    check(Connection(machines, None, 2).served() == set(KINDS), "an open node refuses")
+
+    machines.end("n2")
+    machines.type("n2", "cp ../n1/readers.c* . && grep -A2 ^readers: ../n1/n1.yaml >>n2.yaml")
+    machines.type("n2", "tallyd run --config=n2.yaml")
+    until(lambda: status(machines).get("reading") == "restricted", "both nodes are restricted")
+    every_kind(machines, 2)
+    machines.type("n1", "tally reader revoke serving && cp readers/readers.crl .")
+    until(lambda: status(machines).get("reading") == "differs", "the old list is reported")
+    until(lambda: machines.ask("n1", f"{CHECK} --cert=serving.pem").returncode, "a refusal")
+    refused(machines, f"{CHECK} --cert=serving.pem --cache=cache --max-age=1h", "is revoked")
+
+
+def former_member(machines):
+    """A node that has lost contact asks for the membership changes, with its own TLS key."""
+    machines.type("n1", f"tally cluster remove n2 {BOTH}")
+    machines.end("n2")
+    machines.end("n1")
+    machines.type("n1", ": >log")
+    for name in ("n1", "n2"):
+        machines.type(name, f"tallyd run --config={name}.yaml")
+    asked = until(lambda: re.search(r"(\w+) reader=n2 .* request=configs", log(machines)), "n2 asks")
+    check(asked[1] == "reader_served", f"the former member is refused: {asked[0]}")
+    options = "-x509 -newkey ed25519 -nodes -subj /CN=n2 -keyout key -out cert"
+    machines.type("n1", f"openssl req {options} && cat key cert >stranger.pem")
+    check(not Connection(machines, "stranger.pem").served(), "a member's name is enough")
+
+
+def main():
+    with Machines() as machines:
+        set_up(machines)
+        every_kind(machines, 1)
+        commands_of_a_gate(machines)
+        left = r"reader_(served|left) reader=serving from=.* (request|served)=\S*check"
+        check(re.search(left, log(machines)), "the log does not name the reader")
+        revocation(machines)
+        second_node(machines)
+        former_member(machines)
+
+
+main()
