@@ -31,6 +31,7 @@ CONFIGURATION = """
 [parameters]
 "query.wait" = 0
 """
+OPTIONS = ("--documents=documents", "--upload-quota=64", "--key=alice", "--state=sidecar")
 HISTORY = (
     "register --key=alice --model=scorer --version=1 --base=base/tiny-llama adapter",
     "request --key=alice --version=scorer/1 --environment=production --reason=ready",
@@ -52,7 +53,7 @@ def main() -> int:
             good("tally", *line.split())
         Path("schemathesis.toml").write_text(CONFIGURATION, encoding="utf-8")
         header = f"--header=Authorization: Bearer {token('schemathesis', 'full')}"
-        with serve("--tokens=tokens", "--documents=documents", "--upload-quota=64") as address:
+        with serve("--tokens=tokens", *OPTIONS) as address:
             words = [program, "run", f"http://{address}/v1/openapi.json", header]
             words += [f"--checks={','.join(CHECKS)}", "--max-redirects=0", *sys.argv[1:]]
             return subprocess.run(words, env={**os.environ, "NO_PROXY": "*"}, check=False).returncode

@@ -40,8 +40,8 @@ struct api {
 /* Opens an API for the options --cluster, --ca and --trust. The caller may then set the public
  * members. The process stops if memory runs out. */
 struct api *api_open(struct cli *cli, uint32_t timeout_ms);
-/* Checks those options now, and not at the first request. No node is contacted. Errors, reported
- * through cli_fail: those of cluster_open() and disk_read_trust(). */
+/* Checks those options now, and not at the first request. No node is contacted. Errors,
+ * reported through cli_fail: those of cluster_open() and disk_read_trust(). */
 TALLY_NODISCARD enum tally_err api_check(struct api *api);
 /* Frees an API that has served no request. NULL is accepted. */
 void api_close(struct api *api);
