@@ -33,12 +33,6 @@ static const char *path_of(const struct documents *store, const struct document_
     return to;
 }
 
-const char *documents_path(const struct documents *store, const struct document_id *id,
-                           char to[DISK_PATH_MAX])
-{
-    return path_of(store, id, "", to);
-}
-
 const char *documents_configured(const char *folder)
 {
     if (folder == NULL) folder = getenv(DOCUMENTS_VARIABLE);

@@ -54,9 +54,6 @@ TALLY_NODISCARD enum tally_err documents_find(const struct documents *store,
                                               const struct tally_hash *hash,
                                               struct document *ret_document,
                                               struct tally_diag *diag);
-/* Returns `to`, set to the path of the file that holds the content. */
-const char *documents_path(const struct documents *store, const struct document_id *id,
-                           char to[DISK_PATH_MAX]);
 /* Returns whether the content or the salt exists, without verifying it. The result is also true
  * if the folder cannot be searched. */
 bool documents_has(const struct documents *store, const struct document_id *id);
