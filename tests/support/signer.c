@@ -163,7 +163,8 @@ static const char *format(const char *pattern, ...)
 }
 
 /* The encoding is written out here once more: it shares no code with the one under test. */
-struct bytes signer_sign(EVP_PKEY *key, const char *hash, const char *type, const char *payload)
+struct bytes signer_sign_payload(EVP_PKEY *key, const char *hash, const char *type,
+                                 const char *payload)
 {
     return signer_sign_text(key, hash,
                             format("DSSEv1 %u %s %u %s", (unsigned)strlen(type), type,

@@ -44,8 +44,8 @@ X509 *signer_certificate(const struct signer_certificate *what);
 /* A signature of the text; `hash` is "SHA256"..., or NULL for Ed25519. */
 struct bytes signer_sign_text(EVP_PKEY *key, const char *hash, const char *text);
 /* The same of the pre-authentication encoding. */
-struct bytes signer_sign(EVP_PKEY *key, const char *hash, const char *type,
-                         const char *payload);
+struct bytes signer_sign_payload(EVP_PKEY *key, const char *hash, const char *type,
+                                 const char *payload);
 /* {"payload": ..., "payloadType": ..., "signatures": [...]}. */
 const char *signer_envelope(const char *type, const char *payload,
                             const struct bytes *signatures, uint32_t count);

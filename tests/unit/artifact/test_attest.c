@@ -84,7 +84,8 @@ START_TEST(hash_of_the_curve)
     begin();
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         EVP_PKEY *key = signer_key(rows[i].kind);
-        const struct bytes sig = signer_sign(key, rows[i].hash, SIGNER_TYPE, statement());
+        const struct bytes sig =
+            signer_sign_payload(key, rows[i].hash, SIGNER_TYPE, statement());
         const char *text = signer_envelope(SIGNER_TYPE, statement(), &sig, 1);
         struct dsse_result result = {0};
 
@@ -106,9 +107,10 @@ START_TEST(what_is_signed)
     begin();
     EVP_PKEY *key = signer_key("P-256"), *other = signer_key("P-256");
     const char *payload = statement(), *changed = signer_statement("https://x.org", "f", zeros);
-    const struct bytes good = signer_sign(key, "SHA256", SIGNER_TYPE, payload);
-    const struct bytes typed = signer_sign(key, "SHA256", "text/plain", payload);
-    const struct bytes both[] = {signer_sign(other, "SHA256", SIGNER_TYPE, payload), good};
+    const struct bytes good = signer_sign_payload(key, "SHA256", SIGNER_TYPE, payload);
+    const struct bytes typed = signer_sign_payload(key, "SHA256", "text/plain", payload);
+    const struct bytes both[] = {signer_sign_payload(other, "SHA256", SIGNER_TYPE, payload),
+                                 good};
     const struct bytes pem = signer_public(key);
 
     ck_assert_int_eq(with_key(signer_envelope(SIGNER_TYPE, payload, &good, 1), pem, &result),
@@ -206,7 +208,7 @@ static X509 *make_chain(int64_t from_s, int64_t to_s, const char *use, X509 **re
 
 static const char *bundle(EVP_PKEY *key, uint32_t count)
 {
-    const struct bytes sig = signer_sign(key, "SHA256", SIGNER_TYPE, statement());
+    const struct bytes sig = signer_sign_payload(key, "SHA256", SIGNER_TYPE, statement());
 
     return signer_bundle(signer_envelope(SIGNER_TYPE, statement(), &sig, 1), chain, count);
 }
@@ -269,7 +271,7 @@ START_TEST(certificate_beside_a_signature)
 
     begin();
     X509 *root = make_chain(from, to, "codeSigning", &middle);
-    const struct bytes sig = signer_sign(leaf_key, "SHA256", SIGNER_TYPE, statement());
+    const struct bytes sig = signer_sign_payload(leaf_key, "SHA256", SIGNER_TYPE, statement());
     const char *envelope = signer_envelope(SIGNER_TYPE, statement(), &sig, 1);
     const struct bytes leaf_pem = signer_pem(chain[0]);
     const char *text = with_certificate(envelope, (const char *)leaf_pem.data);
@@ -301,7 +303,7 @@ START_TEST(old_cosign_bundle)
 
     begin();
     (void)make_chain(from, to, "codeSigning", &middle);
-    const struct bytes sig = signer_sign(leaf_key, "SHA256", SIGNER_TYPE, statement());
+    const struct bytes sig = signer_sign_payload(leaf_key, "SHA256", SIGNER_TYPE, statement());
     const char *text = signer_cosign_bundle(signer_envelope(SIGNER_TYPE, statement(), &sig, 1),
                                             signer_pem(chain[0]));
     ck_assert_msg(with_root(text, middle, SIGNER_NOW_S, &result) == TALLY_OK, "%s", diag.text);
@@ -422,7 +424,7 @@ START_TEST(url_safe_alphabet)
     begin();
     EVP_PKEY *key = signer_key("P-256");
     do { /* until the signature has a digit that differs */
-        const struct bytes sig = signer_sign(key, "SHA256", SIGNER_TYPE, statement());
+        const struct bytes sig = signer_sign_payload(key, "SHA256", SIGNER_TYPE, statement());
         const char *made = signer_envelope(SIGNER_TYPE, statement(), &sig, 1);
 
         text = strstr(made, "\"sig\"") + 7;

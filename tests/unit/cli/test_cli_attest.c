@@ -59,7 +59,7 @@ static void end(void)
 /* The document "doc", signed by `key`, whose public half is in "key.pem". */
 static void write_signed(EVP_PKEY *key, const char *hash, const char *payload)
 {
-    const struct bytes sig = signer_sign(key, hash, SIGNER_TYPE, payload);
+    const struct bytes sig = signer_sign_payload(key, hash, SIGNER_TYPE, payload);
     const char *envelope = signer_envelope(SIGNER_TYPE, payload, &sig, 1);
 
     cli_run_write_text("doc", signer_bundle(envelope, NULL, 0));
@@ -176,7 +176,7 @@ START_TEST(root_and_time)
     X509 *leaf = signer_certificate(&(struct signer_certificate){
         "leaf", leaf_key, root, root_key, 1000000, 1000600, false, "codeSigning"});
     const char *payload = signer_statement("https://slsa.dev/provenance/v1", "f", file_hex);
-    const struct bytes sig = signer_sign(leaf_key, "SHA256", SIGNER_TYPE, payload);
+    const struct bytes sig = signer_sign_payload(leaf_key, "SHA256", SIGNER_TYPE, payload);
     const struct bytes der = signer_certificate_der(leaf);
     cli_run_write_text("doc",
                        signer_bundle(signer_envelope(SIGNER_TYPE, payload, &sig, 1), &der, 1));
@@ -287,7 +287,7 @@ START_TEST(lines)
     begin();
     EVP_PKEY *key = signer_key("P-256");
     const char *payload = signer_statement("https://slsa.dev/provenance/v1", "f", file_hex);
-    const struct bytes sig = signer_sign(key, "SHA256", SIGNER_TYPE, payload);
+    const struct bytes sig = signer_sign_payload(key, "SHA256", SIGNER_TYPE, payload);
     const char *line = signer_envelope(SIGNER_TYPE, payload, &sig, 1);
     for (const char *at = (const char *)signer_public(key).data; *at != '\0'; at++) {
         if (*at == '\n') pem[size++] = '\r';
