@@ -227,7 +227,7 @@ endforeach()
 # They run what ships; where bytes of strangers come in, and where commands are tried, the sanitized build.
 # tallyd_faults is tallyd whose disk and clock obey the test.
 # Two stories have nodes of the thread-sanitized build, which are ten times as slow and still have to elect a leader.
-set(sanitized test_bad_input test_console test_console_https test_disk_fault test_halt test_hostile test_library test_recorder test_root test_stop test_story
+set(sanitized test_bad_input test_console test_console_https test_disk_fault test_halt test_hostile test_http test_library test_recorder test_root test_stop test_story
   test_workflow)
 set(threaded_nodes test_damage_running test_members)
 # Where nodes are what is tested, commands come from the release: a sanitized one takes ten times as long to start.
@@ -287,6 +287,9 @@ target_link_libraries(network_faults PRIVATE tally_flags)
 # impostor: a member's name and, or not, its key, for process/hostile.
 tally_program(impostor ${CMAKE_CURRENT_SOURCE_DIR}/support/program/impostor.c)
 target_link_libraries(impostor PRIVATE PkgConfig::SODIUM)
+
+# http_peer: the HTTP server and client without a ledger, for process/test_http.
+tally_program(http_peer ${CMAKE_CURRENT_SOURCE_DIR}/support/program/http_peer.c)
 
 # steady: clients that stay, for process/chaos.
 tally_program(steady ${CMAKE_CURRENT_SOURCE_DIR}/support/program/steady.c)

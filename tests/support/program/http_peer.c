@@ -1,0 +1,116 @@
+/* http_peer - Exposes tools/tally/http to tests/process/test_http.py.
+ *
+ *     http_peer serve ADDRESS DEADLINE_MS [CERTIFICATE KEY CLIENT_CA]
+ *     http_peer call URL TIMEOUT_MS [CA]
+ */
+#include <fcntl.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "base/text/text.h"
+#include "http/client.h"
+#include "http/server.h"
+
+enum { BODY_MAX = 8 * 1024 * 1024, CONNECTIONS = 48, REPLY_MAX = 1000 };
+
+static struct http_server *server;
+static atomic_bool woken;
+static atomic_uint parks;
+
+static struct http_response describe(const struct http_request *request)
+{
+    char buffer[2 * HTTP_URL_SIZE];
+    struct text text = text_begin(buffer, sizeof buffer);
+    unsigned sum = 0;
+
+    for (size_t i = 0; i < request->body.size; i += 4096) sum += request->body.data[i];
+    text_put(&text, "%s %s size=%zu sum=%u", request->method, request->path, request->body.size,
+             sum);
+    for (size_t i = 0; i < request->query.count; i++)
+        text_put(&text, " [%s=%s]", request->query.items[i].name,
+                 request->query.items[i].value);
+    for (size_t i = 0; i < request->names_count; i++)
+        text_put(&text, " <%s>", request->names[i]);
+    return http_response_text(200, buffer);
+}
+
+static struct http_response handle(void *context, const struct http_request *request)
+{
+    const char *file = http_query(request, "file"), *wait = http_query(request, "wait");
+    struct stat status;
+    char count[16];
+
+    (void)context;
+    if (file != NULL && stat(file, &status) == 0)
+        return http_response_file("text/plain", open(file, O_RDONLY | O_CLOEXEC),
+                                  (size_t)status.st_size);
+    if (wait != NULL && (woken || request->expired))
+        return http_response_text(200, woken ? "woken" : "expired");
+    if (wait != NULL) {
+        parks++;
+        return http_park((uint32_t)strtoul(wait, NULL, 10));
+    }
+    if (strcmp(request->path, "/parks") == 0) {
+        (void)snprintf(count, sizeof count, "%u", parks);
+        return http_response_text(200, count);
+    }
+    if (strcmp(request->path, "/wake") == 0) {
+        woken = true;
+        http_server_wake(server);
+    }
+    return describe(request);
+}
+
+static enum tally_err serve(int count, char **words, uint32_t ms, struct tally_diag *diag)
+{
+    const struct http_server_options options = {
+        .address = words[2],
+        .certificate = count == 7 ? words[4] : NULL,
+        .key = count == 7 ? words[5] : NULL,
+        .client_ca = count == 7 ? words[6] : NULL,
+        .body_max = BODY_MAX,
+        .workers = 2,
+        .connections = CONNECTIONS,
+        .request_ms = ms,
+        .response_ms = ms,
+        .handle = handle,
+    };
+    const enum tally_err err = http_server_open(&options, &server, diag);
+
+    if (err != TALLY_OK) return err;
+    (void)puts(http_server_url(server));
+    (void)fflush(stdout);
+    return http_server_run(server, diag);
+}
+
+static enum tally_err call(int count, char **words, uint32_t ms, struct tally_diag *diag)
+{
+    const struct http_call request = {.method = "POST",
+                                      .url = words[2],
+                                      .body = bytes_of("hello", strlen("hello")),
+                                      .ca_file = count == 5 ? words[4] : NULL,
+                                      .timeout_ms = ms,
+                                      .body_max = REPLY_MAX};
+    struct http_reply reply;
+    const enum tally_err err = http_call(&request, &reply, diag);
+
+    if (err != TALLY_OK) return err;
+    (void)printf("%u %u %s", reply.status, reply.retry_after_s, reply.body);
+    free(reply.body);
+    return TALLY_OK;
+}
+
+int main(int count, char **words)
+{
+    struct tally_diag diag = {""};
+
+    if (count < 4) return TALLY_E_INVALID;
+    const uint32_t ms = (uint32_t)strtoul(words[3], NULL, 10);
+    const enum tally_err err =
+        (strcmp(words[1], "serve") == 0 ? serve : call)(count, words, ms, &diag);
+    (void)fputs(diag.text, stdout);
+    return (int)err;
+}
