@@ -15,7 +15,7 @@ from typing import NamedTuple
 
 from runner.browser import Browser
 from runner.console import console
-from support import Cluster, check, good, until
+from support import Cluster, check, good, run, until
 
 NAME = "console.example"
 PLACES = 128  # HTTP_CONNECTIONS
@@ -177,6 +177,52 @@ def page(site: Site, cluster: Cluster) -> None:
         check(not browser.complaints, "the browser complains: %s" % browser.complaints)
 
 
+def behind_proxy(site: Site, cluster: Cluster) -> None:
+    """The test sends what a tunnel or a proxy would; tests/peers/console_proxy.py runs real ones."""
+    address, public, secret = site.host + ":7700", "https://acme.example/tally/", "0123456789abcdef"
+
+    def ask(path: str, **headers: str) -> Answer:
+        with contextlib.closing(http.client.HTTPConnection(address, timeout=60)) as connection:
+            connection.request("GET", path, headers={name.replace("_", "-"): value for name, value in headers.items()})
+            answer = connection.getresponse()
+            return Answer(answer.status, answer.headers, answer.read().decode())
+
+    with open(cluster.path("console.log"), "a+", encoding="utf-8") as log:
+        with console(address, public, "--public-url=https://ACME.example:443/tally", log=log):
+            for host in "localhost:8800", "127.0.0.1:8800", "[::1]:8800", "acme.example":
+                for path in "/api/ledger", "/tally/api/ledger":
+                    check(ask(path, Host=host, X_Forwarded_User="mallory").status == 200, host + path)
+            for host in "other.example", "localhost.other.example", "127.0.0.1.other.example", "acme.example.other.example", "":
+                check(ask("/api/ledger", Host=host).status == 403, "'%s' can be rebound to the console" % host)
+            for host, origin, status in [("localhost:8800", "http://localhost:8800", 200), ("localhost:8800", "http://localhost:8801", 403),
+                                         (address, "https://acme.example", 200), ("acme.example", "http://acme.example", 403),
+                                         ("acme.example", "https://acme.example:8443", 403), ("acme.example", "null", 403)]:
+                check(ask("/tally/api/ledger", Host=host, Origin=origin).status == status, "%s from %s" % (host, origin))
+            check(ask("/tally").headers["Location"] == "/tally/" and ask("/tallyapi/ledger").status == 404, "the end of the path")
+        with open(cluster.path("secret"), "w", encoding="utf-8") as file:
+            print(secret, file=file)
+        with console(address, public, "--public-url=" + public, "--proxy-secret-file=" + file.name, log=log):
+            for path in "/tally/", "/tally/style.css", "/api/ledger":
+                check(ask(path, X_Forwarded_User="mallory").status == 403, "a request bypasses the proxy")
+                for wrong in "", secret[:-1], secret + "0":
+                    check(ask(path, X_Tally_Proxy_Secret=wrong, X_Forwarded_User="mallory").status == 403, "a wrong secret")
+            check(ask("/tally/api/ledger?a=b", X_Tally_Proxy_Secret=secret, X_Forwarded_User="carol\x9b").status == 200, "the proxy is refused")
+        log.seek(0)
+        check(log.read() == "tally console: user carol?: GET /api/ledger\n", "the log does not have exactly the proxy's user")
+    for text in "", "short\n", secret + "\nmore\n":
+        with open(cluster.path("secret"), "w", encoding="utf-8") as file:
+            file.write(text)
+        refusal = run("tally", "console", "--listen=" + address, "--proxy-secret-file=" + file.name)
+        check("must be one line" in refusal.err and secret not in refusal.err, "the secret %r is accepted" % text)
+    with console(address, public, "--public-url=" + public, "--links-by=%s.pub" % cluster.key("admin")):
+        made = good("tally", "console", "link", "--key=" + cluster.key("admin"), "--for=carol", "--until=1h", public).out.strip()
+        entered = ask(made.removeprefix("https://acme.example"), Host="acme.example")
+        check(entered.status == 303 and entered.headers["Location"] == "/tally/", "a link leaves the console's path")
+        cookie = entered.headers["Set-Cookie"].split(";")[0]
+        for path in "/tally/api/ledger", "/tally/%61pi/ledger", "/api/ledger":
+            check([ask(path, Host="acme.example", Cookie=given).status for given in (cookie, "")] == [200, 403], path)
+
+
 def main() -> None:
     with Cluster(nodes=1) as cluster:
         os.environ.update(cluster.env)
@@ -192,6 +238,7 @@ def main() -> None:
             links(site, cluster)
             if shutil.which("chromium"):
                 page(site, cluster)
+        behind_proxy(site, cluster)
         site.renew(names="DNS:*.acme.example")
         machine = socket.gethostname().split(".")[0]
         with console(where[0], "https://%s.acme.example:7700/" % machine, *options):

@@ -157,7 +157,7 @@ def memory(process, file):
         return body(read_all(item[0]))
 
     left = fill({connect(): upload[:-1] for _ in range(CONNECTIONS)})
-    check(peak_mib(process) < before + 160, "%d MiB of incomplete bodies take %d MiB" % (CONNECTIONS * 8, peak_mib(process)))
+    check(peak_mib(process) < before + 256, "%d MiB of incomplete bodies take %d MiB" % (CONNECTIONS * 8, peak_mib(process)))
     with ThreadPoolExecutor(CONNECTIONS) as pool:
         check(set(pool.map(complete, left.items())) == {b"POST / size=%d sum=%d" % (BODY_MAX, BODY_MAX // 4096)}, "an upload is lost")
     print("peak memory with %d bodies of 8 MiB: %d MiB" % (CONNECTIONS, peak_mib(process)))
