@@ -1,9 +1,11 @@
 #!/usr/bin/env python3
-"""Goal: the console works behind ssh -L, nginx and oauth2-proxy as docs/guides/console.md says, and nobody bypasses the sign-in.
-Method: the guide's own commands and configurations run with the real programs, a mock OpenID Connect provider and Chromium, in a
-network namespace that has only a loopback interface.
+"""Goal: the console works behind ssh -L, nginx and oauth2-proxy as docs/guides/console.md says, and nobody bypasses
+the sign-in. Method: the guide's own commands and configurations run with the real programs, a mock OpenID Connect
+provider and Chromium, in a network namespace that has only a loopback interface.
 
-It needs root, and installs missing peers first: Debian packages, and the others in build/peers. TALLY_BIN_DIR has tally and tallyd."""
+It needs root, and installs missing peers first: Debian packages, and the others in build/peers. TALLY_BIN_DIR has
+tally and tallyd."""
+
 import contextlib
 import json
 import os
@@ -22,7 +24,7 @@ from support import SOURCE, Cluster, check, good, run, until
 
 PEERS = pathlib.Path(SOURCE, "build", "peers")
 PUBLIC, ISSUER = "https://acme.example/tally/", "http://127.0.0.1:9400"
-os.environ["PATH"] += ":/usr/sbin:%s/oauth2-proxy/bin:%s/oidc/bin" % (PEERS, PEERS)
+os.environ["PATH"] += f":/usr/sbin:{PEERS}/oauth2-proxy/bin:{PEERS}/oidc/bin"
 
 
 def install():
@@ -31,7 +33,17 @@ def install():
         sys.exit(77)
     good(SOURCE + "/tools/dev/install", "nginx-light", "openssh-server", "chromium", "curl", timeout=900)
     if not shutil.which("oauth2-proxy"):
-        good("micromamba", "create", "-y", "-p", PEERS / "oauth2-proxy", "-c", "conda-forge", "oauth2-proxy=7.15", timeout=900)
+        good(
+            "micromamba",
+            "create",
+            "-y",
+            "-p",
+            PEERS / "oauth2-proxy",
+            "-c",
+            "conda-forge",
+            "oauth2-proxy=7.15",
+            timeout=900,
+        )
     if not shutil.which("oidc-provider-mock"):
         good("python3", "-m", "venv", PEERS / "oidc")
         good(PEERS / "oidc/bin/pip", "install", "oidc-provider-mock==0.3.4", "authlib==1.6.1", timeout=900)
@@ -39,41 +51,65 @@ def install():
 
 def examples(language, folder):
     """The guide's code blocks about proxies, with the test's folder and provider."""
-    text = pathlib.Path(SOURCE, "docs/guides/console.md").read_text().partition("## Serve the console behind a reverse proxy")[2]
+    text = (
+        pathlib.Path(SOURCE, "docs/guides/console.md")
+        .read_text()
+        .partition("## Serve the console behind a reverse proxy")[2]
+    )
     text = text.replace("/etc/tally", folder).replace("https://login.acme.example", ISSUER)
-    return [textwrap.dedent(block) for block in re.findall(r"```%s\n(.*?) *```" % language, text, re.DOTALL)]
+    return [textwrap.dedent(block) for block in re.findall(rf"```{language}\n(.*?) *```", text, re.DOTALL)]
 
 
 @contextlib.contextmanager
 def peer(port, *command):
     def listens():
-        check(process.poll() is None, "%s has ended" % command[0])
+        check(process.poll() is None, f"{command[0]} has ended")
         with socket.socket() as probe:
             return probe.connect_ex(("127.0.0.1", port)) == 0
 
     with subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL) as process:
         try:
-            until(listens, "%s listens" % command[0])
+            until(listens, f"{command[0]} listens")
             yield
         finally:
             process.terminate()
 
 
 def nginx(folder, server):
-    paths = "".join("%s_temp_path %s/%s;" % (kind, folder, kind) for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
+    paths = "".join(
+        f"{kind}_temp_path {folder}/{kind};" for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi")
+    )
     file = pathlib.Path(folder, "nginx.conf")
-    file.write_text("daemon off; user root; pid %s/nginx.pid; events {} http { access_log off; %s\n%s }" % (folder, paths, server))
+    file.write_text(
+        f"daemon off; user root; pid {folder}/nginx.pid; events {{}} http {{ access_log off; {paths}\n{server} }}"
+    )
     return peer(443, "nginx", "-e", "stderr", "-c", file)
 
 
 def status(url, *options):
-    return int(run("curl", "-sk", "--noproxy", "*", "--resolve", "acme.example:443:127.0.0.1", "-o", os.devnull, "-w", "%{http_code}",
-                   *options, url).out)
+    return int(
+        run(
+            "curl",
+            "-sk",
+            "--noproxy",
+            "*",
+            "--resolve",
+            "acme.example:443:127.0.0.1",
+            "-o",
+            os.devnull,
+            "-w",
+            "%{http_code}",
+            *options,
+            url,
+        ).out
+    )
 
 
 @contextlib.contextmanager
 def visit(url):
-    with Browser("--ignore-certificate-errors", "--no-proxy-server", "--host-resolver-rules=MAP acme.example 127.0.0.1") as browser:
+    with Browser(
+        "--ignore-certificate-errors", "--no-proxy-server", "--host-resolver-rules=MAP acme.example 127.0.0.1"
+    ) as browser:
         browser.call("Page.navigate", url=url)
         yield browser
 
@@ -88,8 +124,8 @@ def read_ledger(browser, url):
     browser.wait("document.body.innerText.includes('Using the trust file')")
     browser.ask("location.hash = '#/ledger'")
     browser.wait("document.querySelector('main .mark.proven')")
-    check(not browser.complaints, "the browser complains: %s" % browser.complaints)
-    check(all(request.startswith(url) for request in browser.requests), "a page leaves %s: %s" % (url, browser.requests))
+    check(not browser.complaints, f"the browser complains: {browser.complaints}")
+    check(all(request.startswith(url) for request in browser.requests), f"a page leaves {url}: {browser.requests}")
     print("the console works at", url)
 
 
@@ -97,14 +133,44 @@ def tunnel(folder):
     key = folder + "/ssh"
     good("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key)
     os.makedirs("/run/sshd", exist_ok=True)
-    with (console("127.0.0.1:7700", "http://127.0.0.1:7700/"),
-          peer(22, shutil.which("sshd"), "-D", "-f", os.devnull, "-h", key, "-oListenAddress=127.0.0.1", "-oPidFile=none", "-oStrictModes=no",
-               "-oAuthorizedKeysFile=%s.pub" % key, "-oPasswordAuthentication=no"),
-          peer(8800, "ssh", "-qN", "-F", os.devnull, "-i", key, "-oIdentityAgent=none", "-oStrictHostKeyChecking=no",
-               "-oUserKnownHostsFile=" + os.devnull, "-L", "8800:127.0.0.1:7700", "127.0.0.1"),
-          visit("http://localhost:8800/") as browser):
+    with (
+        console("127.0.0.1:7700", "http://127.0.0.1:7700/"),
+        peer(
+            22,
+            shutil.which("sshd"),
+            "-D",
+            "-f",
+            os.devnull,
+            "-h",
+            key,
+            "-oListenAddress=127.0.0.1",
+            "-oPidFile=none",
+            "-oStrictModes=no",
+            f"-oAuthorizedKeysFile={key}.pub",
+            "-oPasswordAuthentication=no",
+        ),
+        peer(
+            8800,
+            "ssh",
+            "-qN",
+            "-F",
+            os.devnull,
+            "-i",
+            key,
+            "-oIdentityAgent=none",
+            "-oStrictHostKeyChecking=no",
+            "-oUserKnownHostsFile=" + os.devnull,
+            "-L",
+            "8800:127.0.0.1:7700",
+            "127.0.0.1",
+        ),
+        visit("http://localhost:8800/") as browser,
+    ):
         read_ledger(browser, "http://localhost:8800/")
-        check(status("http://localhost:8800/api/status", "-H", "Host: other.example:8800") == 403, "DNS rebinding through the tunnel")
+        check(
+            status("http://localhost:8800/api/status", "-H", "Host: other.example:8800") == 403,
+            "DNS rebinding through the tunnel",
+        )
 
 
 def reverse_proxy(folder):
@@ -118,7 +184,7 @@ def reverse_proxy(folder):
 
 def sign_in(browser, user):
     browser.wait("document.querySelector('input[name=sub]')")
-    browser.ask("{ const field = document.querySelector('input[name=sub]'); field.value = '%s'; field.form.submit(); }" % user)
+    browser.ask(f"const field = document.querySelector('input[name=sub]'); field.value = '{user}'; field.form.submit()")
 
 
 def single_sign_on(folder):
@@ -127,40 +193,71 @@ def single_sign_on(folder):
     good("sh", "-ec", secrets)
     pathlib.Path(folder, "oidc.secret").write_text("any")
     pathlib.Path(folder, "oauth2.toml").write_text(examples("toml", folder)[0])
-    users = [json.dumps({"sub": name, "email": email}) for name, email in (("carol", "carol@acme.example"), ("eve", "eve@other.example"))]
+    users = [
+        json.dumps({"sub": name, "email": email})
+        for name, email in (("carol", "carol@acme.example"), ("eve", "eve@other.example"))
+    ]
     forged = ["-H", "X-Forwarded-User: mallory"]
-    with (open(folder + "/console.log", "w") as log,
-          console("127.0.0.1:7700", PUBLIC, *command.split()[2:], log=log),
-          peer(9400, "oidc-provider-mock", "-p", "9400", *("--user-claims=" + user for user in users)),
-          peer(4180, "oauth2-proxy", "--config=%s/oauth2.toml" % folder),
-          nginx(folder, server.partition("location")[0] + location + "}")):
-        check(status(PUBLIC, *forged) == 302 and status(PUBLIC + "api/status", *forged) == 401, "the proxy asks for no sign-in")
-        check(status("http://127.0.0.1:7700/tally/api/status", "-H", "Host: acme.example", *forged) == 403, "a request bypasses the proxy")
+    with (
+        open(folder + "/console.log", "w") as log,
+        console("127.0.0.1:7700", PUBLIC, *command.split()[2:], log=log),
+        peer(9400, "oidc-provider-mock", "-p", "9400", *("--user-claims=" + user for user in users)),
+        peer(4180, "oauth2-proxy", f"--config={folder}/oauth2.toml"),
+        nginx(folder, server.partition("location")[0] + location + "}"),
+    ):
+        check(
+            status(PUBLIC, *forged) == 302 and status(PUBLIC + "api/status", *forged) == 401,
+            "the proxy asks for no sign-in",
+        )
+        check(
+            status("http://127.0.0.1:7700/tally/api/status", "-H", "Host: acme.example", *forged) == 403,
+            "a request bypasses the proxy",
+        )
         with visit(PUBLIC) as browser:
             sign_in(browser, "eve")
             browser.wait("document.body?.innerText.includes('Forbidden')")
         with visit(PUBLIC) as browser:
             sign_in(browser, "carol")
             read_ledger(browser, PUBLIC)
-            check(browser.ask("fetch('api/ledger', {headers: {'X-Forwarded-User': 'mallory'}}).then((reply) => reply.status)") == 200,
-                  "a user's own header is not replaced")
+            check(
+                browser.ask(
+                    "fetch('api/ledger', {headers: {'X-Forwarded-User': 'mallory'}}).then((reply) => reply.status)"
+                )
+                == 200,
+                "a user's own header is not replaced",
+            )
             browser.call("Network.clearBrowserCookies")
             browser.ask("location.hash = '#/models'")
             browser.wait("document.body.innerText.includes('sign in again')")
     logged = set(re.findall(r"user (\S+): GET", pathlib.Path(log.name).read_text()))
-    check(logged == {"carol@acme.example"}, "the log names %s" % logged)
+    check(logged == {"carol@acme.example"}, f"the log names {logged}")
 
 
 def main():
     if sys.argv[1:] != ["--isolated"]:
         install()
         sys.exit(subprocess.call(["unshare", "--net", sys.executable, __file__, "--isolated"]))
-    check([name for _, name in socket.if_nameindex()] == ["lo"], "the network namespace has other interfaces than loopback")
+    check(
+        [name for _, name in socket.if_nameindex()] == ["lo"],
+        "the network namespace has other interfaces than loopback",
+    )
     good("ip", "link", "set", "lo", "up")
     with Cluster(nodes=1) as cluster:
         os.environ.update(cluster.env)
-        good("openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=acme.example", "-keyout", cluster.path("console.key"),
-             "-out", cluster.path("console.crt"))
+        good(
+            "openssl",
+            "req",
+            "-x509",
+            "-newkey",
+            "rsa:2048",
+            "-nodes",
+            "-subj",
+            "/CN=acme.example",
+            "-keyout",
+            cluster.path("console.key"),
+            "-out",
+            cluster.path("console.crt"),
+        )
         tunnel(cluster.dir)
         reverse_proxy(cluster.dir)
         single_sign_on(cluster.dir)

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
-"""Goal: the HTTP server and client keep their limits on connections, time and memory, whatever the other side sends. Method:
-http_peer serves and calls without a ledger, and raw sockets play slow, oversized and ambiguous peers."""
+"""Goal: the HTTP server and client keep their limits on connections, time and memory, whatever the other side sends.
+Method: http_peer serves and calls without a ledger, and raw sockets play slow, oversized and ambiguous peers."""
+
 import contextlib
 import os
 import pathlib
@@ -19,16 +20,20 @@ from support import check, good, run, until
 
 MIB = 1024 * 1024
 BODY_MAX, CONNECTIONS = 8 * MIB, 48  # as in http_peer.c
-HOST = "127.%d.%d.9" % (random.randint(20, 219), random.randint(2, 251))
-ADDRESS = (HOST, 7700)
+HOST = f"127.{random.randint(20, 219)}.{random.randint(2, 251)}.9"
+PORT = 7700
+ADDRESS = (HOST, PORT)
 LONG_MS = 60000
 
 
 @contextlib.contextmanager
 def server(deadline_ms, *files):
     sanitizer = os.environ.get("ASAN_OPTIONS", "") + ":quarantine_size_mb=4"
-    with subprocess.Popen(["http_peer", "serve", "%s:%d" % ADDRESS, str(deadline_ms), *files], stdout=subprocess.PIPE,
-                          env=os.environ | {"ASAN_OPTIONS": sanitizer}) as process:
+    with subprocess.Popen(
+        ["http_peer", "serve", f"{HOST}:{PORT}", str(deadline_ms), *files],
+        stdout=subprocess.PIPE,
+        env=os.environ | {"ASAN_OPTIONS": sanitizer},
+    ) as process:
         try:
             check(process.stdout.readline().startswith(b"http"), "the server does not start")
             yield process
@@ -66,11 +71,11 @@ def body(reply):
 
 
 def peak_mib(process):
-    return int(re.search(r"VmHWM:\s*(\d+)", pathlib.Path("/proc/%d/status" % process.pid).read_text())[1]) // 1024
+    return int(re.search(r"VmHWM:\s*(\d+)", pathlib.Path(f"/proc/{process.pid}/status").read_text())[1]) // 1024
 
 
 def descriptors(process):
-    return len(os.listdir("/proc/%d/fd" % process.pid))
+    return len(os.listdir(f"/proc/{process.pid}/fd"))
 
 
 def is_cut_off(connection, data):
@@ -82,17 +87,23 @@ def is_cut_off(connection, data):
 
 
 def messages(file):
-    check(body(say(head("GET /a%20b?x=1+%2B&fl%61g&&x=%"))) == b"GET /a b size=0 sum=0 [x=1 +] [flag=] [x=%]", "the URL is not decoded")
+    check(
+        body(say(head("GET /a%20b?x=1+%2B&fl%61g&&x=%"))) == b"GET /a b size=0 sum=0 [x=1 +] [flag=] [x=%]",
+        "the URL is not decoded",
+    )
     check(b"size=2" in say(head("POST /", "Transfer-Encoding: chunked") + b"1\r\na\r\n1\r\nb\r\n0\r\n\r\n"), "chunks")
     check(body(say(head("QUERY /"))).startswith(b"OTHER"), "an unknown method does not reach the handler")
     check(body(say(head("GET /?file=" + file))) == pathlib.Path(file).read_bytes(), "the file differs")
     reply = say(head("HEAD /?file=" + file))
     check(body(reply) == b"" and b"Content-Length: %d" % os.path.getsize(file) in reply, "HEAD")
     check(statuses(head("GET /") * 500) == [200] * 500, "pipelined requests")
-    check(statuses(head("POST /", "Content-Length: %d" % (BODY_MAX + 1))) == [413], "a long body is awaited")
-    check(statuses(head("POST /", "Content-Length: %d" % (BODY_MAX + 1)) + bytes(BODY_MAX + 1)) == [413], "the refusal is lost")
+    check(statuses(head("POST /", f"Content-Length: {BODY_MAX + 1}")) == [413], "a long body is awaited")
+    check(
+        statuses(head("POST /", f"Content-Length: {BODY_MAX + 1}") + bytes(BODY_MAX + 1)) == [413],
+        "the refusal is lost",
+    )
     for size, status in (3000, 414), (20000, 431), (200000, 400):
-        check(statuses(head("GET /" + "x" * size)) == [status], "a URL of %d bytes" % size)
+        check(statuses(head("GET /" + "x" * size)) == [status], f"a URL of {size} bytes")
     with connect() as endless:
         endless.sendall(head("POST /", "Transfer-Encoding: chunked"))
         check(is_cut_off(endless, b"0" * 8 * BODY_MAX), "the size of a chunk can have any length")
@@ -101,14 +112,21 @@ def messages(file):
 def framing():
     """No request is ever found inside the body of another one."""
     inner = head("GET /inner")
-    length = "Content-Length: %d" % len(inner)
-    for headers in [("Content-Length: 0", length), ("Content-Length: +0",), (length.replace(":", " :"),), ("Transfer-Encoding: gzip, chunked",),
-                    ("Transfer-Encoding:\tchunked",), ("Transfer-Encoding: identity", "Transfer-Encoding: chunked"), ("Host: localhost",)]:
+    length = f"Content-Length: {len(inner)}"
+    for headers in [
+        ("Content-Length: 0", length),
+        ("Content-Length: +0",),
+        (length.replace(":", " :"),),
+        ("Transfer-Encoding: gzip, chunked",),
+        ("Transfer-Encoding:\tchunked",),
+        ("Transfer-Encoding: identity", "Transfer-Encoding: chunked"),
+        ("Host: localhost",),
+    ]:
         found = statuses(head("POST /", *headers) + inner)
-        check(found in ([400], [413]), "%s: %s" % (headers, found))  # evhttp answers 413 to a malformed chunk
+        check(found in ([400], [413]), f"{headers}: {found}")  # evhttp answers 413 to a malformed chunk
     check(statuses(head("POST /", length, "Transfer-Encoding: chunked") + b"0\r\n\r\n" + inner) == [400], "two lengths")
     for line in "HEAD /", "TRACE /", "QUERY /", "GET /", "CONNECT localhost:1", "HEAD http://localhost/":
-        check(len(statuses(head(line, length) + inner)) == 1, "the body of '%s' is read as a request" % line)
+        check(len(statuses(head(line, length) + inner)) == 1, f"the body of '{line}' is read as a request")
     for target in "/a%00", "/?a=%00", "//localhost/a", "*":
         check(statuses(head("GET " + target)) == [400], target)
 
@@ -117,9 +135,9 @@ def parking():
     check(body(say(head("GET /?wait=20"))) == b"expired", "a wait does not end")
     waiting = [connect() for _ in range(CONNECTIONS // 2)]
     for connection in waiting:
-        connection.sendall(head("GET /?wait=%d" % LONG_MS, "Connection: close"))
+        connection.sendall(head(f"GET /?wait={LONG_MS}", "Connection: close"))
     until(lambda: int(body(say(head("GET /parks")))) == 1 + len(waiting), "more requests than workers are parked")
-    check(body(say(head("GET /?wait=%d" % LONG_MS))) == b"expired", "more than half of the connections wait")
+    check(body(say(head(f"GET /?wait={LONG_MS}"))) == b"expired", "more than half of the connections wait")
     with waiting.pop() as gone:
         gone.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
     say(head("GET /wake"))
@@ -140,7 +158,7 @@ def fill(pending):
     """Send to each connection until its data is sent or the server stops reading. Returns what is left."""
     while ready := select.select([], [connection for connection in pending if pending[connection]], [], 0.3)[1]:
         for connection in ready:
-            pending[connection] = pending[connection][connection.send(pending[connection][:MIB]):]
+            pending[connection] = pending[connection][connection.send(pending[connection][:MIB]) :]
     return pending
 
 
@@ -150,17 +168,20 @@ def memory(process, file):
         requests = memoryview(head("GET /?file=" + file) * 400000)
         left = fill({stack.enter_context(connect()): requests for _ in range(2)})
         check(all(left.values()) and peak_mib(process) < before + 24, "pipelined requests are buffered without a limit")
-    upload = memoryview(head("POST /", "Content-Length: %d" % BODY_MAX, "Connection: close") + b"\1" * BODY_MAX)
+    upload = memoryview(head("POST /", f"Content-Length: {BODY_MAX}", "Connection: close") + b"\1" * BODY_MAX)
 
     def complete(item):
         item[0].sendall(bytes(item[1]) + b"\1")
         return body(read_all(item[0]))
 
     left = fill({connect(): upload[:-1] for _ in range(CONNECTIONS)})
-    check(peak_mib(process) < before + 256, "%d MiB of incomplete bodies take %d MiB" % (CONNECTIONS * 8, peak_mib(process)))
+    check(peak_mib(process) < before + 256, f"{CONNECTIONS * 8} MiB of incomplete bodies take {peak_mib(process)} MiB")
     with ThreadPoolExecutor(CONNECTIONS) as pool:
-        check(set(pool.map(complete, left.items())) == {b"POST / size=%d sum=%d" % (BODY_MAX, BODY_MAX // 4096)}, "an upload is lost")
-    print("peak memory with %d bodies of 8 MiB: %d MiB" % (CONNECTIONS, peak_mib(process)))
+        check(
+            set(pool.map(complete, left.items())) == {b"POST / size=%d sum=%d" % (BODY_MAX, BODY_MAX // 4096)},
+            "an upload is lost",
+        )
+    print(f"peak memory with {CONNECTIONS} bodies of 8 MiB: {peak_mib(process)} MiB")
 
 
 def deadlines(process):
@@ -173,14 +194,35 @@ def deadlines(process):
         deaf.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1024)
         deaf.connect(ADDRESS)
         deaf.settimeout(30)
-        check(any(is_cut_off(deaf, head("GET /" + "x" * 1000) * 100) for _ in range(1000)), "a client that never reads stays")
+        check(
+            any(is_cut_off(deaf, head("GET /" + "x" * 1000) * 100) for _ in range(1000)),
+            "a client that never reads stays",
+        )
     until(lambda: descriptors(process) == idle, "all sockets are closed")
 
 
 def certificate(folder, name, names):
-    files = ["%s/%s.%s" % (folder, name, ending) for ending in ("crt", "key")]
-    good("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "9", "-subj", "/CN=" + name,
-         "-addext", "subjectAltName=" + names, "-out", files[0], "-keyout", files[1])
+    files = [f"{folder}/{name}.{ending}" for ending in ("crt", "key")]
+    good(
+        "openssl",
+        "req",
+        "-x509",
+        "-newkey",
+        "ec",
+        "-pkeyopt",
+        "ec_paramgen_curve:P-256",
+        "-nodes",
+        "-days",
+        "9",
+        "-subj",
+        "/CN=" + name,
+        "-addext",
+        "subjectAltName=" + names,
+        "-out",
+        files[0],
+        "-keyout",
+        files[1],
+    )
     return files
 
 
@@ -194,7 +236,7 @@ def call(url, *ca, ms=LONG_MS):
 def tls(folder, file):
     own, other = certificate(folder, "server", "IP:" + HOST), certificate(folder, "other", "DNS:other.example")
     client = certificate(folder, "client", "DNS:ci.example,URI:spiffe://acme/ci")
-    url = "https://%s:%d/s3cret" % ADDRESS
+    url = f"https://{HOST}:{PORT}/s3cret"
 
     def open_as(files):
         context = ssl.create_default_context(cafile=own[0])
@@ -223,9 +265,14 @@ def tls(folder, file):
         check(ask(None, head("GET /", last)) == b"GET / size=0 sum=0", "a client without a certificate")
         check(ask(other, head("GET /", last)) is None, "a certificate of another authority is accepted")
         check(ask(None, head("GET /?file=" + file, last)) == pathlib.Path(file).read_bytes(), "the file differs")
-        check(b"size=%d" % BODY_MAX in ask(None, head("PUT /", last, "Content-Length: %d" % BODY_MAX) + bytes(BODY_MAX)), "an upload")
+        check(
+            b"size=%d" % BODY_MAX in ask(None, head("PUT /", last, f"Content-Length: {BODY_MAX}") + bytes(BODY_MAX)),
+            "an upload",
+        )
         check(call(url, own[0]).startswith("200 0 POST /s3cret size=5"), "the client cannot call")
-        check("is not trusted" in call(url, other[0]) and "is not trusted" in call(url), "the client trusts any authority")
+        check(
+            "is not trusted" in call(url, other[0]) and "is not trusted" in call(url), "the client trusts any authority"
+        )
         check("failed" in call(url.replace("https", "http")), "the server answers without TLS")
         with open_as(client) as kept:
             check(has_names(kept), "the client's names are missing")
@@ -249,10 +296,13 @@ def client():
             thread.start()
             return call(url, ms=ms)
 
-    url, ok = "http://%s:%d/s3cret" % ADDRESS, b"HTTP/1.1 200 OK\r\n"
-    os.environ["http_proxy"] = "http://%s:1" % HOST
+    url, ok = f"http://{HOST}:{PORT}/s3cret", b"HTTP/1.1 200 OK\r\n"
+    os.environ["http_proxy"] = f"http://{HOST}:1"
     check("cannot connect" in call(url), "no server")
-    check(against(b"HTTP/1.1 307 X\r\nLocation: /a\r\nRetry-After: 7\r\nContent-Length: 1\r\n\r\nx") == "307 7 x", "a redirect")
+    check(
+        against(b"HTTP/1.1 307 X\r\nLocation: /a\r\nRetry-After: 7\r\nContent-Length: 1\r\n\r\nx") == "307 7 x",
+        "a redirect",
+    )
     check(against(b"HTTP/1.0 200 OK\r\n\r\nall") == "200 0 all", "a reply that ends with the connection")
     check("before the reply was complete" in against(ok + b"Content-Length: 9\r\n\r\nx"), "a truncated reply")
     check("not valid HTTP" in against(b"220 mail\r\n"), "another protocol")
