@@ -70,4 +70,15 @@ if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/tally/main.c)
   target_link_libraries(tally PRIVATE tally_cli ${replay} tally_static_lib ${static} Threads::Threads)
   install(TARGETS tally RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 endif()
+# External signers. The PKCS#11 signer loads modules at run time, so it cannot be part of the static tally.
+pkg_check_modules(P11_KIT IMPORTED_TARGET p11-kit-1)
+if(P11_KIT_FOUND AND TARGET tally)
+  add_executable(tally-signer-pkcs11 signers/pkcs11.c)
+  target_include_directories(tally-signer-pkcs11 PRIVATE ${library_includes})
+  target_link_libraries(tally-signer-pkcs11 PRIVATE tally_flags tally_static_lib PkgConfig::P11_KIT PkgConfig::SODIUM
+    PkgConfig::CRYPTO Threads::Threads)
+  install(TARGETS tally-signer-pkcs11 RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
+endif()
+install(PROGRAMS signers/tally-signer-aws signers/tally-signer-azure signers/tally-signer-gcp signers/tally-signer-vault
+  DESTINATION ${CMAKE_INSTALL_BINDIR})
 install(DIRECTORY policies DESTINATION ${CMAKE_INSTALL_DATADIR}/tally)

@@ -8,29 +8,40 @@
 #include "base/limits.h"
 #include "base/os/clock.h"
 #include "client/sign_batch.h"
+#include "crypto/key_source.h"
 #include "crypto/keyfile.h"
 #include "formats/event/draft.h"
 #include "formats/receipt/receipt.h"
 
 /* ---- signers ------------------------------------------------------------------------- */
 
-enum tally_err tally_signer_open(const char *key_file, struct tally_signer *ret_signer,
-                                 struct tally_diag *diag)
+enum tally_err tally_signer_open_passphrase(const char *key_file, const void *passphrase,
+                                            size_t passphrase_size,
+                                            struct tally_signer *ret_signer,
+                                            struct tally_diag *diag)
 {
-    struct user_key key;
+    struct user_key key = {.name = ""};
     enum tally_err err = sign_init();
 
     if (err == TALLY_OK) err = keyfile_user_load(key_file, &key, diag);
-    if (err == TALLY_OK) *ret_signer = key.signer;
+    if (err == TALLY_OK)
+        err = key_source_unlock(&key.signer, bytes_of(passphrase, passphrase_size), diag);
+    if (err == TALLY_OK)
+        *ret_signer = key.signer;
+    else
+        keyfile_user_wipe(&key);
     return err;
+}
+
+enum tally_err tally_signer_open(const char *key_file, struct tally_signer *ret_signer,
+                                 struct tally_diag *diag)
+{
+    return tally_signer_open_passphrase(key_file, NULL, 0, ret_signer, diag);
 }
 
 void tally_signer_close(struct tally_signer *signer)
 {
-    struct user_key key = {.signer = *signer};
-
-    keyfile_user_wipe(&key);
-    *signer = key.signer;
+    key_source_close(signer);
 }
 
 /* ---- batches ------------------------------------------------------------------------- */

@@ -49,6 +49,8 @@ struct node_public {
 /* May this be the name of a user or node? 1 to LIMIT_NAME_SIZE of a-z 0-9 . _ - and not
  * beginning with a dot or a dash: it becomes part of subjects, key names and file names. */
 bool keyfile_name_valid(const char *name);
+/* The same check, as TALLY_E_INVALID with an explanation. */
+TALLY_NODISCARD enum tally_err keyfile_name_check(const char *name, struct tally_diag *diag);
 
 /* Make a new key and write `path` and `path`.pub. Both are on disk (fsync) on OK; on any
  * error neither is left behind.
@@ -60,7 +62,8 @@ TALLY_NODISCARD enum tally_err keyfile_user_create(const char *path, const char 
 TALLY_NODISCARD enum tally_err keyfile_node_create(const char *path, const char *name,
                                                    struct tally_diag *diag);
 
-/* Read a secret key file; wipe the result after use. */
+/* Read a secret key file; wipe the result after use. A user's key asks for no passphrase and
+ * starts no signer until it signs; see crypto/key_source.h. */
 TALLY_NODISCARD enum tally_err keyfile_user_load(const char *path, struct user_key *ret_key,
                                                  struct tally_diag *diag);
 TALLY_NODISCARD enum tally_err keyfile_node_load(const char *path, struct node_keys *ret_keys,

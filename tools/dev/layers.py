@@ -57,7 +57,8 @@ MAY = {
     "tools/tally/gateway": LIB | {"cli", "http", "log", "explain", "submit", "report"},
     "tools/tally/console": LIB | {"cli", "http", "log", "gateway"},
     "tools/tally/command": LIB | TOOL,
-    "tools/tally": {"cli"},
+    "tools/signers": {"crypto"},
+    "tools/tally": {"cli", "crypto"},
     "tests": LIB | NODE | TOOL,
 }
 
@@ -75,6 +76,7 @@ THIRD = {
     "jansson.h": r"(lib/(artifact|formats/event|formats/record|client/workflow)/[\w/]+|tools/tally/\w+/[\w/]+|tools/tally/main|node/main|node/run/memory)\.c",
     "zlib.h": r"lib/artifact/formats/inflate\.c",
     "zstd.h": r"lib/artifact/formats/inflate\.c",
+    "p11-kit": r"tools/signers/\w+\.c",
     "yaml.h": r"lib/config/\w+\.c",
     "popt.h": r"tools/tally/cli/cli\.c|node/main\.c",
     "protobuf-c": r"lib/formats/event/(rows/)?\w+\.[ch]|(lib/formats/record|lib/client|lib/governance/policy|node/net)/\w+\.c",

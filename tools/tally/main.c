@@ -5,6 +5,7 @@
 
 #include "base/alloc.h"
 #include "cli/cli.h"
+#include "crypto/key_source.h"
 
 int main(int argc, char **argv)
 {
@@ -15,5 +16,6 @@ int main(int argc, char **argv)
     (void)mallopt(M_TRIM_THRESHOLD, 16 << 20);
 #endif
     json_set_alloc_funcs(alloc_or_stop, free);
+    key_source_allow_prompts();
     return cli_main(argc, (const char *const *)argv, stdout, stderr);
 }

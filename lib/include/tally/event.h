@@ -81,15 +81,28 @@ TALLY_API TALLY_NODISCARD enum tally_err tally_signature_from_der(const void *de
 
 /* Creates a signer from a secret key file that `tally keygen` wrote.
  *
+ * If the file is encrypted, the passphrase is the first line of the file that the environment
+ * variable TALLY_PASSPHRASE_FILE names; the library never prompts. If the file refers to
+ * ssh-agent or to an external signer, each signature contacts it and takes at most 60 seconds.
+ * The callback returns TALLY_E_IO if that fails. A later signature tries again, unless a PIN was
+ * rejected.
+ *
  * Errors:
  *   TALLY_E_NOT_FOUND  The file does not exist.
- *   TALLY_E_INVALID    It is not a regular file, or users other than its owner can read it.
+ *   TALLY_E_INVALID    It is not a regular file, users other than its owner can read it, or
+ *                      the passphrase is missing or wrong.
  *   TALLY_E_MALFORMED  It does not contain such a key.
  *   TALLY_E_IO         It cannot be read.
  *   TALLY_E_NO_MEMORY  An allocation failed. */
 TALLY_API TALLY_NODISCARD enum tally_err tally_signer_open(const char *key_file,
                                                            struct tally_signer *ret_signer,
                                                            struct tally_diag *diag);
+
+/* Works like tally_signer_open(), but decrypts an encrypted key with the given passphrase, which
+ * it does not keep. If `passphrase` is NULL, it uses TALLY_PASSPHRASE_FILE. */
+TALLY_API TALLY_NODISCARD enum tally_err tally_signer_open_passphrase(
+    const char *key_file, const void *passphrase, size_t passphrase_size,
+    struct tally_signer *ret_signer, struct tally_diag *diag);
 
 /* Wipes and frees the key of a signer from tally_signer_open(). A zeroed signer, or one that
  * the caller filled in, is left unchanged. */

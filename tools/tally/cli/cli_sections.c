@@ -37,7 +37,8 @@ static const struct cli_section sections[] = {
      "report derived, report overdue, report access, report breakglass, report compromised, "
      "report compute, report exports, report times"},
     {"Manage people, keys and roles", CLI_SECTION_OTHER,
-     "keygen, principal register, principal update, principal name, principal suspend, "
+     "keygen, key passphrase, principal register, principal update, principal name, principal "
+     "suspend, "
      "principal reinstate, "
      "organisation register, key enrol, key rotate, key revoke, role grant, role revoke, "
      "delegation grant, delegation revoke, delegation list, root rotate"},

@@ -17,6 +17,7 @@ static const struct cli_command *const rest[] = {
     &command_append,
     &command_outbox,
     &command_sign,
+    &command_key_passphrase,
     &command_events_describe,
     &command_events,
     &command_schema,

@@ -10,6 +10,7 @@ extern const struct cli_command command_setup;
 extern const struct cli_command command_keygen;
 extern const struct cli_command command_reader_init, command_reader_issue,
     command_reader_revoke, command_reader_list;
+extern const struct cli_command command_key_passphrase;
 extern const struct cli_command command_genesis_new;
 extern const struct cli_command command_genesis_sign;
 extern const struct cli_command command_genesis_seal;

@@ -16,7 +16,7 @@ from ._ledger import Ledger, connect
 from ._present import Answer, AnswerWarning, Input, check_proof
 from ._receipt import Receipt, verify
 from ._service import Event, Posted, Waiting
-from ._signers import Key, Signer
+from ._signers import EncryptedKey, Key, Signer
 from ._status import Member, Status
 from ._thresholds import Metric
 from .errors import DeniedError, RefusedError, TallyError
@@ -25,6 +25,7 @@ __all__ = [
     "Answer",
     "AnswerWarning",
     "DeniedError",
+    "EncryptedKey",
     "Event",
     "Input",
     "Key",

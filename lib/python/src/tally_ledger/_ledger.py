@@ -25,7 +25,7 @@ from ._reports import Report, as_file
 from ._runs import producer
 from ._seeds import hides_seeds
 from ._service import Event, Posted, Service, Waiting
-from ._signers import Key, Meant, Signer, Signers
+from ._signers import EncryptedKey, Key, Meant, Signer, Signers
 from ._status import Status, status_of
 from ._tally import ffi, lib
 from ._thresholds import Metric, metrics_of
@@ -718,9 +718,10 @@ def connect(
         ca: A file with the nodes' TLS certificates. The default is TALLY_CA. It is not needed if
             the trust file lists the nodes' keys.
         trust: The trust file against which receipts are verified. The default is TALLY_TRUST.
-        key: The signing key, or a sequence of keys. Each is a file from `tally keygen` or a
-            `Signer`. The first key is the actor's; the others sign with the meaning "approve". In a
-            sequence, a pair such as `(key, "responsibility")` selects another meaning.
+        key: The signing key, or a sequence of keys. Each is a file from `tally keygen`, an
+            `EncryptedKey` or a `Signer`. The first key is the actor's; the others sign with the
+            meaning "approve". In a sequence, a pair such as `(key, "responsibility")` selects
+            another meaning.
         outbox: A file that stores events until they are recorded, so that they survive a crash or
             an outage.
         timeout: The time limit of each call, in seconds.
@@ -737,7 +738,7 @@ def connect(
     if not cluster:
         raise InvalidError("no node URL was given", "pass cluster=URL, or set TALLY_CLUSTER")
     cluster = ",".join(re.findall(r"[^\s,;]+", cluster))
-    keys = [key] if isinstance(key, str | os.PathLike | Signer) else key
+    keys = [key] if isinstance(key, str | os.PathLike | EncryptedKey | Signer) else key
     ca = ca or setting("TALLY_CA")
     if not ca and cluster.startswith("tls+"):
         ca = os.fspath(trust or setting("TALLY_TRUST") or "") or None

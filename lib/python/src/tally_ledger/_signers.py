@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
 from ._calls import call, chars, text
@@ -29,10 +29,31 @@ class Signer:
     sign: Callable[[bytes], bytes]
 
 
-#: A signing key: the path of a file from `tally keygen`, or a `Signer`.
-Key = str | os.PathLike[str] | Signer
+@dataclass(frozen=True)
+class EncryptedKey:
+    """A key file from `tally keygen --passphrase`, with its passphrase.
+
+    If a key is given only as a path, its passphrase is read from the file that the environment
+    variable TALLY_PASSPHRASE_FILE names.
+
+    Attributes:
+        path: The key file.
+        passphrase: The passphrase. A string is encoded as UTF-8.
+    """
+
+    path: str | os.PathLike[str]
+    passphrase: str | bytes = field(repr=False)
+
+
+#: A signing key: the path of a file from `tally keygen`, an `EncryptedKey` or a `Signer`.
+Key = str | os.PathLike[str] | EncryptedKey | Signer
 #: A key and the meaning of its signature, such as "responsibility".
 Meant = tuple[Key, str]
+
+
+def _open_encrypted(key: EncryptedKey, signer: Any) -> None:
+    secret = key.passphrase.encode() if isinstance(key.passphrase, str) else key.passphrase
+    call(lib.tally_signer_open_passphrase, chars(key.path, []), secret, len(secret), signer)
 
 
 class Signers:
@@ -48,6 +69,8 @@ class Signers:
                 self.keep += [ffi.new_handle(key), ffi.from_buffer(key.public_key)]
                 to.context, to.public_key = self.keep[-2:]
                 to.name, to.sign = chars(key.name, self.keep), lib.on_sign
+            elif isinstance(key, EncryptedKey):
+                _open_encrypted(key, ffi.addressof(to))
             else:
                 call(lib.tally_signer_open, chars(key, []), ffi.addressof(to))
             to.meaning = chars(meaning, self.keep)

@@ -122,7 +122,7 @@ class DeadlineError(TallyError, TimeoutError):
 
 
 class SystemRefusedError(TallyError, OSError):
-    """An operating system call or the callback of a `Signer` failed."""
+    """An operating system call, an external signer or the callback of a `Signer` failed."""
 
     code = 11
 

@@ -1,29 +1,175 @@
+/* `tally keygen` and `tally key passphrase`: create a user's key file, and change its
+ * encryption. */
+#include <errno.h>
 #include <jansson.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include "base/os/disk.h"
+#include "base/os/file.h"
 #include "cli/out.h"
 #include "command/commands.h"
+#include "crypto/key_source.h"
 #include "crypto/keyfile.h"
+#include "crypto/passphrase.h"
+#include "crypto/secret.h"
+#include "crypto/ssh_agent.h"
+
+enum { SSH_FILE_SIZE_MAX = 16 * 1024 };
+
+static const char *const custody_names[] = {[KEY_PLAIN] = "file",
+                                            [KEY_ENCRYPTED] = "encrypted-file",
+                                            [KEY_SSH_AGENT] = "ssh-agent",
+                                            [KEY_PROGRAM] = "signer"};
+
+/* Encrypts a plain key with the passphrase in `file`, or with one that is typed twice. `remedy`
+ * says how to name a file. */
+static enum tally_err encrypt_key(struct key_spec *spec, const char *file, const char *remedy,
+                                  struct tally_diag *diag)
+{
+    struct passphrase typed[2] = {0};
+    const bool from_file = file != NULL && file[0] != '\0';
+    enum tally_err err = from_file ? passphrase_read(file, &typed[0], diag)
+                                   : passphrase_ask("New passphrase: ", &typed[0], diag);
+
+    if (!from_file && err == TALLY_OK)
+        err = passphrase_ask("Repeat the new passphrase: ", &typed[1], diag);
+    if (!from_file && err == TALLY_E_NOT_FOUND) {
+        tally_diag_set(diag, "there is no terminal on which to ask for the new passphrase; %s",
+                       remedy);
+        err = TALLY_E_INVALID;
+    }
+    if (!from_file && err == TALLY_OK &&
+        !bytes_equal(passphrase_bytes(&typed[0]), passphrase_bytes(&typed[1]))) {
+        tally_diag_set(diag, "the two passphrases differ, so nothing was written");
+        err = TALLY_E_INVALID;
+    }
+    if (err == TALLY_OK) err = key_spec_encrypt(spec, passphrase_bytes(&typed[0]));
+    secret_wipe(typed, sizeof typed);
+    return err;
+}
+
+/* ---- keygen -------------------------------------------------------------------------- */
 
 static enum tally_err print_key(struct cli *cli, const char *path, const char *public_path,
-                                const struct vkey *vkey)
+                                const struct key_spec *spec)
 {
+    const struct bytes key = pubkey_bytes(&spec->key);
+    const char *type = pubkey_type_name(pubkey_type(key));
     char text[VKEY_TEXT_MAX], hex[OUT_HEX_SIZE];
     struct tally_hash key_id;
+    struct vkey vkey;
+    const bool has_vkey = pubkey_type(key) == PUBKEY_ED25519 &&
+                          vkey_make(spec->name, VKEY_ED25519, key.data, &vkey) == TALLY_OK;
 
-    vkey_format(vkey, text);
-    sign_key_id(vkey->public_key, &key_id);
+    if (has_vkey) vkey_format(&vkey, text);
+    pubkey_id(key, &key_id);
     if (cli_flag(cli, "json"))
-        return out_json(cli,
-                        json_pack("{s:s, s:s, s:s, s:s, s:o, s:o}", "name", vkey->name, "key",
-                                  path, "public", public_path, "vkey", text, "key_id",
-                                  out_json_hex(key_id.bytes, TALLY_HASH_BYTES), "public_key",
-                                  out_json_hex(vkey->public_key, SIGN_PUBLIC_BYTES)));
-    out_line(cli, "secret", "%s (keep it safe; it cannot be recovered)", path);
+        return out_json(cli, json_pack("{s:s, s:s, s:s, s:s?, s:o, s:o, s:s, s:s}", "name",
+                                       spec->name, "key", path, "public", public_path, "vkey",
+                                       has_vkey ? text : NULL, "key_id",
+                                       out_json_hex(key_id.bytes, TALLY_HASH_BYTES),
+                                       "public_key", out_json_hex(key.data, key.size), "type",
+                                       type, "held_by", custody_names[spec->custody]));
+    if (spec->custody == KEY_PLAIN || spec->custody == KEY_ENCRYPTED)
+        out_line(cli, "secret", "%s (keep it safe; it cannot be recovered)", path);
+    else
+        out_line(cli, "key", "%s (the secret stays with %s%s)", path,
+                 spec->custody == KEY_PROGRAM ? "tally-signer-" : "ssh-agent",
+                 spec->program.name);
     out_line(cli, "public", "%s", public_path);
-    out_line(cli, "vkey", "%s", text);
+    if (has_vkey)
+        out_line(cli, "vkey", "%s", text);
+    else
+        out_line(cli, "type", "%s (needs feature level 4; cannot be a root key)", type);
     out_line(cli, "key id", "%s", out_hex(key_id.bytes, hex));
     return TALLY_OK;
+}
+
+static enum tally_err check_options(const struct cli *cli, struct tally_diag *diag)
+{
+    const char *type = cli_text(cli, "type");
+    const bool here = type != NULL || cli_flag(cli, "passphrase");
+    const bool agent = cli_text(cli, "ssh-agent") != NULL;
+    const bool program = cli_text(cli, "signer") != NULL;
+
+    if (program != (cli_text(cli, "uri") != NULL))
+        tally_diag_set(diag, "--signer and --uri must be given together");
+    else if (agent && program)
+        tally_diag_set(diag, "give either --ssh-agent or --signer, but not both");
+    else if (here && (agent || program))
+        tally_diag_set(diag, "--type and --passphrase apply only to a new key in a file, not "
+                             "to --ssh-agent or --signer");
+    else if (type != NULL && strcmp(type, "ed25519") != 0 && strcmp(type, "p256") != 0)
+        tally_diag_set(diag, "--type=%.40s is invalid; use 'ed25519' or 'p256'", type);
+    else
+        return keyfile_name_check(cli_text(cli, "name"), diag);
+    return TALLY_E_INVALID;
+}
+
+static enum tally_err from_agent(const char *path, struct key_spec *spec,
+                                 struct tally_diag *diag)
+{
+    struct tally_diag detail = {""};
+    uint8_t *text = NULL;
+    size_t size = 0;
+    enum tally_err err = file_read_input(path, SSH_FILE_SIZE_MAX, &text, &size, diag);
+
+    if (err != TALLY_OK) return err;
+    spec->custody = KEY_SSH_AGENT;
+    err = ssh_agent_parse_key(bytes_of(text, size), &spec->key, &detail);
+    if (err != TALLY_OK) tally_diag_set(diag, "%.80s: %s", path, detail.text);
+    secret_wipe(text, size); /* the user may have named the private key */
+    free(text);
+    return err;
+}
+
+static enum tally_err from_program(const char *name, const char *uri, struct key_spec *spec,
+                                   struct tally_diag *diag)
+{
+    const enum tally_err err = signer_program_make(
+        bytes_of(name, strlen(name)), bytes_of(uri, strlen(uri)), &spec->program, diag);
+
+    if (err != TALLY_OK) return err;
+    spec->custody = KEY_PROGRAM;
+    return signer_program_public(&spec->program, key_source_deadline_ms(), &spec->key, diag);
+}
+
+/* Signs a text that is not valid as any other Tally message. */
+static enum tally_err test_signer(const struct key_spec *spec, const char *path,
+                                  struct tally_diag *diag)
+{
+    static const char text[] = "tally/keygen/v1\nThis message only tests the key.";
+    uint8_t signature[SIGN_SIGNATURE_BYTES];
+    struct tally_signer signer = {0};
+    enum tally_err err = key_source_open(spec, path, &signer);
+
+    if (err == TALLY_OK)
+        err = signer.sign(signer.context, (const uint8_t *)text, strlen(text), signature, diag);
+    key_source_close(&signer);
+    return err;
+}
+
+static enum tally_err make_key(struct cli *cli, struct key_spec *spec, struct tally_diag *diag)
+{
+    const char *agent = cli_text(cli, "ssh-agent"), *program = cli_text(cli, "signer");
+    const char *type = cli_text(cli, "type");
+    enum tally_err err;
+
+    (void)snprintf(spec->name, sizeof spec->name, "%s", cli_text(cli, "name"));
+    if (agent != NULL || program != NULL) {
+        err = agent != NULL ? from_agent(agent, spec, diag)
+                            : from_program(program, cli_text(cli, "uri"), spec, diag);
+        if (err != TALLY_OK || cli_flag(cli, "no-test")) return err;
+        return test_signer(spec, cli_text(cli, "out"), diag);
+    }
+    err = key_spec_generate(spec, type != NULL && strcmp(type, "p256") == 0 ? PUBKEY_P256
+                                                                            : PUBKEY_ED25519);
+    if (err != TALLY_OK || !cli_flag(cli, "passphrase")) return err;
+    return encrypt_key(spec, getenv("TALLY_PASSPHRASE_FILE"),
+                       "set TALLY_PASSPHRASE_FILE to a file that contains it", diag);
 }
 
 static enum tally_err run(struct cli *cli)
@@ -31,16 +177,16 @@ static enum tally_err run(struct cli *cli)
     const char *path = cli_text(cli, "out");
     char public_path[DISK_PATH_MAX];
     struct tally_diag diag = {""};
-    struct vkey vkey;
-
+    struct key_spec spec = {.name = ""};
     enum tally_err err = sign_init();
-    if (err != TALLY_OK) return cli_fail(cli, err, NULL);
-    err = keyfile_user_create(path, cli_text(cli, "name"), &diag);
-    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
+
     (void)snprintf(public_path, sizeof public_path, "%s.pub", path);
-    err = keyfile_user_public_load(public_path, &vkey, &diag);
+    if (err == TALLY_OK) err = check_options(cli, &diag);
+    if (err == TALLY_OK) err = make_key(cli, &spec, &diag);
+    if (err == TALLY_OK) err = key_spec_create(path, &spec, &diag);
+    secret_wipe(spec.secret, sizeof spec.secret);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
-    return print_key(cli, path, public_path, &vkey);
+    return print_key(cli, path, public_path, &spec);
 }
 
 static const struct cli_option options[] = {
@@ -55,12 +201,37 @@ static const struct cli_option options[] = {
      .required = true,
      .argument = "FILE",
      .text = "file to write the secret key to; the public key is written to FILE.pub"},
+    {.name = "type",
+     .type = CLI_TEXT,
+     .argument = "TYPE",
+     .text = "ed25519 (default), or p256, which needs feature level 4"},
+    {.name = "passphrase",
+     .type = CLI_FLAG,
+     .text = "encrypt the key with a passphrase, which is read from the file "
+             "$TALLY_PASSPHRASE_FILE or else from the terminal"},
+    {.name = "ssh-agent",
+     .type = CLI_TEXT,
+     .argument = "FILE",
+     .text = "use a key in ssh-agent; FILE is its OpenSSH public key"},
+    {.name = "signer",
+     .type = CLI_TEXT,
+     .argument = "NAME",
+     .text = "use an existing key through the program tally-signer-NAME: pkcs11, vault, aws, "
+             "gcp, azure or your own"},
+    {.name = "uri",
+     .type = CLI_TEXT,
+     .argument = "URI",
+     .text = "the name by which the program of --signer knows the key"},
+    {.name = "no-test",
+     .type = CLI_FLAG,
+     .text = "do not request a test signature from the agent or signer"},
     CLI_JSON,
 };
 static const struct cli_exit exits[] = {
-    {TALLY_E_INVALID, "the name is invalid"},
-    {TALLY_E_IO, "the files cannot be written"},
+    {TALLY_E_INVALID, "the name, an option or the passphrase is invalid"},
+    {TALLY_E_IO, "the files cannot be written, or the agent or signer failed"},
     {TALLY_E_CONFLICT, "FILE or FILE.pub already exists; a key is never overwritten"},
+    {TALLY_E_SIGNATURE, "the test signature does not verify with the public key"},
 };
 const struct cli_command command_keygen = {
     .name = "keygen",
@@ -69,11 +240,130 @@ const struct cli_command command_keygen = {
     .options_count = CLI_COUNT(options),
     .summary = "generate a signing key for a person or a service",
     .description = "Writes the secret key to FILE with mode 0600, and the public key to "
-                   "FILE.pub as one line of text. The public key is registered in the genesis "
+                   "FILE.pub. The public key is registered in the genesis "
                    "or with a key.enrolled event.\n\n"
+                   "With --ssh-agent or --signer, the secret stays in an agent, a token or a "
+                   "key service, and FILE only refers to it. Every command accepts such a file "
+                   "in place of a secret key.\n\n"
                    "To generate the keys of a node, run 'tallyd keygen' on that node.",
-    .examples = "tally keygen --name=alice --out=alice",
+    .examples = "tally keygen --name=alice --out=alice\n"
+                "tally keygen --name=bob --out=bob --passphrase\n"
+                "tally keygen --name=carol --out=carol --ssh-agent=id_ed25519.pub\n"
+                "tally keygen --name=ci --out=ci --signer=vault --uri=transit/ci/1",
     .exits = exits,
     .exits_count = CLI_COUNT(exits),
     .run = run,
+};
+
+/* ---- key passphrase ------------------------------------------------------------------ */
+
+/* Finds the file behind symbolic links, because replacing a link would leave the old key. */
+static enum tally_err find_file(const char *path, char ret_real[PATH_MAX],
+                                struct stat *ret_status, struct tally_diag *diag)
+{
+    if (realpath(path, ret_real) == NULL || stat(ret_real, ret_status) != 0 ||
+        !S_ISREG(ret_status->st_mode))
+        tally_diag_set(diag, "%.120s: only a regular file can be rewritten", path);
+    else if (ret_status->st_nlink > 1)
+        tally_diag_set(diag,
+                       "%.120s: the file has other hard links, which would keep the old "
+                       "contents; remove them first",
+                       path);
+    else
+        return TALLY_OK;
+    return TALLY_E_INVALID;
+}
+
+static enum tally_err replace_file(const char *path, const struct stat *before,
+                                   const struct key_spec *spec, struct tally_diag *diag)
+{
+    struct key_text text;
+
+    key_spec_format(spec, &text);
+    const enum tally_err err = file_write(path, bytes_of(text.data, text.size), 0600, diag);
+    secret_wipe(&text, sizeof text);
+    if (err != TALLY_OK || geteuid() != 0) return err;
+    /* The key of a service must stay readable for it. */
+    if (lchown(path, before->st_uid, before->st_gid) == 0 &&
+        (before->st_uid != 0 || chmod(path, before->st_mode & 0777) == 0))
+        return TALLY_OK;
+    tally_diag_set(diag, "%.120s: the key was rewritten, but its owner cannot be restored: %s",
+                   path, strerror(errno));
+    return TALLY_E_IO;
+}
+
+static enum tally_err change(struct cli *cli, struct key_spec *spec, struct tally_diag *diag)
+{
+    const char *path = cli->arguments[0];
+    char real[PATH_MAX];
+    struct stat status;
+    enum tally_err err = key_spec_read(path, spec, diag);
+
+    if (err == TALLY_OK) err = find_file(path, real, &status, diag);
+    if (err != TALLY_OK) return err;
+    if (spec->custody != KEY_PLAIN && spec->custody != KEY_ENCRYPTED) {
+        tally_diag_set(diag,
+                       "%.120s: the file contains no secret to encrypt; change the passphrase "
+                       "or PIN where the key is held",
+                       path);
+        return TALLY_E_INVALID;
+    }
+    if (spec->custody == KEY_ENCRYPTED)
+        err = key_source_decrypt(spec, path, bytes_of(NULL, 0), diag);
+    if (err == TALLY_OK && !cli_flag(cli, "remove"))
+        err = encrypt_key(spec, cli_text(cli, "new-passphrase-file"),
+                          "use --new-passphrase-file", diag);
+    return err == TALLY_OK ? replace_file(real, &status, spec, diag) : err;
+}
+
+static enum tally_err run_passphrase(struct cli *cli)
+{
+    struct tally_diag diag = {""};
+    struct key_spec spec = {.name = ""};
+
+    if (cli_flag(cli, "remove") && cli_text(cli, "new-passphrase-file") != NULL)
+        return cli_failf(cli, TALLY_E_INVALID,
+                         "give either --remove or --new-passphrase-file, but not both");
+    enum tally_err err = sign_init();
+    if (err == TALLY_OK) err = change(cli, &spec, &diag);
+    secret_wipe(spec.secret, sizeof spec.secret);
+    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
+    if (cli_flag(cli, "json"))
+        return out_json(cli,
+                        json_pack("{s:s, s:s, s:s}", "name", spec.name, "key",
+                                  cli->arguments[0], "held_by", custody_names[spec.custody]));
+    out_line(cli, "secret", "%s (%s)", cli->arguments[0],
+             spec.custody == KEY_PLAIN ? "not encrypted"
+                                       : "encrypted; earlier copies and backups are unchanged");
+    return TALLY_OK;
+}
+
+static const struct cli_option passphrase_options[] = {
+    {.name = "new-passphrase-file",
+     .type = CLI_TEXT,
+     .argument = "FILE",
+     .text = "read the new passphrase from the first line of this file instead of the "
+             "terminal"},
+    {.name = "remove", .type = CLI_FLAG, .text = "store the key without encryption"},
+    CLI_JSON,
+};
+static const struct cli_exit passphrase_exits[] = {
+    {TALLY_E_INVALID, "a passphrase is missing or wrong, or the file contains no secret"},
+    {TALLY_E_IO, "the file cannot be replaced"},
+};
+const struct cli_command command_key_passphrase = {
+    .name = "key passphrase",
+    .arguments = "FILE",
+    .arguments_min = 1,
+    .arguments_max = 1,
+    .options = passphrase_options,
+    .options_count = CLI_COUNT(passphrase_options),
+    .summary = "add, change or remove the passphrase of a key file",
+    .description = "Replaces FILE atomically. The key itself does not change, so the command "
+                   "records nothing. The current passphrase is read from the file "
+                   "$TALLY_PASSPHRASE_FILE, or else from the terminal.",
+    .examples = "tally key passphrase alice",
+    .exits = passphrase_exits,
+    .exits_count = CLI_COUNT(passphrase_exits),
+    .run = run_passphrase,
 };

@@ -1,0 +1,46 @@
+/* crypto/key_spec - The contents of a user's secret key file: its parser and formatter, and the
+ * encryption of its secret. docs/reference/formats.md defines both versions. Thread-safe. */
+#ifndef CRYPTO_KEY_SPEC_H
+#define CRYPTO_KEY_SPEC_H
+
+#include "base/limits.h"
+#include "crypto/key_text.h"
+#include "crypto/pubkey.h"
+#include "crypto/signer_program.h"
+
+enum { KEY_SECRET_BYTES = 32 };
+
+/* Where the secret is. */
+enum key_custody { KEY_PLAIN, KEY_ENCRYPTED, KEY_SSH_AGENT, KEY_PROGRAM };
+
+/* It can hold a secret, so wipe it after use. */
+struct key_spec {
+    char name[LIMIT_NAME_SIZE + 1];
+    struct pubkey key;
+    enum key_custody custody;
+    uint8_t secret[KEY_SECRET_BYTES]; /* KEY_PLAIN: an Ed25519 seed or a P-256 scalar */
+    struct {
+        uint64_t passes, memory_kib; /* of Argon2id */
+        uint8_t salt[16], nonce[24], box[KEY_SECRET_BYTES + 16];
+    } encrypted;                   /* KEY_ENCRYPTED */
+    struct signer_program program; /* KEY_PROGRAM */
+};
+
+/* Sets a new random KEY_PLAIN key, and leaves the name as it is. Errors: TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err key_spec_generate(struct key_spec *spec, enum pubkey_type type);
+
+/* Reads a private file. Errors: those of key_text_read(); TALLY_E_MALFORMED. */
+TALLY_NODISCARD enum tally_err key_spec_read(const char *path, struct key_spec *ret_spec,
+                                             struct tally_diag *diag);
+/* A plain Ed25519 key is written as version 1, which every release reads. */
+void key_spec_format(const struct key_spec *spec, struct key_text *ret_text);
+/* Creates `path` and `path`.pub. The name must be valid. Errors: as key_text_create_pair(). */
+TALLY_NODISCARD enum tally_err key_spec_create(const char *path, const struct key_spec *spec,
+                                               struct tally_diag *diag);
+
+/* Turn a KEY_PLAIN key into a KEY_ENCRYPTED one, and back. Each takes about a second and 256
+ * MiB. Errors: TALLY_E_NO_MEMORY; TALLY_E_INVALID (a wrong passphrase or an altered file). */
+TALLY_NODISCARD enum tally_err key_spec_encrypt(struct key_spec *spec, struct bytes passphrase);
+TALLY_NODISCARD enum tally_err key_spec_decrypt(struct key_spec *spec, struct bytes passphrase);
+
+#endif
