@@ -1,8 +1,9 @@
 /* crypto/signer_program - Runs an external signer, the program tally-signer-NAME.
  *
  * docs/reference/formats.md defines the protocol. The program is found in the absolute
- * directories of PATH. Deadlines are times of clock_monotonic_ms(). Every failure of the program
- * is TALLY_E_IO, with an excerpt of its standard error, made inert, in the diag. Thread-safe. */
+ * directories of PATH. Deadlines are times of clock_monotonic_ms(). Every failure of the
+ * program is TALLY_E_IO, with an inert excerpt of its standard error in the diag.
+ * Thread-safe. */
 #ifndef CRYPTO_SIGNER_PROGRAM_H
 #define CRYPTO_SIGNER_PROGRAM_H
 

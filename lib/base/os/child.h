@@ -2,8 +2,8 @@
  *
  * The program is started with posix_spawn, without a shell. It inherits the environment, but no
  * file descriptor, blocked signal or ignored signal. While the caller is in the foreground of a
- * terminal, the program shares its process group, so that it can prompt there. Otherwise it gets
- * its own group, and a timeout also ends the processes that it started. Thread-safe. */
+ * terminal, the program shares its process group, so that it can prompt there. Otherwise it
+ * gets its own group, and a timeout also ends the processes that it started. Thread-safe. */
 #ifndef OS_CHILD_H
 #define OS_CHILD_H
 

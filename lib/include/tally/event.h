@@ -84,8 +84,8 @@ TALLY_API TALLY_NODISCARD enum tally_err tally_signature_from_der(const void *de
  * If the file is encrypted, the passphrase is the first line of the file that the environment
  * variable TALLY_PASSPHRASE_FILE names; the library never prompts. If the file refers to
  * ssh-agent or to an external signer, each signature contacts it and takes at most 60 seconds.
- * The callback returns TALLY_E_IO if that fails. A later signature tries again, unless a PIN was
- * rejected.
+ * The callback returns TALLY_E_IO if that fails. A later signature tries again, unless a PIN
+ * was rejected.
  *
  * Errors:
  *   TALLY_E_NOT_FOUND  The file does not exist.
@@ -98,8 +98,8 @@ TALLY_API TALLY_NODISCARD enum tally_err tally_signer_open(const char *key_file,
                                                            struct tally_signer *ret_signer,
                                                            struct tally_diag *diag);
 
-/* Works like tally_signer_open(), but decrypts an encrypted key with the given passphrase, which
- * it does not keep. If `passphrase` is NULL, it uses TALLY_PASSPHRASE_FILE. */
+/* Works like tally_signer_open(), but decrypts an encrypted key with the given passphrase,
+ * which it does not keep. If `passphrase` is NULL, it uses TALLY_PASSPHRASE_FILE. */
 TALLY_API TALLY_NODISCARD enum tally_err tally_signer_open_passphrase(
     const char *key_file, const void *passphrase, size_t passphrase_size,
     struct tally_signer *ret_signer, struct tally_diag *diag);

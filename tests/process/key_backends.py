@@ -1,0 +1,96 @@
+"""Places that hold keys, for tests: a real ssh-agent, SoftHSM2, and stand-ins for the vendors' command-line tools."""
+import contextlib
+import os
+import pathlib
+import shutil
+import subprocess
+from collections.abc import Iterator
+from unittest import mock
+
+from support import BIN, SOURCE, good, until
+
+PIN, PASSPHRASE = "739184", "correct horse \u00e4"
+SOFTHSM = "/usr/lib/softhsm/libsofthsm2.so"
+STAND_INS = pathlib.Path(SOURCE, "tests/process/stand_ins")
+CLOUD_URIS = {
+    "vault": "team/transit/{}/2",
+    "aws": "arn:aws:kms:eu-west-1:111122223333:key/{}",
+    "gcp": "projects/p/locations/global/keyRings/r/cryptoKeys/{}/cryptoKeyVersions/2",
+    "azure": "https://vault.invalid/keys/{}/2",
+}
+NEEDS = {"ssh-agent": ["ssh-agent", "ssh-add", "ssh-keygen"], "vault": ["jq"],
+         "pkcs11": ["softhsm2-util", "pkcs11-tool", os.path.join(BIN, "tally-signer-pkcs11")]}
+
+
+def missing(backend: str) -> list[str]:
+    """The programs that a backend needs and that are not installed."""
+    return [program for program in NEEDS.get(backend, []) if not shutil.which(program)]
+
+
+def private(path: pathlib.Path, text: str) -> pathlib.Path:
+    """Write a file that only its owner can read."""
+    path.write_text(text, encoding="utf-8")
+    path.chmod(0o600)
+    return path
+
+
+class Backends:
+    """Creates keys in the backends, whose state is in `folder`."""
+
+    def __init__(self, folder: pathlib.Path) -> None:
+        self.folder = folder
+
+    def token(self, label: str) -> None:
+        """Create a SoftHSM2 token."""
+        good("softhsm2-util", "--init-token", "--free", "--label", label, "--pin", PIN, "--so-pin", "12345678")
+
+    def options(self, backend: str, kind: str, name: str) -> list[str]:
+        """Create a key of the type `kind` in a backend, and return the options of `tally keygen` for it."""
+        ed25519, path = kind == "ed25519", self.folder / (name + ".held")
+        if backend in {"file", "passphrase"}:
+            return ["--type=" + kind, *(["--passphrase"] if backend == "passphrase" else [])]
+        if backend == "ssh-agent":
+            good("ssh-keygen", "-q", "-N", "", "-t", "ed25519" if ed25519 else "ecdsa", "-f", path)
+            good("ssh-add", path)
+            path.unlink()
+            return [f"--ssh-agent={path}.pub"]
+        if backend == "pkcs11":
+            good("pkcs11-tool", "--module", SOFTHSM, "--token-label", "keys", "--pin", PIN, "--keypairgen", "--label", name,
+                 "--key-type", "EC:edwards25519" if ed25519 else "EC:prime256v1")
+            return ["--signer=pkcs11", f"--uri=pkcs11:token=keys;object={name}?module-name=softhsm2"]
+        algorithm = ["ED25519"] if ed25519 else ["EC", "-pkeyopt", "ec_paramgen_curve:P-256"]
+        good("openssl", "genpkey", "-out", path, "-algorithm", *algorithm)
+        return ["--signer=" + backend, "--uri=" + CLOUD_URIS[backend].format(name)]
+
+    def key(self, backend: str, kind: str, name: str) -> pathlib.Path:
+        """Create a key in a backend, and return its key file."""
+        path = self.folder / name
+        good("tally", "keygen", "--name=" + name, f"--out={path}", *self.options(backend, kind, name))
+        return path
+
+
+@contextlib.contextmanager
+def backends(folder: pathlib.Path) -> Iterator[Backends]:
+    """Point the environment at backends in `folder`. The stand-ins come first in PATH, so no vendor's tool can run."""
+    (folder / "tokens").mkdir()
+    (folder / "bin").mkdir()
+    for tool in ("vault", "bao", "aws", "gcloud", "az"):
+        (folder / "bin" / tool).symlink_to(STAND_INS / "key_service")
+    environment = {
+        "PATH": os.pathsep.join([str(folder / "bin"), os.path.join(SOURCE, "tools/signers"), os.environ["PATH"]]),
+        "TALLY_VAULT_COMMAND": "",
+        "STAND_IN_KEYS": str(folder),
+        "SSH_AUTH_SOCK": str(folder / "agent"),
+        "SOFTHSM2_CONF": str(private(folder / "softhsm2.conf", f"directories.tokendir = {folder}/tokens\n")),
+        "TALLY_PKCS11_PIN_FILE": str(private(folder / "pin", PIN + "\n")),
+        "TALLY_PASSPHRASE_FILE": str(private(folder / "passphrase", PASSPHRASE + "\n")),
+    }
+    with mock.patch.dict(os.environ, environment), contextlib.ExitStack() as stack:
+        if not missing("ssh-agent"):
+            agent = stack.enter_context(subprocess.Popen(["ssh-agent", "-D", "-a", folder / "agent"], stdout=subprocess.DEVNULL))
+            stack.callback(agent.terminate)
+            until((folder / "agent").exists, "ssh-agent listens")
+        made = Backends(folder)
+        if not missing("pkcs11"):
+            made.token("keys")
+        yield made
