@@ -55,7 +55,8 @@ static enum tally_err open_all(struct submit *submit, struct signers *signers)
 static enum tally_err list_signers(struct submit *submit, enum event_type type, json_t *event,
                                    const struct signers *signers)
 {
-    struct tally_signer list[LIMIT_EVENT_SIGNERS] = {{.public_key = submit->key.public_key}};
+    struct tally_signer list[LIMIT_EVENT_SIGNERS] = {
+        {.public_key = submit->key.signer.public_key}};
 
     if (!submit->has_key)
         return cli_failf(submit->cli, TALLY_E_INVALID,

@@ -241,7 +241,7 @@ enum tally_err submit_draft(struct submit *submit, struct json_t *draft)
     struct tally_diag diag = {""};
     struct bytes event = {0};
     const struct tally_signer signer = {.name = submit->key.name,
-                                        .public_key = submit->key.public_key};
+                                        .public_key = submit->key.signer.public_key};
     const struct draft_fill fill = {
         .signers = &signer,
         .signers_count = submit->has_key ? 1 : 0,

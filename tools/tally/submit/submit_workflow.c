@@ -48,8 +48,8 @@ enum tally_err submit_workflow_open(struct cli *cli, const struct workflow *row,
     submit_name_receipt(cli, run->subject, row->type, ret_made->out);
     err = submit_open(cli, submit);
     if (err != TALLY_OK) return err;
-    ret_made->signer =
-        (struct tally_signer){.name = submit->key.name, .public_key = submit->key.public_key};
+    ret_made->signer = (struct tally_signer){.name = submit->key.name,
+                                             .public_key = submit->key.signer.public_key};
     run->cluster = cluster_of(submit->client);
     run->arena = submit->arena;
     run->signer = &ret_made->signer;

@@ -4,6 +4,7 @@
 
 #include "cli/out.h"
 #include "command/commands.h"
+#include "crypto/key_source.h"
 #include "crypto/keyfile.h"
 #include "gateway/callers.h"
 #include "gateway/openapi.h"
@@ -191,6 +192,8 @@ static enum tally_err open_writer(struct cli *cli, struct gateway *gateway)
 
     if (cli_text(cli, "trust") == NULL) return TALLY_OK;
     enum tally_err err = key == NULL ? TALLY_OK : keyfile_user_load(key, &gateway->key, &diag);
+    if (err == TALLY_OK && key != NULL) /* a passphrase is needed now, not during a request */
+        err = key_source_unlock(&gateway->key.signer, bytes_of(NULL, 0), &diag);
     if (err == TALLY_OK)
         err = writer_open(gateway->api, key == NULL ? NULL : &gateway->key.signer,
                           cli_text(cli, "state"), &diag);
