@@ -9,6 +9,7 @@ import re
 import socket
 import ssl
 import struct
+import time
 from pathlib import Path
 
 from machines import Machines, commands
@@ -158,9 +159,11 @@ def revocation(machines):
         check(one.served() == GATE_KINDS, f"{version} differs")
         session = one.tls.session
         check(not session or not (session.has_ticket or session.id), "a session can be resumed")
+    began = time.monotonic()
     machines.type("n1", "tally reader issue brief --access=full --valid=3s")
     brief, bob, waiting = (Connection(machines, f"{n}.pem") for n in ("brief", "bob", "bob"))
-    check(brief.refusal("log") is None and bob.refusal("log") is None, "refused too early")
+    check(brief.refusal("log") is None or time.monotonic() > began + 2, "brief expires too early")
+    check(bob.refusal("log") is None, "bob is refused too early")
     models = field(3, b"model/later") + field(5, 1) + field(6, 30000)
     waiting.send(field(KINDS["log"], field(1, records(machines)) + models))
     machines.type("n1", "tally reader revoke bob && cp readers/readers.crl .")

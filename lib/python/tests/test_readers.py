@@ -16,7 +16,15 @@ def test_a_certificate_decides_what_a_ledger_object_may_do(tmp_path, monkeypatch
         rules = good("tally", "reader", "init", authority).out.rpartition("\n\n")[2]
         full, gate = tmp_path / "full.pem", tmp_path / "gate.pem"
         for file in (full, gate):
-            good("tally", "reader", "issue", "ci", f"--access={file.stem}", f"--out={file}", authority)
+            good(
+                "tally",
+                "reader",
+                "issue",
+                "ci",
+                f"--access={file.stem}",
+                f"--out={file}",
+                authority,
+            )
         with Path(node.path("n1.yaml")).open("a") as config:
             config.write(rules.replace(" readers.c", " readers/readers.c"))
         node.local("kill", "--node=n1")
@@ -26,7 +34,10 @@ def test_a_certificate_decides_what_a_ledger_object_may_do(tmp_path, monkeypatch
 
         with tally_ledger.connect(key=node.key("author"), cert=full) as ledger:
             assert ledger.record(model("first")).allowed
-        with tally_ledger.connect() as ledger, pytest.raises(errors.AccessError, match="TALLY_CERT"):
+        with (
+            tally_ledger.connect() as ledger,
+            pytest.raises(errors.AccessError, match="TALLY_CERT"),
+        ):
             ledger.check(tmp_path / "adapter", environment="production")
         monkeypatch.setenv("TALLY_CERT", str(gate))
         with tally_ledger.connect(key=node.key("author")) as ledger:
