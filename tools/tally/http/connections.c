@@ -20,7 +20,7 @@
 #include "http/allocated.h"
 #include "http/convert.h"
 
-enum { LINGER_MS = 2000, DISCARD_SIZE = 64 * 1024 };
+enum { LINGER_MS = 2000, DISCARD_SIZE = 64 * 1024, BATCH_BYTES_PER_US = 256 };
 
 enum state {
     FREE,
@@ -39,7 +39,7 @@ struct http_connection {
     struct evhttp_connection *http; /* likewise */
     struct evhttp_request *request; /* while HANDLING */
     struct evbuffer *body;          /* of that request */
-    struct event *timer, *linger;
+    struct event *timer, *linger, *batch;
     uint64_t begun_ms; /* when READING began */
     size_t received;   /* the bytes that were buffered then or have arrived since */
     bool reserved;     /* it may buffer a large request */
@@ -100,7 +100,30 @@ static void end_reservation(struct http_connection *connection)
     (void)bufferevent_enable(next->stream, EV_READ);
 }
 
-/* Read watermarks are no alternative: libevent 2.1.12 spins while a buffer is at its mark. */
+/* evhttp searches an unfinished chunk header from its start after each read of 4 KiB, which
+ * takes quadratic time. It is therefore told of a large buffer only at intervals in proportion
+ * to its size. A client that closes its side within the interval gets no response. */
+static void begin_batch(struct http_connection *connection, size_t size)
+{
+    const size_t us = size / BATCH_BYTES_PER_US;
+    const struct timeval time = {(time_t)(us / 1000000), (suseconds_t)(us % 1000000)};
+
+    if (size <= HTTP_SMALL_REQUEST || evtimer_pending(connection->batch, NULL)) return;
+    bufferevent_setwatermark(connection->stream, EV_READ, SIZE_MAX, 0);
+    (void)evtimer_add(connection->batch, &time);
+}
+
+static void end_batch(evutil_socket_t fd, short what, void *argument)
+{
+    struct http_connection *connection = argument;
+
+    (void)fd;
+    (void)what;
+    bufferevent_setwatermark(connection->stream, EV_READ, 0, 0);
+    if (connection->state == READING) bufferevent_trigger(connection->stream, EV_READ, 0);
+}
+
+/* A high watermark is no alternative: libevent 2.1.12 spins while a buffer is at that mark. */
 static void on_input(struct evbuffer *input, const struct evbuffer_cb_info *info,
                      void *argument)
 {
@@ -108,9 +131,9 @@ static void on_input(struct evbuffer *input, const struct evbuffer_cb_info *info
     struct http_connections *all = connection->all;
     const size_t body_max = all->options->body_max;
 
-    (void)input;
     connection->received += info->n_added;
     if (info->n_added == 0 || connection->received <= HTTP_SMALL_REQUEST) return;
+    begin_batch(connection, evbuffer_get_length(input));
     if (connection->state != READING) {
         (void)bufferevent_disable(connection->stream, EV_READ);
     } else if (connection->received > HTTP_SMALL_REQUEST + body_max + body_max / 8) {
@@ -174,6 +197,7 @@ static void on_close(struct evhttp_connection *http, void *argument)
 
     (void)http;
     (void)evbuffer_remove_cb(bufferevent_get_input(stream), on_input, connection);
+    (void)evtimer_del(connection->batch);
     if (ssl != NULL && connection->last) (void)SSL_shutdown(ssl);
     ERR_clear_error();
     connection->stream = NULL;
@@ -358,6 +382,7 @@ struct http_connections *http_connections_open(struct event_base *base, int list
     for (size_t i = 0; i < options->connections; i++) {
         all->table[i].all = all;
         all->table[i].body = allocated(evbuffer_new());
+        all->table[i].batch = allocated(evtimer_new(base, end_batch, &all->table[i]));
         all->table[i].timer = allocated(evtimer_new(base, on_timer, &all->table[i]));
     }
     /* evhttp answers 400 beyond its own limit, so a higher one lets most clients see 431. */

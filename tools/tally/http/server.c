@@ -42,6 +42,8 @@ struct job {
     LIST_ENTRY(job) link;
 };
 
+LIST_HEAD(job_list, job);
+
 struct http_server {
     struct http_server_options options;
     struct http_site site;
@@ -52,7 +54,7 @@ struct http_server {
     _Atomic uint64_t wakes;
     _Atomic unsigned workers; /* those that have started */
     size_t parked;            /* the jobs that have a timer */
-    LIST_HEAD(, job) asleep;
+    struct job_list asleep;
 };
 
 /* ---- jobs ---------------------------------------------------------------------------- */
