@@ -6,6 +6,7 @@ folder, unless $SCHEMATHESIS names the program. Version 4 has no reporting to a 
 """
 
 import os
+import signal
 import subprocess
 import sys
 import tempfile
@@ -47,6 +48,7 @@ def install(folder: str) -> str:
 
 def main() -> int:
     """Return the exit status of Schemathesis."""
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # so that the sandbox is stopped
     with tempfile.TemporaryDirectory() as folder, sandbox():
         program = os.environ.get("SCHEMATHESIS") or install(folder)
         for line in HISTORY:
