@@ -1,0 +1,126 @@
+// Registers an adapter through a gateway that it does not trust (docs/guides/gateway.md).
+// It reads TALLY_GATEWAY (a URL), TALLY_TOKEN and TALLY_TRUST (a file) from the environment.
+import assert from 'node:assert/strict';
+import { createHash, createPrivateKey, createPublicKey, sign } from 'node:crypto';
+import { createReadStream, existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
+import { EventSchema, Meaning, Rel, VersionKind } from './gen/event_pb.js';
+import { RecordSchema, Verdict } from './gen/ledger_pb.js';
+import { base64, sha256, Trust } from './trust.js';
+
+const PKCS8_PREFIX = '302e020100300506032b657004220420';
+
+async function main(args: string[]): Promise<void> {
+  assert(args.length === 6, 'usage: register KEY_FILE ACTOR MODEL VERSION BASE DIR');
+  const [keyFile, actor, model, version, base, dir] = args;
+  const trust = new Trust(process.env.TALLY_TRUST ?? '');
+  const seed = /^seed (\w{64})/m.exec(readFileSync(keyFile, 'utf8'))?.[1];
+  assert(seed, `${keyFile} is not an unencrypted Ed25519 key file`);
+  const key = createPrivateKey({ key: Buffer.from(PKCS8_PREFIX + seed, 'hex'), format: 'der', type: 'pkcs8' });
+  const publicKey = createPublicKey(key).export({ format: 'der', type: 'spki' }).subarray(-32);
+  const { artifact, files, pickle } = await describe(dir);
+
+  // 1. Get a draft, unless an earlier attempt stored one.
+  const name = `${model}-${version}`;
+  const fresh = !existsSync(`${name}.event`);
+  let event: Buffer;
+  if (fresh) {
+    const draft = await post<{ event: string; expected: { verdict: string; why: string } }>('/v1/drafts', {
+      command: 'register',
+      actor,
+      options: { model, version, base },
+      artifact: { files, pickle },
+      signers: [{ public_key: publicKey.toString('hex') }],
+    });
+    assert(draft.expected.verdict === 'allow', `the ledger would deny the event: ${draft.expected.why}`);
+    event = base64(draft.event);
+  } else {
+    event = readFileSync(`${name}.event`);
+  }
+
+  // 2. Encode the intent and compare the bytes, which also refuses unknown fields. Three values
+  // come from the draft: the id, the time, and a hash that the ledger checks against the base.
+  const { eventId, claimedTimeMs, refs } = fromBinary(EventSchema, event);
+  const intent = create(EventSchema, {
+    schema: 1,
+    ledgerId: trust.ledgerId,
+    eventId,
+    claimedTimeMs,
+    subject: `model/${model}/version/${version}`,
+    actor: `principal/${actor}`,
+    requiredSigners: [{ keyId: sha256('tally/key/v1\x00', publicKey), meaning: Meaning.AUTHOR }],
+    artifacts: [artifact],
+    refs: [{ rel: Rel.BASE, eventHash: refs[0]?.eventHash }],
+    payload: { case: 'versionRegistered', value: { kind: VersionKind.ADAPTER, baseModel: `base/${base}`, pickle } },
+  });
+  assert(event.equals(toBinary(EventSchema, intent)), 'the draft differs from the intent');
+
+  // 3. Store the bytes, so that a retry sends the same event.
+  if (fresh) {
+    assert(Math.abs(Date.now() - Number(claimedTimeMs)) < 300_000, "the draft's time differs from this machine's clock");
+    writeFileSync(`${name}.event`, event, { flag: 'wx', flush: true });
+  }
+
+  // 4. Sign the event as a batch of one, and send it.
+  const message = [Buffer.from('tally/sign/v1\n'), trust.ledgerId, integer(Meaning.AUTHOR, 1), integer(1, 8), sha256('\x00', event)];
+  const signature = sign(null, Buffer.concat(message), key);
+  const { outcomes } = await post<{ outcomes: { receipt: string }[] }>('/v1/batches', {
+    events: [event.toString('base64')],
+    signatures: [{ public_key: publicKey.toString('hex'), signature: signature.toString('hex') }],
+  });
+
+  // 5. Verify the receipt, and that its record contains these bytes and the verdict "allow".
+  const { index, body } = fromBinary(RecordSchema, trust.verify(outcomes[0].receipt));
+  assert(body.case === 'event' && event.equals(body.value.event), 'the receipt is for another event');
+  assert(body.value.decision?.verdict === Verdict.ALLOW, 'the event was denied');
+  writeFileSync(`${name}.tlog-proof`, outcomes[0].receipt);
+  console.log(`record ${index}: allowed; receipt in ${name}.tlog-proof`);
+}
+
+/** Hashes a folder. It also lists the files, and reports whether one is named like a pickle. */
+async function describe(dir: string) {
+  const paths = readdirSync(dir, { recursive: true, encoding: 'utf8' })
+    .filter((path) => statSync(`${dir}/${path}`).isFile())
+    .sort((a, b) => Buffer.compare(Buffer.from(a), Buffer.from(b)));
+  assert(paths.length > 0, `${dir} has no files`);
+  const [files, leaves]: [object[], Buffer[]] = [[], []];
+  let total = 0n;
+  for (const path of paths) {
+    const [stream, hash] = [createReadStream(`${dir}/${path}`), createHash('sha256')];
+    for await (const chunk of stream) hash.update(chunk);
+    const [size, digest] = [stream.bytesRead, hash.digest()];
+    leaves.push(sha256('\x00tally/file/v1\x00', integer(Buffer.byteLength(path), 4), path, integer(size, 8), digest));
+    files.push({ path, size, sha256: digest.toString('hex') });
+    total += BigInt(size);
+  }
+  const artifact = { role: 'adapter', manifestRoot: merkleRoot(leaves), size: total, fileCount: BigInt(paths.length) };
+  return { artifact, files, pickle: paths.some((path) => /\.(bin|ckpt|pickle|pkl|pt|pth)$/.test(path)) };
+}
+
+function merkleRoot(leaves: Buffer[]): Buffer {
+  if (leaves.length === 1) return leaves[0];
+  const left = 2 ** (31 - Math.clz32(leaves.length - 1)); // the largest power of two below the length
+  return sha256('\x01', merkleRoot(leaves.slice(0, left)), merkleRoot(leaves.slice(left)));
+}
+
+/** Encodes an unsigned big-endian integer. */
+function integer(value: number, bytes: number): Buffer {
+  return Buffer.from(value.toString(16).padStart(2 * bytes, '0'), 'hex');
+}
+
+async function post<Result>(path: string, body: object): Promise<Result> {
+  const response = await fetch(process.env.TALLY_GATEWAY + path, {
+    method: 'POST',
+    headers: { 'Content-Type': 'application/json', Authorization: `Bearer ${process.env.TALLY_TOKEN}` },
+    body: JSON.stringify(body),
+    signal: AbortSignal.timeout(60_000),
+  });
+  const text = await response.text();
+  assert(response.status === 200, `${path}: status ${response.status}: ${text}`);
+  return JSON.parse(text);
+}
+
+main(process.argv.slice(2)).catch((error: Error) => {
+  console.error(error.message);
+  process.exitCode = 1;
+});
