@@ -50,7 +50,7 @@ func main() {
 	key := ed25519.NewKeyFromSeed(seed)
 	publicKey := key.Public().(ed25519.PublicKey)
 	keyID := sha256.Sum256(slices.Concat([]byte("tally/key/v1\x00"), publicKey))
-	artifact, files, pickle := describe(dir)
+	root, pickle := describe(dir)
 
 	// 1. Get a draft, unless an earlier attempt stored one.
 	name := model + "-" + version
@@ -64,7 +64,7 @@ func main() {
 		post("/v1/drafts", &draft, object{
 			"command": "register", "actor": actor,
 			"options":  object{"model": model, "version": version, "base": base},
-			"artifact": object{"files": files, "pickle": pickle},
+			"artifact": object{"manifest_root": hex.EncodeToString(root[:]), "pickle": pickle},
 			"signers":  []object{{"public_key": hex.EncodeToString(publicKey)}},
 		})
 		require(draft.Expected.Verdict == "allow", "the ledger would deny the event: "+draft.Expected.Why)
@@ -81,7 +81,7 @@ func main() {
 		Subject:         "model/" + model + "/version/" + version,
 		Actor:           "principal/" + actor,
 		RequiredSigners: []*pb.RequiredSigner{{KeyId: keyID[:], Meaning: pb.Meaning_MEANING_AUTHOR}},
-		Artifacts:       []*pb.Artifact{artifact},
+		Artifacts:       []*pb.Artifact{{Role: "adapter", ManifestRoot: root[:]}},
 		Refs:            []*pb.Ref{{Rel: pb.Rel_REL_BASE, EventHash: draft.Refs[0].EventHash}},
 		Payload: &pb.Event_VersionRegistered{VersionRegistered: &pb.VersionRegistered{
 			Kind: pb.VersionKind_VERSION_KIND_ADAPTER, BaseModel: "base/" + base, Pickle: pickle,
@@ -122,8 +122,8 @@ func main() {
 	log.Printf("record %d: allowed; receipt in %s.tlog-proof", record.Index, name)
 }
 
-// describe hashes a folder. It also lists the files, and reports whether one is named like a pickle.
-func describe(dir string) (artifact *pb.Artifact, files []object, pickle bool) {
+// describe returns a folder's manifest root, and whether a file in it is named like a pickle.
+func describe(dir string) (root tlog.Hash, pickle bool) {
 	var paths []string
 	check(fs.WalkDir(os.DirFS(dir), ".", func(path string, entry fs.DirEntry, err error) error {
 		if err == nil && !entry.IsDir() {
@@ -133,7 +133,6 @@ func describe(dir string) (artifact *pb.Artifact, files []object, pickle bool) {
 	}))
 	require(len(paths) > 0, dir+" has no files")
 	slices.Sort(paths)
-	artifact = &pb.Artifact{Role: "adapter", FileCount: uint64(len(paths))}
 	var leaves []tlog.Hash
 	for _, path := range paths {
 		file, digest := must(os.DirFS(dir).Open(path)), sha256.New()
@@ -141,13 +140,9 @@ func describe(dir string) (artifact *pb.Artifact, files []object, pickle bool) {
 		check(file.Close())
 		leaf := binary.BigEndian.AppendUint32([]byte("tally/file/v1\x00"), uint32(len(path)))
 		leaves = append(leaves, tlog.RecordHash(digest.Sum(binary.BigEndian.AppendUint64(append(leaf, path...), size))))
-		files = append(files, object{"path": path, "size": size, "sha256": hex.EncodeToString(digest.Sum(nil))})
-		artifact.Size += size
 		pickle = pickle || regexp.MustCompile(`\.(bin|ckpt|pickle|pkl|pt|pth)$`).MatchString(path)
 	}
-	root := merkleRoot(leaves)
-	artifact.ManifestRoot = root[:]
-	return artifact, files, pickle
+	return merkleRoot(leaves), pickle
 }
 
 func merkleRoot(leaves []tlog.Hash) tlog.Hash {

@@ -18,7 +18,7 @@ async function main(args: string[]): Promise<void> {
   assert(seed, `${keyFile} is not an unencrypted Ed25519 key file`);
   const key = createPrivateKey({ key: Buffer.from(PKCS8_PREFIX + seed, 'hex'), format: 'der', type: 'pkcs8' });
   const publicKey = createPublicKey(key).export({ format: 'der', type: 'spki' }).subarray(-32);
-  const { artifact, files, pickle } = await describe(dir);
+  const { root, pickle } = await describe(dir);
 
   // 1. Get a draft, unless an earlier attempt stored one.
   const name = `${model}-${version}`;
@@ -29,7 +29,7 @@ async function main(args: string[]): Promise<void> {
       command: 'register',
       actor,
       options: { model, version, base },
-      artifact: { files, pickle },
+      artifact: { manifest_root: root.toString('hex'), pickle },
       signers: [{ public_key: publicKey.toString('hex') }],
     });
     assert(draft.expected.verdict === 'allow', `the ledger would deny the event: ${draft.expected.why}`);
@@ -49,7 +49,7 @@ async function main(args: string[]): Promise<void> {
     subject: `model/${model}/version/${version}`,
     actor: `principal/${actor}`,
     requiredSigners: [{ keyId: sha256('tally/key/v1\x00', publicKey), meaning: Meaning.AUTHOR }],
-    artifacts: [artifact],
+    artifacts: [{ role: 'adapter', manifestRoot: root }],
     refs: [{ rel: Rel.BASE, eventHash: refs[0]?.eventHash }],
     payload: { case: 'versionRegistered', value: { kind: VersionKind.ADAPTER, baseModel: `base/${base}`, pickle } },
   });
@@ -77,24 +77,20 @@ async function main(args: string[]): Promise<void> {
   console.log(`record ${index}: allowed; receipt in ${name}.tlog-proof`);
 }
 
-/** Hashes a folder. It also lists the files, and reports whether one is named like a pickle. */
+/** Returns a folder's manifest root, and whether a file in it is named like a pickle. */
 async function describe(dir: string) {
   const paths = readdirSync(dir, { recursive: true, encoding: 'utf8' })
     .filter((path) => statSync(`${dir}/${path}`).isFile())
     .sort((a, b) => Buffer.compare(Buffer.from(a), Buffer.from(b)));
   assert(paths.length > 0, `${dir} has no files`);
-  const [files, leaves]: [object[], Buffer[]] = [[], []];
-  let total = 0n;
+  const leaves: Buffer[] = [];
   for (const path of paths) {
     const [stream, hash] = [createReadStream(`${dir}/${path}`), createHash('sha256')];
     for await (const chunk of stream) hash.update(chunk);
     const [size, digest] = [stream.bytesRead, hash.digest()];
     leaves.push(sha256('\x00tally/file/v1\x00', integer(Buffer.byteLength(path), 4), path, integer(size, 8), digest));
-    files.push({ path, size, sha256: digest.toString('hex') });
-    total += BigInt(size);
   }
-  const artifact = { role: 'adapter', manifestRoot: merkleRoot(leaves), size: total, fileCount: BigInt(paths.length) };
-  return { artifact, files, pickle: paths.some((path) => /\.(bin|ckpt|pickle|pkl|pt|pth)$/.test(path)) };
+  return { root: merkleRoot(leaves), pickle: paths.some((path) => /\.(bin|ckpt|pickle|pkl|pt|pth)$/.test(path)) };
 }
 
 function merkleRoot(leaves: Buffer[]): Buffer {

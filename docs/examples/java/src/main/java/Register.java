@@ -38,7 +38,7 @@ import tally.Ledger;
 public final class Register {
   private static final HexFormat HEX = HexFormat.of();
 
-  private record Folder(Artifact artifact, List<Map<String, Object>> files, boolean pickle) {}
+  private record Folder(byte[] root, boolean pickle) {}
 
   private Register() {}
 
@@ -62,7 +62,7 @@ public final class Register {
     if (fresh) {
       JsonObject response = post("/v1/drafts", Map.of("command", "register", "actor", actor,
           "options", Map.of("model", model, "version", version, "base", base),
-          "artifact", Map.of("files", folder.files, "pickle", folder.pickle),
+          "artifact", Map.of("manifest_root", HEX.formatHex(folder.root), "pickle", folder.pickle),
           "signers", List.of(Map.of("public_key", HEX.formatHex(publicKey)))));
       JsonObject expected = response.getAsJsonObject("expected");
       Trust.require(expected.get("verdict").getAsString().equals("allow"),
@@ -83,7 +83,7 @@ public final class Register {
         .setActor("principal/" + actor)
         .addRequiredSigners(RequiredSigner.newBuilder().setMeaning(Meaning.MEANING_AUTHOR)
             .setKeyId(ByteString.copyFrom(Bytes.sha256("tally/key/v1\0".getBytes(UTF_8), publicKey))))
-        .addArtifacts(folder.artifact)
+        .addArtifacts(Artifact.newBuilder().setRole("adapter").setManifestRoot(ByteString.copyFrom(folder.root)))
         .addRefs(Ref.newBuilder().setRel(Rel.REL_BASE).setEventHash(draft.getRefs(0).getEventHash()))
         .setVersionRegistered(VersionRegistered.newBuilder().setKind(VersionKind.VERSION_KIND_ADAPTER)
             .setBaseModel("base/" + base).setPickle(folder.pickle))
@@ -115,7 +115,7 @@ public final class Register {
     System.out.println("record " + record.getIndex() + ": allowed; receipt in " + name + ".tlog-proof");
   }
 
-  /** Hashes a folder. It also lists the files, and reports whether one is named like a pickle. */
+  /** Returns a folder's manifest root, and whether a file in it is named like a pickle. */
   private static Folder describe(Path dir) throws Exception {
     List<String> paths;
     try (var walk = Files.walk(dir, FileVisitOption.FOLLOW_LINKS)) {
@@ -123,22 +123,17 @@ public final class Register {
           .sorted((a, b) -> Arrays.compareUnsigned(a.getBytes(UTF_8), b.getBytes(UTF_8))).toList();
     }
     Trust.require(!paths.isEmpty(), dir + " has no files");
-    List<Map<String, Object>> files = new ArrayList<>();
     List<byte[]> leaves = new ArrayList<>();
-    long total = 0;
     for (String path : paths) {
       try (var in = new DigestInputStream(Files.newInputStream(dir.resolve(path)), MessageDigest.getInstance("SHA-256"))) {
         long size = in.transferTo(OutputStream.nullOutputStream());
         byte[] name = path.getBytes(UTF_8), digest = in.getMessageDigest().digest();
         leaves.add(Bytes.sha256("\0tally/file/v1\0".getBytes(UTF_8),
             ByteBuffer.allocate(12 + name.length).putInt(name.length).put(name).putLong(size).array(), digest));
-        files.add(Map.of("path", path, "size", size, "sha256", HEX.formatHex(digest)));
-        total += size;
       }
     }
-    Artifact artifact = Artifact.newBuilder().setRole("adapter").setSize(total).setFileCount(paths.size())
-        .setManifestRoot(ByteString.copyFrom(merkleRoot(leaves))).build();
-    return new Folder(artifact, files, paths.stream().anyMatch(path -> path.matches(".*\\.(bin|ckpt|pickle|pkl|pt|pth)")));
+    boolean pickle = paths.stream().anyMatch(path -> path.matches(".*\\.(bin|ckpt|pickle|pkl|pt|pth)"));
+    return new Folder(merkleRoot(leaves), pickle);
   }
 
   private static byte[] merkleRoot(List<byte[]> leaves) throws Exception {

@@ -1,0 +1,35 @@
+#!/usr/bin/env bash
+# register.sh MODEL VERSION BASE DIR: register an adapter through a sidecar (docs/guides/gateway.md).
+# It reads TALLY_GATEWAY (a URL) and TALLY_TOKEN from the environment, and needs curl and jq.
+set -euo pipefail
+shopt -s inherit_errexit
+[ $# = 4 ] || { echo "usage: register.sh MODEL VERSION BASE DIR" >&2; exit 64; }
+model=$1 version=$2 base=$3 dir=$4
+name=$model-$version
+
+# 1. Store the event's id, a UUID of version 7, so that a retry cannot record a second event.
+if [ ! -s "$name.id" ]; then
+    random=$(od -An -N9 -tx1 /dev/urandom | tr -d ' ')
+    printf '%012x7%s8%s\n' "$(date +%s%3N)" "${random:0:3}" "${random:3}" >"$name.id"
+    sync "$name.id"
+fi
+
+# 2. List the files. The gateway computes the manifest root from this list.
+files=$(find -L "$dir" -type f -printf '%P\0' | while IFS= read -rd '' path; do
+    sha256=$(sha256sum <"$dir/$path")
+    jq -n --arg path "$path" --argjson size "$(wc -c <"$dir/$path")" --arg sha256 "${sha256:0:64}" '$ARGS.named'
+done)
+jq -s --arg id "$(cat "$name.id")" --arg model "$model" --arg version "$version" --arg base "$base" \
+    '{event_id: $id, options: {$model, $version, $base}, artifact: {files: sort_by(.path)}}' <<<"$files" >"$name.request"
+
+# 3. Send the request. curl repeats it after status 503 or 504, and fails unless the event was allowed.
+# The token goes through a pipe, because other users can read a command line.
+rm -f "$name.response"
+curl --silent --show-error --fail-with-body --retry 5 --retry-connrefused --max-time 60 \
+    --header @<(echo "Authorization: Bearer $TALLY_TOKEN") --header 'Content-Type: application/json' \
+    --data-binary "@$name.request" --output "$name.response" "$TALLY_GATEWAY/v1/commands/register" ||
+    { jq -r .detail "$name.response" >&2; exit 1; }
+
+# 4. Keep the receipt, which the sidecar has verified.
+jq -j .receipt "$name.response" >"$name.tlog-proof"
+echo "record $(jq .index "$name.response"): allowed; receipt in $name.tlog-proof"
