@@ -116,6 +116,16 @@ static enum tally_err admit_keys(const struct workflow_run *run,
                          given->name);
 }
 
+static enum tally_err fetch(const struct command_remote *remote, const struct document_id *id,
+                            struct document *ret_document)
+{
+    if (remote->store == NULL || !documents_has(remote->store, id)) return TALLY_E_NOT_FOUND;
+    const enum tally_err err =
+        remote->vet == NULL ? TALLY_OK : remote->vet(remote->context, id);
+
+    return err == TALLY_OK ? documents_get(remote->store, id, ret_document, NULL) : err;
+}
+
 /* Replaces a digest with the path of its document in the store. */
 static enum tally_err admit_document(const struct workflow_run *run, bool needed,
                                      struct tally_option *given)
@@ -125,9 +135,8 @@ static enum tally_err admit_document(const struct workflow_run *run, bool needed
     struct document document;
     enum tally_err err = TALLY_E_NOT_FOUND;
 
-    if (store != NULL &&
-        bytes_unhex(given->value, strlen(given->value), id.hash.bytes, TALLY_HASH_BYTES))
-        err = documents_get(store, &id, &document, NULL);
+    if (bytes_unhex(given->value, strlen(given->value), id.hash.bytes, TALLY_HASH_BYTES))
+        err = fetch(run->context->remote, &id, &document);
     if (err == TALLY_E_NOT_FOUND && !needed) return TALLY_OK;
     if (err != TALLY_OK)
         return context_failf(run->context, err, "--%s: the document %s is %s; upload it first",
@@ -219,11 +228,10 @@ enum tally_err remote_admit(struct workflow_run *run)
 bool remote_file(const struct workflow_run *run, const char *path,
                  struct document *ret_document)
 {
-    const struct documents *store = run->context->remote->store;
     const struct tally_manifest_file *file =
         run->manifest.files_count == 0 ? NULL : manifest_find(&run->manifest, path);
 
-    return store != NULL && file != NULL &&
-           documents_get(store, &(struct document_id){file->digest, false}, ret_document,
-                         NULL) == TALLY_OK;
+    return file != NULL &&
+           fetch(run->context->remote, &(struct document_id){file->digest, false},
+                 ret_document) == TALLY_OK;
 }

@@ -23,6 +23,10 @@ struct remote_artifact {
 struct command_remote {
     const struct documents *store;          /* or NULL */
     const struct remote_artifact *artifact; /* replaces the directory; or NULL */
+    /* Decides whether a stored document may be used. It returns
+     * TALLY_E_NOT_FOUND for a document that must count as absent. May be NULL. */
+    enum tally_err (*vet)(void *context, const struct document_id *id);
+    void *context;
 };
 
 /* What a remote caller may give as the value of an option. */

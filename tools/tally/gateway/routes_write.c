@@ -22,6 +22,7 @@ static enum tally_err require_writer(struct call *call)
 static struct write_draft draft_for(struct call *call)
 {
     return (struct write_draft){.store = call->api->documents,
+                                .erased = call->api->erased,
                                 .ledger_id = &call->api->writer->ledger_id,
                                 .arena = call->arena,
                                 .notes = json_array(),

@@ -8,6 +8,7 @@
 #include "client/workflow/out_values.h"
 #include "client/workflow/workflow_documents.h"
 #include "formats/event/draft.h"
+#include "gateway/erased.h"
 
 static void say(void *context, enum tally_err err, const char *text)
 {
@@ -19,6 +20,17 @@ static void say(void *context, enum tally_err err, const char *text)
     (void)snprintf(line, sizeof line, "%s", text);
     (void)inert_copy(bytes_of(line, strlen(line)), false, line);
     (void)json_array_append_new(draft->notes, json_string(line));
+}
+
+/* A store can still hold a document that the ledger has erased. */
+static enum tally_err vet(void *context, const struct document_id *id)
+{
+    struct write_draft *draft = context;
+    bool erased = false;
+    const enum tally_err err =
+        erased_find(draft->erased, draft->cluster.client, id, &erased, draft->diag);
+
+    return err == TALLY_OK && erased ? TALLY_E_NOT_FOUND : err;
 }
 
 static enum tally_err encode(struct write_draft *draft, const struct write_request *request)
@@ -43,7 +55,7 @@ enum tally_err write_draft_make(struct write_draft *draft, const struct write_re
 {
     struct workflow_run *run = &draft->run;
 
-    draft->remote = (struct command_remote){draft->store, request->artifact};
+    draft->remote = (struct command_remote){draft->store, request->artifact, vet, draft};
     draft->context = (struct command_context){.options = request->options,
                                               .options_count = request->options_count,
                                               .say = say,

@@ -10,6 +10,7 @@ struct write_draft {
     /* Set by the caller, which zeroes the other members. */
     struct cluster cluster;
     const struct documents *store; /* or NULL */
+    struct erased *erased;         /* needed with a store */
     const struct tally_hash *ledger_id;
     struct arena *arena;
     struct json_t *notes;    /* an array that receives notes, and errors too long for `diag` */
