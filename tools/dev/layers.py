@@ -70,7 +70,7 @@ THIRD = {
     "openssl": r"lib/crypto/(hash|digest|pem|p256|pubkey|certificate)\.c|lib/crypto/issuer\.c|node/net/reader\w+\.[ch]|lib/wire/tls/\w+\.[ch]|tools/tally/http/\w+\.c",  # also what others hash and sign with
     "sodium.h": r"lib/crypto/\w+\.c|node/fastpath/known_keys\.c",
     "nng": r"lib/wire/\w+\.[ch]",
-    "event2": r"tools/tally/http/\w+\.c",
+    "event2": r"tools/tally/http/\w+\.c|tests/bench/bench_gateway\.c",
     "microhttpd.h": r"node/net/page_net\.c",
     "rocksdb": r"node/store/store_rocksdb\w*\.[ch]",
     "jansson.h": r"(lib/(artifact|formats/event|formats/record|client/workflow)/[\w/]+|tools/tally/\w+/[\w/]+|tools/tally/main|node/main|node/run/memory)\.c",
