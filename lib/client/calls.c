@@ -5,6 +5,7 @@
 #include "base/os/clock.h"
 #include "client/perform.h"
 #include "client/rpc.h"
+#include "crypto/pubkey.h"
 #include "crypto/signer.h"
 
 enum tally_err tally_client_append(struct tally_client *client, const uint8_t *batch,
@@ -221,6 +222,11 @@ enum tally_err tally_client_transfer_by(struct tally_client *client, uint32_t me
     if (err == TALLY_OK) err = tally_client_status(client, &status, diag);
     if (err != TALLY_OK) return err;
     request.transfer.time_ms = clock_wall_ms();
+    if (pubkey_type(pubkey_unwrap(signer->public_key)) != PUBKEY_ED25519) {
+        tally_diag_set(diag, "a leadership transfer cannot be signed with a P-256 key; use an "
+                             "admin's Ed25519 key");
+        return TALLY_E_INVALID;
+    }
     memcpy(request.transfer.public_key, signer->public_key, sizeof request.transfer.public_key);
     const size_t size =
         rpc_transfer_text(status->origin, member, request.transfer.time_ms, text);

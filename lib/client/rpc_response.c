@@ -169,7 +169,7 @@ static void fill_key(struct parts *parts, const struct tally_key_result *from)
     Tally__KeyResponse *to = &parts->key;
 
     tally__key_response__init(to);
-    to->public_key = data_of(from->public_key, sizeof from->public_key);
+    to->public_key = data_of(from->encoded_key.data, from->encoded_key.size);
     to->principal = text_of(from->principal);
     to->revoked = from->revoked;
 }

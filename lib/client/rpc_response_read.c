@@ -7,6 +7,7 @@
 #include "client/rpc_answer.h"
 #include "client/rpc_inputs.h"
 #include "client/rpc_metrics.h"
+#include "crypto/pubkey.h"
 #include "rpc.pb-c.h"
 
 enum { CODE_MAX = 255 }; /* an exit status */
@@ -151,8 +152,12 @@ static enum tally_err take_log(struct arena *arena, const Tally__LogResponse *fr
 static enum tally_err take_key(const Tally__KeyResponse *from, struct tally_key_result *to,
                                struct tally_diag *diag)
 {
-    if (!take_hash(from->public_key, to->public_key))
-        return refuse(diag, "a public key must be 32 bytes long");
+    const struct bytes key = bytes_of(from->public_key.data, from->public_key.len);
+
+    if (pubkey_type(key) == PUBKEY_UNKNOWN)
+        return refuse(diag, "a public key must be an Ed25519 or a P-256 key");
+    if (pubkey_type(key) == PUBKEY_ED25519) memcpy(to->public_key, key.data, key.size);
+    to->encoded_key = (struct tally_bytes){key.data, key.size};
     to->principal = from->principal;
     to->revoked = from->revoked != 0;
     return TALLY_OK;

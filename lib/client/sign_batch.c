@@ -1,7 +1,5 @@
 #include "client/sign_batch.h"
 
-#include <string.h>
-
 #include "base/limits.h"
 #include "crypto/hash.h"
 #include "crypto/keyfile.h"
@@ -60,7 +58,7 @@ static enum tally_err order_signers(const struct event *first,
         if (signer == NULL) break;
         ordered[found].key_id = required->key_id;
         ordered[found].meaning = required->meaning;
-        memcpy(ordered[found].public_key, signer->public_key, SIGN_PUBLIC_BYTES);
+        ordered[found].public_key = pubkey_unwrap(signer->public_key);
         ret_signers[found++] = signer;
     }
     if (found == first->signers_count && found == count) return TALLY_OK;
@@ -105,8 +103,7 @@ enum tally_err sign_batch(const struct bytes *events, uint32_t events_count,
         uint8_t message[BATCH_MESSAGE_BYTES];
 
         batch_message(ledger_id, ordered[i].meaning, events_count, &root, message);
-        err = asked[i]->sign(asked[i]->context, message, sizeof message, ordered[i].signature,
-                             diag);
+        err = batch_sign_message(message, ordered[i].meaning, asked[i], &ordered[i], diag);
     }
     if (err != TALLY_OK) return err;
     batch.signers = ordered;

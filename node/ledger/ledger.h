@@ -198,7 +198,7 @@ struct ledger_leaf {
     /* Filled by ledger_leaf_signers(), or immediately for the genesis record. */
     const struct tally_hash *batch_path; /* of its event in the signed batch */
     uint32_t batch_path_count;
-    const uint8_t (*public_keys)[32]; /* in the order of its signers */
+    const struct bytes *public_keys; /* in the order of its signers */
     uint32_t public_keys_count;
     /* Cached inputs, reused when the next leaf is read. */
     uint64_t block; /* 0: none */

@@ -247,7 +247,7 @@ static struct bytes unsigned_batch(struct driver *driver, struct bytes encoded)
         sign_key_id(person->key.public_key, &id);
         for (uint32_t i = 0; i < batch.signers_count; i++) {
             if (hash_equal(&id, &signers[i].key_id))
-                memcpy(signers[i].public_key, person->key.public_key, SIGN_PUBLIC_BYTES);
+                signers[i].public_key = bytes_of(person->key.public_key, SIGN_PUBLIC_BYTES);
         }
     }
     return batch_encode(&encoded, 1, signers, batch.signers_count, driver->scratch);

@@ -13,8 +13,7 @@ static struct proof_extra sign(struct bytes encoded, uint64_t index,
                                const struct sign_key *keys, uint32_t keys_count,
                                struct arena *arena)
 {
-    uint8_t(*public_keys)[SIGN_PUBLIC_BYTES] =
-        arena_zalloc(arena, LIMIT_GENESIS_SIGNERS, sizeof *public_keys);
+    struct bytes *public_keys = arena_zalloc(arena, LIMIT_GENESIS_SIGNERS, sizeof *public_keys);
     struct record record = {.index = index, .time_ms = 1, .kind = RECORD_EVENT};
     struct event event;
     const enum tally_err err = event_decode(encoded, arena, &event, NULL);
@@ -32,13 +31,12 @@ static struct proof_extra sign(struct bytes encoded, uint64_t index,
             record.event.signers[i] = (struct record_signer){
                 .key_id = signer.key_id, .meaning = MEANING_AUTHOR, .batch_size = 1};
             memcpy(record.event.signers[i].signature, signer.signature, SIGN_SIGNATURE_BYTES);
-            memcpy(public_keys[i], signer.public_key, SIGN_PUBLIC_BYTES);
+            public_keys[i] = signer.public_key;
         }
     }
     return (struct proof_extra){.record = record_encode(&record, arena),
                                 .public_keys_count = event.signers_count,
-                                .public_keys =
-                                    (const uint8_t(*)[SIGN_PUBLIC_BYTES])public_keys};
+                                .public_keys = public_keys};
 }
 
 struct bytes recovery_fixture_extra(struct bytes event, const struct sign_key *keys,

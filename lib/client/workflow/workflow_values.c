@@ -20,6 +20,7 @@
 #include "client/workflow/workflow_documents.h"
 #include "crypto/hash.h"
 #include "crypto/keyfile.h"
+#include "crypto/public_file.h"
 
 /* ---- subjects ------------------------------------------------------------------------ */
 
@@ -249,10 +250,10 @@ static enum tally_err hash_path(struct workflow_run *run, const struct event_fie
 }
 
 static enum tally_err public_key(const struct command_context *context, const char *path,
-                                 struct vkey *ret_key)
+                                 struct public_file *ret_key)
 {
     struct tally_diag diag = {""};
-    const enum tally_err err = keyfile_user_public_load(path, ret_key, &diag);
+    const enum tally_err err = public_file_load(path, ret_key, &diag);
 
     return err == TALLY_OK ? TALLY_OK : context_fail(context, err, &diag);
 }
@@ -262,7 +263,7 @@ static enum tally_err hash_value(struct workflow_run *run, const struct event_fi
                                  const char *option, const char *text, json_t **ret_value)
 {
     struct tally_hash hash;
-    struct vkey key;
+    struct public_file key;
     enum tally_err err = TALLY_OK;
 
     if (bytes_unhex(text, strlen(text), hash.bytes, sizeof hash.bytes)) {
@@ -281,7 +282,7 @@ static enum tally_err hash_value(struct workflow_run *run, const struct event_fi
         if (err == TALLY_OK) err = find_root(run, subject, &hash);
     } else if (workflow_ends(field->name, "key_id")) {
         err = public_key(run->context, text, &key);
-        if (err == TALLY_OK) sign_key_id(key.public_key, &hash);
+        if (err == TALLY_OK) pubkey_id(pubkey_bytes(&key.key), &hash);
     } else if (workflow_ends(field->name, "digest") || workflow_ends(field->name, "root")) {
         err = hash_path(run, field, text, &hash);
     } else {
@@ -328,7 +329,7 @@ static enum tally_err list_value(struct workflow_run *run, const struct event_fi
 static enum tally_err key_value(struct workflow_run *run, const struct event_field *field,
                                 const char *option, const char *path, json_t **ret_value)
 {
-    struct vkey key;
+    struct public_file key;
 
     if (run->context->remote != NULL) { /* the key in hex, which the event's encoder checks */
         *ret_value = json_string(path);
@@ -339,7 +340,7 @@ static enum tally_err key_value(struct workflow_run *run, const struct event_fie
 
     (void)field;
     (void)option;
-    if (err == TALLY_OK) *ret_value = out_json_hex(key.public_key, sizeof key.public_key);
+    if (err == TALLY_OK) *ret_value = out_json_hex(key.key.data, key.key.size);
     return err;
 }
 

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/text/lines.h"
+#include "crypto/pubkey.h"
 #include "crypto/secret.h"
 #include "formats/event/event_describe.h"
 #include "formats/event/event_json.h"
@@ -62,7 +63,7 @@ static json_t *signer_json(const uint8_t *public_key, uint8_t meaning)
     struct tally_hash key_id;
     char text[64];
 
-    sign_key_id(public_key, &key_id);
+    pubkey_id(pubkey_unwrap(public_key), &key_id);
     meaning_text(meaning, text);
     return json_pack("{s:o, s:s}", "key_id",
                      message_json_bytes(bytes_of(key_id.bytes, TALLY_HASH_BYTES)), "meaning",

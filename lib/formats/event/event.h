@@ -227,7 +227,7 @@ struct event {
             struct tally_hash suspension; /* the hash of the event to end */
         } principal_reinstated;
         struct {
-            uint8_t public_key[EVENT_KEY_BYTES];
+            struct bytes public_key;      /* of any type: crypto/pubkey.h */
             struct tally_hash old_key_id; /* rotated */
         } key_enrolled;                   /* key.enrolled, key.rotated */
         struct {

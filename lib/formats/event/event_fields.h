@@ -18,7 +18,7 @@ struct ProtobufCMessageDescriptor;
 
 enum field_form {
     FORM_HASH,    /* 32 bytes, no placeholder */
-    FORM_KEY,     /* an Ed25519 public key: 32 bytes */
+    FORM_KEY,     /* a public key: Ed25519, or with `any_key` of any type */
     FORM_BYTES,   /* min..max bytes */
     FORM_ENUM,    /* a defined enum value other than UNSPECIFIED */
     FORM_SEGMENT, /* a path segment */
@@ -38,6 +38,7 @@ struct event_field {
     bool printable; /* a text of printable ASCII, without a space at either end */
     bool sorted;    /* a list in ascending order, without duplicates */
     bool document;  /* a hash that is the SHA-256 of a document (event_documents.h) */
+    bool any_key;   /* a key that may be a typed one (crypto/pubkey.h) */
     /* The size and offsets of the value's copy in struct event; 0 if no rule uses it. */
     uint8_t into_size;
     uint16_t into, into_count;

@@ -113,7 +113,8 @@ static json_t *value_schema(const struct event_field *row,
     switch (row->form) {
     case FORM_HASH:
     case FORM_KEY:
-        return string_schema("^[0-9a-f]{64}$", 0, 0);
+        return string_schema(
+            row->any_key ? "^([0-9a-f]{64}|0104[0-9a-f]{128})$" : "^[0-9a-f]{64}$", 0, 0);
     case FORM_BYTES:
         return bytes_schema(row->min, row->max);
     case FORM_ENUM:

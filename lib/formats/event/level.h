@@ -10,7 +10,7 @@
  *   level 2   root keys can sign events for the ledger (lib/governance/rules/people/roots.c)
  *   level 3   findings end approvals of the same model; votes are checked when they are given;
  *             status proofs; members have keys for TLS, and one log key
- *   level 4   eligibility as docs/reference/eligibility.md defines it
+ *   level 4   eligibility as docs/reference/eligibility.md defines it; P-256 keys
  *
  * Pure; thread-safe. */
 #ifndef EVENT_LEVEL_H
@@ -24,6 +24,7 @@ enum {
     LEVEL_ROOT_KEYS = 2,
     LEVEL_STATUS_PROOFS = 3,
     LEVEL_ELIGIBILITY = 4,
+    LEVEL_TYPED_KEYS = 4,
     LEVEL_NEWEST = LEVEL_ELIGIBILITY, /* new ledgers begin with it */
 };
 

@@ -39,6 +39,7 @@ struct checked {
     struct event event;
     struct tally_receipt_cosigner cosigners[TRUST_WITNESSES_MAX];
     struct tally_receipt_signer signers[LIMIT_GENESIS_SIGNERS];
+    struct tally_receipt_key keys[LIMIT_GENESIS_SIGNERS];
 };
 
 /* ---- checking ------------------------------------------------------------------------ */
@@ -175,24 +176,23 @@ static enum tally_err bad_signature(struct tally_diag *diag, uint32_t number, co
     return TALLY_E_SIGNATURE;
 }
 
-/* Events of one batch have the same signatures. */
-static bool verified(struct tally_hash *last, const uint8_t public_key[SIGN_PUBLIC_BYTES],
-                     const uint8_t message[BATCH_MESSAGE_BYTES],
-                     const uint8_t signature[SIGN_SIGNATURE_BYTES])
+/* Verify a signature unless it is the `last` one that was valid: the events of one batch have
+ * the same signatures. The key id must be that of the key. */
+static enum tally_err verify_once(struct tally_hash *last, const struct batch_signer *signer,
+                                  const uint8_t message[BATCH_MESSAGE_BYTES])
 {
-    uint8_t all[SIGN_PUBLIC_BYTES + BATCH_MESSAGE_BYTES + SIGN_SIGNATURE_BYTES];
+    struct hash_state state;
     struct tally_hash hash;
 
-    memcpy(all, public_key, SIGN_PUBLIC_BYTES);
-    memcpy(all + SIGN_PUBLIC_BYTES, message, BATCH_MESSAGE_BYTES);
-    memcpy(all + SIGN_PUBLIC_BYTES + BATCH_MESSAGE_BYTES, signature, SIGN_SIGNATURE_BYTES);
-    hash_sha256(all, sizeof all, &hash);
-    if (hash_equal(&hash, last)) return true;
-    if (sign_verify(public_key, message, BATCH_MESSAGE_BYTES, signature,
-                    SIGN_SIGNATURE_BYTES) != TALLY_OK)
-        return false;
-    *last = hash;
-    return true;
+    hash_begin(&state);
+    hash_update(&state, signer->key_id.bytes, sizeof signer->key_id.bytes);
+    hash_update(&state, message, BATCH_MESSAGE_BYTES);
+    hash_update(&state, signer->signature, sizeof signer->signature);
+    hash_finish(&state, &hash);
+    if (hash_equal(&hash, last)) return TALLY_OK;
+    const enum tally_err err = batch_signer_verify(signer, message);
+    if (err == TALLY_OK) *last = hash;
+    return err;
 }
 
 /* Verify one of the event's signatures, which covers the event's batch. */
@@ -201,11 +201,12 @@ static enum tally_err check_signer(struct checked *checked, uint32_t number,
 {
     const struct event *event = &checked->event;
     const struct record_signer *signer = &checked->record.event.signers[number];
-    const uint8_t *public_key = checked->extra.public_keys[number];
+    const struct bytes public_key = checked->extra.public_keys[number];
+    const struct batch_signer whole = batch_signer_of(signer, public_key);
     uint8_t message[BATCH_MESSAGE_BYTES];
     struct tally_hash key_id, root;
 
-    sign_key_id(public_key, &key_id);
+    pubkey_id(public_key, &key_id);
     if (!hash_equal(&key_id, &signer->key_id))
         return bad_signature(diag, number, "the public key does not match its key id");
     if (!hash_equal(&event->signers[number].key_id, &key_id) ||
@@ -217,12 +218,17 @@ static enum tally_err check_signer(struct checked *checked, uint32_t number,
                           &root) != TALLY_OK)
         return bad_signature(diag, number, "the batch's inclusion path is invalid");
     batch_message(&event->ledger_id, signer->meaning, signer->batch_size, &root, message);
-    if (!verified(&checked->judge->signatures[number], public_key, message, signer->signature))
-        return bad_signature(diag, number, "verification failed");
+    const enum tally_err err =
+        verify_once(&checked->judge->signatures[number], &whole, message);
+    if (err == TALLY_E_SIGNATURE) return bad_signature(diag, number, "verification failed");
+    if (err != TALLY_OK) return err;
 
     struct tally_receipt_signer *to = &checked->signers[number];
     memcpy(to->key_id, key_id.bytes, sizeof to->key_id);
-    memcpy(to->public_key, public_key, sizeof to->public_key);
+    if (pubkey_type(public_key) == PUBKEY_ED25519)
+        memcpy(to->public_key, public_key.data, sizeof to->public_key);
+    checked->keys[number] = (struct tally_receipt_key){
+        pubkey_type_name(pubkey_type(public_key)), public_key.data, public_key.size};
     to->meaning = event_meaning_name(signer->meaning);
     return TALLY_OK;
 }
@@ -317,6 +323,7 @@ static void tell_event(struct checked *checked)
     memcpy(receipt->event_hash, event->hash.bytes, TALLY_HASH_BYTES);
     receipt->claimed_time_ms = event->claimed_time_ms;
     receipt->signers = checked->signers;
+    receipt->signer_keys = checked->keys;
     receipt->signers_count = checked->record.event.signers_count;
     receipt->failed_rules = decision->failed_rules;
     receipt->failed_rules_count = decision->failed_rules_count;

@@ -63,17 +63,18 @@ static bool signature_valid(const struct signed_event *item, uint32_t number)
 {
     const struct record_signer *signer = &item->record.event.signers[number];
     const struct proof_extra *extra = &item->extra;
+    const struct batch_signer whole = batch_signer_of(signer, extra->public_keys[number]);
     uint8_t message[BATCH_MESSAGE_BYTES];
     struct tally_hash key_id, root;
 
-    sign_key_id(extra->public_keys[number], &key_id);
+    if (pubkey_type(whole.public_key) != PUBKEY_ED25519) return false; /* as root keys are */
+    pubkey_id(whole.public_key, &key_id);
     if (!hash_equal(&key_id, &item->event.signers[number].key_id) ||
         receipt_path_root(&item->event.hash, signer->batch_index, signer->batch_size,
                           extra->batch_path, extra->batch_path_count, &root) != TALLY_OK)
         return false;
     batch_message(&item->event.ledger_id, MEANING_AUTHOR, signer->batch_size, &root, message);
-    return sign_verify(extra->public_keys[number], message, sizeof message, signer->signature,
-                       SIGN_SIGNATURE_BYTES) == TALLY_OK;
+    return batch_signer_verify(&whole, message) == TALLY_OK;
 }
 
 /* Check that the threshold of `roots` signed the event for this ledger. The required signers of

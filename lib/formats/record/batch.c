@@ -8,6 +8,7 @@
 #include "formats/event/canon.h"
 #include "formats/merkle/merkle.h"
 #include "formats/record/block.h"
+#include "formats/record/record.h"
 #include "ledger.pb-c.h"
 
 enum { HASH_TOGETHER = 64 };
@@ -25,8 +26,44 @@ void batch_message(const struct tally_hash *ledger_id, uint8_t meaning, uint64_t
     ASSERT(!writer.bad && writer.at == BATCH_MESSAGE_BYTES);
 }
 
+enum tally_err batch_signer_verify(const struct batch_signer *signer,
+                                   const uint8_t message[BATCH_MESSAGE_BYTES])
+{
+    return pubkey_verify(signer->public_key, bytes_of(message, BATCH_MESSAGE_BYTES),
+                         signer->signature);
+}
+
+struct record_signer batch_signer_record(const struct batch_signer *signer, uint64_t batch_size,
+                                         uint64_t batch_index)
+{
+    struct record_signer stored = {.key_id = signer->key_id,
+                                   .meaning = signer->meaning,
+                                   .batch_size = batch_size,
+                                   .batch_index = batch_index};
+
+    memcpy(stored.signature, signer->signature, sizeof stored.signature);
+    return stored;
+}
+
+struct batch_signer batch_signer_of(const struct record_signer *signer, struct bytes public_key)
+{
+    struct batch_signer whole = {
+        .public_key = public_key, .key_id = signer->key_id, .meaning = signer->meaning};
+
+    memcpy(whole.signature, signer->signature, sizeof whole.signature);
+    return whole;
+}
+
+bool batch_has_typed_signer(const struct batch *batch)
+{
+    for (uint32_t i = 0; i < batch->signers_count; i++)
+        if (batch->signers[i].public_key.size > SIGN_PUBLIC_BYTES) return true;
+    return false;
+}
+
 enum batch_fault batch_fault(enum tally_err err)
 {
+    ASSERT(err != TALLY_E_NO_MEMORY);
     if (err == TALLY_OK) return BATCH_FAULT_NONE;
     if (err == TALLY_E_SIGNERS) return BATCH_FAULT_SIGNERS;
     if (err == TALLY_E_SIGNATURE) return BATCH_FAULT_SIGNATURE;
@@ -43,17 +80,19 @@ static enum tally_err take_signers(const Tally__Batch *from, struct arena *arena
     for (size_t i = 0; i < from->n_signers; i++) {
         const Tally__BatchSigner *signer = from->signers[i];
 
-        if (signer->public_key.len != SIGN_PUBLIC_BYTES ||
+        if (pubkey_type(canon_bytes(signer->public_key)) == PUBKEY_UNKNOWN ||
             signer->signature.len != SIGN_SIGNATURE_BYTES ||
             signer->meaning == TALLY__MEANING__MEANING_UNSPECIFIED) {
             tally_diag_set(
-                diag, "signer %zu needs a 32-byte key, a meaning and a 64-byte signature", i);
+                diag,
+                "signer %zu needs an Ed25519 or P-256 key, a meaning and a 64-byte signature",
+                i);
             return TALLY_E_MALFORMED;
         }
-        memcpy(signers[i].public_key, signer->public_key.data, SIGN_PUBLIC_BYTES);
+        signers[i].public_key = canon_bytes(signer->public_key);
         memcpy(signers[i].signature, signer->signature.data, SIGN_SIGNATURE_BYTES);
         signers[i].meaning = (uint8_t)signer->meaning;
-        sign_key_id(signers[i].public_key, &signers[i].key_id);
+        pubkey_id(signers[i].public_key, &signers[i].key_id);
     }
     *ret_signers = signers;
     return TALLY_OK;
@@ -112,6 +151,20 @@ static bool signers_match(const struct event *event, const struct batch *batch)
     return true;
 }
 
+enum tally_err batch_check_event(const struct batch *batch, const struct event *event,
+                                 uint32_t number, const struct tally_hash *ledger_id,
+                                 struct tally_diag *diag)
+{
+    if (!hash_equal(&event->ledger_id, ledger_id)) {
+        tally_diag_set(diag, "event %u was made for another ledger", (unsigned)number);
+        return TALLY_E_WRONG_LEDGER;
+    }
+    if (signers_match(event, batch)) return TALLY_OK;
+    tally_diag_set(diag, "the batch's signers are not the required signers of event %u",
+                   (unsigned)number);
+    return TALLY_E_SIGNERS;
+}
+
 enum tally_err batch_decode_events(struct batch *batch, const struct bytes *encoded,
                                    const struct tally_hash *hashes,
                                    const struct tally_hash *ledger_id, struct arena *arena,
@@ -121,19 +174,11 @@ enum tally_err batch_decode_events(struct batch *batch, const struct bytes *enco
 
     if (events == NULL) return TALLY_E_NO_MEMORY;
     for (uint32_t i = 0; i < batch->events_count; i++) {
-        const enum tally_err err =
+        enum tally_err err =
             event_decode_known(encoded[i], &hashes[i], false, arena, &events[i], diag);
 
+        if (err == TALLY_OK) err = batch_check_event(batch, &events[i], i, ledger_id, diag);
         if (err != TALLY_OK) return err;
-        if (!hash_equal(&events[i].ledger_id, ledger_id)) {
-            tally_diag_set(diag, "event %u was made for another ledger", (unsigned)i);
-            return TALLY_E_WRONG_LEDGER;
-        }
-        if (!signers_match(&events[i], batch)) {
-            tally_diag_set(diag, "the batch's signers are not the required signers of event %u",
-                           (unsigned)i);
-            return TALLY_E_SIGNERS;
-        }
     }
     batch->events = events;
     return TALLY_OK;
@@ -177,8 +222,9 @@ enum tally_err batch_verify(const struct batch *batch, const struct tally_hash *
         uint8_t message[BATCH_MESSAGE_BYTES];
 
         batch_message(ledger_id, signer->meaning, batch->events_count, &root, message);
-        if (sign_verify(signer->public_key, message, sizeof message, signer->signature,
-                        sizeof signer->signature) != TALLY_OK) {
+        const enum tally_err err = batch_signer_verify(signer, message);
+        if (err == TALLY_E_NO_MEMORY) return err;
+        if (err != TALLY_OK) {
             char key_id[65];
 
             bytes_hex(signer->key_id.bytes, 32, key_id);
@@ -233,6 +279,20 @@ static void message_of_events(const struct bytes *events, uint32_t events_count,
     batch_message(ledger_id, meaning, events_count, &root, message);
 }
 
+enum tally_err batch_sign_message(const uint8_t message[BATCH_MESSAGE_BYTES], uint8_t meaning,
+                                  const struct tally_signer *key,
+                                  struct batch_signer *ret_signer, struct tally_diag *diag)
+{
+    *ret_signer =
+        (struct batch_signer){.public_key = pubkey_unwrap(key->public_key), .meaning = meaning};
+    pubkey_id(ret_signer->public_key, &ret_signer->key_id);
+    const enum tally_err err =
+        key->sign(key->context, message, BATCH_MESSAGE_BYTES, ret_signer->signature, diag);
+    if (pubkey_type(ret_signer->public_key) == PUBKEY_P256)
+        p256_normalise(ret_signer->signature);
+    return err;
+}
+
 enum tally_err batch_sign_by(const struct bytes *events, uint32_t events_count,
                              const struct tally_hash *ledger_id, uint8_t meaning,
                              const struct tally_signer *key, struct batch_signer *ret_signer,
@@ -241,10 +301,7 @@ enum tally_err batch_sign_by(const struct bytes *events, uint32_t events_count,
     uint8_t message[BATCH_MESSAGE_BYTES];
 
     message_of_events(events, events_count, ledger_id, meaning, message);
-    memcpy(ret_signer->public_key, key->public_key, SIGN_PUBLIC_BYTES);
-    sign_key_id(key->public_key, &ret_signer->key_id);
-    ret_signer->meaning = meaning;
-    return key->sign(key->context, message, sizeof message, ret_signer->signature, diag);
+    return batch_sign_message(message, meaning, key, ret_signer, diag);
 }
 
 void batch_sign(const struct bytes *events, uint32_t events_count,
@@ -277,7 +334,8 @@ struct bytes batch_encode(const struct bytes *events, uint32_t events_count,
             if (memcmp(signers[k].key_id.bytes, signers[i].key_id.bytes, 32) < 0) position++;
         }
         tally__batch_signer__init(&encoded[i]);
-        encoded[i].public_key = canon_data(signers[i].public_key, SIGN_PUBLIC_BYTES);
+        encoded[i].public_key =
+            canon_data(signers[i].public_key.data, signers[i].public_key.size);
         encoded[i].meaning = (Tally__Meaning)signers[i].meaning;
         encoded[i].signature = canon_data(signers[i].signature, SIGN_SIGNATURE_BYTES);
         ASSERT(pointers[position] == NULL); /* each key signs once */

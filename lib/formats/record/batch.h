@@ -12,11 +12,14 @@
 
 #include "base/arena.h"
 #include "base/bytes.h"
+#include "crypto/pubkey.h"
 #include "crypto/signer.h"
 #include "formats/event/event.h"
 
+struct record_signer;
+
 struct batch_signer {
-    uint8_t public_key[SIGN_PUBLIC_BYTES];
+    struct bytes public_key; /* encoded as in crypto/pubkey.h; borrowed */
     struct tally_hash key_id;
     uint8_t meaning;
     uint8_t signature[SIGN_SIGNATURE_BYTES];
@@ -36,6 +39,19 @@ void batch_root(const struct batch *batch, struct tally_hash *ret_root);
 enum { BATCH_MESSAGE_BYTES = 14 + 32 + 1 + 8 + 32 };
 void batch_message(const struct tally_hash *ledger_id, uint8_t meaning, uint64_t events_count,
                    const struct tally_hash *root, uint8_t ret_message[BATCH_MESSAGE_BYTES]);
+
+/* Verify one signer's signature of a batch_message(). Nodes, audits, receipts and .pending files
+ * all use this function. Errors: TALLY_E_SIGNATURE, TALLY_E_NO_MEMORY (undecided). */
+TALLY_NODISCARD enum tally_err batch_signer_verify(const struct batch_signer *signer,
+                                                   const uint8_t message[BATCH_MESSAGE_BYTES]);
+/* Convert a signer to the form in which a record stores it, and back. A record lacks the public
+ * key, which the result of batch_signer_of() borrows. */
+struct record_signer batch_signer_record(const struct batch_signer *signer, uint64_t batch_size,
+                                         uint64_t batch_index);
+struct batch_signer batch_signer_of(const struct record_signer *signer,
+                                    struct bytes public_key);
+/* Does a key sign the batch that is not Ed25519? */
+bool batch_has_typed_signer(const struct batch *batch);
 
 /* Why a batch is invalid. The values are those of VoidReason in proto/ledger.proto. */
 enum batch_fault {
@@ -64,6 +80,12 @@ TALLY_NODISCARD enum tally_err batch_decode(struct bytes bytes,
                                             const struct tally_hash *ledger_id,
                                             struct arena *arena, struct batch *ret_batch,
                                             struct tally_diag *diag);
+/* The checks that batch_decode() makes of event `number` after decoding it. Errors:
+ * TALLY_E_WRONG_LEDGER, TALLY_E_SIGNERS. */
+TALLY_NODISCARD enum tally_err batch_check_event(const struct batch *batch,
+                                                 const struct event *event, uint32_t number,
+                                                 const struct tally_hash *ledger_id,
+                                                 struct tally_diag *diag);
 /* The second half of batch_decode(), for a batch that was split and whose event hashes are
  * known. */
 TALLY_NODISCARD enum tally_err batch_decode_events(
@@ -82,17 +104,24 @@ TALLY_NODISCARD enum tally_err batch_check(struct bytes bytes,
  * signatures or public keys. `signers` must hold LIMIT_GENESIS_SIGNERS elements. */
 void batch_if_signed(const struct event *event, struct batch_signer *signers,
                      struct batch *ret_batch);
-/* Map an error of batch_decode(), batch_verify() or event_decode() to a fault. */
+/* Map an error of batch_decode(), batch_verify() or event_decode() to a fault. Running out of
+ * memory is not a fault of the batch (asserted). */
 enum batch_fault batch_fault(enum tally_err err);
 
-/* Sign events that form a batch: fills key, key id, meaning and signature. Errors: those of the
- * signer's callback. */
+/* Sign events that form a batch: fills key, key id, meaning and signature. The result borrows
+ * the signer's public key. Errors: those of the signer's callback. */
 TALLY_NODISCARD enum tally_err batch_sign_by(const struct bytes *events, uint32_t events_count,
                                              const struct tally_hash *ledger_id,
                                              uint8_t meaning, const struct tally_signer *key,
                                              struct batch_signer *ret_signer,
                                              struct tally_diag *diag);
-/* The same with a key pair in memory. */
+/* The same for a finished batch_message() with that meaning. */
+TALLY_NODISCARD enum tally_err batch_sign_message(const uint8_t message[BATCH_MESSAGE_BYTES],
+                                                  uint8_t meaning,
+                                                  const struct tally_signer *key,
+                                                  struct batch_signer *ret_signer,
+                                                  struct tally_diag *diag);
+/* As batch_sign_by(), with a key pair in memory. */
 void batch_sign(const struct bytes *events, uint32_t events_count,
                 const struct tally_hash *ledger_id, uint8_t meaning, const struct sign_key *key,
                 struct batch_signer *ret_signer);

@@ -77,12 +77,16 @@ enum tally_err body_decode(struct bytes bytes, body_find *find, void *context,
     return TALLY_OK;
 }
 
-void body_verify(struct body *body, const struct tally_hash *ledger_id, struct tally_diag *diag)
+enum tally_err body_verify(struct body *body, const struct tally_hash *ledger_id,
+                           struct tally_diag *diag)
 {
     for (uint32_t i = 0; i < body->parts_count; i++) {
         struct body_part *part = &body->parts[i];
 
-        if (part->fault == BATCH_FAULT_NONE)
-            part->fault = batch_fault(batch_verify(&part->batch, ledger_id, diag));
+        if (part->fault != BATCH_FAULT_NONE) continue;
+        const enum tally_err err = batch_verify(&part->batch, ledger_id, diag);
+        if (err == TALLY_E_NO_MEMORY) return err;
+        part->fault = batch_fault(err);
     }
+    return TALLY_OK;
 }

@@ -31,8 +31,9 @@ TALLY_NODISCARD enum tally_err body_decode(struct bytes bytes, body_find *find, 
                                            struct arena *arena, struct body *ret_body,
                                            struct tally_diag *diag);
 /* Call batch_verify() on each part that has no fault yet. A part with an invalid signature gets
- * BATCH_FAULT_SIGNATURE. */
-void body_verify(struct body *body, const struct tally_hash *ledger_id,
-                 struct tally_diag *diag);
+ * BATCH_FAULT_SIGNATURE. Errors: TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err body_verify(struct body *body,
+                                           const struct tally_hash *ledger_id,
+                                           struct tally_diag *diag);
 
 #endif

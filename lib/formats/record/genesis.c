@@ -116,7 +116,8 @@ static struct bytes encode_file(uint64_t time_ms, struct bytes event,
 
     for (uint32_t i = 0; i < signers_count; i++) {
         tally__batch_signer__init(&encoded[i]);
-        encoded[i].public_key = canon_data(signers[i].public_key, SIGN_PUBLIC_BYTES);
+        encoded[i].public_key =
+            canon_data(signers[i].public_key.data, signers[i].public_key.size);
         encoded[i].meaning = (Tally__Meaning)signers[i].meaning;
         encoded[i].signature = canon_data(signers[i].signature, SIGN_SIGNATURE_BYTES);
         pointers[i] = &encoded[i];
@@ -276,16 +277,16 @@ static enum tally_err check_signers(const Tally__GenesisFile *file, struct genes
             tally_diag_set(diag, "signer %u is malformed", (unsigned)i);
             return TALLY_E_MALFORMED;
         }
-        memcpy(to->public_key, from->public_key.data, SIGN_PUBLIC_BYTES);
+        to->public_key = canon_bytes(from->public_key);
         memcpy(to->signature, from->signature.data, SIGN_SIGNATURE_BYTES);
         to->meaning = MEANING_AUTHOR;
-        sign_key_id(to->public_key, &to->key_id);
+        pubkey_id(to->public_key, &to->key_id);
         if (i > 0 && memcmp(genesis->signers[i - 1].key_id.bytes, to->key_id.bytes, 32) >= 0) {
             tally_diag_set(diag, "the signers are not sorted by key id");
             return TALLY_E_MALFORMED;
         }
         for (uint32_t k = 0; k < genesis->event.genesis.root_keys_count; k++) {
-            if (memcmp(genesis->event.genesis.root_keys[k], to->public_key,
+            if (memcmp(genesis->event.genesis.root_keys[k], to->public_key.data,
                        SIGN_PUBLIC_BYTES) == 0) {
                 root = true;
             }
@@ -294,8 +295,7 @@ static enum tally_err check_signers(const Tally__GenesisFile *file, struct genes
             tally_diag_set(diag, "the genesis file is signed by a key that is not a root key");
             return TALLY_E_SIGNERS;
         }
-        if (sign_verify(to->public_key, message, sizeof message, to->signature,
-                        SIGN_SIGNATURE_BYTES) != TALLY_OK) {
+        if (batch_signer_verify(to, message) != TALLY_OK) {
             tally_diag_set(diag, "the signature of root key %u does not verify", (unsigned)i);
             return TALLY_E_SIGNATURE;
         }
@@ -408,7 +408,7 @@ uint32_t genesis_missing(const struct genesis *genesis,
         bool signed_it = false;
 
         for (uint32_t i = 0; i < genesis->signers_count; i++) {
-            if (memcmp(genesis->signers[i].public_key, genesis->event.genesis.root_keys[k],
+            if (memcmp(genesis->signers[i].public_key.data, genesis->event.genesis.root_keys[k],
                        SIGN_PUBLIC_BYTES) == 0) {
                 signed_it = true;
             }
@@ -426,14 +426,13 @@ struct bytes genesis_unseal(const struct record *record, const struct event *eve
     for (uint32_t i = 0; i < record->event.signers_count; i++) {
         const struct record_signer *from = &record->event.signers[i];
 
-        signers[i].meaning = from->meaning;
-        memcpy(signers[i].signature, from->signature, SIGN_SIGNATURE_BYTES);
+        signers[i] = batch_signer_of(from, (struct bytes){0});
         for (uint32_t k = 0; k < event->genesis.root_keys_count; k++) {
             struct tally_hash key_id;
 
             sign_key_id(event->genesis.root_keys[k], &key_id);
             if (!hash_equal(&key_id, &from->key_id)) continue;
-            memcpy(signers[i].public_key, event->genesis.root_keys[k], SIGN_PUBLIC_BYTES);
+            signers[i].public_key = bytes_of(event->genesis.root_keys[k], SIGN_PUBLIC_BYTES);
         }
     }
     return encode_file(record->time_ms, record->event.event, signers,

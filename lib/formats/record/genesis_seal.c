@@ -70,12 +70,8 @@ enum tally_err genesis_seal(const struct genesis *genesis, struct arena *arena,
     record.event.event = genesis->event_bytes;
     record.event.decision.allowed = true;
     record.event.signers_count = genesis->signers_count;
-    for (uint32_t i = 0; i < genesis->signers_count; i++) {
-        record.event.signers[i] = (struct record_signer){
-            .key_id = genesis->signers[i].key_id, .meaning = MEANING_AUTHOR, .batch_size = 1};
-        memcpy(record.event.signers[i].signature, genesis->signers[i].signature,
-               SIGN_SIGNATURE_BYTES);
-    }
+    for (uint32_t i = 0; i < genesis->signers_count; i++)
+        record.event.signers[i] = batch_signer_record(&genesis->signers[i], 1, 0);
     bytes = record_encode(&record, arena);
     block = bytes.data == NULL ? bytes : genesis_block(genesis, bytes, arena);
     if (block.data == NULL) return TALLY_E_NO_MEMORY;

@@ -146,7 +146,7 @@ struct bytes proof_extra_encode(const struct proof_extra *extra, struct arena *a
     ASSERT(extra->batch_path_count <= PROOF_EXTRA_PATH_MAX);
     ASSERT(extra->shown_count <= PROOF_EXTRA_SHOWN_MAX);
     for (uint32_t i = 0; i < extra->public_keys_count; i++)
-        keys[i] = canon_data(extra->public_keys[i], SIGN_PUBLIC_BYTES);
+        keys[i] = canon_data(extra->public_keys[i].data, extra->public_keys[i].size);
     for (uint32_t i = 0; i < extra->batch_path_count; i++)
         path[i] = canon_data(extra->batch_path[i].bytes, TALLY_HASH_BYTES);
     message.n_chain = extra->chain_count;
@@ -178,6 +178,13 @@ static bool take_list(const ProtobufCBinaryData *list, size_t count, struct aren
         if (list[i].len != sizeof items[i]) return false;
         memcpy(items[i], list[i].data, sizeof items[i]);
     }
+    return true;
+}
+
+static bool keys_known(const Tally__ProofExtra *message)
+{
+    for (size_t i = 0; i < message->n_public_keys; i++)
+        if (pubkey_type(canon_bytes(message->public_keys[i])) == PUBKEY_UNKNOWN) return false;
     return true;
 }
 
@@ -229,7 +236,6 @@ enum tally_err proof_extra_decode(struct bytes bytes, struct arena *arena,
                                   struct proof_extra *ret_extra, struct tally_diag *diag)
 {
     ProtobufCMessage *unpacked = NULL;
-    uint8_t(*keys)[32] = NULL;
     uint8_t(*path)[32] = NULL;
 
     if (bytes.size > PROOF_EXTRA_SIZE_MAX + PROOF_EXTRA_CHAIN_SIZE_MAX) return too_large(diag);
@@ -246,10 +252,13 @@ enum tally_err proof_extra_decode(struct bytes bytes, struct arena *arena,
             diag, "the proof's extra data has no record, or one of its fields exceeds a limit");
         return TALLY_E_MALFORMED;
     }
-    if (!take_list(message->public_keys, message->n_public_keys, arena, &keys) ||
+    const struct bytes *keys =
+        take_strings(message->public_keys, message->n_public_keys, arena);
+
+    if (!keys_known(message) ||
         !take_list(message->batch_path, message->n_batch_path, arena, &path)) {
-        tally_diag_set(diag,
-                       "the proof's extra data has a key or hash that is not 32 bytes long");
+        tally_diag_set(diag, "the proof's extra data has a key of an unknown type, or a hash "
+                             "that is not 32 bytes long");
         return TALLY_E_MALFORMED;
     }
     if (keys == NULL || path == NULL) return TALLY_E_NO_MEMORY;
@@ -261,7 +270,7 @@ enum tally_err proof_extra_decode(struct bytes bytes, struct arena *arena,
         .record = canon_bytes(message->record),
         .public_keys_count = (uint32_t)message->n_public_keys,
         .batch_path_count = (uint32_t)message->n_batch_path,
-        .public_keys = (const uint8_t(*)[SIGN_PUBLIC_BYTES])keys,
+        .public_keys = keys,
         .batch_path = (const struct tally_hash *)(const void *)path,
         .shown = shown,
         .shown_count = (uint32_t)message->n_shown,

@@ -12,7 +12,7 @@
 #include "base/arena.h"
 #include "base/bytes.h"
 #include "base/limits.h"
-#include "crypto/sign.h"
+#include "crypto/pubkey.h"
 
 enum {
     /* Enough for the largest record, all keys, the longest path, and their framing. */
@@ -33,8 +33,8 @@ struct shown_entry {
 struct proof_extra {
     struct bytes record; /* the leaf */
     uint32_t public_keys_count, batch_path_count;
-    const uint8_t (*public_keys)[SIGN_PUBLIC_BYTES]; /* in the order of the leaf's signers */
-    const struct tally_hash *batch_path;             /* from the event to the batch root */
+    const struct bytes *public_keys;     /* in the order of the leaf's signers */
+    const struct tally_hash *batch_path; /* from the event to the batch root */
     /* For a StateRoot record: state entries as of that record, and their state tree proof. */
     const struct shown_entry *shown;
     uint32_t shown_count;

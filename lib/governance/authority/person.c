@@ -120,7 +120,7 @@ static void add_key(const struct event *event, struct principal *principal)
 {
     struct tally_hash key_id;
 
-    sign_key_id(event->key_enrolled.public_key, &key_id);
+    pubkey_id(event->key_enrolled.public_key, &key_id);
     take_key(&key_id, principal);
     principal->had_key = true;
     if (principal->keys_count == LIMIT_PRINCIPAL_KEYS) return; /* RULE_KEY_LIMIT */

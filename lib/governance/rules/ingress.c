@@ -87,9 +87,13 @@ static bool mentions_recipes(const struct event *event)
            policy_subject_below(named, "recipe") || event_recipe(event) != NULL;
 }
 
-/* The first feature level that supports this event. The type of a truncated event is
- * unknown. */
-static uint32_t event_begins(const struct event *event)
+bool ingress_enrols_typed_key(const struct event *event)
+{
+    return (event->type == EVENT_KEY_ENROLLED || event->type == EVENT_KEY_ROTATED) &&
+           event->key_enrolled.public_key.size > SIGN_PUBLIC_BYTES;
+}
+
+uint32_t ingress_event_level(const struct event *event)
 {
     const struct event_type_info *info = event_type_info(event->type);
 
@@ -104,21 +108,23 @@ static uint32_t event_begins(const struct event *event)
          event->type == EVENT_DEPLOYMENT_OBSERVED) &&
         event->deployment.mode != 0)
         return LEVEL_ELIGIBILITY;
+    if (ingress_enrols_typed_key(event)) return LEVEL_TYPED_KEYS;
     if (has_new_measurement(event)) return LEVEL_ELIGIBILITY;
     if (mentions_recipes(event)) return LEVEL_ELIGIBILITY;
     return info == NULL ? 0 : info->level;
 }
 
-/* Does the ledger's feature level support the batch's event types and their fields? No level
+/* Does the ledger's feature level support the batch's keys, event types and fields? No level
  * supports appending a recovery. */
 static enum tally_err types_known(const struct entries *entries, const struct batch *batch)
 {
-    uint32_t begins = 0;
+    bool by_key = batch_has_typed_signer(batch);
+    uint32_t begins = by_key ? LEVEL_TYPED_KEYS : 0;
     struct governance governance;
     enum tally_err err;
 
     for (uint32_t i = 0; i < batch->events_count; i++) {
-        const uint32_t level = event_begins(&batch->events[i]);
+        const uint32_t level = ingress_event_level(&batch->events[i]);
 
         if (batch->events[i].type == EVENT_LEDGER_RECOVERED) {
             tally_diag_set(entries->diag,
@@ -127,14 +133,16 @@ static enum tally_err types_known(const struct entries *entries, const struct ba
             return TALLY_E_MALFORMED;
         }
         if (level > begins) begins = level;
+        by_key = by_key || ingress_enrols_typed_key(&batch->events[i]);
     }
     if (level_knows(0, begins)) return TALLY_OK;
     err = governance_get(entries, &governance);
     if (err != TALLY_OK || level_knows(governance.level, begins)) return err;
     tally_diag_set(entries->diag,
-                   "the event requires feature level %u, but the ledger is at level %u; see "
+                   "%s requires feature level %u, but the ledger is at level %u; see "
                    "'tally cluster upgrade'",
-                   (unsigned)begins, (unsigned)governance.level);
+                   by_key ? "a P-256 key" : "the event", (unsigned)begins,
+                   (unsigned)governance.level);
     return TALLY_E_MALFORMED;
 }
 

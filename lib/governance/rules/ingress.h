@@ -11,10 +11,16 @@
  * exactly once with the meaning that the event type requires, and any principal on whose behalf
  * it acts must have signed too. Alternatively, no event has an actor and the root keys signed
  * each one.
- *   TALLY_E_MALFORMED                     an event requires a higher feature level
+ *   TALLY_E_MALFORMED                     an event or a key requires a higher feature level
  *   TALLY_E_UNKNOWN_KEY, TALLY_E_SIGNERS  the diagnostic names the key or the principal */
 TALLY_NODISCARD enum tally_err ingress_authentic(const struct entries *entries,
                                                  const struct batch *batch);
+
+/* Return the first feature level that supports the event. The type of a truncated event is
+ * unknown. */
+uint32_t ingress_event_level(const struct event *event);
+/* Is it a key.enrolled or key.rotated whose new key is not Ed25519? */
+bool ingress_enrols_typed_key(const struct event *event);
 
 enum ingress_ids {
     INGRESS_NEW,      /* no event id of the batch is in use or occurs twice */

@@ -140,6 +140,10 @@ enum tally_err role_since_put(const struct entries *entries, struct bytes princi
 
 /* ---- keys ---- */
 
+/* An entry begins with its Ed25519 key. That of a typed key begins with zeros instead, has this
+ * flag in its state byte, and has the key's size and the key before the principal. */
+enum { KEY_TYPED = 0x80 };
+
 static bool decode_key(struct bytes value, void *ret)
 {
     struct bytes_reader reader = bytes_reader(value.data, value.size);
@@ -147,13 +151,20 @@ static bool decode_key(struct bytes value, void *ret)
     uint8_t ends;
     size_t rest;
 
-    bytes_get_copy(&reader, key->public_key, sizeof key->public_key);
+    key->public_key.size = SIGN_PUBLIC_BYTES;
+    bytes_get_copy(&reader, key->public_key.data, SIGN_PUBLIC_BYTES);
     key->line = bytes_get_u32(&reader);
     key->enrolled_index = bytes_get_u64(&reader);
     ends = bytes_get_u8(&reader);
+    key->revoked_index = bytes_get_u64(&reader);
+    if (ends >= KEY_TYPED) {
+        ends -= KEY_TYPED;
+        key->public_key.size = bytes_get_u8(&reader);
+        if (key->public_key.size > sizeof key->public_key.data) return false;
+        bytes_get_copy(&reader, key->public_key.data, key->public_key.size);
+    }
     key->revoked = ends >= 1;
     key->rotated = ends == 2;
-    key->revoked_index = bytes_get_u64(&reader);
     rest = reader.size - reader.at;
     if (rest > LIMIT_SUBJECT_SIZE) return false;
     bytes_get_copy(&reader, key->principal, rest);
@@ -173,15 +184,22 @@ enum tally_err key_get(const struct entries *entries, const uint8_t key_id[32], 
 enum tally_err key_put(const struct entries *entries, const uint8_t key_id[32],
                        const struct ledger_key *key)
 {
-    uint8_t value[32 + 4 + 8 + 1 + 8 + LIMIT_SUBJECT_SIZE];
+    static const uint8_t zeros[SIGN_PUBLIC_BYTES];
+    const bool typed = key->public_key.size > SIGN_PUBLIC_BYTES;
+    uint8_t value[32 + 4 + 8 + 1 + 8 + 1 + PUBKEY_SIZE_MAX + LIMIT_SUBJECT_SIZE];
     struct bytes_writer writer = bytes_writer(value, sizeof value);
     struct entry_key name;
 
-    bytes_put(&writer, key->public_key, sizeof key->public_key);
+    bytes_put(&writer, typed ? zeros : key->public_key.data, SIGN_PUBLIC_BYTES);
     bytes_put_u32(&writer, key->line);
     bytes_put_u64(&writer, key->enrolled_index);
-    bytes_put_u8(&writer, (uint8_t)((key->revoked ? 1 : 0) + (key->rotated ? 1 : 0)));
+    bytes_put_u8(&writer, (uint8_t)((key->revoked ? 1 : 0) + (key->rotated ? 1 : 0) +
+                                    (typed ? KEY_TYPED : 0)));
     bytes_put_u64(&writer, key->revoked ? key->revoked_index : 0);
+    if (typed) {
+        bytes_put_u8(&writer, key->public_key.size);
+        bytes_put(&writer, key->public_key.data, key->public_key.size);
+    }
     bytes_put(&writer, key->principal, strlen(key->principal));
     ASSERT(!writer.bad);
     entry_key_make('k', key_id, 32, &name);

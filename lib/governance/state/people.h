@@ -8,6 +8,7 @@
 #ifndef ENTRY_PEOPLE_H
 #define ENTRY_PEOPLE_H
 
+#include "crypto/pubkey.h"
 #include "formats/event/roles.h"
 #include "governance/state/entry.h"
 
@@ -54,7 +55,7 @@ TALLY_NODISCARD enum tally_err role_since_put(const struct entries *entries,
 
 /* An enrolled key. */
 struct ledger_key {
-    uint8_t public_key[32];
+    struct pubkey public_key;
     char principal[LIMIT_SUBJECT_SIZE + 1];
     uint32_t line; /* its key rotation chain; a replacement key inherits the number */
     uint64_t enrolled_index;

@@ -212,9 +212,11 @@ struct tally_status_result {
 
 /* The result of tally_client_key(). */
 struct tally_key_result {
-    uint8_t public_key[32]; /* The Ed25519 public key. */
+    uint8_t public_key[32]; /* An Ed25519 key, or zeros; see `encoded_key`. */
     const char *principal;  /* The subject of the principal that owns the key. */
     bool revoked;           /* The key has been revoked. */
+    /* The public key of any type, as tally_signer_public_key() encodes it. */
+    struct tally_bytes encoded_key;
 };
 
 /* The state of a subject, from tally_client_subject() or tally_client_subject_proof(). */

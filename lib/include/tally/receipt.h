@@ -36,8 +36,15 @@ enum tally_verdict {
 /* A key that signed the event. */
 struct tally_receipt_signer {
     uint8_t key_id[32];     /* The id of the key. */
-    uint8_t public_key[32]; /* The Ed25519 public key. */
+    uint8_t public_key[32]; /* An Ed25519 key, or zeros; see `signer_keys`. */
     const char *meaning;    /* The meaning of the signature, such as "author" or "approve". */
+};
+
+/* The public key of a signer, of any type. */
+struct tally_receipt_key {
+    const char *type;    /* The type of the key: "ed25519" or "p256". */
+    const uint8_t *data; /* The key as the ledger encodes it. */
+    size_t size;         /* The size of `data` in bytes. */
 };
 
 /* A cosigner of the checkpoint. */
@@ -98,6 +105,8 @@ struct tally_receipt {
     bool has_manifest_root;
     /* The manifest root of that artifact. */
     uint8_t manifest_root[32];
+    /* The public keys of the `signers`, in the same order. */
+    const struct tally_receipt_key *signer_keys;
 };
 
 /* Verifies a receipt against a trust file. TALLY_OK means that the record is proven; the caller

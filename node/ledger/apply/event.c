@@ -1,5 +1,8 @@
+#include "formats/event/level.h"
 #include "governance/rules/ingress.h"
+#include "governance/state/governance.h"
 #include "ledger/apply/apply.h"
+#include "ledger/apply/older_body.h"
 #include "ledger/read/read.h"
 
 #include <string.h>
@@ -22,11 +25,18 @@ static enum tally_err decode_body(struct apply *apply, struct body *ret_body)
 {
     struct ledger *ledger = apply->ledger;
     const struct tally_hash *ledger_id = &ledger->govern.ledger_id;
+    struct governance governance;
     enum tally_err err =
         body_decode(apply->body, apply->verified ? batch_cache_find : NULL, ledger->batch_cache,
                     ledger_id, ledger->block, ret_body, NULL);
 
-    if (err == TALLY_OK && !apply->verified) body_verify(ret_body, ledger_id, NULL);
+    if (err == TALLY_OK && !apply->verified) err = body_verify(ret_body, ledger_id, NULL);
+    /* The level comes from the state. After a crash, ledger->level may already include an
+     * upgrade from this block. */
+    if (err == TALLY_OK)
+        err = governance_get(&ledger_govern(ledger, apply->diag)->entries, &governance);
+    if (err == TALLY_OK && governance.level < LEVEL_TYPED_KEYS)
+        err = older_body_judge(ret_body, ledger_id, ledger->block);
     if (err != TALLY_OK) return err;
     apply->events =
         arena_zalloc(ledger->results, ret_body->events_count, sizeof *apply->events);
@@ -127,14 +137,9 @@ static enum tally_err copy_verdict(struct apply *apply, const struct decide_verd
 void apply_signers(const struct batch *batch, struct record *record)
 {
     record->event.signers_count = batch->signers_count;
-    for (uint32_t i = 0; i < batch->signers_count; i++) {
-        struct record_signer *signer = &record->event.signers[i];
-
-        signer->key_id = batch->signers[i].key_id;
-        signer->meaning = batch->signers[i].meaning;
-        signer->batch_size = batch->events_count;
-        memcpy(signer->signature, batch->signers[i].signature, SIGN_SIGNATURE_BYTES);
-    }
+    for (uint32_t i = 0; i < batch->signers_count; i++)
+        record->event.signers[i] =
+            batch_signer_record(&batch->signers[i], batch->events_count, 0);
 }
 
 enum tally_err apply_event(struct apply *apply, const struct batch *batch, uint32_t part,
@@ -276,7 +281,9 @@ enum tally_err apply_events(struct apply *apply)
     for (uint32_t i = 0; i < body.parts_count && err == TALLY_OK; i++) {
         const struct body_part *part = &body.parts[i];
 
-        if (part->fault != BATCH_FAULT_NONE) {
+        if (part->fault != BATCH_FAULT_NONE && part->events == NULL) { /* from the cache */
+            err = void_batch(apply, &part->batch, (uint8_t)part->fault);
+        } else if (part->fault != BATCH_FAULT_NONE) {
             err = void_events(apply, part->events, part->events_count, (uint8_t)part->fault);
         } else {
             err = apply_batch(apply, &part->batch, i, facts);

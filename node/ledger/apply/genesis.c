@@ -17,9 +17,9 @@ static enum tally_err enroll(struct ledger *ledger, const char *subject,
         struct ledger_key key = {.line = ++governance->lines};
         enum tally_err err;
 
-        memcpy(key.public_key, from->public_keys[i], sizeof key.public_key);
+        key.public_key = pubkey_of_ed25519(from->public_keys[i]);
         memcpy(key.principal, subject, strlen(subject));
-        sign_key_id(key.public_key, key_id);
+        sign_key_id(from->public_keys[i], key_id);
         err = key_put(&ledger->govern.entries, key_id->bytes, &key);
         if (err != TALLY_OK) return err;
     }

@@ -19,11 +19,12 @@ enum tally_err apply_find_key(const struct entries *entries, const struct event 
 {
     if (event->actor[0] != '\0') return key_get(entries, key_id->bytes, ret_found, ret_key);
     *ret_key = (struct ledger_key){0};
-    return roots_find_key(entries, event, key_id, ret_found, ret_key->public_key);
+    return roots_find_key(entries, event, key_id, ret_found, &ret_key->public_key);
 }
 
 static enum tally_err find_signers(const struct entries *entries, const struct record *record,
-                                   const struct event *event, struct batch_signer *ret_signers)
+                                   const struct event *event, struct batch_signer *ret_signers,
+                                   struct pubkey *ret_keys)
 {
     for (uint32_t i = 0; i < record->event.signers_count; i++) {
         const struct record_signer *from = &record->event.signers[i];
@@ -36,10 +37,8 @@ static enum tally_err find_signers(const struct entries *entries, const struct r
             tally_diag_set(entries->diag, "an event is signed by a key that was not enrolled");
             return TALLY_E_UNKNOWN_KEY;
         }
-        ret_signers[i] =
-            (struct batch_signer){.key_id = from->key_id, .meaning = from->meaning};
-        memcpy(ret_signers[i].public_key, key.public_key, SIGN_PUBLIC_BYTES);
-        memcpy(ret_signers[i].signature, from->signature, SIGN_SIGNATURE_BYTES);
+        ret_keys[i] = key.public_key;
+        ret_signers[i] = batch_signer_of(from, pubkey_bytes(&ret_keys[i]));
     }
     return TALLY_OK;
 }
@@ -114,6 +113,7 @@ static enum tally_err import_event(struct apply *apply, struct bytes leaf, uint1
 {
     struct govern *govern = ledger_govern(apply->ledger, apply->diag);
     struct batch_signer signers[LIMIT_GENESIS_SIGNERS];
+    struct pubkey keys[LIMIT_GENESIS_SIGNERS];
     struct decide_verdict verdict = {.allowed = false};
     struct event event;
     const struct batch batch = {.events = &event,
@@ -122,7 +122,7 @@ static enum tally_err import_event(struct apply *apply, struct bytes leaf, uint1
                                 .signers_count = record->event.signers_count};
     enum tally_err err = record_event(record, apply->ledger->block, &event, apply->diag);
 
-    if (err == TALLY_OK) err = find_signers(&govern->entries, record, &event, signers);
+    if (err == TALLY_OK) err = find_signers(&govern->entries, record, &event, signers, keys);
     if (err != TALLY_OK) return err;
     if (event.type == EVENT_LEDGER_RECOVERED)
         return apply_recovery(apply, &batch, position, facts);

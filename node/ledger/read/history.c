@@ -60,14 +60,14 @@ enum tally_err ledger_read_roots(struct store *store, struct arena *arena,
 /* ---- signers ---- */
 
 static bool take_key(const uint8_t (*keys)[SIGN_PUBLIC_BYTES], uint32_t count,
-                     const struct tally_hash *key_id, uint8_t *ret_key)
+                     const struct tally_hash *key_id, struct pubkey *ret_key)
 {
     for (uint32_t i = 0; i < count; i++) {
         struct tally_hash id;
 
         sign_key_id(keys[i], &id);
         if (!hash_equal(&id, key_id)) continue;
-        memcpy(ret_key, keys[i], SIGN_PUBLIC_BYTES);
+        *ret_key = pubkey_of_ed25519(keys[i]);
         return true;
     }
     return false;
@@ -76,7 +76,7 @@ static bool take_key(const uint8_t (*keys)[SIGN_PUBLIC_BYTES], uint32_t count,
 /* A root key comes from the event itself, from the genesis or from a rotation. */
 static enum tally_err find_root_key(struct store *store, const struct event *signed_event,
                                     const struct tally_hash *key_id, struct arena *arena,
-                                    uint8_t *ret_key)
+                                    struct pubkey *ret_key)
 {
     struct event event = *signed_event;
     uint64_t index = 0;
@@ -97,13 +97,13 @@ static enum tally_err find_root_key(struct store *store, const struct event *sig
 
 static enum tally_err find_key(struct store *store, const struct event *event,
                                const struct tally_hash *key_id, struct arena *arena,
-                               uint8_t *ret_key)
+                               struct pubkey *ret_key)
 {
     struct ledger_key key;
 
     if (event->actor[0] == '\0') return find_root_key(store, event, key_id, arena, ret_key);
     const enum tally_err err = ledger_read_key(store, key_id->bytes, &key, NULL);
-    if (err == TALLY_OK) memcpy(ret_key, key.public_key, SIGN_PUBLIC_BYTES);
+    if (err == TALLY_OK) *ret_key = key.public_key;
     return err;
 }
 
@@ -165,13 +165,18 @@ enum tally_err history_leaf_signers(struct arena *arena, struct ledger_leaf *lea
 
     if (err != TALLY_OK || record.kind != RECORD_EVENT) return as_damage(err);
     const uint32_t count = record.event.signers_count;
-    uint8_t(*keys)[SIGN_PUBLIC_BYTES] = arena_zalloc(arena, count, sizeof *keys);
+    struct pubkey *copies = arena_zalloc(arena, count, sizeof *copies);
+    struct bytes *keys = arena_zalloc(arena, count, sizeof *keys);
 
-    err = keys == NULL ? TALLY_E_NO_MEMORY : record_event(&record, arena, &event, NULL);
-    for (uint32_t i = 0; i < count && err == TALLY_OK; i++)
-        err = find_key(leaf->history, &event, &record.event.signers[i].key_id, arena, keys[i]);
+    err = copies == NULL || keys == NULL ? TALLY_E_NO_MEMORY
+                                         : record_event(&record, arena, &event, NULL);
+    for (uint32_t i = 0; i < count && err == TALLY_OK; i++) {
+        err =
+            find_key(leaf->history, &event, &record.event.signers[i].key_id, arena, &copies[i]);
+        keys[i] = pubkey_bytes(&copies[i]);
+    }
     if (err == TALLY_OK) err = find_path(leaf, &record.event.signers[0], arena);
-    leaf->public_keys = (const uint8_t(*)[SIGN_PUBLIC_BYTES])keys;
+    leaf->public_keys = keys;
     leaf->public_keys_count = count;
     return as_damage(err);
 }

@@ -83,7 +83,7 @@ enum tally_err ledger_leaf_signers(struct arena *arena, struct ledger_leaf *leaf
     if (leaf->history != NULL) return history_leaf_signers(arena, leaf);
     if (batch == NULL) return TALLY_OK;
     struct merkle_proof *proof = arena_alloc(arena, sizeof *proof);
-    uint8_t(*keys)[SIGN_PUBLIC_BYTES] = arena_alloc(arena, batch->signers_count * sizeof *keys);
+    struct bytes *keys = arena_alloc(arena, batch->signers_count * sizeof *keys);
     if (batch->hashes == NULL) {
         batch->hashes = arena_alloc(arena, batch->events_count * sizeof *batch->hashes);
         if (batch->hashes != NULL)
@@ -91,11 +91,10 @@ enum tally_err ledger_leaf_signers(struct arena *arena, struct ledger_leaf *leaf
     }
     if (proof == NULL || keys == NULL || batch->hashes == NULL) return TALLY_E_NO_MEMORY;
     merkle_path(batch->hashes, batch->events_count, leaf->position, proof);
-    for (uint32_t i = 0; i < batch->signers_count; i++)
-        memcpy(keys[i], batch->signers[i].public_key, SIGN_PUBLIC_BYTES);
+    for (uint32_t i = 0; i < batch->signers_count; i++) keys[i] = batch->signers[i].public_key;
     leaf->batch_path = proof->hashes;
     leaf->batch_path_count = proof->count;
-    leaf->public_keys = (const uint8_t(*)[SIGN_PUBLIC_BYTES])keys;
+    leaf->public_keys = keys;
     leaf->public_keys_count = batch->signers_count;
     return TALLY_OK;
 }
@@ -120,15 +119,9 @@ static enum tally_err encode_event(const struct locator *locator, struct arena *
                                  .has_policy_digest = locator->policy > 0,
                                  .policy_digest = leaf->policy_digest};
     record.event.signers_count = batch->signers_count;
-    for (uint32_t i = 0; i < batch->signers_count; i++) {
-        struct record_signer *signer = &record.event.signers[i];
-
-        signer->key_id = batch->signers[i].key_id;
-        signer->meaning = batch->signers[i].meaning;
-        signer->batch_size = batch->events_count;
-        signer->batch_index = leaf->position;
-        memcpy(signer->signature, batch->signers[i].signature, SIGN_SIGNATURE_BYTES);
-    }
+    for (uint32_t i = 0; i < batch->signers_count; i++)
+        record.event.signers[i] =
+            batch_signer_record(&batch->signers[i], batch->events_count, leaf->position);
     leaf->record = record_encode(&record, arena);
     return leaf->record.data == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
@@ -169,7 +162,7 @@ static enum tally_err rebuild_genesis(struct bytes body, struct arena *arena,
 {
     struct record *record = arena_alloc(arena, sizeof *record);
     struct event event;
-    uint8_t(*keys)[SIGN_PUBLIC_BYTES];
+    struct bytes *keys;
     enum tally_err err;
 
     if (record == NULL) return TALLY_E_NO_MEMORY;
@@ -184,11 +177,11 @@ static enum tally_err rebuild_genesis(struct bytes body, struct arena *arena,
 
             sign_key_id(event.genesis.root_keys[k], &key_id);
             if (!hash_equal(&key_id, &record->event.signers[i].key_id)) continue;
-            memcpy(keys[i], event.genesis.root_keys[k], SIGN_PUBLIC_BYTES);
+            keys[i] = bytes_of(event.genesis.root_keys[k], SIGN_PUBLIC_BYTES);
         }
     }
     leaf->record = body;
-    leaf->public_keys = (const uint8_t(*)[SIGN_PUBLIC_BYTES])keys;
+    leaf->public_keys = keys;
     leaf->public_keys_count = record->event.signers_count;
     return TALLY_OK;
 }

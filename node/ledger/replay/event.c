@@ -98,10 +98,7 @@ static enum tally_err find_keys(struct ledger_replay *replay, const struct repla
                            key_id);
             return TALLY_E_UNKNOWN_KEY;
         }
-        signers[i].key_id = from->key_id;
-        signers[i].meaning = from->meaning;
-        memcpy(signers[i].public_key, keys[i].public_key, SIGN_PUBLIC_BYTES);
-        memcpy(signers[i].signature, from->signature, SIGN_SIGNATURE_BYTES);
+        signers[i] = batch_signer_of(from, pubkey_bytes(&keys[i].public_key));
     }
     return TALLY_OK;
 }
@@ -127,10 +124,8 @@ static enum tally_err give_signatures(struct ledger_replay *replay, const struct
     for (uint32_t i = 0; i < batch->signers_count && err == TALLY_OK; i++) {
         const struct batch_signer *signer = &batch->signers[i];
         struct replay_signature given = {.index = replay->pending[0]->record.index,
-                                         .key_id = signer->key_id};
+                                         .signer = *signer};
 
-        memcpy(given.public_key, signer->public_key, sizeof given.public_key);
-        memcpy(given.signature, signer->signature, sizeof given.signature);
         batch_message(&replay->ledger->govern.ledger_id, signer->meaning, batch->events_count,
                       &root, given.message);
         err = replay->sink.signature(replay->sink.context, &given);

@@ -57,10 +57,8 @@ TALLY_NODISCARD enum tally_err replay_decode_known(struct bytes leaf,
 
 /* A signature of a batch, which the receiver must verify. */
 struct replay_signature {
-    uint64_t index; /* of the batch's first record */
-    struct tally_hash key_id;
-    uint8_t public_key[SIGN_PUBLIC_BYTES];
-    uint8_t signature[SIGN_SIGNATURE_BYTES];
+    uint64_t index;             /* of the batch's first record */
+    struct batch_signer signer; /* its key is borrowed until the callback returns */
     uint8_t message[BATCH_MESSAGE_BYTES];
 };
 /* A decision and its inputs, for explaining it. It borrows from the replay until the callback
@@ -120,7 +118,7 @@ TALLY_NODISCARD enum tally_err replay_dry_run(struct ledger_replay *replay,
  * (there is none), TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err replay_key_of(struct ledger_replay *replay,
                                              const char *principal,
-                                             uint8_t ret_public_key[SIGN_PUBLIC_BYTES],
+                                             struct pubkey *ret_public_key,
                                              struct tally_diag *diag);
 
 /* Check whether this record depends on a signature by a key that is known to be compromised.

@@ -98,7 +98,7 @@ enum tally_err replay_dry_run(struct ledger_replay *replay, const struct event *
 }
 
 enum tally_err replay_key_of(struct ledger_replay *replay, const char *principal,
-                             uint8_t ret_public_key[SIGN_PUBLIC_BYTES], struct tally_diag *diag)
+                             struct pubkey *ret_public_key, struct tally_diag *diag)
 {
     const struct entries *entries = &ledger_govern(replay->ledger, diag)->entries;
     struct principal *found = &replay->facts->actor;
@@ -117,7 +117,7 @@ enum tally_err replay_key_of(struct ledger_replay *replay, const char *principal
     err = key_get(entries, found->keys[found->keys_count - 1].bytes, &is_there, &key);
     if (err != TALLY_OK) return err;
     ASSERT(is_there);
-    memcpy(ret_public_key, key.public_key, SIGN_PUBLIC_BYTES);
+    *ret_public_key = key.public_key;
     return TALLY_OK;
 }
 

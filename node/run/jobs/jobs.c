@@ -35,7 +35,7 @@ static bool verify_events(const struct tally_hash *ledger_id, struct buffer *blo
     if (err == TALLY_OK)
         err = body_decode(block_body(buffer_bytes(block)), NULL, NULL, ledger_id, arena, &body,
                           diag);
-    if (err == TALLY_OK && faultless(&body)) body_verify(&body, ledger_id, diag);
+    if (err == TALLY_OK && faultless(&body)) err = body_verify(&body, ledger_id, diag);
     ALLOCATED(err != TALLY_E_NO_MEMORY);
     if (err != TALLY_OK || !faultless(&body)) {
         arena_close(arena);

@@ -375,7 +375,7 @@ static void serve_key(struct run *run, struct served_request *request)
         serve_error(run, request, err, &diag);
         return;
     }
-    memcpy(response.key.public_key, key.public_key, sizeof key.public_key);
+    response.key.encoded_key = (struct tally_bytes){key.public_key.data, key.public_key.size};
     response.key.principal = key.principal;
     response.key.revoked = key.revoked;
     serve_answer(request, &response);

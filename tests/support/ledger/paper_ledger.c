@@ -41,6 +41,14 @@ static uint64_t add_leaf(struct paper *paper, const struct proof_extra *extra)
     return paper->count++;
 }
 
+static const struct bytes *key_list(struct paper *paper, const struct sign_key *key)
+{
+    struct bytes *list = take(paper, sizeof *list);
+
+    *list = bytes_of(key->public_key, sizeof key->public_key);
+    return list;
+}
+
 void paper_open(struct paper *ret_paper, uint32_t members_count)
 {
     struct fixture *fixture = &ret_paper->fixture;
@@ -53,10 +61,10 @@ void paper_open(struct paper *ret_paper, uint32_t members_count)
     fixture_open(fixture, members_count);
     must(genesis_decode(fixture->genesis_file, fixture->arena, &genesis, &diag), &diag);
     must(genesis_seal(&genesis, fixture->arena, &record, &ledger_id, &block, &diag), &diag);
-    add_leaf(ret_paper, &(struct proof_extra){.record = record,
-                                              .public_keys_count = 1,
-                                              .public_keys = (const uint8_t(*)[32]) &
-                                                             fixture->root.public_key});
+    add_leaf(ret_paper,
+             &(struct proof_extra){.record = record,
+                                   .public_keys_count = 1,
+                                   .public_keys = key_list(ret_paper, &fixture->root)});
 }
 
 void paper_close(struct paper *paper)
@@ -107,7 +115,7 @@ uint64_t paper_events(struct paper *paper, enum fixture_who who, const struct by
             .allowed = allowed, .failed_rules_count = allowed ? 0 : 1, .failed_rules = rules};
         struct proof_extra *extra = &paper->leaves[paper_record(paper, record)].extra;
         extra->public_keys_count = 1;
-        extra->public_keys = (const uint8_t(*)[32]) & fixture->people[who].public_key;
+        extra->public_keys = key_list(paper, &fixture->people[who]);
         extra->batch_path_count = path->count;
         extra->batch_path = path->hashes;
     }

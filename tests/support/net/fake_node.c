@@ -76,7 +76,7 @@ static void answer(struct client_request *request, const char *leader_url)
         response.status.records = 9;
         break;
     case RPC_KEY:
-        memcpy(response.key.public_key, asked.key_id, 32);
+        response.key.encoded_key = (struct tally_bytes){asked.key_id, 32};
         break;
     case RPC_SUBJECT:
         response.subject.events = strlen(asked.subject);

@@ -104,8 +104,9 @@ static void expect_continued(struct fixture *fixture, struct store *lost)
                                  b = read_leaf(recovered, i, fixture->arena);
 
         ck_assert(bytes_equal(a.record, b.record));
-        ck_assert(bytes_equal(bytes_of(a.public_keys, (size_t)32 * a.public_keys_count),
-                              bytes_of(b.public_keys, (size_t)32 * b.public_keys_count)));
+        ck_assert_uint_eq(a.public_keys_count, b.public_keys_count);
+        for (uint32_t k = 0; k < a.public_keys_count; k++)
+            ck_assert(bytes_equal(a.public_keys[k], b.public_keys[k]));
         ck_assert(bytes_equal(bytes_of(a.batch_path, (size_t)32 * a.batch_path_count),
                               bytes_of(b.batch_path, (size_t)32 * b.batch_path_count)));
     }

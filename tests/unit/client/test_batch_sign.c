@@ -139,7 +139,8 @@ START_TEST(several_events_and_signers)
         static const uint8_t meanings[] = {MEANING_AUTHOR, MEANING_APPROVE, MEANING_WITNESS};
         size_t who = 0;
 
-        while (memcmp(found.signers[i].public_key, signers[who].public_key, 32) != 0) who++;
+        while (memcmp(found.signers[i].public_key.data, signers[who].public_key, 32) != 0)
+            who++;
         ck_assert_uint_eq(found.signers[i].meaning, meanings[who]);
         ck_assert_uint_eq(remotes[i].calls, 1);
     }

@@ -168,6 +168,7 @@ START_TEST(key_and_subject_responses)
     struct rpc_response subject = {.kind = RPC_SUBJECT, .subject = {.index = 4, .events = 2}};
 
     memset(key.key.public_key, 3, 32);
+    key.key.encoded_key = (struct tally_bytes){key.key.public_key, 32};
     memset(subject.subject.head, 4, 32);
     const struct rpc_response key_again = response_again(&key);
     ck_assert_mem_eq(key_again.key.public_key, key.key.public_key, 32);

@@ -88,8 +88,8 @@ static bool into_fits(const struct event_field *row, bool list)
 
     if (row->into == 0) return row->into_size == 0 && row->into_count == 0;
     if (list && form != FORM_ENUM) return row->into_count != 0;
-    if (form <= FORM_KEY) return row->into_size == 32;
-    if (form == FORM_BYTES) return row->into_size == sizeof(struct bytes);
+    if (form <= FORM_KEY && !row->any_key) return row->into_size == 32;
+    if (form <= FORM_BYTES) return row->into_size == sizeof(struct bytes);
     if (form >= FORM_SEGMENT && form <= FORM_SCOPE) return row->into_size == sizeof(char *);
     if (form >= FORM_FLAG) return row->into_size == sizeof(bool);
     return row->into_size == 4 || (row->into_size == 8 && form != FORM_ENUM);

@@ -106,7 +106,7 @@ START_TEST(leaf_carries_its_signatures)
             uint8_t message[BATCH_MESSAGE_BYTES];
             struct tally_hash key_id, root = event.hash;
 
-            sign_key_id(leaf.public_keys[k], &key_id);
+            sign_key_id(leaf.public_keys[k].data, &key_id);
             ck_assert(hash_equal(&key_id, &signer->key_id));
             for (uint64_t p = 0, at = signer->batch_index, last = signer->batch_size - 1;
                  p < leaf.batch_path_count; p++, at /= 2, last /= 2) {
@@ -122,7 +122,7 @@ START_TEST(leaf_carries_its_signatures)
             }
             batch_message(i == 0 ? &zeros : &history.fixture.ledger_id, signer->meaning,
                           signer->batch_size, &root, message);
-            ck_assert_int_eq(sign_verify(leaf.public_keys[k], message, sizeof message,
+            ck_assert_int_eq(sign_verify(leaf.public_keys[k].data, message, sizeof message,
                                          signer->signature, SIGN_SIGNATURE_BYTES),
                              TALLY_OK);
         }

@@ -301,8 +301,9 @@ START_TEST(changed_extra)
     const struct proof_extra before = *extra;
     const struct tally_hash hash = fixture_hash(3);
 
-    extra->public_keys =
-        (const uint8_t(*)[32]) & paper.fixture.people[FIXTURE_APPROVER].public_key;
+    const struct bytes other_key =
+        bytes_of(paper.fixture.people[FIXTURE_APPROVER].public_key, 32);
+    extra->public_keys = &other_key;
     ck_assert_int_eq(verify_index(version_index), TALLY_E_SIGNATURE);
     extra->public_keys_count = 0;
     ck_assert_int_eq(verify_index(version_index), TALLY_E_SIGNATURE);

@@ -100,8 +100,8 @@ START_TEST(sealed)
         ck_assert_uint_eq(signer->batch_size, 1);
         ck_assert_uint_eq(signer->batch_index, 0);
         ck_assert(hash_equal(&signer->key_id, &genesis.event.signers[i].key_id));
-        ck_assert_int_eq(sign_verify(genesis.signers[i].public_key, message, sizeof message,
-                                     signer->signature, SIGN_SIGNATURE_BYTES),
+        ck_assert_int_eq(sign_verify(genesis.signers[i].public_key.data, message,
+                                     sizeof message, signer->signature, SIGN_SIGNATURE_BYTES),
                          TALLY_OK);
     }
     ck_assert_int_eq(block_header_decode(block, &header, NULL), TALLY_OK);

@@ -50,11 +50,10 @@ static enum tally_err take_signer(struct pending *pending, const struct batch_si
         return TALLY_E_SIGNERS;
     }
     batch_message(&pending->event.ledger_id, signer->meaning, 1, &pending->event.hash, message);
-    if (sign_verify(signer->public_key, message, sizeof message, signer->signature,
-                    sizeof signer->signature) != TALLY_OK) {
+    const enum tally_err err = batch_signer_verify(signer, message);
+    if (err == TALLY_E_SIGNATURE)
         tally_diag_set(diag, "a signature in the file does not verify");
-        return TALLY_E_SIGNATURE;
-    }
+    if (err != TALLY_OK) return err;
     pending->signers[pending->signers_count++] = *signer;
     return TALLY_OK;
 }
@@ -62,7 +61,7 @@ static enum tally_err take_signer(struct pending *pending, const struct batch_si
 enum tally_err pending_new(struct bytes event, struct arena *arena, struct pending *ret_pending,
                            struct tally_diag *diag)
 {
-    memset(ret_pending, 0, sizeof *ret_pending);
+    *ret_pending = (struct pending){.arena = arena};
     const enum tally_err err = event_decode(event, arena, &ret_pending->event, diag);
     if (err != TALLY_OK) return err;
     if (ret_pending->event.type == EVENT_LEDGER_GENESIS) {
@@ -154,7 +153,7 @@ enum tally_err pending_sign(struct pending *pending, const struct tally_signer *
 {
     struct tally_hash key_id;
 
-    sign_key_id(key->public_key, &key_id);
+    pubkey_id(pubkey_unwrap(key->public_key), &key_id);
     const struct event_signer *want = required(&pending->event, &key_id);
     if (want == NULL) {
         char hex[2 * TALLY_HASH_BYTES + 1];
@@ -170,6 +169,9 @@ enum tally_err pending_sign(struct pending *pending, const struct tally_signer *
         batch_sign_by(&pending->event.bytes, 1, &pending->event.ledger_id, want->meaning, key,
                       &pending->signers[pending->signers_count], diag);
     if (err != TALLY_OK) return err;
+    struct bytes *public_key = &pending->signers[pending->signers_count].public_key;
+    *public_key = arena_copy(pending->arena, *public_key); /* the key may be closed first */
+    if (public_key->data == NULL) return TALLY_E_NO_MEMORY;
     pending->signers_count++;
     *ret_added = true;
     return TALLY_OK;

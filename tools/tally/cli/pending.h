@@ -19,7 +19,8 @@
 #include "formats/record/batch.h"
 
 struct pending {
-    struct event event; /* decoded */
+    struct arena *arena; /* borrowed; holds the event and the public keys */
+    struct event event;  /* decoded */
     uint32_t signers_count;
     struct batch_signer signers[LIMIT_EVENT_SIGNERS]; /* verified */
 };

@@ -9,6 +9,7 @@
 #include "cli/out.h"
 #include "cli/pending.h"
 #include "crypto/keyfile.h"
+#include "crypto/public_file.h"
 #include "explain/policy_why.h"
 #include "explain/rule_text.h"
 #include "formats/event/draft.h"
@@ -33,7 +34,8 @@ struct explain {
     struct arena *arena;
     json_t *draft; /* NULL if `event` is already set */
     struct event event;
-    struct user_key key; /* public key only; without a name, the actor's key is used */
+    struct pubkey public_key; /* of --key, or of the draft's actor */
+    struct user_key key;      /* public key only; without a name, the actor's key is used */
     struct tally_diag diag;
 };
 
@@ -325,16 +327,20 @@ static enum tally_err load_key(struct explain *explain)
     const char *path = cli_text(explain->cli, "key");
     struct user_key *key = &explain->key;
     struct tally_diag other = {""};
-    struct vkey public_key;
+    struct public_file file;
     enum tally_err err;
 
     if (path == NULL) return TALLY_OK;
-    err = keyfile_user_public_load(path, &public_key, &explain->diag);
-    if (err == TALLY_E_MALFORMED) return keyfile_user_load(path, key, &other);
-    if (err != TALLY_OK) return err;
-    (void)snprintf(key->name, sizeof key->name, "%.*s", LIMIT_NAME_SIZE, public_key.name);
-    memcpy(key->public_key, public_key.public_key, sizeof key->public_key);
-    return TALLY_OK;
+    err = public_file_load(path, &file, &explain->diag);
+    if (err == TALLY_OK) {
+        (void)snprintf(key->name, sizeof key->name, "%.*s", LIMIT_NAME_SIZE, file.name);
+        explain->public_key = file.key;
+    } else if (err == TALLY_E_MALFORMED) {
+        err = keyfile_user_load(path, key, &other);
+        if (err == TALLY_OK)
+            explain->public_key = pubkey_of(pubkey_unwrap(key->signer.public_key));
+    }
+    return err;
 }
 
 /* Returns whether the draft names a principal whose key can be looked up. */
@@ -375,8 +381,8 @@ static enum tally_err take_state(void *context, struct ledger_replay *replay)
 {
     struct explain *explain = context;
     const uint64_t now_ms = clock_wall_ms();
-    const struct tally_signer signer = {.name = explain->key.name,
-                                        .public_key = explain->key.public_key};
+    struct tally_public_key wrapped;
+    const struct tally_signer signer = {.name = explain->key.name, .public_key = wrapped.bytes};
     const struct draft_fill fill = {.ledger_id = replay_ledger_id(replay),
                                     .signers = &signer,
                                     .signers_count = 1,
@@ -386,8 +392,9 @@ static enum tally_err take_state(void *context, struct ledger_replay *replay)
 
     if (explain->draft != NULL && explain->key.name[0] == '\0')
         err = replay_key_of(replay, json_string_value(json_object_get(explain->draft, "actor")),
-                            explain->key.public_key, &explain->diag);
+                            &explain->public_key, &explain->diag);
     if (err == TALLY_OK && explain->draft != NULL) {
+        pubkey_wrap(pubkey_bytes(&explain->public_key), &wrapped);
         err = draft_encode(explain->draft, &fill, explain->arena, &event, &explain->diag);
         if (err == TALLY_OK)
             err = event_decode(event, explain->arena, &explain->event, &explain->diag);

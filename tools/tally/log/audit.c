@@ -250,13 +250,15 @@ static enum tally_err replay_window(struct audit *audit, const struct audit_wind
 static enum tally_err end_verify(struct audit *audit, struct audit_window *window)
 {
     const struct replay_signature *failed;
+    enum tally_err err = TALLY_OK;
     struct tally_diag diag;
     char key_id[65];
 
     pool_wait(audit->pool, &window->verify);
-    failed = audit_window_failed(window);
+    failed = audit_window_failed(window, &err);
     if (failed == NULL) return TALLY_OK;
-    bytes_hex(failed->key_id.bytes, 32, key_id);
+    if (err != TALLY_E_SIGNATURE) return err;
+    bytes_hex(failed->signer.key_id.bytes, 32, key_id);
     tally_diag_set(&diag, "the signature by key %s is invalid", key_id);
     return fault_at(audit, TALLY_E_SIGNATURE, failed->index, &diag);
 }

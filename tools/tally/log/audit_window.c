@@ -22,6 +22,7 @@ void audit_window_free(struct audit_window *window)
 {
     audit_window_clear(window);
     for (uint32_t i = 0; i < AUDIT_PAGES; i++) arena_close(window->parts[i].arena);
+    arena_close(window->keys);
     free(window->signatures);
     free(window->checks);
 }
@@ -108,7 +109,19 @@ enum tally_err audit_window_add(struct audit_window *window,
         window->signatures = grown;
         window->signatures_capacity = capacity;
     }
-    window->signatures[window->signatures_count++] = *signature;
+    struct replay_signature *added = &window->signatures[window->signatures_count];
+    const struct bytes key = signature->signer.public_key;
+
+    if (window->keys == NULL && arena_open(0, &window->keys) != TALLY_OK)
+        return TALLY_E_NO_MEMORY;
+    if (window->signatures_count == 0) arena_reset(window->keys, 0);
+    *added = *signature;
+    added->signer.public_key =
+        window->signatures_count > 0 && bytes_equal(added[-1].signer.public_key, key)
+            ? added[-1].signer.public_key
+            : arena_copy(window->keys, key);
+    if (added->signer.public_key.data == NULL) return TALLY_E_NO_MEMORY;
+    window->signatures_count++;
     return TALLY_OK;
 }
 
@@ -119,9 +132,8 @@ static void check(void *argument)
     for (self->failed = 0; self->failed < self->count; self->failed++) {
         const struct replay_signature *one = &self->signatures[self->failed];
 
-        if (sign_verify(one->public_key, one->message, sizeof one->message, one->signature,
-                        SIGN_SIGNATURE_BYTES) != TALLY_OK)
-            return;
+        self->err = batch_signer_verify(&one->signer, one->message);
+        if (self->err != TALLY_OK) return;
     }
 }
 
@@ -150,11 +162,13 @@ enum tally_err audit_window_verify(struct audit_window *window, struct pool *poo
     return TALLY_OK;
 }
 
-const struct replay_signature *audit_window_failed(const struct audit_window *window)
+const struct replay_signature *audit_window_failed(const struct audit_window *window,
+                                                   enum tally_err *ret_err)
 {
     for (size_t i = 0; i < window->checks_count; i++) {
         const struct audit_check *self = &window->checks[i];
 
+        *ret_err = self->err;
         if (self->failed < self->count) return &self->signatures[self->failed];
     }
     return NULL;

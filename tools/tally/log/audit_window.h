@@ -33,7 +33,8 @@ struct audit_part {
 struct audit_check {
     const struct replay_signature *signatures;
     uint32_t count;
-    uint32_t failed; /* index of the first invalid signature; `count` if all are valid */
+    uint32_t failed;    /* index of the first signature that failed; `count` if all are valid */
+    enum tally_err err; /* why it failed */
 };
 
 struct audit_window {
@@ -43,6 +44,7 @@ struct audit_window {
     enum tally_err err; /* from reading the page at `end` */
     struct tally_diag diag;
     struct replay_signature *signatures;
+    struct arena *keys; /* their public keys */
     size_t signatures_count, signatures_capacity;
     struct audit_check *checks;
     size_t checks_count, checks_capacity;
@@ -60,8 +62,10 @@ TALLY_NODISCARD enum tally_err audit_window_add(struct audit_window *window,
 /* Starts verifying all queued signatures on the pool. Errors: TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err audit_window_verify(struct audit_window *window,
                                                    struct pool *pool);
-/* Returns the first invalid signature, or NULL. Call it after waiting on `verify`. */
-const struct replay_signature *audit_window_failed(const struct audit_window *window);
+/* Returns the first signature that failed, with the error of batch_signer_verify(), or NULL. Call
+ * it after waiting on `verify`. */
+const struct replay_signature *audit_window_failed(const struct audit_window *window,
+                                                   enum tally_err *ret_err);
 /* Frees the pages and discards the decoded records, but keeps the buffers for reuse. */
 void audit_window_clear(struct audit_window *window);
 void audit_window_free(struct audit_window *window);

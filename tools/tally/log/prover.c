@@ -23,7 +23,7 @@ struct position {
 
 struct known_key {
     struct tally_hash key_id;
-    uint8_t public_key[SIGN_PUBLIC_BYTES];
+    struct pubkey public_key;
     uint64_t index; /* of the record that first named the key */
 };
 
@@ -113,18 +113,22 @@ static const struct known_key *find_key(const struct prover *prover,
     return NULL;
 }
 
+static enum tally_err add_key(struct prover *prover, uint64_t index, struct bytes public_key)
+{
+    struct known_key key = {.index = index, .public_key = pubkey_of(public_key)};
+
+    pubkey_id(public_key, &key.key_id);
+    return find_key(prover, &key.key_id) == NULL ? add(&prover->keys, &key, sizeof key)
+                                                 : TALLY_OK;
+}
+
 static enum tally_err add_keys(struct prover *prover, uint64_t index,
                                const uint8_t (*keys)[EVENT_KEY_BYTES], uint32_t count)
 {
     enum tally_err err = TALLY_OK;
 
-    for (uint32_t i = 0; i < count && err == TALLY_OK; i++) {
-        struct known_key key = {.index = index};
-
-        sign_key_id(keys[i], &key.key_id);
-        memcpy(key.public_key, keys[i], sizeof key.public_key);
-        if (find_key(prover, &key.key_id) == NULL) err = add(&prover->keys, &key, sizeof key);
-    }
+    for (uint32_t i = 0; i < count && err == TALLY_OK; i++)
+        err = add_key(prover, index, bytes_of(keys[i], sizeof keys[i]));
     return err;
 }
 
@@ -145,7 +149,7 @@ static enum tally_err learn_keys(struct prover *prover, uint64_t index,
                         event->root_rotated.keys_count);
     case EVENT_KEY_ENROLLED:
     case EVENT_KEY_ROTATED:
-        return add_keys(prover, index, &event->key_enrolled.public_key, 1);
+        return add_key(prover, index, event->key_enrolled.public_key);
     default:
         return TALLY_OK;
     }
@@ -376,7 +380,7 @@ static enum tally_err put_signers(struct prover *prover, const struct replay_ite
     const struct record *record = &item->record;
     const struct record_signer *signers = record->event.signers;
     const uint32_t count = record->event.signers_count;
-    uint8_t(*keys)[SIGN_PUBLIC_BYTES] = arena_zalloc(arena, count, sizeof *keys);
+    struct bytes *keys = arena_zalloc(arena, count, sizeof *keys);
     struct merkle_proof *path = arena_zalloc(arena, 1, sizeof *path);
     enum tally_err err = TALLY_OK;
 
@@ -385,7 +389,8 @@ static enum tally_err put_signers(struct prover *prover, const struct replay_ite
         const struct known_key *key = find_key(prover, &signers[i].key_id);
 
         ASSERT(key != NULL); /* the audit has verified its signature */
-        memcpy(keys[i], key->public_key, sizeof keys[i]);
+        keys[i] = arena_copy(arena, pubkey_bytes(&key->public_key));
+        if (keys[i].data == NULL) return TALLY_E_NO_MEMORY;
     }
     if (signers[0].batch_size > 1) {
         err = read_batch(prover, record->index - signers[0].batch_index,
@@ -393,7 +398,7 @@ static enum tally_err put_signers(struct prover *prover, const struct replay_ite
         if (err == TALLY_OK)
             merkle_path(prover->batch, prover->batch_count, signers[0].batch_index, path);
     }
-    extra->public_keys = (const uint8_t(*)[SIGN_PUBLIC_BYTES])keys;
+    extra->public_keys = keys;
     extra->public_keys_count = count;
     extra->batch_path = path->hashes;
     extra->batch_path_count = path->count;

@@ -239,20 +239,27 @@ struct report_policy {
     struct policy policy;
 };
 
-/* Stores the owner of each key. A key never has a second owner. */
-static enum tally_err learn_keys(struct report *report, const char *whose,
-                                 const uint8_t (*keys)[EVENT_KEY_BYTES], uint32_t count)
+/* Stores the owner of a key. A key never has a second owner. */
+static enum tally_err learn_key(struct report *report, const char *whose, struct bytes key)
 {
     char hex[OUT_HEX_SIZE];
     struct tally_hash key_id;
-    int status = 0;
 
-    for (uint32_t i = 0; i < count; i++) {
-        sign_key_id(keys[i], &key_id);
-        status |=
-            json_object_set_new(report->keys, out_hex(key_id.bytes, hex), json_string(whose));
-    }
-    return status == 0 ? TALLY_OK : TALLY_E_NO_MEMORY;
+    pubkey_id(key, &key_id);
+    return json_object_set_new(report->keys, out_hex(key_id.bytes, hex), json_string(whose)) ==
+                   0
+               ? TALLY_OK
+               : TALLY_E_NO_MEMORY;
+}
+
+static enum tally_err learn_keys(struct report *report, const char *whose,
+                                 const uint8_t (*keys)[EVENT_KEY_BYTES], uint32_t count)
+{
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < count && err == TALLY_OK; i++)
+        err = learn_key(report, whose, bytes_of(keys[i], sizeof keys[i]));
+    return err;
 }
 
 static enum tally_err learn_genesis(struct report *report, const struct event_genesis *genesis)
@@ -304,7 +311,7 @@ enum tally_err report_learn(struct report *report, const struct replay_item *ite
                           event->root_rotated.keys_count);
     case EVENT_KEY_ENROLLED:
     case EVENT_KEY_ROTATED:
-        return learn_keys(report, event->subject, &event->key_enrolled.public_key, 1);
+        return learn_key(report, event->subject, event->key_enrolled.public_key);
     case EVENT_POLICY_PUBLISHED:
         return learn_policy(report, item->record.index, event->policy_published.version,
                             event->policy_published.policy);

@@ -110,12 +110,12 @@ static enum tally_err begin_principal(struct report *report, const char *princip
 
 /* `what` is "key", or "root key" for a key that belongs to no principal. */
 static enum tally_err begin_key(struct report *report, const char *what, const char *principal,
-                                const uint8_t public_key[SIGN_PUBLIC_BYTES])
+                                struct bytes public_key)
 {
     char name[KEY_SIZE], hex[OUT_HEX_SIZE];
     struct tally_hash key_id;
 
-    sign_key_id(public_key, &key_id);
+    pubkey_id(public_key, &key_id);
     (void)snprintf(name, sizeof name, "%s %s", what, out_hex(key_id.bytes, hex));
     return begin_span(report, name,
                       json_pack("{s:s, s:s, s:s, s:s}", "what", what, "principal", principal,
@@ -224,7 +224,7 @@ static enum tally_err begin_root_keys(struct report *report,
     enum tally_err err = TALLY_OK;
 
     for (uint32_t i = 0; i < count && err == TALLY_OK; i++)
-        err = begin_key(report, root_key, "", keys[i]);
+        err = begin_key(report, root_key, "", bytes_of(keys[i], sizeof keys[i]));
     return err;
 }
 
@@ -252,7 +252,8 @@ static enum tally_err begin_genesis(struct report *report, const struct event_ge
         (void)snprintf(principal, sizeof principal, "principal/%s", from->id);
         err = begin_principal(report, principal, from->kind);
         for (uint32_t k = 0; k < from->keys_count && err == TALLY_OK; k++)
-            err = begin_key(report, "key", principal, from->public_keys[k]);
+            err = begin_key(report, "key", principal,
+                            bytes_of(from->public_keys[k], SIGN_PUBLIC_BYTES));
         for (uint32_t r = 0; r < from->roles_count && err == TALLY_OK; r++)
             err = begin_role(report, principal, from->roles[r], "", 0);
     }

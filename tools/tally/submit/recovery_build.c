@@ -254,7 +254,7 @@ static enum tally_err put_recovery(struct recovery_build *build, const struct pe
             .key_id = event->signers[i].key_id, .meaning = MEANING_AUTHOR, .batch_size = 1};
         for (uint32_t k = 0; k < pending->signers_count; k++)
             if (hash_equal(&pending->signers[k].key_id, &to->key_id))
-                memcpy(to->signature, pending->signers[k].signature, SIGN_SIGNATURE_BYTES);
+                *to = batch_signer_record(&pending->signers[k], 1, 0);
     }
     struct arena *arena = build->source->arena;
     enum tally_err err = former_members_take(&build->past, &record, event, arena);

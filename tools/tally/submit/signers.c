@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/text/text.h"
+#include "crypto/public_file.h"
 #include "formats/event/draft.h"
 #include "formats/event/event.h"
 
@@ -13,22 +14,22 @@ enum tally_err signers_load(struct cli *cli, const char *option, char *text,
     char *colon = strrchr(text, ':');
     const uint8_t meaning = colon == NULL ? 0 : event_meaning_named(colon + 1);
     struct tally_diag diag = {""}, other = {""};
-    struct vkey key;
+    struct public_file file;
 
     if (meaning != 0) {
         signer->meaning = event_meaning_name(meaning);
         *colon = '\0';
     }
-    enum tally_err err = keyfile_user_public_load(text, &key, &diag);
+    enum tally_err err = public_file_load(text, &file, &diag);
     if (err == TALLY_OK) {
-        memcpy(signer->public_key, key.public_key, sizeof signer->public_key);
+        pubkey_wrap(pubkey_bytes(&file.key), &signer->public_key);
         return TALLY_OK;
     }
     if (err == TALLY_E_MALFORMED) err = keyfile_user_load(text, &signer->key, &other);
     if (err != TALLY_OK)
         return cli_failf(cli, err, "--%s: %s", option,
                          err == TALLY_E_INVALID ? other.text : diag.text);
-    memcpy(signer->public_key, signer->key.public_key, sizeof signer->public_key);
+    pubkey_wrap(pubkey_unwrap(signer->key.signer.public_key), &signer->public_key);
     signer->signs_now = true;
     return TALLY_OK;
 }
@@ -62,7 +63,7 @@ static enum tally_err list_signers(struct submit *submit, enum event_type type, 
         return cli_failf(submit->cli, TALLY_E_INVALID,
                          "--with requires --key, the key of the event's actor");
     for (uint32_t i = 0; i < signers->count; i++) {
-        list[i + 1].public_key = signers->items[i].public_key;
+        list[i + 1].public_key = signers->items[i].public_key.bytes;
         list[i + 1].meaning = signers->items[i].meaning;
     }
     const enum tally_err err = draft_signers(event, type, list, signers->count + 1);

@@ -30,7 +30,7 @@ struct json_t;
 struct signer {
     const char *meaning; /* NULL: the default meaning (formats/event/draft.h) */
     bool signs_now;      /* the secret key is available */
-    uint8_t public_key[SIGN_PUBLIC_BYTES];
+    struct tally_public_key public_key;
     struct user_key key; /* secret; wiped by signers_close() */
 };
 /* Opens one FILE or FILE:MEANING of `option` into a zeroed struct, and may shorten `text`. A

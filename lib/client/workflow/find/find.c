@@ -11,6 +11,7 @@
 #include "client/workflow/metrics.h"
 #include "client/workflow/out_values.h"
 #include "crypto/hash.h"
+#include "crypto/pubkey.h"
 #include "formats/note/export_checkpoint.h"
 
 /* ---- shared helpers ------------------------------------------------------------------ */
@@ -205,7 +206,7 @@ enum tally_err find_own_key(struct workflow_run *run)
     struct tally_hash key_id;
 
     if (workflow_has(run, "old_key_id")) return TALLY_OK;
-    sign_key_id(run->signer->public_key, &key_id);
+    pubkey_id(pubkey_unwrap(run->signer->public_key), &key_id);
     return workflow_set_hash(run, "old_key_id", key_id.bytes);
 }
 

@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "base/limits.h"
+#include "crypto/pubkey.h"
 #include "formats/event/canon.h"
 #include "formats/event/event.h"
 #include "formats/event/event_check.h"
@@ -52,7 +53,11 @@ static enum tally_err check_bytes(const struct event_field *row, struct bytes va
         return wrong(key_path, "is a placeholder; give the SHA-256 of the real data");
     case FORM_KEY:
         if (value.size == EVENT_KEY_BYTES) return TALLY_OK;
-        return wrong(key_path, "must be a 32-byte Ed25519 key");
+        if (!row->any_key) return wrong(key_path, "must be a 32-byte Ed25519 key");
+        if (pubkey_type(value) != PUBKEY_UNKNOWN) return TALLY_OK;
+        return wrong(
+            key_path,
+            "must be a 32-byte Ed25519 key, or the byte 01 and an uncompressed P-256 point");
     default:
         ASSERT(row->form == FORM_BYTES);
         if (value.size >= row->min && value.size <= row->max) return TALLY_OK;

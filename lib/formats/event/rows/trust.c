@@ -1,8 +1,9 @@
 /* Event types for organisations, principals, keys, roles and emergency access. */
 #include <string.h>
 
-#include "crypto/sign.h"
+#include "crypto/pubkey.h"
 #include "event.pb-c.h"
+#include "formats/event/canon.h"
 #include "formats/event/rows/rows.h"
 
 static const struct event_field organisation_registered[] = {
@@ -90,7 +91,8 @@ EVENT_TYPE(principal_named, "principal.named",
            .level = LEVEL_ELIGIBILITY, .by_role = true, .check = check_named);
 
 static const struct event_field key_enrolled[] = {
-    FIELD_KEY("public_key", "the public key to enrol", INTO(key_enrolled.public_key)),
+    FIELD_KEY("public_key", "the public key to enrol", .any_key = true,
+              INTO(key_enrolled.public_key)),
 };
 EVENT_TYPE(key_enrolled, "key.enrolled", "a signing key was enrolled for a principal",
            .subject = SUBJECT_PRINCIPAL, .roles = ADMIN, .need = NEED_NOTHING,
@@ -99,14 +101,15 @@ EVENT_TYPE(key_enrolled, "key.enrolled", "a signing key was enrolled for a princ
 static const struct event_field key_rotated[] = {
     FIELD_HASH("old_key_id", "the id of the key that is replaced",
                INTO(key_enrolled.old_key_id)),
-    FIELD_KEY("public_key", "the new public key", INTO(key_enrolled.public_key)),
+    FIELD_KEY("public_key", "the new public key", .any_key = true,
+              INTO(key_enrolled.public_key)),
 };
 static const char *check_rotated(const Tally__Event *event)
 {
     const Tally__KeyRotated *rotated = event->key_rotated;
     struct tally_hash key_id;
 
-    sign_key_id(rotated->public_key.data, &key_id);
+    pubkey_id(canon_bytes(rotated->public_key), &key_id);
     if (memcmp(key_id.bytes, rotated->old_key_id.data, sizeof key_id.bytes) != 0) return NULL;
     return "key_rotated.public_key must differ from the old key";
 }

@@ -31,10 +31,11 @@ static void put_value(const struct event_field *row, const ProtobufCFieldDescrip
     switch (row->form) {
     case FORM_HASH:
     case FORM_KEY:
-        event_view_hash(to, *(const ProtobufCBinaryData *)at);
-        return;
     case FORM_BYTES:
-        *(struct bytes *)to = canon_bytes(*(const ProtobufCBinaryData *)at);
+        if (row->form == FORM_BYTES || row->any_key)
+            *(struct bytes *)to = canon_bytes(*(const ProtobufCBinaryData *)at);
+        else
+            event_view_hash(to, *(const ProtobufCBinaryData *)at);
         return;
     case FORM_SEGMENT:
     case FORM_TEXT:

@@ -86,6 +86,16 @@ static bool signed_by(const struct event *event, const struct principal *princip
     return false;
 }
 
+/* Decoding checked only the shape of the new key. */
+static enum tally_err gather_new_key(const struct event *event, struct decide_trust *trust)
+{
+    if (event->type != EVENT_KEY_ENROLLED && event->type != EVENT_KEY_ROTATED) return TALLY_OK;
+    const enum tally_err err = pubkey_check(event->key_enrolled.public_key);
+
+    trust->new_key_invalid = err == TALLY_E_INVALID;
+    return trust->new_key_invalid ? TALLY_OK : err;
+}
+
 static enum tally_err gather_rotated(const struct entries *entries, const struct event *event,
                                      struct facts *facts)
 {
@@ -93,7 +103,7 @@ static enum tally_err gather_rotated(const struct entries *entries, const struct
     struct ledger_key key;
     enum tally_err err;
 
-    sign_key_id(event->key_enrolled.public_key, &next);
+    pubkey_id(event->key_enrolled.public_key, &next);
     err = key_get(entries, next.bytes, &facts->facts.trust.new_key_known, &key);
     if (err != TALLY_OK) return err;
     facts->key_id = event->key_enrolled.old_key_id;
@@ -110,6 +120,7 @@ enum tally_err people_gather(const struct entries *entries, const struct event *
     if (event->type != EVENT_PRINCIPAL_REGISTERED && !is_about_trust(event->type))
         return TALLY_OK;
     err = people_gather_target(entries, event->subject, facts);
+    if (err == TALLY_OK) err = gather_new_key(event, trust);
     if (err != TALLY_OK) return err;
     switch (event->type) {
     case EVENT_PRINCIPAL_REGISTERED: /* repeating a registration confirms it */
@@ -129,7 +140,7 @@ enum tally_err people_gather(const struct entries *entries, const struct event *
             hash_equal(&facts->target.suspension, &event->principal_reinstated.suspension);
         return TALLY_OK;
     case EVENT_KEY_ENROLLED:
-        sign_key_id(event->key_enrolled.public_key, &facts->key_id);
+        pubkey_id(event->key_enrolled.public_key, &facts->key_id);
         err = gather_key(entries, event, facts);
         trust->keys_full =
             !facts->facts.key.enrolled && facts->target.keys_count == LIMIT_PRINCIPAL_KEYS;
@@ -287,6 +298,7 @@ void people_decide(const struct decide_facts *facts, const struct event *event,
 
     if (!is_about_trust(event->type)) return;
     fail_if(failures, !facts->principal.registered, RULE_PRINCIPAL_ABSENT);
+    fail_if(failures, trust->new_key_invalid, RULE_KEY_INVALID);
     switch (event->type) {
     case EVENT_PRINCIPAL_SUSPENDED:
         fail_if(failures, trust->subject_is, RULE_SUSPENDED_ALREADY);
@@ -325,9 +337,9 @@ static enum tally_err put_new_key(struct govern *govern, const struct event *eve
     struct ledger_key key = {.line = line, .enrolled_index = govern->index};
     struct tally_hash key_id;
 
-    memcpy(key.public_key, event->key_enrolled.public_key, EVENT_KEY_BYTES);
+    key.public_key = pubkey_of(event->key_enrolled.public_key);
     memcpy(key.principal, event->subject, strlen(event->subject));
-    sign_key_id(key.public_key, &key_id);
+    pubkey_id(event->key_enrolled.public_key, &key_id);
     return key_put(&govern->entries, key_id.bytes, &key);
 }
 

@@ -29,7 +29,7 @@ static const uint8_t *find_new_key(const struct event *event, const struct tally
 
 enum tally_err roots_find_key(const struct entries *entries, const struct event *event,
                               const struct tally_hash *key_id, bool *ret_found,
-                              uint8_t ret_public_key[SIGN_PUBLIC_BYTES])
+                              struct pubkey *ret_public_key)
 {
     struct root_keys root;
     const uint8_t *key = find_new_key(event, key_id);
@@ -41,7 +41,7 @@ enum tally_err roots_find_key(const struct entries *entries, const struct event 
         key = find_key((const uint8_t(*)[SIGN_PUBLIC_BYTES])root.keys, root.count, key_id);
     }
     *ret_found = key != NULL;
-    if (key != NULL) memcpy(ret_public_key, key, SIGN_PUBLIC_BYTES);
+    if (key != NULL) *ret_public_key = pubkey_of_ed25519(key);
     return TALLY_OK;
 }
 

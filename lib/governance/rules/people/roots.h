@@ -15,6 +15,7 @@
 #include "governance/state/entry.h"
 
 struct batch;
+struct pubkey;
 struct event;
 struct facts;
 struct failures;
@@ -33,7 +34,7 @@ struct decide_root {
 TALLY_NODISCARD enum tally_err roots_find_key(const struct entries *entries,
                                               const struct event *event,
                                               const struct tally_hash *key_id, bool *ret_found,
-                                              uint8_t ret_public_key[32]);
+                                              struct pubkey *ret_public_key);
 /* Check that an event without an actor is signed by the threshold number of root keys, and by
  * no other key. Error: TALLY_E_SIGNERS. */
 TALLY_NODISCARD enum tally_err roots_authentic(const struct entries *entries,

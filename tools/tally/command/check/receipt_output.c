@@ -29,8 +29,10 @@ static json_t *json_people(const struct tally_receipt *receipt, json_t *cosigner
     for (size_t i = 0; i < receipt->signers_count; i++)
         (void)json_array_append_new(
             signers,
-            json_pack("{s:o, s:o, s:s}", "key_id", out_json_hex(receipt->signers[i].key_id, 32),
-                      "public_key", out_json_hex(receipt->signers[i].public_key, 32), "meaning",
+            json_pack("{s:o, s:o, s:s, s:s}", "key_id",
+                      out_json_hex(receipt->signers[i].key_id, 32), "public_key",
+                      out_json_hex(receipt->signer_keys[i].data, receipt->signer_keys[i].size),
+                      "key_type", receipt->signer_keys[i].type, "meaning",
                       receipt->signers[i].meaning));
     for (size_t i = 0; i < receipt->cosigners_count; i++)
         (void)json_array_append_new(

@@ -119,7 +119,7 @@ static enum tally_err begin(struct recover *recover, struct tally_diag *diag)
     struct bytes event;
 
     for (uint32_t i = 0; i < recover->signers_count; i++)
-        sign_key_id(recover->signers[i].public_key, &ids[i]);
+        pubkey_id(pubkey_unwrap(recover->signers[i].public_key.bytes), &ids[i]);
     const enum tally_err err =
         recovery_build_event(&recover->build, now_ms > newest_ms ? now_ms : newest_ms + 1, ids,
                              recover->signers_count, &event, diag);
