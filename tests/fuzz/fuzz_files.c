@@ -11,6 +11,7 @@
 #include "cli/pending.h"
 #include "crypto/hash.h"
 #include "crypto/keyfile.h"
+#include "crypto/public_file.h"
 #include "store/safety_file.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -35,8 +36,11 @@ static void try_key(int kind, const char *path)
     struct user_key user;
     struct node_keys node;
     struct node_public public;
+    struct public_file file;
     struct vkey vkey;
 
+    if (kind == 0 && public_file_load(path, &file, &diag) == TALLY_OK)
+        ASSERT(pubkey_check(pubkey_bytes(&file.key)) == TALLY_OK);
     if (kind == 0 && keyfile_user_public_load(path, &vkey, &diag) == TALLY_OK)
         ASSERT(strlen(vkey.name) <= LIMIT_KEY_NAME_SIZE);
     if (kind == 1 && keyfile_node_public_load(path, &public, &diag) == TALLY_OK)

@@ -73,6 +73,14 @@ def signatures(console: pathlib.Path) -> None:
         check(said == "%s %s" % (wanted, wanted), "%s: %s, by the platform and by noble-ed25519" % (row[0], said))
 
 
+def p256_signatures(console: pathlib.Path) -> None:
+    path = os.environ.get("TALLY_P256_VECTORS") or os.path.join(SOURCE, "tests/unit/crypto/p256_vectors.txt")
+    rows = [line.split(" ", 4) for line in pathlib.Path(path).read_text(encoding="ascii").splitlines() if line[0] != "#"]
+    check(len(rows) >= 20, "the P-256 vectors")
+    for row, said in zip(rows, by_modules("p256.mjs", console, lines=[" ".join(row[1:4]) for row in rows]), strict=True):
+        check(said == row[0], "%s: the console says %s" % (row[4], said))
+
+
 def folders(folder: pathlib.Path, console: pathlib.Path) -> None:
     """A folder with all that other programs leave beside a model, and names that are almost like these."""
     table = pathlib.Path(SOURCE, "lib/artifact/leftovers.c").read_text(encoding="utf-8")
@@ -104,6 +112,7 @@ def main() -> None:
         folder = pathlib.Path(name)
         console = modules(folder)
         signatures(console)
+        p256_signatures(console)
         folders(folder, console)
         check(by_modules("growth.mjs", console) == ["210"], "proofs that trees extend each other")
         released = folder / "released"

@@ -1,7 +1,7 @@
 // Checks a receipt: a record is in the ledger, somebody signed it, and so it was decided (docs/reference/formats.md, "Receipts").
-import { decimal, encode, equal, fromBase64, join, number, refuse, sha256, tagged, tidy } from './bytes.js';
-import { verify } from './ed25519.js';
+import { decimal, encode, equal, fromBase64, join, number, refuse, sha256, tidy } from './bytes.js';
 import { checkCheckpoint } from './note.js';
+import { keyId, keyType, verifySigner } from './pubkey.js';
 import { readMessage } from './schema.js';
 
 const MEANINGS = ['', 'AUTHOR', 'REVIEW', 'APPROVE', 'RESPONSIBILITY', 'WITNESS', 'EXECUTE'];
@@ -56,8 +56,7 @@ async function checkSigners(record, event, eventHash, extra) {
   if (signers.length === 0 || signers.length !== keys.length || signers.length !== required.length)
     refuse('SIGNATURE', `the event has ${signers.length} signatures, but requires ${required.length}`);
   for (const [i, signer] of signers.entries()) {
-    if (!equal(await tagged('tally/key/v1', keys[i]), signer.key_id))
-      bad(i, 'the public key does not match its key id');
+    if (!equal(await keyId(keys[i]), signer.key_id)) bad(i, 'the public key does not match its key id');
     if (!equal(required[i].key_id, signer.key_id) || required[i].meaning !== signer.meaning)
       bad(i, 'the event does not require this signer');
     const size = signer.batch_size ?? 0;
@@ -71,7 +70,7 @@ async function checkSigners(record, event, eventHash, extra) {
       number(size, 8),
       root,
     );
-    if (!(await verify(keys[i], message, signer.signature))) bad(i, 'verification failed');
+    if (!(await verifySigner(keys[i], message, signer))) bad(i, 'verification failed');
   }
 }
 
@@ -83,7 +82,8 @@ export async function checkReceipt(types, trust, bytes) {
   if (proof.extra.length === 0 || proof.extra.length > 73727 + 262144)
     malformed('the record in the receipt is missing or too large');
   const extra = readMessage(types, 'ProofExtra', proof.extra);
-  if (!extra.record || [...(extra.public_keys ?? []), ...(extra.batch_path ?? [])].some((one) => one.length !== 32))
+  const hashesFit = (extra.batch_path ?? []).every((hash) => hash.length === 32);
+  if (!extra.record || !hashesFit || !(extra.public_keys ?? []).every(keyType))
     malformed('the receipt is damaged: it has no record, or a key or hash has the wrong size');
   const leaf = await leafHash(extra.record);
   const root = await pathRoot(leaf, proof.index, checkpoint.size, proof.path);

@@ -13,6 +13,8 @@ from .errors import InvalidError
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
+SIGNATURE_SIZE = 64
+
 
 @dataclass(frozen=True)
 class Signer:
@@ -20,8 +22,10 @@ class Signer:
 
     Attributes:
         name: The key signs for `principal/<name>`.
-        public_key: The Ed25519 public key (32 bytes).
-        sign: A function that returns the Ed25519 signature (64 bytes) of a message.
+        public_key: An Ed25519 key (32 bytes), an uncompressed P-256 point (65 bytes), or a
+            SubjectPublicKeyInfo of either type in DER or PEM.
+        sign: A function that returns the signature of a message. For Ed25519, it has 64 bytes.
+            For P-256, it is ECDSA with SHA-256, in DER or as the 64 bytes of r and s.
     """
 
     name: str
@@ -66,8 +70,11 @@ class Signers:
         for to, given in zip(self.array, keys, strict=False):
             key, meaning = given if isinstance(given, tuple) else (given, None)
             if isinstance(key, Signer):
-                self.keep += [ffi.new_handle(key), ffi.from_buffer(key.public_key)]
-                to.context, to.public_key = self.keep[-2:]
+                public = ffi.new("struct tally_public_key *")
+                given_key = ffi.from_buffer(key.public_key)
+                call(lib.tally_public_key_parse, given_key, len(given_key), public)
+                self.keep += [public, ffi.new_handle(key)]
+                to.context, to.public_key = self.keep[-1], public.bytes
                 to.name, to.sign = chars(key.name, self.keep), lib.on_sign
             elif isinstance(key, EncryptedKey):
                 _open_encrypted(key, ffi.addressof(to))
@@ -88,11 +95,18 @@ class Signers:
             )
 
 
+def put_signature(signature: bytes, to: Any) -> None:
+    if len(signature) == SIGNATURE_SIZE:
+        ffi.memmove(to, signature, SIGNATURE_SIZE)
+    elif lib.tally_signature_from_der(signature, len(signature), to) != lib.TALLY_OK:
+        raise ValueError("its signature has neither 64 bytes nor the DER form of ECDSA P-256")
+
+
 @ffi.def_extern()  # type: ignore[untyped-decorator]
 def on_sign(context: Any, message: Any, size: int, ret_signature: Any, diag: Any) -> int:
     try:
         signature = ffi.from_handle(context).sign(bytes(ffi.buffer(message, size)))
-        ffi.memmove(ret_signature, signature, 64)
+        put_signature(bytes(signature), ret_signature)
     except Exception as problem:
         lib.tally_diag_set(diag, b"%s", ffi.new("char[]", f"the signer failed: {problem}".encode()))
         return int(lib.TALLY_E_IO)
