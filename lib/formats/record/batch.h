@@ -40,7 +40,7 @@ enum { BATCH_MESSAGE_BYTES = 14 + 32 + 1 + 8 + 32 };
 void batch_message(const struct tally_hash *ledger_id, uint8_t meaning, uint64_t events_count,
                    const struct tally_hash *root, uint8_t ret_message[BATCH_MESSAGE_BYTES]);
 
-/* Verify one signer's signature of a batch_message(). Nodes, audits, receipts and .pending files
+/* Verify a signature of a batch_message(). Nodes, audits, receipts and .pending files
  * all use this function. Errors: TALLY_E_SIGNATURE, TALLY_E_NO_MEMORY (undecided). */
 TALLY_NODISCARD enum tally_err batch_signer_verify(const struct batch_signer *signer,
                                                    const uint8_t message[BATCH_MESSAGE_BYTES]);

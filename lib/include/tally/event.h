@@ -48,7 +48,7 @@ struct tally_signer {
 /* A public key of any type, in the form that `tally_signer.public_key` can point to. It needs
  * no freeing, may be copied, and must outlive the signer. */
 struct tally_public_key {
-    /* The key in a private format. Do not store or send these bytes. */
+    /* The key in a private format. Do not store or send it. */
     uint8_t bytes[256];
 };
 

@@ -10,7 +10,7 @@ static bool enrols_typed_key(const struct batch *batch)
     return false;
 }
 
-/* The older programs take the events of a faulty batch in order. They decode each one before they
+/* The older programs take the events of a batch in order. They decode each one before they
  * check its ledger and signers, and they check the signatures last. */
 static enum tally_err find_earlier_fault(struct body_part *part,
                                          const struct tally_hash *ledger_id,

@@ -137,7 +137,7 @@ START_TEST(the_example_key)
 }
 END_TEST
 
-/* Returns the error of parsing the key's SubjectPublicKeyInfo, which is the same in DER and PEM. */
+/* Parses the key's SubjectPublicKeyInfo in DER and in PEM, which must give one result. */
 static enum tally_err parse_spki(EVP_PKEY *from, struct tally_public_key *ret_key)
 {
     struct tally_public_key from_pem = {{0}};

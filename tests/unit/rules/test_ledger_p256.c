@@ -6,6 +6,7 @@
 #include "formats/record/record.h"
 #include "governance/rules/rules.h"
 #include "governance/state/people.h"
+#include "ledger/ledger.h"
 #include "support/check_main.h"
 #include "support/ledger/trust_run.h"
 
@@ -138,7 +139,7 @@ static void one_voided(struct bytes batch, uint8_t reason)
     voided(&batch, 1, reason);
 }
 
-START_TEST(enrolment)
+START_TEST(enrolment_and_use)
 {
     struct fixture_spec again = model("model/a");
     struct ledger_key stored;
@@ -273,7 +274,7 @@ static struct bytes upgrade_to_4(void)
                                   hex)});
 }
 
-/* The level at the start of the block counts, even if a crash left the new level in the store. */
+/* The level at the start of the block counts, also after a crash that stored the new one. */
 START_TEST(the_block_of_the_upgrade)
 {
     open_at(LEVEL_STATUS_PROOFS);
@@ -304,7 +305,7 @@ int main(void)
     Suite *suite = suite_create("ledger_p256");
     TCase *tc = tcase_create("all");
 
-    tcase_add_test(tc, enrolment);
+    tcase_add_test(tc, enrolment_and_use);
     tcase_add_test(tc, rotation_between_types);
     tcase_add_loop_test(tc, below_level_4, 1, LEVEL_TYPED_KEYS);
     tcase_add_test(tc, the_block_of_the_upgrade);

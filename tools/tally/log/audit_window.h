@@ -62,7 +62,7 @@ TALLY_NODISCARD enum tally_err audit_window_add(struct audit_window *window,
 /* Starts verifying all queued signatures on the pool. Errors: TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err audit_window_verify(struct audit_window *window,
                                                    struct pool *pool);
-/* Returns the first signature that failed, with the error of batch_signer_verify(), or NULL. Call
+/* Returns the first signature that failed, with its error, or NULL. Call
  * it after waiting on `verify`. */
 const struct replay_signature *audit_window_failed(const struct audit_window *window,
                                                    enum tally_err *ret_err);
