@@ -327,7 +327,8 @@ void write_request_fingerprint(const struct write_request *request,
 
 /* The meaning of a signature is the one that the event requires of its key. */
 static enum tally_err take_signature(const json_t *object, const struct event *event,
-                                     struct batch_signer *signer, struct tally_diag *diag)
+                                     struct arena *arena, struct batch_signer *signer,
+                                     struct tally_diag *diag)
 {
     uint8_t signature[SIGNATURE_SIZE_MAX];
     struct pubkey key;
@@ -339,7 +340,8 @@ static enum tally_err take_signature(const json_t *object, const struct event *e
                                 signer->signature) != TALLY_OK)
         return refuse("'signature' must be lower-case hex: 64 bytes, or DER for a P-256 key",
                       diag);
-    memcpy(signer->public_key, key.data, sizeof signer->public_key);
+    signer->public_key = arena_copy(arena, pubkey_bytes(&key));
+    if (signer->public_key.data == NULL) return TALLY_E_NO_MEMORY;
     pubkey_id(pubkey_bytes(&key), &signer->key_id);
     for (uint32_t i = 0; i < event->signers_count; i++) {
         signer->meaning = event->signers[i].meaning;
@@ -372,7 +374,7 @@ enum tally_err write_request_batch(json_t *body, struct arena *arena, struct byt
     }
     enum tally_err err = event_decode(events[0], arena, &first, diag);
     for (uint32_t i = 0; err == TALLY_OK && i < signers_count; i++)
-        err = take_signature(json_array_get(signatures, i), &first, &signers[i], diag);
+        err = take_signature(json_array_get(signatures, i), &first, arena, &signers[i], diag);
     if (err != TALLY_OK) return err;
     *ret_batch = batch_encode(events, count, signers, signers_count, arena);
     return ret_batch->data == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
