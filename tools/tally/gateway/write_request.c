@@ -373,8 +373,12 @@ enum tally_err write_request_batch(json_t *body, struct arena *arena, struct byt
         events[i] = bytes_of(data, size);
     }
     enum tally_err err = event_decode(events[0], arena, &first, diag);
-    for (uint32_t i = 0; err == TALLY_OK && i < signers_count; i++)
+    for (uint32_t i = 0; err == TALLY_OK && i < signers_count; i++) {
         err = take_signature(json_array_get(signatures, i), &first, arena, &signers[i], diag);
+        for (uint32_t k = 0; err == TALLY_OK && k < i; k++)
+            if (hash_equal(&signers[k].key_id, &signers[i].key_id))
+                err = refuse("'signatures' contains a key twice; each key signs once", diag);
+    }
     if (err != TALLY_OK) return err;
     *ret_batch = batch_encode(events, count, signers, signers_count, arena);
     return ret_batch->data == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
