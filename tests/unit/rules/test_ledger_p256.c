@@ -126,6 +126,7 @@ static void voided(const struct bytes *batches, size_t count, uint8_t reason)
 
     ledger_run_batches(&run, batches, count, false);
     ck_assert_uint_eq(run.result.size, run.result.first_record + 1);
+    ck_assert_int_eq(ledger_flush(run.ledger, NULL), TALLY_OK);
     ck_assert_int_eq(
         ledger_read_leaf(run.store, run.result.first_record, run.fixture.arena, &leaf, NULL),
         TALLY_OK);
@@ -241,6 +242,7 @@ START_TEST(below_level_4)
         struct record record;
 
         ledger_run_batches(&run, &batch, 1, false);
+        ck_assert_int_eq(ledger_flush(run.ledger, NULL), TALLY_OK);
         ck_assert_int_eq(ledger_read_leaf(run.store, run.result.first_record, run.fixture.arena,
                                           &leaf, NULL),
                          TALLY_OK);
@@ -284,7 +286,6 @@ START_TEST(the_block_of_the_upgrade)
     struct ledger_block_result again;
 
     voided(batches, 3, VOID_BLOCK);
-    ck_assert_int_eq(ledger_flush(run.ledger, NULL), TALLY_OK);
     const struct bytes block =
         fixture_block_events(&run.fixture, &run.chain, false, batches, 2);
     ledger_run_block_keep(&run, block);
