@@ -32,6 +32,7 @@ CONFIGURATION = """
 [parameters]
 "query.wait" = 0
 """
+HOOKS = Path(__file__).resolve().with_name("schemathesis_hooks.py")
 OPTIONS = ("--documents=documents", "--upload-quota=64", "--key=alice", "--state=sidecar")
 HISTORY = (
     "register --key=alice --model=scorer --version=1 --base=base/tiny-llama adapter",
@@ -58,7 +59,8 @@ def main() -> int:
         with serve("--tokens=tokens", *OPTIONS) as address:
             words = [program, "run", f"http://{address}/v1/openapi.json", header]
             words += [f"--checks={','.join(CHECKS)}", "--max-redirects=0", *sys.argv[1:]]
-            return subprocess.run(words, env={**os.environ, "NO_PROXY": "*"}, check=False).returncode
+            environment = {**os.environ, "NO_PROXY": "*", "SCHEMATHESIS_HOOKS": str(HOOKS)}
+            return subprocess.run(words, env=environment, check=False).returncode
 
 
 if __name__ == "__main__":
