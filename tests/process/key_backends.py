@@ -1,5 +1,7 @@
 """Places that hold keys, for tests: a real ssh-agent, SoftHSM2, and stand-ins for the vendors' command-line tools."""
 import contextlib
+import ctypes
+import ctypes.util
 import os
 import pathlib
 import shutil
@@ -34,6 +36,20 @@ def private(path: pathlib.Path, text: str) -> pathlib.Path:
     return path
 
 
+def encrypt_cheaply(path: pathlib.Path, name: str, public_key: str) -> None:
+    """Encrypt a key file at the lowest Argon2id cost. At the cost that tally chooses, each use takes a second."""
+    sodium, number = ctypes.CDLL(ctypes.util.find_library("sodium")), ctypes.c_ulonglong
+    seed, secret, zeros = bytes.fromhex(path.read_text().split()[-1]), PASSPHRASE.encode(), bytes(24)
+    key, box = ctypes.create_string_buffer(32), ctypes.create_string_buffer(48)
+    text = (f"tally-key v2\nkind user\nname {name}\nkey {public_key}\nargon2id-passes 1\nargon2id-kib 8\n"
+            f"salt {zeros[:16].hex()}\nnonce {zeros.hex()}\n")
+    sodium.sodium_init()
+    sodium.crypto_pwhash(key, number(32), secret, number(len(secret)), zeros, number(1), ctypes.c_size_t(8192), 2)
+    sodium.crypto_aead_xchacha20poly1305_ietf_encrypt(box, None, seed, number(32), text.encode(), number(len(text)), None,
+                                                      zeros, key)
+    private(path, f"{text}encrypted-seed {box.raw.hex()}\n")
+
+
 class Backends:
     """Creates keys in the backends, whose state is in `folder`."""
 
@@ -48,7 +64,7 @@ class Backends:
         """Create a key of the type `kind` in a backend, and return the options of `tally keygen` for it."""
         ed25519, path = kind == "ed25519", self.folder / (name + ".held")
         if backend in {"file", "passphrase"}:
-            return ["--type=" + kind, *(["--passphrase"] if backend == "passphrase" else [])]
+            return ["--type=" + kind]
         if backend == "ssh-agent":
             good("ssh-keygen", "-q", "-N", "", "-t", "ed25519" if ed25519 else "ecdsa", "-f", path)
             good("ssh-add", path)
@@ -65,7 +81,9 @@ class Backends:
     def key(self, backend: str, kind: str, name: str) -> pathlib.Path:
         """Create a key in a backend, and return its key file."""
         path = self.folder / name
-        good("tally", "keygen", "--name=" + name, f"--out={path}", *self.options(backend, kind, name))
+        made = good("tally", "keygen", "--json", "--name=" + name, f"--out={path}", *self.options(backend, kind, name))
+        if backend == "passphrase":
+            encrypt_cheaply(path, name, made.json()["public_key"])
         return path
 
 

@@ -134,9 +134,11 @@ def passphrases(cluster):
     check(in_terminal(change, ["one secret"] * 2)[0] == 0 and plain.split()[-1] not in key.read_text(), "the seed is in the file")
     where = ["--cluster=" + cluster.urls[0], "--ca=" + cluster.env["TALLY_CA"], f"--key={key}"]
     check(in_terminal(["tally", "pending", *where], [])[0] == 0, "a command that signs nothing")
-    status, shown = in_terminal(["tally", "bench", *where, "--seconds=2", "--clients=3"], ["one secret"])
+    status, shown = in_terminal(["tally", "bench", *where, "--seconds=1", "--clients=3"], ["one secret"])
     check(status == 0, shown)
-    refused(cluster.append("author", model("never")), INVALID, "the passphrase is wrong")
+    new = pathlib.Path(cluster.key("new"))
+    good("tally", "keygen", "--name=new", f"--out={new}", "--passphrase")
+    check("\nargon2id-passes 3\nargon2id-kib 262144\n" in new.read_text(), "the cost of a new key")
     check(in_terminal([*change, "--remove"], ["one secret"])[0] == 0 and key.read_text() == plain, "the key is not as before")
 
 

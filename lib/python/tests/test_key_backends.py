@@ -2,10 +2,12 @@
 
 import json
 import os
+from unittest import mock
 
 import pytest
+from conftest import POLICY
 from key_backends import PASSPHRASE, backends, missing
-from support import good, model, until
+from support import Cluster, good, model, until
 
 import tally_ledger
 
@@ -14,12 +16,26 @@ KEYS = [
     (place, kind)
     for place in PLACES
     for kind in ("ed25519", "p256")
-    if (place, kind) not in {("azure", "ed25519"), ("passphrase", "p256")}
+    if (place, kind) != ("azure", "ed25519")
 ]
 
 
 @pytest.fixture(scope="module")
-def held(tmp_path_factory):
+def cluster(tmp_path_factory):
+    """A separate ledger, so that other tests do not see these principals and requests."""
+    folder = tmp_path_factory.mktemp("base")
+    (folder / "policy.yaml").write_text(POLICY)
+    with (
+        Cluster(nodes=1, options=[f"--policy={folder}/policy.yaml"]) as running,
+        mock.patch.dict(os.environ, running.env),
+    ):
+        by_python(running.key("admin"), "environment register", environment="qa", kind="staging")
+        by_python(running.key("author"), "base register", folder, base="b")
+        yield running
+
+
+@pytest.fixture(scope="module")
+def held(cluster, tmp_path_factory):
     with backends(tmp_path_factory.mktemp("keys")) as made:
         yield made
 
@@ -42,13 +58,13 @@ def by_library(key, command, folder, **options):
     good("record_command", cluster, ca, key, trust, command, folder or "", *words)
 
 
-def by_python(key, command, folder, **options):
+def by_python(key, command, folder=None, **options):
     with tally_ledger.connect(key=key) as ledger:
         ledger.command(command, folder, **options)
 
 
 @pytest.mark.parametrize(("place", "kind"), KEYS)
-def test_registers_and_approves(cluster, adapter, ledger, held, tmp_path, place, kind):
+def test_registers_and_approves(cluster, ledger, held, tmp_path, place, kind):
     if absent := missing(place):
         pytest.skip(f"not installed: {absent}")
     name = f"{place}-{kind}"
@@ -56,14 +72,15 @@ def test_registers_and_approves(cluster, adapter, ledger, held, tmp_path, place,
     with tally_ledger.connect(key=cluster.key("admin")) as admin:
         enrol(admin, key, ["author", "approver"])
     first = ledger.command("model create", model=name, owner="author", risk_tier="low").index
+    (tmp_path / "adapter_config.json").write_text('{"peft_type": "LORA", "r": 8}')
     ways = (by_tally, by_library, by_python)
     for number, way in enumerate(ways):
-        (tmp_path / "weights").write_text(f"{name} {number}")
-        way(key, "register", tmp_path, model=name, version=f"{number}", base="base/tiny-llama")
-        (tmp_path / "weights").write_text(f"{name} {number} of another author")
-        ledger.register(tmp_path, model=name, version=f"x{number}", base="base/tiny-llama")
-        ledger.request(f"{name}/x{number}", environment="staging")
-        way(key, "approve", None, version=f"{name}/x{number}", environment="staging")
+        (tmp_path / "adapter_model.bin").write_text(f"{name} {number}")
+        way(key, "register", tmp_path, model=name, version=f"{number}", base="base/b")
+        (tmp_path / "adapter_model.bin").write_text(f"{name} {number} of another author")
+        ledger.register(tmp_path, model=name, version=f"x{number}", base="base/b")
+        ledger.request(f"{name}/x{number}", environment="qa")
+        way(key, "approve", None, version=f"{name}/x{number}", environment="qa")
     lines = good("tally", "log", "--json", "--fresh", f"--from={first}").out.splitlines()
     events = [json.loads(line).get("event", {}).get("event", {}) for line in lines]
     signed = [event for event in events if event.get("actor") == f"principal/{name}"]
@@ -71,12 +88,9 @@ def test_registers_and_approves(cluster, adapter, ledger, held, tmp_path, place,
 
 
 def test_a_passphrase_as_an_argument(cluster, held, monkeypatch):
-    key = held.folder / "copy"
-    key.touch(mode=0o600)
-    with open(cluster.key("author"), encoding="ascii") as plain:
-        key.write_text(plain.read())
-    new = os.environ["TALLY_PASSPHRASE_FILE"]
-    good("tally", "key", "passphrase", f"--new-passphrase-file={new}", key)
+    key = held.key("passphrase", "ed25519", "argument")
+    with tally_ledger.connect(key=cluster.key("admin")) as admin:
+        enrol(admin, key, ["author"])
     monkeypatch.delenv("TALLY_PASSPHRASE_FILE")
     with pytest.raises(tally_ledger.errors.InvalidError, match="needs a passphrase"):
         tally_ledger.connect(key=key)

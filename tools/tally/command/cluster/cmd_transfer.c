@@ -15,19 +15,33 @@ struct order {
     uint32_t id;
     enum tally_err err; /* TALLY_OK if any node accepted the request */
     struct tally_diag diag;
+    bool signer_failed;
 };
+
+static enum tally_err sign_order(void *context, const uint8_t *message, size_t size,
+                                 uint8_t ret_signature[64], struct tally_diag *diag)
+{
+    struct order *order = context;
+    const enum tally_err err =
+        order->signer->sign(order->signer->context, message, size, ret_signature, diag);
+
+    order->signer_failed = err != TALLY_OK;
+    return err;
+}
 
 static bool give_order(void *context, struct tally_client *client)
 {
     struct order *order = context;
     struct tally_diag diag = {""};
-    const enum tally_err err =
-        tally_client_transfer_by(client, order->id, order->signer, &diag);
+    const struct tally_signer signer = {
+        .public_key = order->signer->public_key, .sign = sign_order, .context = order};
+    const enum tally_err err = tally_client_transfer_by(client, order->id, &signer, &diag);
 
-    if (err != TALLY_OK && order->err != TALLY_E_TIMEOUT) return true;
+    if (err != TALLY_OK && order->err != TALLY_E_TIMEOUT) return !order->signer_failed;
     order->err = err;
     order->diag = diag;
-    return true; /* send it to every node, because followers forward it only from level 4 on */
+    /* Send it to every node, because followers forward it only from level 4 on. */
+    return !order->signer_failed;
 }
 
 static enum tally_err leads_now(struct cli *cli, const struct ledger_member *member)
