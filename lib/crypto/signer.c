@@ -1,5 +1,7 @@
 #include "crypto/signer.h"
 
+#include "crypto/pubkey.h"
+
 static enum tally_err sign_by_pair(void *context, const uint8_t *message, size_t size,
                                    uint8_t ret_signature[64], struct tally_diag *diag)
 {
@@ -21,9 +23,8 @@ enum tally_err signer_sign(const struct tally_signer *signer, struct bytes messa
         signer->sign(signer->context, message.data, message.size, ret_signature, diag);
 
     if (err != TALLY_OK) return err;
-    err = sign_verify(signer->public_key, message.data, message.size, ret_signature,
-                      SIGN_SIGNATURE_BYTES);
-    if (err != TALLY_OK)
+    err = pubkey_verify(pubkey_unwrap(signer->public_key), message, ret_signature);
+    if (err == TALLY_E_SIGNATURE)
         tally_diag_set(diag, "the signature does not verify with the signer's public key");
     return err;
 }

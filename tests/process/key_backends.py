@@ -1,4 +1,5 @@
 """Places that hold keys, for tests: a real ssh-agent, SoftHSM2, and stand-ins for the vendors' command-line tools."""
+
 import contextlib
 import ctypes
 import ctypes.util
@@ -20,8 +21,11 @@ CLOUD_URIS = {
     "gcp": "projects/p/locations/global/keyRings/r/cryptoKeys/{}/cryptoKeyVersions/2",
     "azure": "https://vault.invalid/keys/{}/2",
 }
-NEEDS = {"ssh-agent": ["ssh-agent", "ssh-add", "ssh-keygen"], "vault": ["jq"],
-         "pkcs11": ["softhsm2-util", "pkcs11-tool", os.path.join(BIN, "tally-signer-pkcs11")]}
+NEEDS = {
+    "ssh-agent": ["ssh-agent", "ssh-add", "ssh-keygen"],
+    "vault": ["jq"],
+    "pkcs11": ["softhsm2-util", "pkcs11-tool", os.path.join(BIN, "tally-signer-pkcs11")],
+}
 
 
 def missing(backend: str) -> list[str]:
@@ -41,12 +45,15 @@ def encrypt_cheaply(path: pathlib.Path, name: str, public_key: str) -> None:
     sodium, number = ctypes.CDLL(ctypes.util.find_library("sodium")), ctypes.c_ulonglong
     seed, secret, zeros = bytes.fromhex(path.read_text().split()[-1]), PASSPHRASE.encode(), bytes(24)
     key, box = ctypes.create_string_buffer(32), ctypes.create_string_buffer(48)
-    text = (f"tally-key v2\nkind user\nname {name}\nkey {public_key}\nargon2id-passes 1\nargon2id-kib 8\n"
-            f"salt {zeros[:16].hex()}\nnonce {zeros.hex()}\n")
+    text = (
+        f"tally-key v2\nkind user\nname {name}\nkey {public_key}\nargon2id-passes 1\nargon2id-kib 8\n"
+        f"salt {zeros[:16].hex()}\nnonce {zeros.hex()}\n"
+    )
     sodium.sodium_init()
     sodium.crypto_pwhash(key, number(32), secret, number(len(secret)), zeros, number(1), ctypes.c_size_t(8192), 2)
-    sodium.crypto_aead_xchacha20poly1305_ietf_encrypt(box, None, seed, number(32), text.encode(), number(len(text)), None,
-                                                      zeros, key)
+    sodium.crypto_aead_xchacha20poly1305_ietf_encrypt(
+        box, None, seed, number(32), text.encode(), number(len(text)), None, zeros, key
+    )
     private(path, f"{text}encrypted-seed {box.raw.hex()}\n")
 
 
@@ -71,8 +78,20 @@ class Backends:
             path.unlink()
             return [f"--ssh-agent={path}.pub"]
         if backend == "pkcs11":
-            good("pkcs11-tool", "--module", SOFTHSM, "--token-label", "keys", "--pin", PIN, "--keypairgen", "--label", name,
-                 "--key-type", "EC:edwards25519" if ed25519 else "EC:prime256v1")
+            good(
+                "pkcs11-tool",
+                "--module",
+                SOFTHSM,
+                "--token-label",
+                "keys",
+                "--pin",
+                PIN,
+                "--keypairgen",
+                "--label",
+                name,
+                "--key-type",
+                "EC:edwards25519" if ed25519 else "EC:prime256v1",
+            )
             return ["--signer=pkcs11", f"--uri=pkcs11:token=keys;object={name}?module-name=softhsm2"]
         algorithm = ["ED25519"] if ed25519 else ["EC", "-pkeyopt", "ec_paramgen_curve:P-256"]
         good("openssl", "genpkey", "-out", path, "-algorithm", *algorithm)
@@ -105,7 +124,9 @@ def backends(folder: pathlib.Path) -> Iterator[Backends]:
     }
     with mock.patch.dict(os.environ, environment), contextlib.ExitStack() as stack:
         if not missing("ssh-agent"):
-            agent = stack.enter_context(subprocess.Popen(["ssh-agent", "-D", "-a", folder / "agent"], stdout=subprocess.DEVNULL))
+            agent = stack.enter_context(
+                subprocess.Popen(["ssh-agent", "-D", "-a", folder / "agent"], stdout=subprocess.DEVNULL)
+            )
             stack.callback(agent.terminate)
             until((folder / "agent").exists, "ssh-agent listens")
         made = Backends(folder)

@@ -1,6 +1,10 @@
 #!/usr/bin/env python3
-"""Goal: a wrong, dead or slow signer leaves no record; prompts hide their input; root keys work from a token. Method: one node,
-a real ssh-agent, SoftHSM2 and faulty signer scripts. lib/python/tests/test_key_backends.py tests the backends that work."""
+"""Goal: a wrong, dead or slow signer leaves no record; prompts hide their input; root keys work from a token.
+
+Method: one node, a real ssh-agent, SoftHSM2 and faulty signer scripts. lib/python/tests/test_key_backends.py tests the
+backends that work.
+"""
+
 import base64
 import os
 import pathlib
@@ -30,7 +34,10 @@ FAULTS = [
 
 
 def refused(result, status, text):
-    check(result.status == status and text in result.err, f"wanted {status} and {text!r}: exit {result.status}\n{result.text}")
+    check(
+        result.status == status and text in result.err,
+        f"wanted {status} and {text!r}: exit {result.status}\n{result.text}",
+    )
 
 
 def refer(cluster, signer):
@@ -67,12 +74,31 @@ def faulty(cluster, held):
         attempt(status, text)
     path = script(held, "trap '' TERM; tail -f /dev/null & echo $! >\"$0.child\"; echo waiting >&2; wait")
     # A signer gets its own process group only when there is no terminal.
-    slow = run("setsid", "-w", "env", "TALLY_SIGNER_TIMEOUT=2", "tally", "model", "create", "--model=never", "--owner=author",
-               "--risk-tier=low", "--ack=committed", "--key=" + cluster.key("referring"), "--cluster=" + cluster.urls[0],
-               "--ca=" + cluster.env["TALLY_CA"])
+    slow = run(
+        "setsid",
+        "-w",
+        "env",
+        "TALLY_SIGNER_TIMEOUT=2",
+        "tally",
+        "model",
+        "create",
+        "--model=never",
+        "--owner=author",
+        "--risk-tier=low",
+        "--ack=committed",
+        "--key=" + cluster.key("referring"),
+        "--cluster=" + cluster.urls[0],
+        "--ca=" + cluster.env["TALLY_CA"],
+    )
     refused(slow, IO, "did not finish in time: waiting")
     until(lambda: has_ended(int(path.with_suffix(".child").read_text())), "the signer's child ends")
-    for signer in ("../bin/tally-signer-test key", "/bin/true key", "test -key", "test two words", "pkcs11 pkcs11:?pin-value=1"):
+    for signer in (
+        "../bin/tally-signer-test key",
+        "/bin/true key",
+        "test -key",
+        "test two words",
+        "pkcs11 pkcs11:?pin-value=1",
+    ):
         refer(cluster, signer)
         attempt(MALFORMED, "a signer's")
     refer(cluster, "ssh-agent")
@@ -87,8 +113,10 @@ def faulty(cluster, held):
 def isolated(held):
     """A signer gets its URI verbatim, and no descriptor or signal setting of its caller."""
     path = held.folder / "bin/tally-signer-test"
-    path.write_text('#!/usr/bin/env -S bash --norc\necho "$2" $(grep -E "^Sig(Blk|Ign)" /proc/self/status) >&2\n'
-                    '[ -e /proc/$$/fd/77 ] && echo inherited >&2\nexit 1\n')
+    path.write_text(
+        '#!/usr/bin/env -S bash --norc\necho "$2" $(grep -E "^Sig(Blk|Ign)" /proc/self/status) >&2\n'
+        "[ -e /proc/$$/fd/77 ] && echo inherited >&2\nexit 1\n"
+    )
 
     def prepare():
         signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGUSR1])
@@ -96,7 +124,9 @@ def isolated(held):
         os.dup2(2, 77)
 
     words = ["tally", "keygen", "--name=a", f"--out={held.folder}/a", "--signer=test", "--uri=$(id);*"]
-    text = subprocess.run(words, preexec_fn=prepare, close_fds=False, capture_output=True, text=True, check=False).stderr
+    text = subprocess.run(
+        words, preexec_fn=prepare, close_fds=False, capture_output=True, text=True, check=False
+    ).stderr
     masks = [int(word, 16) for word in text.split() if len(word) == 16]
     user_signals = 1 << signal.SIGUSR1 - 1 | 1 << signal.SIGUSR2 - 1
     check("$(id);* SigBlk" in text and "inherited" not in text and [m & user_signals for m in masks] == [0, 0], text)
@@ -129,9 +159,15 @@ def passphrases(cluster):
     key, link = pathlib.Path(cluster.key("author")), pathlib.Path(cluster.key("link"))
     plain, change = key.read_text(), ["tally", "key", "passphrase", link]
     link.symlink_to(key)
-    check(in_terminal(change, ["one secret", "another"])[0] == INVALID and key.read_text() == plain, "different passphrases")
+    check(
+        in_terminal(change, ["one secret", "another"])[0] == INVALID and key.read_text() == plain,
+        "different passphrases",
+    )
     check(in_terminal(change, ["\x03"])[0] == -signal.SIGINT, "an interrupted prompt")
-    check(in_terminal(change, ["one secret"] * 2)[0] == 0 and plain.split()[-1] not in key.read_text(), "the seed is in the file")
+    check(
+        in_terminal(change, ["one secret"] * 2)[0] == 0 and plain.split()[-1] not in key.read_text(),
+        "the seed is in the file",
+    )
     where = ["--cluster=" + cluster.urls[0], "--ca=" + cluster.env["TALLY_CA"], f"--key={key}"]
     check(in_terminal(["tally", "pending", *where], [])[0] == 0, "a command that signs nothing")
     status, shown = in_terminal(["tally", "bench", *where, "--seconds=1", "--clients=3"], ["one secret"])
@@ -139,7 +175,10 @@ def passphrases(cluster):
     new = pathlib.Path(cluster.key("new"))
     good("tally", "keygen", "--name=new", f"--out={new}", "--passphrase")
     check("\nargon2id-passes 3\nargon2id-kib 262144\n" in new.read_text(), "the cost of a new key")
-    check(in_terminal([*change, "--remove"], ["one secret"])[0] == 0 and key.read_text() == plain, "the key is not as before")
+    check(
+        in_terminal([*change, "--remove"], ["one secret"])[0] == 0 and key.read_text() == plain,
+        "the key is not as before",
+    )
 
 
 def pins(cluster, held):
@@ -155,25 +194,39 @@ def pins(cluster, held):
     check(result.status != 0 and "rejected the PIN" in result.text and "515151" not in result.text, result.text)
     check((held.folder / "bin/tally-signer-test.runs").read_text() == "run\n", "the PIN was tried again")
     held.token("other")
-    for uri, text in (("pkcs11:object=pin-user?module-name=softhsm2", "2 tokens match"),
-                      ("pkcs11:token=absent?module-name=softhsm2", "no token matches"),
-                      ("pkcs11:token=keys;object=absent?module-name=softhsm2", "no public key in the token"),
-                      (f"pkcs11:token=keys?module-path={held.folder}/module.so", "module-path is not accepted")):
-        refused(run("tally", "keygen", "--name=a", f"--out={held.folder}/a", "--signer=pkcs11", "--uri=" + uri), IO, text)
+    for uri, text in (
+        ("pkcs11:object=pin-user?module-name=softhsm2", "2 tokens match"),
+        ("pkcs11:token=absent?module-name=softhsm2", "no token matches"),
+        ("pkcs11:token=keys;object=absent?module-name=softhsm2", "no public key in the token"),
+        (f"pkcs11:token=keys?module-path={held.folder}/module.so", "module-path is not accepted"),
+    ):
+        refused(
+            run("tally", "keygen", "--name=a", f"--out={held.folder}/a", "--signer=pkcs11", "--uri=" + uri), IO, text
+        )
 
 
 def roots(cluster, held):
     first, second = (held.key("pkcs11", "ed25519", name) for name in ("root-1", "root-2"))
     good("tallyd", "keygen", "--name=n1", f"--out={held.folder}/n1")
-    config = private(held.folder / "genesis.yaml",
-                     "name: acme\nmembers:\n  - {name: n1, site: a, key: n1.pub}\nroot: {threshold: 1, keys: [root-1.pub]}\n"
-                     "principals:\n  - {id: a, kind: human, keys: [pin-user.pub], roles: [admin]}\n")
+    config = private(
+        held.folder / "genesis.yaml",
+        "name: acme\nmembers:\n  - {name: n1, site: a, key: n1.pub}\nroot: {threshold: 1, keys: [root-1.pub]}\n"
+        "principals:\n  - {id: a, kind: human, keys: [pin-user.pub], roles: [admin]}\n",
+    )
     good("tally", "genesis", "new", f"--config={config}", "--stolen-keys=0", "--out=genesis", cwd=held.folder)
     good("tally", "genesis", "sign", f"--key={first}", "genesis", cwd=held.folder)
     good("tally", "genesis", "seal", "--out=sealed", "--trust=trust", "genesis", cwd=held.folder)
     for old, new in ((cluster.key("root"), first), (first, second)):
-        result = cluster.tally("root", "rotate", "--ledger=demo", f"--keys={new}.pub", "--threshold=1", f"--key={old}",
-                               f"--with={new}", "--ack=committed")
+        result = cluster.tally(
+            "root",
+            "rotate",
+            "--ledger=demo",
+            f"--keys={new}.pub",
+            "--threshold=1",
+            f"--key={old}",
+            f"--with={new}",
+            "--ack=committed",
+        )
         check(result.status == 0, result.text)
 
 
@@ -181,8 +234,11 @@ def main():
     if absent := missing("ssh-agent") + missing("pkcs11"):
         print("skipped: not installed:", *absent)
         sys.exit(77)
-    with tempfile.TemporaryDirectory(prefix="tally-keys-") as folder, backends(pathlib.Path(folder)) as held, \
-            Cluster(nodes=1) as cluster:
+    with (
+        tempfile.TemporaryDirectory(prefix="tally-keys-") as folder,
+        backends(pathlib.Path(folder)) as held,
+        Cluster(nodes=1) as cluster,
+    ):
         faulty(cluster, held)
         isolated(held)
         pins(cluster, held)

@@ -35,7 +35,7 @@ def cluster(tmp_path_factory):
 
 
 @pytest.fixture(scope="module")
-def held(cluster, tmp_path_factory):
+def held(tmp_path_factory):
     with backends(tmp_path_factory.mktemp("keys")) as made:
         yield made
 

@@ -5,6 +5,7 @@
 
 #include "base/bytes.h"
 #include "crypto/keyfile.h"
+#include "crypto/pubkey.h"
 #include "http/url.h"
 
 enum { MESSAGE_SIZE = 16 + HTTP_HOST_SIZE + LINK_TEXT_SIZE };
@@ -23,6 +24,10 @@ enum tally_err link_sign(const struct link *link, const char *host,
     uint8_t signature[SIGN_SIGNATURE_BYTES];
     char message[MESSAGE_SIZE], hex[2 * SIGN_SIGNATURE_BYTES + 1];
 
+    if (pubkey_type(pubkey_unwrap(key->public_key)) != PUBKEY_ED25519) {
+        tally_diag_set(diag, "only an Ed25519 key can sign a console link");
+        return TALLY_E_INVALID;
+    }
     const enum tally_err err =
         signer_sign(key, bytes_of(message, message_of(link, host, message)), signature, diag);
     if (err != TALLY_OK) return err;

@@ -58,7 +58,7 @@ static enum tally_err print_key(struct cli *cli, const char *path, const char *p
 {
     const struct bytes key = pubkey_bytes(&spec->key);
     const char *type = pubkey_type_name(pubkey_type(key));
-    char text[VKEY_TEXT_MAX], hex[OUT_HEX_SIZE];
+    char text[VKEY_TEXT_MAX], hex[OUT_HEX_SIZE], key_hex[2 * PUBKEY_SIZE_MAX + 1];
     struct tally_hash key_id;
     struct vkey vkey;
     const bool has_vkey = pubkey_type(key) == PUBKEY_ED25519 &&
@@ -66,13 +66,13 @@ static enum tally_err print_key(struct cli *cli, const char *path, const char *p
 
     if (has_vkey) vkey_format(&vkey, text);
     pubkey_id(key, &key_id);
+    bytes_hex(key.data, key.size, key_hex);
     if (cli_flag(cli, "json"))
-        return out_json(cli, json_pack("{s:s, s:s, s:s, s:s?, s:o, s:o, s:s, s:s}", "name",
-                                       spec->name, "key", path, "public", public_path, "vkey",
-                                       has_vkey ? text : NULL, "key_id",
-                                       out_json_hex(key_id.bytes, TALLY_HASH_BYTES),
-                                       "public_key", out_json_hex(key.data, key.size), "type",
-                                       type, "held_by", custody_names[spec->custody]));
+        return out_json(
+            cli, json_pack("{s:s, s:s, s:s, s:s?, s:o, s:s, s:s, s:s}", "name", spec->name,
+                           "key", path, "public", public_path, "vkey", has_vkey ? text : NULL,
+                           "key_id", out_json_hex(key_id.bytes, TALLY_HASH_BYTES), "public_key",
+                           key_hex, "type", type, "held_by", custody_names[spec->custody]));
     if (spec->custody == KEY_PLAIN || spec->custody == KEY_ENCRYPTED)
         out_line(cli, "secret", "%s (keep it safe; it cannot be recovered)", path);
     else
