@@ -60,10 +60,7 @@ enum tally_err keyfile_user_load(const char *path, struct user_key *ret_key,
     enum tally_err err = key_spec_read(path, &spec, diag);
 
     if (err == TALLY_OK) err = key_source_open(&spec, path, &ret_key->signer);
-    if (err == TALLY_OK) {
-        memcpy(ret_key->name, spec.name, sizeof ret_key->name);
-        memcpy(ret_key->public_key, ret_key->signer.public_key, sizeof ret_key->public_key);
-    }
+    if (err == TALLY_OK) memcpy(ret_key->name, spec.name, sizeof ret_key->name);
     secret_wipe(&spec, sizeof spec);
     return err;
 }

@@ -20,7 +20,6 @@
 /* A person's or a program's key, with which it signs events. */
 struct user_key {
     char name[LIMIT_NAME_SIZE + 1];
-    uint8_t public_key[SIGN_PUBLIC_BYTES];
     /* Signs with the key; see crypto/signer.h. The signer and its copies stay valid until
      * keyfile_user_wipe(), even if this struct is moved. */
     struct tally_signer signer;

@@ -38,7 +38,7 @@ static void must(enum tally_err err)
 
 static struct sample make_sample(const char *json, struct arena *arena)
 {
-    const struct tally_signer signer = {.name = key.name, .public_key = key.public_key};
+    const struct tally_signer signer = {.name = key.name, .public_key = key.signer.public_key};
     const struct draft_fill fill = {.ledger_id = &ledger_id,
                                     .signers = &signer,
                                     .signers_count = 1,

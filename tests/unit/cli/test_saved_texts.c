@@ -225,7 +225,7 @@ static enum tally_err user_key(struct tally_diag *diag)
     struct user_key key;
     const enum tally_err err = keyfile_user_load("x", &key, diag);
 
-    if (err == TALLY_OK) describe(key.public_key, sizeof key.public_key);
+    if (err == TALLY_OK) describe(key.signer.public_key, SIGN_PUBLIC_BYTES);
     if (err == TALLY_OK) keyfile_user_wipe(&key);
     return err;
 }

@@ -63,7 +63,7 @@ START_TEST(user_round_trip)
     ck_assert_int_eq(keyfile_user_public_load(public_path, &vkey, NULL), TALLY_OK);
     ck_assert_str_eq(vkey.name, "alice");
     ck_assert_uint_eq(vkey.type, VKEY_ED25519);
-    ck_assert_mem_eq(vkey.public_key, key.public_key, SIGN_PUBLIC_BYTES);
+    ck_assert_mem_eq(vkey.public_key, key.signer.public_key, SIGN_PUBLIC_BYTES);
     keyfile_user_wipe(&key);
     ck_assert(key.name[0] == 0 && key.signer.context == NULL);
 }
@@ -130,7 +130,7 @@ START_TEST(never_overwrites)
     ck_assert_int_eq(keyfile_user_create(path, "alice", NULL), TALLY_E_CONFLICT);
     ck_assert_int_eq(keyfile_node_create(path, "n1", NULL), TALLY_E_CONFLICT);
     ck_assert_int_eq(keyfile_user_load(path, &after, NULL), TALLY_OK);
-    ck_assert_mem_eq(before.public_key, after.public_key, sizeof before.public_key);
+    ck_assert_mem_eq(before.signer.public_key, after.signer.public_key, SIGN_PUBLIC_BYTES);
     keyfile_user_wipe(&before);
     keyfile_user_wipe(&after);
     /* Only the public file is there: no secret one without it. */
