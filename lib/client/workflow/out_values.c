@@ -8,7 +8,7 @@
 #include "base/bytes.h"
 #include "crypto/hash.h"
 
-enum { HEX_BYTES_MAX = 64 };
+enum { HEX_BYTES_MAX = 256 };
 
 const char *out_time_s(uint64_t time_s, char to[OUT_TIME_SIZE])
 {
