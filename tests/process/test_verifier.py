@@ -136,4 +136,5 @@ def main() -> None:
         print("%d files: the console's modules say what tally says" % count)
 
 
-main()
+if __name__ == "__main__":
+    main()
