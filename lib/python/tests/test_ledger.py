@@ -201,6 +201,28 @@ def test_a_key_service_signs(cluster):
         ledger.record(model("by-nobody"))
 
 
+def test_a_p256_key_in_a_key_service(cluster, tmp_path):
+    """The openssl program stands for a service that returns PEM keys and DER signatures."""
+
+    def openssl(*words, given=b""):
+        done = subprocess.run(["openssl", *words], input=given, capture_output=True, check=True)
+        return done.stdout
+
+    secret = tmp_path / "key.pem"
+    secret.write_bytes(openssl("ecparam", "-name", "prime256v1", "-genkey", "-noout"))
+    public = openssl("pkey", "-in", secret, "-pubout")
+    point = openssl("pkey", "-pubin", "-outform", "DER", given=public)[-65:]
+    enrolled = {"subject": "principal/author", "key_enrolled": {"public_key": "01" + point.hex()}}
+    with tally_ledger.connect(key=[cluster.key("admin"), cluster.key("author")]) as admin:
+        admin.record(enrolled)
+    for form, given in ("pem", public), ("point", point):
+        key = tally_ledger.Signer(
+            "author", given, lambda message: openssl("sha256", "-sign", secret, given=message)
+        )
+        with tally_ledger.connect(key=key) as ledger:
+            assert all(ledger.record(model(f"p256-{form}-{i}")).allowed for i in range(4))
+
+
 @pytest.mark.usefixtures("cluster")
 def test_what_is_missing_is_said(monkeypatch):
     with pytest.raises(errors.InvalidError, match="tally keygen"):
