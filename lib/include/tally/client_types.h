@@ -1,5 +1,4 @@
 /* tally/client_types.h - The queries and results of the functions in tally/client.h.
- *
  * Include tally/client.h, which includes this header. Points in time are milliseconds since
  * 1970. A field whose name ends in `_count` is the length of the array before it. */
 #ifndef TALLY_CLIENT_TYPES_H
@@ -212,11 +211,10 @@ struct tally_status_result {
 
 /* The result of tally_client_key(). */
 struct tally_key_result {
-    uint8_t public_key[32]; /* An Ed25519 key, or zeros; see `encoded_key`. */
-    const char *principal;  /* The subject of the principal that owns the key. */
-    bool revoked;           /* The key has been revoked. */
-    /* The public key of any type, as tally_signer_public_key() encodes it. */
-    struct tally_bytes encoded_key;
+    uint8_t public_key[32];         /* An Ed25519 key, or zeros; see `encoded_key`. */
+    const char *principal;          /* The subject of the principal that owns the key. */
+    bool revoked;                   /* The key has been revoked. */
+    struct tally_bytes encoded_key; /* The key of any type, as the ledger encodes it. */
 };
 
 /* The state of a subject, from tally_client_subject() or tally_client_subject_proof(). */

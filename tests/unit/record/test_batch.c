@@ -142,7 +142,7 @@ START_TEST(fits_a_block)
     const struct bytes *unused_events;
     const struct batch_signer *unused_signers;
     uint32_t unused;
-    struct batch_signer signer = {.meaning = MEANING_AUTHOR};
+    struct batch_signer signer = {.public_key = {content, 32}, .meaning = MEANING_AUTHOR};
     struct bytes large[2] = {{content, 1000000}, {content, 1}}, bytes;
 
     begin();
@@ -175,6 +175,7 @@ START_TEST(lists)
     for (size_t i = 0; i <= LIMIT_BLOCK_EVENTS; i++)
         many[i] = bytes_of(content, sizeof content);
     for (uint32_t i = 0; i <= LIMIT_GENESIS_SIGNERS; i++) {
+        signers[i].public_key = bytes_of(content, 32);
         signers[i].meaning = MEANING_AUTHOR;
         signers[i].key_id.bytes[0] = (uint8_t)i;
     }
