@@ -41,10 +41,10 @@ bool uploads_charge(struct uploads *uploads, const char *caller, size_t size, ui
     (void)pthread_mutex_lock(&uploads->lock);
     if (json_unpack(json_object_get(uploads->callers, caller), "[II]", &end_ms, &used) != 0 ||
         now_ms >= (uint64_t)end_ms) {
-        end_ms = (json_int_t)(now_ms + DAY_MS);
+        end_ms = (json_int_t)now_ms + DAY_MS;
         used = 0;
     }
-    used += (json_int_t)(size + OVERHEAD);
+    used += (json_int_t)size + OVERHEAD;
     const bool fits = (uint64_t)used <= uploads->quota &&
                       json_object_set_new_nocheck(uploads->callers, caller,
                                                   json_pack("[II]", end_ms, used)) == 0;
