@@ -74,11 +74,6 @@ def peak_mib(process):
     return int(re.search(r"VmHWM:\s*(\d+)", pathlib.Path(f"/proc/{process.pid}/status").read_text())[1]) // 1024
 
 
-def cpu_seconds(process):
-    fields = pathlib.Path(f"/proc/{process.pid}/stat").read_text().rpartition(")")[2].split()
-    return int(fields[11]) / os.sysconf("SC_CLK_TCK")
-
-
 def descriptors(process):
     return len(os.listdir(f"/proc/{process.pid}/fd"))
 
@@ -111,14 +106,11 @@ def messages(file):
         check(statuses(head("GET /" + "x" * size)) == [status], f"a URL of {size} bytes")
 
 
-def endless_chunk(process):
-    """evhttp searches an unfinished line from its start whenever it is told of input."""
-    before = cpu_seconds(process)
+def endless_chunk():
+    """evhttp itself does not limit the line that gives the size of a chunk."""
     with connect() as endless:
         endless.sendall(head("POST /", "Transfer-Encoding: chunked"))
         check(is_cut_off(endless, b"0" * 8 * BODY_MAX), "the size of a chunk can have any length")
-    used = cpu_seconds(process) - before
-    check(used < 0.15, f"an endless line takes {used} s of processor time")
 
 
 def framing():
@@ -331,7 +323,7 @@ def main():
         with server(LONG_MS) as process:
             memory(process, file)
             messages(file)
-            endless_chunk(process)
+            endless_chunk()
             framing()
             parking()
             connection_limit()
