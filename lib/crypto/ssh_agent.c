@@ -201,8 +201,10 @@ static enum tally_err ask(struct bytes_writer *packet, uint64_t deadline_ms,
         fd >= 0 && reach(fd, path, deadline_ms) && exchange(fd, packet, deadline_ms);
 
     if (!done)
-        tally_diag_set(diag, "ssh-agent at '%.120s' did not respond: %s", path,
-                       strerror(errno == EAGAIN ? ETIMEDOUT : errno));
+        tally_diag_set(diag,
+                       "ssh-agent at '%.120s' did not respond: %s; check that SSH_AUTH_SOCK "
+                       "names a running agent",
+                       path, strerror(errno == EAGAIN ? ETIMEDOUT : errno));
     if (fd >= 0) close(fd);
     return done ? TALLY_OK : TALLY_E_IO;
 }

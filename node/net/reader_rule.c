@@ -37,7 +37,10 @@ static STACK_OF(X509_INFO) *
     size_t size = 0;
 
     if (file_read(path, FILE_SIZE_MAX, &text, &size, &why) != TALLY_OK) {
-        tally_diag_set(diag, "cannot read a file of 'readers': %s", why.text);
+        tally_diag_set(diag,
+                       "cannot read a file of 'readers': %.150s; copy it from the readers' "
+                       "certificate authority",
+                       why.text);
         return NULL;
     }
     BIO *bio = BIO_new_mem_buf(text, (int)size);

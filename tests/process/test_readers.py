@@ -174,6 +174,7 @@ def revocation(machines):
     # Unusable files leave the previous rules in force.
     machines.type("n1", "head -c 200 readers/readers.crl >readers.crl && rm readers.ca")
     until(lambda: "readers_not_reloaded" in log(machines), "the failure is logged")
+    until(lambda: "copy it from" in log(machines), "the log gives the remedy for a missing file")
     for certificate, kinds in (("bob.pem", set()), (None, set()), ("serving.pem", GATE_KINDS)):
         check(Connection(machines, certificate).served() == kinds, f"{certificate} changed")
     machines.type("n1", "cp readers/readers.c* .")

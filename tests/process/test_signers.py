@@ -103,7 +103,7 @@ def faulty(cluster, held):
         attempt(MALFORMED, "a signer's")
     refer(cluster, "ssh-agent")
     attempt(IO, "ssh-agent refused to sign")
-    for socket, text in (("", "SSH_AUTH_SOCK is not set"), (cluster.path("no-agent"), "did not respond")):
+    for socket, text in (("", "SSH_AUTH_SOCK is not set"), (cluster.path("no-agent"), "names a running agent")):
         with mock.patch.dict(os.environ, SSH_AUTH_SOCK=socket):
             attempt(IO, text)
     check(cluster.records(cluster.urls[0]) == before, "a failed signature left a record")
