@@ -15,15 +15,15 @@
 /* Browsers accept a cookie with this prefix only over HTTPS, and only from this host. */
 #define COOKIE "__Host-tally="
 
-struct readers {
+struct console_readers {
     size_t count;
     struct vkey linkers[READERS_LINKERS_MAX];
 };
 
-enum tally_err readers_open(const char *files, struct readers **ret_readers,
-                            struct tally_diag *diag)
+enum tally_err console_readers_open(const char *files, struct console_readers **ret_readers,
+                                    struct tally_diag *diag)
 {
-    struct readers *readers = calloc(1, sizeof *readers);
+    struct console_readers *readers = calloc(1, sizeof *readers);
     enum tally_err err = readers == NULL ? TALLY_E_NO_MEMORY : sign_init();
     char file[DISK_PATH_MAX];
 
@@ -49,8 +49,9 @@ enum tally_err readers_open(const char *files, struct readers **ret_readers,
 }
 
 /* Verifies a link's text, which ends at the next separator of a URL or a cookie. */
-static enum tally_err check(const struct readers *readers, const char *from, const char *host,
-                            char ret_text[LINK_TEXT_SIZE], struct link *ret_link)
+static enum tally_err check(const struct console_readers *readers, const char *from,
+                            const char *host, char ret_text[LINK_TEXT_SIZE],
+                            struct link *ret_link)
 {
     (void)snprintf(ret_text, LINK_TEXT_SIZE, "%.*s", (int)strcspn(from, "&; "), from);
     for (size_t i = 0; i < readers->count; i++)
@@ -73,7 +74,7 @@ static struct http_response enter(const char *base, const char *text, const stru
 }
 
 /* Builds a refusal: an HTML page if `page` is set, otherwise a text for a script to display. */
-static struct http_response refuse(const struct readers *readers, enum tally_err err,
+static struct http_response refuse(const struct console_readers *readers, enum tally_err err,
                                    const struct link *link, bool page)
 {
     char buffer[2048 + READERS_LINKERS_MAX * LIMIT_KEY_NAME_SIZE], until[OUT_TIME_SIZE];
@@ -101,8 +102,8 @@ static struct http_response refuse(const struct readers *readers, enum tally_err
                               bytes_of(buffer, text.at));
 }
 
-bool readers_admit(const struct readers *readers, const struct http_request *request,
-                   struct http_response *ret_answer)
+bool console_readers_admit(const struct console_readers *readers,
+                           const struct http_request *request, struct http_response *ret_answer)
 {
     const bool page = strcmp(request->path, "/") == 0;
     const char *cookies = http_header(request, "Cookie"), *given = http_query(request, "link");

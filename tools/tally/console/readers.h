@@ -12,14 +12,16 @@
 
 enum { READERS_LINKERS_MAX = 16 }; /* keys that may sign links */
 
-struct readers;
+struct console_readers;
 
 /* `files` is a comma-separated list of their public key files. Errors: as
  * keyfile_user_public_load(); TALLY_E_INVALID (too many), TALLY_E_NO_MEMORY. */
-TALLY_NODISCARD enum tally_err readers_open(const char *files, struct readers **ret_readers,
-                                            struct tally_diag *diag);
+TALLY_NODISCARD enum tally_err console_readers_open(const char *files,
+                                                    struct console_readers **ret_readers,
+                                                    struct tally_diag *diag);
 /* Return whether the request may be served. If not, *ret_answer is a refusal or a redirect. */
-bool readers_admit(const struct readers *readers, const struct http_request *request,
-                   struct http_response *ret_answer);
+bool console_readers_admit(const struct console_readers *readers,
+                           const struct http_request *request,
+                           struct http_response *ret_answer);
 
 #endif

@@ -17,8 +17,8 @@ static const char default_address[] = "127.0.0.1:7700";
 
 struct console {
     struct cli *cli;
-    struct api *api;         /* for /v1/ */
-    struct readers *readers; /* NULL: anyone who can connect has access */
+    struct api *api;                 /* for /v1/ */
+    struct console_readers *readers; /* NULL: anyone who can connect has access */
 };
 
 /* Serves a static page or refuses access. Returns false if the request is for neither. */
@@ -30,7 +30,8 @@ static bool screen(void *context, struct http_request *request,
     const struct page *page = page_named(strcmp(path, "/") == 0 ? "index.html" : path + 1);
 
     if (routes_own(path)) {
-        if (console->readers == NULL || readers_admit(console->readers, request, ret_answer))
+        if (console->readers == NULL ||
+            console_readers_admit(console->readers, request, ret_answer))
             return false;
         http_response_free(ret_answer);
         *ret_answer = problem_refuse(
@@ -43,7 +44,8 @@ static bool screen(void *context, struct http_request *request,
         http_response_header(ret_answer, "Allow", "GET, HEAD");
         return true;
     }
-    if (console->readers != NULL && !readers_admit(console->readers, request, ret_answer))
+    if (console->readers != NULL &&
+        !console_readers_admit(console->readers, request, ret_answer))
         return true;
     if (page != NULL) *ret_answer = http_response_copy(200, page->type, page->text);
     return page != NULL;
@@ -119,7 +121,7 @@ static enum tally_err run(struct cli *cli)
                          "an access link only over HTTPS");
     err = ask_open(cli);
     if (err != TALLY_OK) return err;
-    if (linkers != NULL) err = readers_open(linkers, &console.readers, &diag);
+    if (linkers != NULL) err = console_readers_open(linkers, &console.readers, &diag);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     console.api = api_open(cli, API_TIMEOUT_S * 1000);
     console.api->read_only = true;
