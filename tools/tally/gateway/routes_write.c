@@ -116,19 +116,21 @@ static enum tally_err post_batch(struct call *call)
 
 /* Builds the event and puts it into the state. TALLY_E_DENIED: a precondition would fail. As on
  * the command line, the documents of an event that would be denied are not stored, and a dry
- * run that a node cannot perform leaves the decision to the append. */
+ * run that a node cannot perform leaves the decision to the append. An event that is
+ * recorded in any case, and brings no documents, needs no dry run. */
 static enum tally_err prepare(struct call *call, const struct write_request *request,
                               struct write_draft *draft, struct sidecar_entry *entry)
 {
+    const bool always = call_flag(call, "record_denial");
     enum tally_err err = make(call, request, draft);
 
     if (err != TALLY_OK) return err;
-    err = write_draft_ask(draft);
+    if (!always || draft->event.commitments_count > 0) err = write_draft_ask(draft);
     if (err == TALLY_E_TIMEOUT || err == TALLY_E_CONFLICT) return err;
-    if (err == TALLY_OK && draft->dry_run->slip && !call_flag(call, "record_denial"))
-        return TALLY_E_DENIED;
-    err = err != TALLY_OK || draft->dry_run->outcome.allowed ? write_draft_store(draft)
-                                                             : TALLY_OK;
+    const struct tally_ask_result *dry_run = draft->dry_run;
+
+    if (dry_run != NULL && dry_run->slip && !always) return TALLY_E_DENIED;
+    err = dry_run == NULL || dry_run->outcome.allowed ? write_draft_store(draft) : TALLY_OK;
     entry->event = draft->event.bytes;
     return err == TALLY_OK
                ? sidecar_state_put(call->api->writer->state, entry, call->arena, &call->diag)
