@@ -25,6 +25,8 @@ static const struct {
      "use the form"},
     {"console --cluster=tcp://127.0.0.1:7500 --public-url=http://a.example --links-by=a.pub",
      "only over HTTPS"},
+    {"console --cluster=tcp://127.0.0.1:7500 --cert=a --public-url=https://a.example",
+     "show a restricted ledger to everyone"},
 };
 
 START_TEST(refused)

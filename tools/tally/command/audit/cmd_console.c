@@ -9,6 +9,7 @@
 #include "gateway/routes.h"
 #include "http/options.h"
 #include "http/server.h"
+#include "http/url.h"
 #include "log/cluster.h"
 
 enum { BODY_MAX = 64 * 1024 }; /* a request with a body up to this size gets 405, not 413 */
@@ -82,6 +83,18 @@ static enum tally_err serve(struct cli *cli, struct api *api,
     return http_server_run(server, diag);
 }
 
+/* Would the console pass on what its reader certificate lets it read to anyone who can reach
+ * it from another machine? */
+static bool reopens_ledger(const struct cli *cli, const struct http_server_options *web)
+{
+    char host[HTTP_HOST_SIZE];
+
+    http_host(web->address, host);
+    return cli_text(cli, "cert") != NULL && cli_text(cli, "links-by") == NULL &&
+           web->proxy_secret_file == NULL &&
+           (!http_host_is_loopback(host) || web->public_url != NULL);
+}
+
 static enum tally_err run(struct cli *cli)
 {
     const char *file = cli_text(cli, "save-verifier"), *address = cli_text(cli, "listen"),
@@ -119,6 +132,11 @@ static enum tally_err run(struct cli *cli)
                          "--links-by requires --certificate and --key, or an https "
                          "--public-url, because browsers store "
                          "an access link only over HTTPS");
+    if (reopens_ledger(cli, &web))
+        return cli_failf(cli, TALLY_E_INVALID,
+                         "with a reader certificate, this console would show a restricted "
+                         "ledger to everyone who can reach it; add --links-by or "
+                         "--proxy-secret-file");
     err = ask_open(cli);
     if (err != TALLY_OK) return err;
     if (linkers != NULL) err = console_readers_open(linkers, &console.readers, &diag);
