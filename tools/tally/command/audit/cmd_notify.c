@@ -116,13 +116,13 @@ static const struct cli_option options[] = {
 };
 static const struct cli_exit exits[] = {
     {TALLY_E_MALFORMED, "the configuration is invalid"},
-    {TALLY_E_NOT_FOUND, "a file or the target of --test does not exist"},
-    {TALLY_E_IO, "the state cannot be written, or the test message was not delivered"},
-    {TALLY_E_TIMEOUT, "the target of --test did not answer in time"},
-    {TALLY_E_BUSY, "another process is using the state folder"},
-    {TALLY_E_CORRUPT, "a file in the state folder is damaged"},
-    {TALLY_E_WRONG_LEDGER, "the state folder belongs to another ledger"},
     {TALLY_E_SPLIT_VIEW, "the log differs from the one that was processed before"},
+    {TALLY_E_CORRUPT, "a file in the state folder is damaged"},
+    {TALLY_E_NOT_FOUND, "a file or the target of --test does not exist"},
+    {TALLY_E_BUSY, "another process is using the state folder"},
+    {TALLY_E_TIMEOUT, "the target of --test did not answer in time"},
+    {TALLY_E_IO, "the state cannot be written, or the test message was not delivered"},
+    {TALLY_E_WRONG_LEDGER, "the state folder belongs to another ledger"},
 };
 const struct cli_command command_notify = {
     .name = "notify",
