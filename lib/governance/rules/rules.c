@@ -436,13 +436,13 @@ static const struct rule_info rules[] = {
     {RULE_PERSON_REQUIRED, "person_required", AUTHORITY,
      .text = "a service or robot tried to record a principal's name",
      .remedy = "ask a person with the role admin to record it", .since = LEVEL_ELIGIBILITY},
-    {RULES_OF_POLICY, "policy_permits_not", AUTHORITY,
-     .text = "no rule of the policy in force permits the event", .unless = {RULE_FACTS_LIMIT},
-     .remedy = "ask the policy administrators to publish a policy that permits the event"},
     {RULE_KEY_INVALID, "key_invalid", PRECONDITION,
      .text = "the new P-256 key is not a point on the curve",
      .remedy = "ask the key's owner for the public key file that 'tally keygen' wrote",
      .since = LEVEL_TYPED_KEYS},
+    {RULES_OF_POLICY, "policy_permits_not", AUTHORITY,
+     .text = "no rule of the policy in force permits the event", .unless = {RULE_FACTS_LIMIT},
+     .remedy = "ask the policy administrators to publish a policy that permits the event"},
 };
 enum { RULES_COUNT = sizeof rules / sizeof rules[0] };
 
