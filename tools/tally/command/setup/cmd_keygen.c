@@ -229,9 +229,9 @@ static const struct cli_option options[] = {
 };
 static const struct cli_exit exits[] = {
     {TALLY_E_INVALID, "the name, an option or the passphrase is invalid"},
+    {TALLY_E_SIGNATURE, "the test signature does not verify with the public key"},
     {TALLY_E_IO, "the files cannot be written, or the agent or signer failed"},
     {TALLY_E_CONFLICT, "FILE or FILE.pub already exists; a key is never overwritten"},
-    {TALLY_E_SIGNATURE, "the test signature does not verify with the public key"},
 };
 const struct cli_command command_keygen = {
     .name = "keygen",
