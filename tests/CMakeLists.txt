@@ -308,7 +308,8 @@ if(TALLY_OTHER_BUILDS)
   file(MAKE_DIRECTORY ${release}/commands)
   file(CREATE_LINK ../bin/tally ${release}/commands/tally SYMBOLIC)
   tally_test(build/release other 1200 ${PROJECT_SOURCE_DIR}/tools/dev/build ${release} -DCMAKE_BUILD_TYPE=RelWithDebInfo
-    -DTALLY_TESTS=ON -- tally tallyd tallyd_faults sim network_faults steady impostor record_event)
+    -DTALLY_TESTS=ON -- tally tallyd tallyd_faults tally-signer-pkcs11 sim network_faults steady impostor record_event
+    record_command)
   tally_test(build/threads other 1200 ${PROJECT_SOURCE_DIR}/tools/dev/build ${threads} -DCMAKE_C_COMPILER=clang
     -DCMAKE_CXX_COMPILER=clang++ -DCMAKE_BUILD_TYPE=Debug -DTALLY_SANITIZE=thread
     -- tallyd tallyd_faults sim ${threaded})
