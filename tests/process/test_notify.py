@@ -274,7 +274,7 @@ def check_mail_and_chat(messages):
     for mail, message in zip(Smtp.mails[1:], of_type(messages, "request"), strict=True):
         check(mail["Subject"] == message["text"] and mail["To"] == "bob@example.com", mail)
         check(message["link"] in mail.get_content() and message["id"] in mail["Message-ID"], mail)
-    wanted = [m for m in messages if m["type"] not in ("request", "denial")]
+    wanted = [m for m in messages if m["type"] != "denial"]
     expected = [{"text": f"{m['text']} {m['link']}"} for m in wanted]
     until(lambda: [json.loads(p[2]) for p in Hook.posts if TOKEN in p[0]] == expected, "the chat")
 

@@ -41,11 +41,12 @@ def by_tally(trust: pathlib.Path, receipt: pathlib.Path) -> str:
     return KINDS.get(run("tally", "verify", "--trust=%s" % trust, "--proof=%s" % receipt).status, "another status")
 
 
-def compare(folder: pathlib.Path, console: pathlib.Path, trust: pathlib.Path, receipts: list[pathlib.Path], places: int) -> int:
-    """Each receipt as it is, and then with one bit changed at so many places."""
+def compare(folder: pathlib.Path, console: pathlib.Path, trust: pathlib.Path, receipts: list[pathlib.Path], places: int,
+            before: bytes = b"") -> int:
+    """Each receipt as it is, and then with one bit changed at so many places, all of them ahead of `before`."""
     cases = [(receipt, -1) for receipt in receipts]
     for receipt in receipts:
-        size = receipt.stat().st_size
+        size = receipt.read_bytes().index(before) if before else receipt.stat().st_size
         cases += [(receipt, place) for place in random.sample(range(size), min(places, size))]
     said = by_modules("verify.mjs", console, pathlib.Path(SOURCE, "proto"), trust,
                       lines=["%s %s" % (receipt, place if place >= 0 else "") for receipt, place in cases])
