@@ -43,7 +43,10 @@ static enum tally_err parse(const char *text, struct key_spec *ret_spec)
     char path[] = "/tmp/tally-key-XXXXXX";
     const int fd = mkstemp(path);
 
-    ck_assert(fd >= 0 && file_write_on(fd, bytes_of(text, strlen(text))) && close(fd) == 0);
+    ck_assert_int_ge(fd, 0);
+    const bool written = file_write_on(fd, bytes_of(text, strlen(text)));
+
+    ck_assert(close(fd) == 0 && written);
     const enum tally_err err = key_spec_read(path, ret_spec, NULL);
     ck_assert_int_eq(unlink(path), 0);
     return err;

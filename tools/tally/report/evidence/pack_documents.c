@@ -6,7 +6,6 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "base/assert.h"
 #include "cli/out.h"
 #include "crypto/hash.h"
 #include "formats/event/erasure_index.h"
@@ -55,6 +54,9 @@ static enum tally_err add_document(struct listing *listing, uint32_t position,
     enum { CAPACITY_MIN = 64 };
     struct arena *arena = listing->folder->arena;
     char stem[PACK_STEM_SIZE];
+    const json_t *first = json_object_get(listing->first, pack_document_stem(&from->id, stem));
+    struct pack_file *file = first != NULL ? listing->items[json_integer_value(first)].file
+                                           : arena_zalloc(arena, 1, sizeof *file);
 
     if (listing->count == listing->capacity) {
         listing->capacity = listing->capacity == 0 ? CAPACITY_MIN : 2 * listing->capacity;
@@ -64,13 +66,10 @@ static enum tally_err add_document(struct listing *listing, uint32_t position,
         if (grown == NULL) return TALLY_E_NO_MEMORY;
         listing->items = grown;
     }
-    const json_t *first = json_object_get(listing->first, pack_document_stem(&from->id, stem));
-    ASSERT(first == NULL || json_integer_value(first) < listing->count);
     struct pack_document document = {
         .position = position,
         .role = (const char *)arena_copy(arena, text_bytes(from->role)).data,
-        .file = first != NULL ? listing->items[json_integer_value(first)].file
-                              : arena_zalloc(arena, 1, sizeof(struct pack_file))};
+        .file = file};
 
     if (document.role == NULL || document.file == NULL ||
         json_object_set_new(listing->first, stem, json_integer(listing->count)) != 0)
