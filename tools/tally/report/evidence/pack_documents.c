@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "base/assert.h"
 #include "cli/out.h"
 #include "crypto/hash.h"
 #include "formats/event/erasure_index.h"
@@ -55,6 +56,8 @@ static enum tally_err add_document(struct listing *listing, uint32_t position,
     struct arena *arena = listing->folder->arena;
     char stem[PACK_STEM_SIZE];
     const json_t *first = json_object_get(listing->first, pack_document_stem(&from->id, stem));
+
+    ASSERT(first == NULL || listing->items != NULL);
     struct pack_file *file = first != NULL ? listing->items[json_integer_value(first)].file
                                            : arena_zalloc(arena, 1, sizeof *file);
 
