@@ -228,6 +228,8 @@ def callers_sign_for_themselves(gateway, key, ledger_id):
     drafted = draft("model-create", creation("own"))
     check(drafted["expected"]["verdict"] == "allow", drafted)
     gateway.ask("/v1/batches", batch(drafted, new_key("other.pem")), 400)
+    twice = batch(drafted)
+    gateway.ask("/v1/batches", {**twice, "signatures": 2 * twice["signatures"]}, 400)
     first = gateway.ask("/v1/batches", batch(drafted))["outcomes"][0]
     check(gateway.ask("/v1/batches", batch(drafted))["outcomes"][0]["index"] == first["index"], first)
     again = draft("model-create", creation("own"))
