@@ -5,6 +5,7 @@
 #include <jansson.h>
 #include <string.h>
 
+#include "client/workflow/workflow.h"
 #include "formats/event/event_fields.h"
 #include "report/evidence/html.h"
 #include "report/evidence/page.h"
@@ -52,13 +53,6 @@ void page_word(FILE *to, const char *word)
     html_text(to, plain);
 }
 
-static bool ends_with(const char *name, const char *suffix)
-{
-    const size_t size = strlen(name), suffix_size = strlen(suffix);
-
-    return size >= suffix_size && strcmp(name + size - suffix_size, suffix) == 0;
-}
-
 /* "energy" of energy_wh, "number of records" of records_count. The value states the unit. */
 static void put_label(FILE *to, const char *name)
 {
@@ -68,7 +62,7 @@ static void put_label(FILE *to, const char *name)
     size_t size = strlen(name);
 
     for (size_t i = 0; i < CLI_COUNT(suffixes); i++) {
-        if (!ends_with(name, suffixes[i][0])) continue;
+        if (!workflow_ends(name, suffixes[i][0])) continue;
         (void)fputs(suffixes[i][1], to);
         size -= strlen(suffixes[i][0]);
     }
@@ -144,8 +138,8 @@ static void put_duration(FILE *to, uint64_t time_ms)
 /* A number of milliseconds is a time if its name says when, and otherwise a duration. */
 static bool is_time(const struct event_field *row)
 {
-    return row->form == FORM_TIME || ends_with(row->name, "expires_ms") ||
-           ends_with(row->name, "until_ms") || ends_with(row->name, "before_ms");
+    return row->form == FORM_TIME || workflow_ends(row->name, "expires_ms") ||
+           workflow_ends(row->name, "until_ms") || workflow_ends(row->name, "before_ms");
 }
 
 static void put_number(FILE *to, const struct event_field *row, uint64_t number)
@@ -157,16 +151,16 @@ static void put_number(FILE *to, const struct event_field *row, uint64_t number)
         (void)fputs("after the year 9999", to);
     } else if (is_time(row)) {
         (void)fprintf(to, "%s UTC", page_time(number, time));
-    } else if (ends_with(row->name, "_ms")) {
+    } else if (workflow_ends(row->name, "_ms")) {
         put_duration(to, number);
-    } else if (ends_with(row->name, "_ppm") && number <= INT64_MAX) {
+    } else if (workflow_ends(row->name, "_ppm") && number <= INT64_MAX) {
         page_decimal(to, (int64_t)number, -4);
         (void)fputc('%', to);
     } else if (strcmp(row->name, "seed") == 0) {
         (void)fprintf(to, "<code>%llu</code>", (unsigned long long)number);
     } else {
         page_count(to, number);
-        if (ends_with(row->name, "_wh")) (void)fputs(" watt-hours", to);
+        if (workflow_ends(row->name, "_wh")) (void)fputs(" watt-hours", to);
     }
 }
 
@@ -217,7 +211,8 @@ static void put_part(struct page *page, const struct event_field *row, const jso
 
     if (row->part == &event_part_decimal) {
         put_decimal(page->to, object);
-        if (ends_with(row->name, "_flop")) (void)fputs(" floating-point operations", page->to);
+        if (workflow_ends(row->name, "_flop"))
+            (void)fputs(" floating-point operations", page->to);
         return;
     }
     if (row->part == &event_part_metric) {
