@@ -61,10 +61,8 @@ static void set_url(struct http_site *site, const char *address)
 enum tally_err http_site_open(const struct http_server_options *options, struct http_site *site,
                               struct tally_diag *diag)
 {
-    char host[HTTP_HOST_SIZE];
     enum tally_err err = TALLY_OK;
 
-    http_host(options->address, host);
     if ((options->certificate == NULL) != (options->key == NULL)) {
         tally_diag_set(diag, "a certificate and its key must be given together");
         return TALLY_E_INVALID;
@@ -74,7 +72,7 @@ enum tally_err http_site_open(const struct http_server_options *options, struct 
                        "client certificates require HTTPS; add a certificate and its key");
         return TALLY_E_INVALID;
     }
-    if (options->certificate == NULL && !http_host_is_loopback(host)) {
+    if (options->certificate == NULL && !http_address_is_loopback(options->address)) {
         tally_diag_set(diag,
                        "%.80s is reachable from other machines, whose browsers require HTTPS; "
                        "add --certificate=FILE --key=FILE",

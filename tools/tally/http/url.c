@@ -27,6 +27,14 @@ bool http_host_is_loopback(const char *host)
     return strcmp(host, "localhost") == 0 || strcmp(host, "::1") == 0;
 }
 
+bool http_address_is_loopback(const char *address)
+{
+    char host[HTTP_HOST_SIZE];
+
+    http_host(address, host);
+    return http_host_is_loopback(host);
+}
+
 static bool convert(const struct evhttp_uri *uri, struct http_url *url)
 {
     const char *scheme = evhttp_uri_get_scheme(uri), *host = evhttp_uri_get_host(uri);

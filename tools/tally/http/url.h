@@ -27,5 +27,7 @@ bool http_url_parse_base(const char *text, struct http_url *ret_url);
 void http_host(const char *authority, char ret_host[HTTP_HOST_SIZE]);
 /* Return whether a host is "localhost" or a loopback address. It resolves no names. */
 bool http_host_is_loopback(const char *host);
+/* Likewise for the host in HOST:PORT. */
+bool http_address_is_loopback(const char *address);
 
 #endif

@@ -87,12 +87,9 @@ static enum tally_err serve(struct cli *cli, struct api *api,
  * it from another machine? */
 static bool reopens_ledger(const struct cli *cli, const struct http_server_options *web)
 {
-    char host[HTTP_HOST_SIZE];
-
-    http_host(web->address, host);
     return cli_text(cli, "cert") != NULL && cli_text(cli, "links-by") == NULL &&
            web->proxy_secret_file == NULL &&
-           (!http_host_is_loopback(host) || web->public_url != NULL);
+           (!http_address_is_loopback(web->address) || web->public_url != NULL);
 }
 
 static enum tally_err run(struct cli *cli)

@@ -59,14 +59,6 @@ static const char *address_of(const struct cli *cli)
     return cli_text(cli, "listen") == NULL ? "127.0.0.1:7800" : cli_text(cli, "listen");
 }
 
-static bool is_loopback(const struct cli *cli)
-{
-    char host[HTTP_HOST_SIZE];
-
-    http_host(address_of(cli), host);
-    return http_host_is_loopback(host);
-}
-
 static enum tally_err check_needs(struct cli *cli)
 {
     static const char *const needs[][2] = {{"certificate", "certificate-key"},
@@ -89,7 +81,7 @@ static enum tally_err check_needs(struct cli *cli)
         if (cli_text(cli, needs[i][0]) != NULL && cli_text(cli, needs[i][1]) == NULL)
             return cli_failf(cli, TALLY_E_INVALID, "--%s requires --%s", needs[i][0],
                              needs[i][1]);
-    if (!is_loopback(cli) && cli_text(cli, "certificate") == NULL)
+    if (!http_address_is_loopback(address_of(cli)) && cli_text(cli, "certificate") == NULL)
         return cli_failf(
             cli, TALLY_E_INVALID,
             "--listen=%s is not a loopback ADDRESS:PORT, so it requires HTTPS; add "
@@ -130,7 +122,7 @@ static enum tally_err open_callers(struct cli *cli, struct callers *callers)
             "no caller would have access; create a token with 'tally gateway token' "
             "and pass --tokens=FILE, or use --client-ca, --proxy-access or --anonymous");
     if (callers->anonymous == ACCESS_FULL &&
-        (!is_loopback(cli) || cli_text(cli, "public-url") != NULL ||
+        (!http_address_is_loopback(address_of(cli)) || cli_text(cli, "public-url") != NULL ||
          cli_text(cli, "upload-quota") != NULL))
         return cli_failf(
             cli, TALLY_E_INVALID,
@@ -167,7 +159,7 @@ static enum tally_err check_sidecar(struct cli *cli)
     const char *anonymous = cli_text(cli, "anonymous");
 
     if (cli_text(cli, "key") == NULL) return TALLY_OK;
-    if (!is_loopback(cli))
+    if (!http_address_is_loopback(address_of(cli)))
         return cli_failf(cli, TALLY_E_INVALID,
                          "--key requires a loopback address, but --listen is %s; other "
                          "machines can sign for themselves with /v1/drafts and /v1/batches",
