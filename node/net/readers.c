@@ -206,6 +206,7 @@ static const char *reason_of(int error)
 static void verify(struct readers *readers, struct reader *reader, uint64_t now_s)
 {
     struct reader_verdict verdict = {READER_NONE, "has an issuer that the node does not trust"};
+    bool explained = false; /* a rule for other names must not replace that reason */
 
     reader->from_s = now_s;
     reader->until_s = now_s + REFUSED_S;
@@ -224,8 +225,10 @@ static void verify(struct readers *readers, struct reader *reader, uint64_t now_
         if (error == X509_V_OK) {
             verdict.access = access;
             reader->until_s = end_s < now_s + ADMITTED_S ? end_s : now_s + ADMITTED_S;
-        } else if (reason_of(error) != NULL) {
+        } else if (reason_of(error) != NULL &&
+                   !(explained && error == X509_V_ERR_HOSTNAME_MISMATCH)) {
             verdict.why = reason_of(error);
+            explained = true;
         }
     }
     reader->verdict = verdict;
