@@ -318,6 +318,22 @@ static enum tally_err await_cosignatures(struct status_cache_node node, struct s
 
 /* ---- no node answered ---- */
 
+/* A superseded proof may have missed a no, so it is used only if its own answer is a no. */
+static enum tally_err load_superseded_no(const struct slot *slot,
+                                         struct verified **ret_verified)
+{
+    struct verified *stored = NULL;
+
+    if (verify_file(slot, slot->superseded, slot->cache->max_age_ms, &stored, NULL) ==
+            TALLY_OK &&
+        stored->status->answer.answer != TALLY_OK) {
+        *ret_verified = stored;
+        return TALLY_OK;
+    }
+    tally_cache_result_free((struct tally_cache_result *)stored);
+    return TALLY_E_NOT_FOUND;
+}
+
 static enum tally_err load(struct slot *slot, const struct tally_diag *outage,
                            struct verified **ret_verified, struct tally_diag *diag)
 {
@@ -328,7 +344,10 @@ static enum tally_err load(struct slot *slot, const struct tally_diag *outage,
     /* A cache that cannot be written may have missed a no. */
     if (err == TALLY_OK && eaccess(slot->directory, W_OK) != 0)
         err = failed(slot, "write to", &why);
-    if (err == TALLY_OK) err = verify_file(slot, slot->newest, max_age_ms, ret_verified, &why);
+    if (err == TALLY_OK) {
+        err = verify_file(slot, slot->newest, max_age_ms, ret_verified, &why);
+        if (err == TALLY_E_NOT_FOUND) err = load_superseded_no(slot, ret_verified);
+    }
     if (err == TALLY_E_MISMATCH)
         err = verify_file(slot, slot->yes, max_age_ms, ret_verified, &why);
     if (err == TALLY_OK) {

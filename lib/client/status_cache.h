@@ -5,8 +5,9 @@
  *   newest.status      The newest proof, whatever its question and its answer were.
  *   yes-HASH.status    A yes for one choice of model and version. It is read only if the newest
  *                      proof lacks the entries for the question. Every no removes these files.
- *   superseded.status  A former newest proof whose successor could not be stored. It answers
- *                      nothing, and only keeps proofs that are not newer out of the cache.
+ *   superseded.status  A former newest proof whose successor could not be stored. It keeps
+ *                      proofs that are not newer out of the cache. While there is no newest
+ *                      proof it can answer no, but never yes.
  *
  * An flock() on the subdirectory serialises threads and processes. */
 #ifndef CLIENT_STATUS_CACHE_H

@@ -228,6 +228,21 @@ START_TEST(a_no_that_cannot_be_stored)
 }
 END_TEST
 
+/* Concurrent checks can see one no in either order: with a usable proof, and without one. */
+START_TEST(a_no_without_a_proof_keeps_the_stored_no)
+{
+    struct tally_answer damaged = no;
+
+    damaged.check.proof.size /= 2;
+    must(TALLY_E_NOT_APPROVED, online(&no, other));
+    ck_assert_int_ne(online(&damaged, other), 0);
+    must(TALLY_E_NOT_APPROVED, online(&no, other));
+    must(TALLY_E_NOT_APPROVED, offline(other));
+    must(TALLY_E_TIMEOUT, offline("")); /* the same proof would answer this with a yes */
+    must(TALLY_E_TIMEOUT, offline("--model=other --max-age=1m"));
+}
+END_TEST
+
 START_TEST(a_newer_no_replaces_the_proof_in_out)
 {
     static const char question[] = "--trust=trust --environment=production";
@@ -295,6 +310,7 @@ static Suite *make_suite(void)
     tcase_add_test(all, the_newest_proof_wins);
     tcase_add_test(all, a_lagging_node_cannot_undo_a_revocation);
     tcase_add_loop_test(all, a_no_that_cannot_be_stored, 0, 3);
+    tcase_add_test(all, a_no_without_a_proof_keeps_the_stored_no);
     tcase_add_test(all, a_newer_no_replaces_the_proof_in_out);
     tcase_add_test(all, out_replaces_no_trust_file_or_key);
     tcase_add_test(all, late_cosignatures_are_awaited);
