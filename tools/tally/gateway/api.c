@@ -1,6 +1,7 @@
 #include "gateway/api.h"
 
 #include <stdlib.h>
+#include <sys/stat.h>
 
 #include "base/alloc.h"
 #include "base/limits.h"
@@ -84,6 +85,22 @@ enum tally_err api_check(struct api *api)
     if (err == TALLY_OK) err = api_take_client(api, &client, &diag);
     api_return_client(api, client);
     return err == TALLY_OK ? err : cli_fail(api->cli, err, &diag);
+}
+
+enum tally_err api_open_documents(struct api *api)
+{
+    const char *folder = cli_text(api->cli, "documents");
+    struct tally_diag diag = {""};
+    struct stat info;
+
+    if (folder == NULL) return TALLY_OK;
+    const enum tally_err err = documents_open(folder, NULL, &api->store, &diag);
+    if (err != TALLY_OK) return cli_fail(api->cli, err, &diag);
+    if (stat(folder, &info) != 0 || !S_ISDIR(info.st_mode))
+        return cli_failf(api->cli, TALLY_E_NOT_FOUND,
+                         "--documents=%s is not a directory; create it first", folder);
+    api->documents = &api->store;
+    return TALLY_OK;
 }
 
 void api_close(struct api *api)

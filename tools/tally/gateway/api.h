@@ -27,6 +27,7 @@ struct api {
     struct writer *writer;      /* the state of the routes that record events, or NULL */
 
     /* Private. */
+    struct documents store;
     pthread_mutex_t lock;
     struct tally_client *idle[API_CLIENTS_MAX];
     size_t idle_count;
@@ -43,6 +44,10 @@ struct api *api_open(struct cli *cli, uint32_t timeout_ms);
 /* Checks those options now, and not at the first request. No node is contacted. Errors,
  * reported through cli_fail: those of cluster_open() and disk_read_trust(). */
 TALLY_NODISCARD enum tally_err api_check(struct api *api);
+/* Sets `documents` to the store that the option --documents names, if it is given. Neither
+ * $TALLY_DOCUMENTS nor the default store is used, so that a server never publishes a store by
+ * accident. Errors, reported through cli_fail: TALLY_E_INVALID, TALLY_E_NOT_FOUND. */
+TALLY_NODISCARD enum tally_err api_open_documents(struct api *api);
 /* Frees an API that has served no request. NULL is accepted. */
 void api_close(struct api *api);
 

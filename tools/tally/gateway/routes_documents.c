@@ -14,9 +14,8 @@ enum { FREE_BYTES_MIN = 256 * 1024 * 1024, COPIED_SIZE_MAX = 256 * 1024 };
 
 static enum tally_err no_store(struct call *call)
 {
-    return call_fail(
-        call, TALLY_E_NOT_FOUND,
-        "the server has no document store; start 'tally gateway' with --documents=DIR");
+    return call_fail(call, TALLY_E_NOT_FOUND,
+                     "the server has no document store; start it with --documents=DIR");
 }
 
 static enum tally_err no_document(struct call *call)

@@ -83,13 +83,41 @@ static enum tally_err serve(struct cli *cli, struct api *api,
     return http_server_run(server, diag);
 }
 
-/* Would the console pass on what its reader certificate lets it read to anyone who can reach
- * it from another machine? */
-static bool reopens_ledger(const struct cli *cli, const struct http_server_options *web)
+/* Returns whether anyone who can reach the console from another machine can read it. */
+static bool is_public(const struct cli *cli, const struct http_server_options *web)
 {
-    return cli_text(cli, "cert") != NULL && cli_text(cli, "links-by") == NULL &&
-           web->proxy_secret_file == NULL &&
+    return cli_text(cli, "links-by") == NULL && web->proxy_secret_file == NULL &&
            (!http_address_is_loopback(web->address) || web->public_url != NULL);
+}
+
+static enum tally_err check_options(struct cli *cli, const struct http_server_options *web)
+{
+    const char *linkers = cli_text(cli, "links-by");
+
+    if (cli_text(cli, "cluster") == NULL)
+        return cli_failf(cli, TALLY_E_INVALID,
+                         "no nodes are specified; pass --cluster=URL or set $TALLY_CLUSTER");
+    if ((web->certificate == NULL) != (web->key == NULL))
+        return cli_failf(cli, TALLY_E_INVALID,
+                         "--certificate and --key must be given together");
+    if (linkers != NULL && web->certificate == NULL &&
+        (web->public_url == NULL ||
+         strncmp(web->public_url, "https://", strlen("https://")) != 0))
+        return cli_failf(cli, TALLY_E_INVALID,
+                         "--links-by requires --certificate and --key, or an https "
+                         "--public-url, because browsers store "
+                         "an access link only over HTTPS");
+    if (cli_text(cli, "cert") != NULL && is_public(cli, web))
+        return cli_failf(cli, TALLY_E_INVALID,
+                         "with a reader certificate, this console would show a restricted "
+                         "ledger to everyone who can reach it; add --links-by or "
+                         "--proxy-secret-file");
+    if (cli_text(cli, "documents") != NULL && is_public(cli, web))
+        return cli_failf(cli, TALLY_E_INVALID,
+                         "with --documents, this console would show reports, comments and "
+                         "names to everyone who can reach it; add --links-by or "
+                         "--proxy-secret-file");
+    return TALLY_OK;
 }
 
 static enum tally_err run(struct cli *cli)
@@ -116,30 +144,18 @@ static enum tally_err run(struct cli *cli)
         err = page_save_verifier(file, &diag);
         return err == TALLY_OK ? TALLY_OK : cli_fail(cli, err, &diag);
     }
-    if (cli_text(cli, "cluster") == NULL)
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "no nodes are specified; pass --cluster=URL or set $TALLY_CLUSTER");
-    if ((web.certificate == NULL) != (web.key == NULL))
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "--certificate and --key must be given together");
-    if (linkers != NULL && web.certificate == NULL &&
-        (web.public_url == NULL ||
-         strncmp(web.public_url, "https://", strlen("https://")) != 0))
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "--links-by requires --certificate and --key, or an https "
-                         "--public-url, because browsers store "
-                         "an access link only over HTTPS");
-    if (reopens_ledger(cli, &web))
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "with a reader certificate, this console would show a restricted "
-                         "ledger to everyone who can reach it; add --links-by or "
-                         "--proxy-secret-file");
-    err = ask_open(cli);
+    err = check_options(cli, &web);
+    if (err == TALLY_OK) err = ask_open(cli);
     if (err != TALLY_OK) return err;
     if (linkers != NULL) err = console_readers_open(linkers, &console.readers, &diag);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     console.api = api_open(cli, API_TIMEOUT_S * 1000);
     console.api->read_only = true;
+    err = api_open_documents(console.api);
+    if (err != TALLY_OK) {
+        api_close(console.api);
+        return err;
+    }
     err = serve(cli, console.api, &web, &diag);
     if (console.api->server == NULL) api_close(console.api);
     return err == TALLY_OK ? TALLY_OK : cli_fail(cli, err, &diag);
@@ -165,6 +181,12 @@ static const struct cli_option options[] = {
      .argument = "FILE[,FILE]",
      .text = "require an access link signed by one of these public keys, such as alice.pub "
              "(default: anyone who can connect has access)"},
+    {.name = "documents",
+     .type = CLI_TEXT,
+     .argument = "DIR",
+     .text = "show the model cards, reports, comments and names in this document store to "
+             "every reader of the console (default: none); serving other machines then "
+             "requires --links-by or --proxy-secret-file"},
     HTTP_OPTION_PUBLIC_URL,
     HTTP_OPTION_PROXY_SECRET,
     {.name = "save-verifier",
@@ -187,7 +209,8 @@ static const struct cli_option options[] = {
 static const struct cli_exit exits[] = {
     {TALLY_E_INVALID, "a non-local address has no usable certificate, or the nodes or their "
                       "certificates are not specified"},
-    {TALLY_E_NOT_FOUND, "a file named in --links-by or --proxy-secret-file does not exist"},
+    {TALLY_E_NOT_FOUND,
+     "a path in --links-by, --documents or --proxy-secret-file does not exist"},
     {TALLY_E_IO, "the address cannot be bound, or a file cannot be read or written"},
 };
 const struct cli_command command_console = {

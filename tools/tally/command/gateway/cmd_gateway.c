@@ -1,6 +1,5 @@
 /* `tally gateway`: serves the HTTP API. */
 #include <string.h>
-#include <sys/stat.h>
 
 #include "cli/out.h"
 #include "command/commands.h"
@@ -20,7 +19,6 @@ enum { MIB = 1024 * 1024, WORKERS = 64, CONNECTIONS = 256, DOCUMENT_MIB = 16 };
 struct gateway {
     struct api *api;
     struct callers callers;
-    struct documents documents;
     struct user_key key; /* of a sidecar */
 };
 
@@ -134,22 +132,13 @@ static enum tally_err open_callers(struct cli *cli, struct callers *callers)
 
 static enum tally_err open_documents(struct cli *cli, struct gateway *gateway)
 {
-    const char *folder = cli_text(cli, "documents");
-    struct tally_diag diag = {""};
-    struct stat info;
+    const enum tally_err err = api_open_documents(gateway->api);
 
-    if (folder == NULL) return TALLY_OK;
-    const enum tally_err err = documents_open(folder, NULL, &gateway->documents, &diag);
-    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
-    if (stat(folder, &info) != 0 || !S_ISDIR(info.st_mode))
-        return cli_failf(cli, TALLY_E_NOT_FOUND,
-                         "--documents=%s is not a directory; create it first", folder);
-    gateway->api->documents = &gateway->documents;
-    if (cli_text(cli, "upload-quota") != NULL)
+    if (err == TALLY_OK && cli_text(cli, "upload-quota") != NULL)
         gateway->api->uploads =
             uploads_open(cli_number(cli, "upload-quota", 0) * MIB,
                          (size_t)cli_number(cli, "upload-size", DOCUMENT_MIB) * MIB);
-    return TALLY_OK;
+    return err;
 }
 
 /* Every caller with full access can sign as the service, so only a local token may grant it. */
