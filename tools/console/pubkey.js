@@ -1,18 +1,37 @@
 // The public keys of principals and their signatures, as docs/reference/formats.md ("Typed keys") defines them.
-import { hex, tagged } from './bytes.js';
+import { decode, encode, equal, hex, join, sha256, tagged, toBase64 } from './bytes.js';
 import { verify as verifyEd25519 } from './ed25519.js';
 
 /** @typedef {Uint8Array<ArrayBuffer>} Bytes */
 
-const P256_ORDER = 0xffffffff00000000ffffffffffffffffbce6faada7179e84f3b9cac2fc632551n;
+export const P256_ORDER = 0xffffffff00000000ffffffffffffffffbce6faada7179e84f3b9cac2fc632551n;
+
+// The flags in an assertion's authenticator data.
+const USER_PRESENT = 0x01;
+const USER_VERIFIED = 0x04;
+const BACKUP_ELIGIBLE = 0x08;
+
+const ORIGIN = /^(?:https:\/\/[a-z0-9.-]+(?::[1-9][0-9]{0,4})?|http:\/\/localhost:[1-9][0-9]{0,4})$/;
+
+/**
+ * Returns the origin with which a passkey's encoding ends, or null if the bytes are not the encoding of a passkey.
+ * @param {Bytes} key
+ * @returns {string | null}
+ */
+export function passkeyOrigin(key) {
+  const start = key[0] === 2 && key[1] === 4 ? 66 : key[0] === 3 ? 33 : key.length;
+  const origin = decode(key.subarray(start)) ?? '';
+  return origin.length <= 128 && ORIGIN.test(origin) ? origin : null;
+}
 
 /**
  * Returns null if the bytes are not the encoding of a key.
  * @param {Bytes} key
- * @returns {'ed25519' | 'p256' | null}
+ * @returns {'ed25519' | 'p256' | 'webauthn-es256' | 'webauthn-ed25519' | null}
  */
 export function keyType(key) {
   if (key.length === 32) return 'ed25519';
+  if (passkeyOrigin(key) !== null) return key[0] === 2 ? 'webauthn-es256' : 'webauthn-ed25519';
   return key.length === 66 && key[0] === 1 && key[1] === 4 ? 'p256' : null;
 }
 
@@ -36,14 +55,63 @@ async function verifyP256(point, message, signature) {
   }
 }
 
+/** @typedef {{signature?: Bytes, authenticator_data?: Bytes, client_data?: Bytes, batch_size?: number}} Signer */
+
+/**
+ * Returns what the authenticator claimed in a passkey's signature, or null for another signature.
+ * @param {Signer} signer
+ */
+export function passkeyFlags({ authenticator_data: data }) {
+  return data ? { verified: Boolean(data[32] & USER_VERIFIED), synced: Boolean(data[32] & BACKUP_ELIGIBLE) } : null;
+}
+
+/**
+ * @param {Bytes} bytes
+ * @param {string} text
+ */
+const startsWith = (bytes, text) => equal(bytes.subarray(0, text.length), encode(text));
+
+/**
+ * Returns why a passkey's assertion is not a valid signature of the message, or null if it is valid.
+ * @param {Bytes} key the encoding of a passkey
+ * @param {Bytes} message
+ * @param {Signer} signer
+ */
+export async function passkeyFault(key, message, signer) {
+  const { signature, authenticator_data: data, client_data: client, batch_size: events = 1 } = signer;
+  const origin = passkeyOrigin(key);
+  if (origin === null || signature?.length !== 64 || !data || !client) return 'it is not an assertion of a passkey';
+  if (data.length < 37 || data.length > 128 || client.length > 512) return 'a part of the assertion has the wrong size';
+  if (events !== 1) return 'a passkey can sign only one event at a time';
+  const challenge = toBase64(await sha256(message))
+    .replaceAll('+', '-')
+    .replaceAll('/', '_')
+    .replace('=', '');
+  const start = `{"type":"webauthn.get","challenge":"${challenge}","origin":"${origin}"`;
+  if (!startsWith(client, `${start}}`) && !startsWith(client, `${start},"crossOrigin":false`))
+    return `the passkey signed another message, or not on a page of ${origin}`;
+  const host = origin.replace(/^https?:\/\/|:[0-9]+$/g, '');
+  if (!equal(data.subarray(0, 32), await sha256(encode(host)))) return `the passkey does not belong to ${host}`;
+  if (!(data[32] & USER_PRESENT)) return 'the device did not confirm that its user was present';
+  if (!(data[32] & USER_VERIFIED))
+    return 'the device did not verify its user with a PIN, a fingerprint or a face check';
+  const signed = join(data, await sha256(client));
+  const valid =
+    key[0] === 2
+      ? await verifyP256(key.subarray(1, 66), signed, signature)
+      : await verifyEd25519(key.subarray(1, 33), signed, signature);
+  return valid ? null : 'the signature does not match the public key';
+}
+
 /**
  * Is the signature of `signer`, a Signer message of a record, valid for this key and message?
  * @param {Bytes} key
  * @param {Bytes} message
- * @param {{signature?: Bytes}} signer
+ * @param {Signer} signer
  */
 export async function verifySigner(key, message, signer) {
-  if (signer.signature?.length !== 64) return false;
+  if (passkeyOrigin(key) !== null) return (await passkeyFault(key, message, signer)) === null;
+  if (signer.signature?.length !== 64 || signer.authenticator_data || signer.client_data) return false;
   if (keyType(key) === 'p256') return verifyP256(key.subarray(1), message, signer.signature);
   return verifyEd25519(key, message, signer.signature);
 }
