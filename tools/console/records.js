@@ -1,5 +1,6 @@
 // Lists of records, and lists that go on.
 import { h, tableOf } from './dom.js';
+import { subjectAddress } from './names.js';
 import { mark } from './receipts.js';
 import { moment, person, versionName, word } from './words.js';
 
@@ -30,8 +31,7 @@ function detail({ payload = {}, rules = [], allowed, reason }) {
 
 const link = (subject) => h.a({ href: subjectAddress(subject) }, versionName(subject));
 
-export const subjectAddress = (subject) =>
-  /^model\/[^/]+$/.test(subject) ? `#/${subject}` : `#/subject/${encodeURIComponent(subject)}`;
+export { subjectAddress };
 
 // All that a row shows is compared with the record.
 export const rowMark = (row) => mark({ index: row.index }, { event: row.event, leaf: row.leaf, allowed: row.allowed });

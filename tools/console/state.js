@@ -1,0 +1,70 @@
+// The state of a version in an environment, as one badge. Every page uses it, which keeps two invariants:
+//
+// 1. A version with an open incident, a rollback, a quarantine or a revocation never appears as a plain green
+//    "Approved". Green requires a yes without any warning, including warnings of a type that is unknown here.
+// 2. A version that may not run is always red, and never grey.
+import { badge } from './ui.js';
+
+/**
+ * The output of `tally check --json`, or a row of `tally status --json`.
+ * @typedef {{approved?: boolean, may_run?: boolean, reason?: string, warnings?: {type: string}[]}} Answer
+ */
+
+const REASONS = new Map([
+  ['unknown', 'Not registered'],
+  ['revoked', 'Revoked'],
+  ['quarantined', 'Quarantined'],
+  ['input_revoked', 'Input revoked'],
+  ['input_quarantined', 'Input quarantined'],
+  ['data_quarantined', 'Data quarantined'],
+  ['data_withdrawn', 'Data withdrawn'],
+  ['evaluation_failed', 'Evaluation failed'],
+  ['retired', 'Retired'],
+  ['not_approved', 'Not approved'],
+  ['approval_expired', 'Approval expired'],
+  ['key_compromised', 'Key compromised'],
+  ['evidence_retracted', 'Evidence retracted'],
+  ['model_archived', 'Model archived'],
+  ['other_base', 'Wrong base model'],
+]);
+
+// The warnings that a badge names, most serious first. It counts the others.
+const CONCERNS = new Map([
+  ['rolled_back', 'rolled back'],
+  ['incident', 'open incident'],
+  ['outside_finding', 'adverse finding'],
+  ['monitoring_breach', 'monitoring breach'],
+  ['data_withdrawal', 'data withdrawn'],
+]);
+
+/** @param {Answer} answer */
+export const reasonLabel = (answer) => REASONS.get(answer.reason ?? '') ?? 'Must not run';
+
+/**
+ * @param {Answer} answer
+ * @param {{serving?: boolean}} [context] `serving`: the version is serving in this environment.
+ * @returns {{tone: import('./ui.js').Tone, label: string, variant?: 'solid' | 'outline'}}
+ */
+export function versionState(answer, { serving = false } = {}) {
+  const types = (answer.warnings ?? []).map(({ type }) => type);
+  const named = [...CONCERNS].filter(([type]) => types.includes(type)).map(([, text]) => text);
+  if ((answer.approved ?? answer.may_run) !== true) {
+    if (serving) return { tone: 'danger', label: 'Must not run', variant: 'solid' };
+    const routine = named.length === 0 && ['not_approved', 'retired'].includes(answer.reason ?? '');
+    const label = [reasonLabel(answer), ...named.slice(0, 2)].join(' \u00b7 ');
+    return { tone: 'danger', label, variant: routine ? 'outline' : undefined };
+  }
+  if (named.length > 0) return { tone: 'warning', label: ['Approved', ...named.slice(0, 2)].join(' \u00b7 ') };
+  if (types.length > 0)
+    return { tone: 'warning', label: `Approved \u00b7 ${types.length} ${types.length === 1 ? 'warning' : 'warnings'}` };
+  return { tone: 'success', label: 'Approved' };
+}
+
+/**
+ * @param {Answer} answer
+ * @param {{serving?: boolean}} [context]
+ */
+export function stateBadge(answer, context) {
+  const { tone, label, variant } = versionState(answer, context);
+  return badge(tone, label, { variant });
+}
