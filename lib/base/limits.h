@@ -18,13 +18,20 @@ enum {
     LIMIT_GENESIS_SIGNERS = 16,        /* root keys, the signers of event 0 */
     LIMIT_ROOT_THRESHOLD = 4,          /* root threshold; a rotation needs old and new keys */
     LIMIT_PRINCIPAL_KEYS = 16,         /* valid keys of one principal at a time */
-    LIMIT_DENIED_LEAF_SIZE = 4 * 1024, /* leaf of a denied event */
+    LIMIT_DENIED_LEAF_SIZE = 4 * 1024, /* leaf of a denied event, without assertions */
     LIMIT_RECORD_SIZE = 65535,         /* leaf; a u16 prefixes it in entry bundles */
     LIMIT_FAILED_RULES = 1024,         /* rule ids in one decision */
     LIMIT_SUBJECT_SIZE = 256,          /* subject path, without a NUL */
     LIMIT_TEXT_SIZE = 1024,            /* any other string in an event */
     LIMIT_METRIC_NAME_SIZE = 128,      /* name of a metric */
     LIMIT_REPEATED = 256,              /* repeated elements in an event, per field */
+
+    LIMIT_PASSKEY_ORIGIN_SIZE = 128,     /* web origin in a passkey's public key */
+    LIMIT_CREDENTIAL_ID_SIZE = 1023,     /* WebAuthn credential id */
+    LIMIT_AUTHENTICATOR_DATA_SIZE = 128, /* in a passkey's assertion */
+    LIMIT_CLIENT_DATA_SIZE = 512,        /* in a passkey's assertion */
+    /* Both parts of an assertion, with their framing. */
+    LIMIT_ASSERTION_SIZE = LIMIT_AUTHENTICATOR_DATA_SIZE + LIMIT_CLIENT_DATA_SIZE + 8,
 
     LIMIT_BLOCK_EVENTS = 4096,                    /* events in one block, and in one batch */
     LIMIT_BLOCK_SIZE = 1024 * 1024,               /* encoded block body */
@@ -58,7 +65,8 @@ enum {
     LIMIT_ARENA_FACTOR = 16,      /* ... plus so many times the input */
 };
 
-_Static_assert(LIMIT_EVENT_SIZE + LIMIT_GENESIS_SIGNERS * 128 + LIMIT_FAILED_RULES * 2 + 1024 <=
+_Static_assert(LIMIT_EVENT_SIZE + LIMIT_GENESIS_SIGNERS * (128 + LIMIT_ASSERTION_SIZE) +
+                       LIMIT_FAILED_RULES * 2 + 1024 <=
                    LIMIT_RECORD_SIZE,
                "an event, its signers, its decision and the headers fit one record");
 _Static_assert(2 * LIMIT_ROOT_THRESHOLD <= LIMIT_EVENT_SIGNERS, "they fit one event");

@@ -223,8 +223,10 @@ enum tally_err tally_client_transfer_by(struct tally_client *client, uint32_t me
     if (err != TALLY_OK) return err;
     request.transfer.time_ms = clock_wall_ms();
     if (pubkey_type(pubkey_unwrap(signer->public_key)) != PUBKEY_ED25519) {
-        tally_diag_set(diag, "a leadership transfer cannot be signed with a P-256 key; use an "
-                             "admin's Ed25519 key");
+        tally_diag_set(
+            diag,
+            "a leadership transfer cannot be signed with a P-256 key or a passkey; use an "
+            "admin's Ed25519 key");
         return TALLY_E_INVALID;
     }
     memcpy(request.transfer.public_key, signer->public_key, sizeof request.transfer.public_key);

@@ -155,7 +155,7 @@ static enum tally_err take_key(const Tally__KeyResponse *from, struct tally_key_
     const struct bytes key = bytes_of(from->public_key.data, from->public_key.len);
 
     if (pubkey_type(key) == PUBKEY_UNKNOWN)
-        return refuse(diag, "a public key must be an Ed25519 or a P-256 key");
+        return refuse(diag, "a public key must be an Ed25519 key, a P-256 key or a passkey");
     if (pubkey_type(key) == PUBKEY_ED25519) memcpy(to->public_key, key.data, key.size);
     to->encoded_key = (struct tally_bytes){key.data, key.size};
     to->principal = from->principal;

@@ -22,6 +22,13 @@ enum tally_err sign_batch_check(const struct tally_signer *signers, size_t count
                 diag, "signer %zu needs a valid name, a public key and a signing function", i);
             return TALLY_E_INVALID;
         }
+        if (pubkey_is_passkey(pubkey_unwrap(signer->public_key))) {
+            tally_diag_set(diag,
+                           "signer %zu is a passkey, which can sign only in a browser; write "
+                           "a .pending file and co-sign it in the console",
+                           i);
+            return TALLY_E_INVALID;
+        }
         if (signer->meaning != NULL && event_meaning_named(signer->meaning) == 0) {
             tally_diag_set(diag, "signer %zu has the unknown signature meaning '%s'", i,
                            signer->meaning);

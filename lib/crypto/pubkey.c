@@ -19,6 +19,7 @@ static const char marker[] = "tally/typed-public-key/wrapped/1";
 _Static_assert(sizeof marker - 1 == SIGN_PUBLIC_BYTES, "it takes the place of an Ed25519 key");
 _Static_assert(SIGN_PUBLIC_BYTES + 1 + PUBKEY_SIZE_MAX <= sizeof(struct tally_public_key),
                "the longest key fits");
+_Static_assert(PUBKEY_SIZE_MAX <= UINT8_MAX, "one byte holds the size");
 
 struct pubkey pubkey_of(struct bytes key)
 {
@@ -42,25 +43,77 @@ struct pubkey pubkey_of_p256(const uint8_t point[P256_POINT_BYTES])
     return key;
 }
 
+/* Returns what follows the type and the key, if the first bytes are those of a passkey. */
+static struct bytes claimed_origin(struct bytes key)
+{
+    size_t start = key.size;
+
+    if (key.size > PUBKEY_P256_BYTES && key.data[0] == PUBKEY_PASSKEY_ES256 &&
+        key.data[1] == 0x04)
+        start = PUBKEY_P256_BYTES;
+    if (key.size > 1 + SIGN_PUBLIC_BYTES && key.data[0] == PUBKEY_PASSKEY_ED25519)
+        start = 1 + SIGN_PUBLIC_BYTES;
+    return start == key.size ? (struct bytes){0} : bytes_of(key.data + start, key.size - start);
+}
+
+bool pubkey_is_passkey(struct bytes key)
+{
+    return key.size > SIGN_PUBLIC_BYTES && webauthn_origin_valid(claimed_origin(key));
+}
+
+struct bytes pubkey_origin(struct bytes key)
+{
+    return pubkey_is_passkey(key) ? claimed_origin(key) : (struct bytes){0};
+}
+
+struct pubkey pubkey_of_passkey(struct bytes plain, struct bytes origin)
+{
+    const bool ecdsa = pubkey_type(plain) == PUBKEY_P256;
+    struct pubkey key = {0};
+    struct bytes_writer writer = bytes_writer(key.data, sizeof key.data);
+
+    ASSERT((ecdsa || pubkey_type(plain) == PUBKEY_ED25519) && webauthn_origin_valid(origin));
+    bytes_put_u8(&writer, ecdsa ? PUBKEY_PASSKEY_ES256 : PUBKEY_PASSKEY_ED25519);
+    bytes_put(&writer, ecdsa ? plain.data + 1 : plain.data,
+              ecdsa ? P256_POINT_BYTES : SIGN_PUBLIC_BYTES);
+    bytes_put(&writer, origin.data, origin.size);
+    key.size = (uint8_t)writer.at;
+    return key;
+}
+
+struct pubkey pubkey_plain(struct bytes key)
+{
+    if (!pubkey_is_passkey(key)) return pubkey_of(key);
+    return key.data[0] == PUBKEY_PASSKEY_ES256 ? pubkey_of_p256(key.data + 1)
+                                               : pubkey_of_ed25519(key.data + 1);
+}
+
 enum pubkey_type pubkey_type(struct bytes key)
 {
     if (key.size == SIGN_PUBLIC_BYTES) return PUBKEY_ED25519;
     if (key.size == PUBKEY_P256_BYTES && key.data[0] == PUBKEY_P256 && key.data[1] == 0x04)
         return PUBKEY_P256;
-    return PUBKEY_UNKNOWN;
+    return pubkey_is_passkey(key) ? (enum pubkey_type)key.data[0] : PUBKEY_UNKNOWN;
+}
+
+static bool is_ecdsa(enum pubkey_type type)
+{
+    return type == PUBKEY_P256 || type == PUBKEY_PASSKEY_ES256;
 }
 
 const char *pubkey_type_name(enum pubkey_type type)
 {
-    return type == PUBKEY_ED25519 ? "ed25519" : type == PUBKEY_P256 ? "p256" : "unknown";
+    static const char *const names[] = {"ed25519", "p256", "passkey-es256", "passkey-ed25519"};
+
+    return type == PUBKEY_UNKNOWN ? "unknown" : names[type];
 }
 
 enum tally_err pubkey_check(struct bytes key)
 {
     const enum pubkey_type type = pubkey_type(key);
 
-    if (type == PUBKEY_P256) return p256_point_check(key.data + 1);
-    return type == PUBKEY_ED25519 ? TALLY_OK : TALLY_E_INVALID;
+    if (is_ecdsa(type)) return p256_point_check(key.data + 1);
+    return type == PUBKEY_UNKNOWN ? TALLY_E_INVALID : TALLY_OK;
 }
 
 void pubkey_id(struct bytes key, struct tally_hash *ret_key_id)
@@ -83,10 +136,32 @@ enum tally_err pubkey_verify(struct bytes key, struct bytes message,
     return TALLY_E_SIGNATURE;
 }
 
+enum tally_err pubkey_verify_assertion(struct bytes key, const struct tally_hash *challenge,
+                                       const struct webauthn_assertion *assertion,
+                                       const uint8_t signature[SIGN_SIGNATURE_BYTES],
+                                       struct tally_diag *diag)
+{
+    const char *fault = pubkey_is_passkey(key)
+                            ? webauthn_fault(assertion, pubkey_origin(key), challenge)
+                            : "the signature has an assertion, but the key is not a passkey";
+    uint8_t buffer[WEBAUTHN_SIGNED_SIZE_MAX];
+
+    if (fault != NULL) {
+        tally_diag_set(diag, "%s", fault);
+        return TALLY_E_SIGNATURE;
+    }
+    const struct pubkey plain = pubkey_plain(key);
+    const enum tally_err err =
+        pubkey_verify(pubkey_bytes(&plain), webauthn_signed(assertion, buffer), signature);
+    if (err == TALLY_E_SIGNATURE)
+        tally_diag_set(diag, "the passkey did not sign this assertion");
+    return err;
+}
+
 enum tally_err pubkey_signature_import(struct bytes key, struct bytes signature,
                                        uint8_t ret_signature[SIGN_SIGNATURE_BYTES])
 {
-    const bool ecdsa = pubkey_type(key) == PUBKEY_P256;
+    const bool ecdsa = is_ecdsa(pubkey_type(key));
 
     /* A DER signature has 64 bytes with a probability of about 2^-47. */
     if (signature.size != SIGN_SIGNATURE_BYTES)

@@ -1,8 +1,9 @@
 /* crypto/pubkey - Public keys of any type, with their encoding, id and signatures.
  *
  * An encoded key of 32 bytes is Ed25519. A longer one is a typed key, `u8 type || key`. Type 1
- * is a P-256 point. Types 2 and 3 are reserved for WebAuthn keys, which end with an origin.
- * Root keys and node keys are always Ed25519 and use crypto/sign.h directly.
+ * is a P-256 point. Types 2 and 3 are passkeys: a P-256 point or an Ed25519 key, followed by
+ * the web origin at which the passkey signs. Root keys and node keys are always Ed25519 and use
+ * crypto/sign.h directly.
  *
  * Functions take an encoded key as a borrowed `struct bytes`; `struct pubkey` stores a copy.
  * Thread-safe. */
@@ -18,16 +19,19 @@
 #include "base/bytes.h"
 #include "crypto/p256.h"
 #include "crypto/sign.h"
+#include "crypto/webauthn.h"
 
 enum pubkey_type {
     PUBKEY_UNKNOWN = -1, /* not the encoding of a key */
     PUBKEY_ED25519 = 0,
-    PUBKEY_P256 = 1, /* the first byte of its encoding */
+    PUBKEY_P256 = 1, /* from here on, the first byte of the encoding */
+    PUBKEY_PASSKEY_ES256 = 2,
+    PUBKEY_PASSKEY_ED25519 = 3,
 };
 
 enum {
     PUBKEY_P256_BYTES = 1 + P256_POINT_BYTES,
-    PUBKEY_SIZE_MAX = PUBKEY_P256_BYTES,
+    PUBKEY_SIZE_MAX = PUBKEY_P256_BYTES + LIMIT_PASSKEY_ORIGIN_SIZE,
 };
 
 /* A copy of an encoded key. A zeroed one holds no key. */
@@ -45,11 +49,20 @@ static inline struct bytes pubkey_bytes(const struct pubkey *key)
 struct pubkey pubkey_of(struct bytes key);
 struct pubkey pubkey_of_ed25519(const uint8_t key[SIGN_PUBLIC_BYTES]);
 struct pubkey pubkey_of_p256(const uint8_t point[P256_POINT_BYTES]);
+/* Encodes a passkey from an Ed25519 or P-256 key and a valid origin (both asserted). */
+struct pubkey pubkey_of_passkey(struct bytes plain, struct bytes origin);
+/* Returns the Ed25519 or P-256 key inside a passkey, and any other key unchanged. */
+struct pubkey pubkey_plain(struct bytes key);
 
-/* Returns the type that the size and the first bytes indicate. It does no curve arithmetic. */
+/* Returns the type that the size, the first bytes and the origin indicate. It does no curve
+ * arithmetic. */
 enum pubkey_type pubkey_type(struct bytes key);
-/* "ed25519" or "p256", as in options and JSON; "unknown" otherwise. */
+/* "ed25519", "p256", "passkey-es256" or "passkey-ed25519", as in options and JSON; "unknown"
+ * otherwise. */
 const char *pubkey_type_name(enum pubkey_type type);
+bool pubkey_is_passkey(struct bytes key);
+/* Returns the origin of a passkey, which borrows from `key`. It is empty for other keys. */
+struct bytes pubkey_origin(struct bytes key);
 
 /* Returns TALLY_E_INVALID if the type is unknown or a P-256 point is not on the curve. Any 32
  * bytes pass as Ed25519. Can return TALLY_E_NO_MEMORY. */
@@ -60,12 +73,20 @@ TALLY_NODISCARD enum tally_err pubkey_check(struct bytes key);
 void pubkey_id(struct bytes key, struct tally_hash *ret_key_id);
 
 /* Verifies a signature of `message`. Returns TALLY_E_SIGNATURE if the signature or the key is
- * invalid, and TALLY_E_NO_MEMORY if it could not decide. */
+ * invalid or the key is a passkey, and TALLY_E_NO_MEMORY if it could not decide. */
 TALLY_NODISCARD enum tally_err pubkey_verify(struct bytes key, struct bytes message,
                                              const uint8_t signature[SIGN_SIGNATURE_BYTES]);
 
+/* Verifies a passkey's assertion for `challenge`. Returns TALLY_E_SIGNATURE, with the reason in
+ * `diag`, if it is invalid or the key is not a passkey, and TALLY_E_NO_MEMORY if it could not
+ * decide. */
+TALLY_NODISCARD enum tally_err
+pubkey_verify_assertion(struct bytes key, const struct tally_hash *challenge,
+                        const struct webauthn_assertion *assertion,
+                        const uint8_t signature[SIGN_SIGNATURE_BYTES], struct tally_diag *diag);
+
 /* Converts a signature as other software returns it to the form that pubkey_verify() accepts.
- * The input is 64 raw bytes, or DER for P-256, with a high or a low s. The buffers may overlap.
+ * The input is 64 raw bytes, or DER for ECDSA, with a high or a low s. The buffers may overlap.
  * Returns TALLY_E_MALFORMED for any other input. */
 TALLY_NODISCARD enum tally_err pubkey_signature_import(
     struct bytes key, struct bytes signature, uint8_t ret_signature[SIGN_SIGNATURE_BYTES]);

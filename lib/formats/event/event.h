@@ -228,6 +228,7 @@ struct event {
         } principal_reinstated;
         struct {
             struct bytes public_key;      /* of any type: crypto/pubkey.h */
+            struct bytes credential_id;   /* empty unless the key is a passkey */
             struct tally_hash old_key_id; /* rotated */
         } key_enrolled;                   /* key.enrolled, key.rotated */
         struct {

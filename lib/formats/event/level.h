@@ -10,7 +10,7 @@
  *   level 2   root keys can sign events for the ledger (lib/governance/rules/people/roots.c)
  *   level 3   findings end approvals of the same model; votes are checked when they are given;
  *             status proofs; members have keys for TLS, and one log key
- *   level 4   eligibility as docs/reference/eligibility.md defines it; P-256 keys
+ *   level 4   eligibility as docs/reference/eligibility.md defines it; P-256 keys; passkeys
  *
  * Pure; thread-safe. */
 #ifndef EVENT_LEVEL_H

@@ -177,20 +177,23 @@ static enum tally_err bad_signature(struct tally_diag *diag, uint32_t number, co
 }
 
 /* Verify a signature unless it is the `last` one that was valid: the events of one batch have
- * the same signatures. The key id must be that of the key. */
+ * the same signatures. The key id must be that of the key. An assertion covers only one event,
+ * and is always verified. */
 static enum tally_err verify_once(struct tally_hash *last, const struct batch_signer *signer,
-                                  const uint8_t message[BATCH_MESSAGE_BYTES])
+                                  const uint8_t message[BATCH_MESSAGE_BYTES],
+                                  struct tally_diag *diag)
 {
     struct hash_state state;
     struct tally_hash hash;
 
+    if (signer->assertion != NULL) return batch_signer_verify(signer, message, diag);
     hash_begin(&state);
     hash_update(&state, signer->key_id.bytes, sizeof signer->key_id.bytes);
     hash_update(&state, message, BATCH_MESSAGE_BYTES);
     hash_update(&state, signer->signature, sizeof signer->signature);
     hash_finish(&state, &hash);
     if (hash_equal(&hash, last)) return TALLY_OK;
-    const enum tally_err err = batch_signer_verify(signer, message);
+    const enum tally_err err = batch_signer_verify(signer, message, diag);
     if (err == TALLY_OK) *last = hash;
     return err;
 }
@@ -204,6 +207,7 @@ static enum tally_err check_signer(struct checked *checked, uint32_t number,
     const struct bytes public_key = checked->extra.public_keys[number];
     const struct batch_signer whole = batch_signer_of(signer, public_key);
     uint8_t message[BATCH_MESSAGE_BYTES];
+    struct tally_diag reason = {"verification failed"};
     struct tally_hash key_id, root;
 
     pubkey_id(public_key, &key_id);
@@ -219,8 +223,8 @@ static enum tally_err check_signer(struct checked *checked, uint32_t number,
         return bad_signature(diag, number, "the batch's inclusion path is invalid");
     batch_message(&event->ledger_id, signer->meaning, signer->batch_size, &root, message);
     const enum tally_err err =
-        verify_once(&checked->judge->signatures[number], &whole, message);
-    if (err == TALLY_E_SIGNATURE) return bad_signature(diag, number, "verification failed");
+        verify_once(&checked->judge->signatures[number], &whole, message, &reason);
+    if (err == TALLY_E_SIGNATURE) return bad_signature(diag, number, reason.text);
     if (err != TALLY_OK) return err;
 
     struct tally_receipt_signer *to = &checked->signers[number];

@@ -74,7 +74,7 @@ static bool signature_valid(const struct signed_event *item, uint32_t number)
                           extra->batch_path, extra->batch_path_count, &root) != TALLY_OK)
         return false;
     batch_message(&item->event.ledger_id, MEANING_AUTHOR, signer->batch_size, &root, message);
-    return batch_signer_verify(&whole, message) == TALLY_OK;
+    return batch_signer_verify(&whole, message, NULL) == TALLY_OK;
 }
 
 /* Check that the threshold of `roots` signed the event for this ledger. The required signers of

@@ -11,7 +11,7 @@
 #include "formats/record/record.h"
 #include "ledger.pb-c.h"
 
-enum { HASH_TOGETHER = 64 };
+enum { HASH_TOGETHER = 64, MESSAGE_COUNT_OFFSET = 14 + TALLY_HASH_BYTES + 1 };
 
 void batch_message(const struct tally_hash *ledger_id, uint8_t meaning, uint64_t events_count,
                    const struct tally_hash *root, uint8_t ret_message[BATCH_MESSAGE_BYTES])
@@ -27,10 +27,23 @@ void batch_message(const struct tally_hash *ledger_id, uint8_t meaning, uint64_t
 }
 
 enum tally_err batch_signer_verify(const struct batch_signer *signer,
-                                   const uint8_t message[BATCH_MESSAGE_BYTES])
+                                   const uint8_t message[BATCH_MESSAGE_BYTES],
+                                   struct tally_diag *diag)
 {
-    return pubkey_verify(signer->public_key, bytes_of(message, BATCH_MESSAGE_BYTES),
-                         signer->signature);
+    struct bytes_reader count = bytes_reader(message + MESSAGE_COUNT_OFFSET, sizeof(uint64_t));
+    struct tally_hash challenge;
+
+    if (signer->assertion == NULL)
+        return pubkey_verify(signer->public_key, bytes_of(message, BATCH_MESSAGE_BYTES),
+                             signer->signature);
+    /* One prompt must not be able to authorise more than one event. */
+    if (bytes_get_u64(&count) != 1) {
+        tally_diag_set(diag, "a passkey can sign only a batch of one event");
+        return TALLY_E_SIGNATURE;
+    }
+    hash_sha256(message, BATCH_MESSAGE_BYTES, &challenge);
+    return pubkey_verify_assertion(signer->public_key, &challenge, signer->assertion,
+                                   signer->signature, diag);
 }
 
 struct record_signer batch_signer_record(const struct batch_signer *signer, uint64_t batch_size,
@@ -39,7 +52,8 @@ struct record_signer batch_signer_record(const struct batch_signer *signer, uint
     struct record_signer stored = {.key_id = signer->key_id,
                                    .meaning = signer->meaning,
                                    .batch_size = batch_size,
-                                   .batch_index = batch_index};
+                                   .batch_index = batch_index,
+                                   .assertion = signer->assertion};
 
     memcpy(stored.signature, signer->signature, sizeof stored.signature);
     return stored;
@@ -47,8 +61,10 @@ struct record_signer batch_signer_record(const struct batch_signer *signer, uint
 
 struct batch_signer batch_signer_of(const struct record_signer *signer, struct bytes public_key)
 {
-    struct batch_signer whole = {
-        .public_key = public_key, .key_id = signer->key_id, .meaning = signer->meaning};
+    struct batch_signer whole = {.public_key = public_key,
+                                 .key_id = signer->key_id,
+                                 .meaning = signer->meaning,
+                                 .assertion = signer->assertion};
 
     memcpy(whole.signature, signer->signature, sizeof whole.signature);
     return whole;
@@ -71,6 +87,29 @@ enum batch_fault batch_fault(enum tally_err err)
     return BATCH_FAULT_MALFORMED;
 }
 
+static enum tally_err take_assertion(const Tally__BatchSigner *from, size_t number,
+                                     struct arena *arena, struct batch_signer *to,
+                                     struct tally_diag *diag)
+{
+    const enum tally_err err =
+        record_assertion_of(canon_bytes(from->authenticator_data),
+                            canon_bytes(from->client_data), arena, &to->assertion);
+
+    if (err == TALLY_E_NO_MEMORY) return err;
+    if (err == TALLY_OK && (to->assertion != NULL) == pubkey_is_passkey(to->public_key))
+        return TALLY_OK;
+    if (pubkey_is_passkey(to->public_key))
+        tally_diag_set(diag,
+                       "signer %zu is a passkey and needs %d to %d bytes of authenticator data "
+                       "and 1 to %d bytes of client data",
+                       number, (int)WEBAUTHN_AUTHENTICATOR_DATA_MIN,
+                       (int)LIMIT_AUTHENTICATOR_DATA_SIZE, (int)LIMIT_CLIENT_DATA_SIZE);
+    else
+        tally_diag_set(diag, "signer %zu has a WebAuthn assertion, but is not a passkey",
+                       number);
+    return TALLY_E_MALFORMED;
+}
+
 static enum tally_err take_signers(const Tally__Batch *from, struct arena *arena,
                                    struct batch_signer **ret_signers, struct tally_diag *diag)
 {
@@ -85,11 +124,14 @@ static enum tally_err take_signers(const Tally__Batch *from, struct arena *arena
             signer->meaning == TALLY__MEANING__MEANING_UNSPECIFIED) {
             tally_diag_set(
                 diag,
-                "signer %zu needs an Ed25519 or P-256 key, a meaning and a 64-byte signature",
+                "signer %zu needs an Ed25519 key, a P-256 key or a passkey, a meaning and a "
+                "64-byte signature",
                 i);
             return TALLY_E_MALFORMED;
         }
         signers[i].public_key = canon_bytes(signer->public_key);
+        const enum tally_err err = take_assertion(signer, i, arena, &signers[i], diag);
+        if (err != TALLY_OK) return err;
         memcpy(signers[i].signature, signer->signature.data, SIGN_SIGNATURE_BYTES);
         signers[i].meaning = (uint8_t)signer->meaning;
         pubkey_id(signers[i].public_key, &signers[i].key_id);
@@ -220,15 +262,18 @@ enum tally_err batch_verify(const struct batch *batch, const struct tally_hash *
     for (uint32_t i = 0; i < batch->signers_count; i++) {
         const struct batch_signer *signer = &batch->signers[i];
         uint8_t message[BATCH_MESSAGE_BYTES];
+        struct tally_diag reason;
 
+        reason.text[0] = '\0';
         batch_message(ledger_id, signer->meaning, batch->events_count, &root, message);
-        const enum tally_err err = batch_signer_verify(signer, message);
+        const enum tally_err err = batch_signer_verify(signer, message, &reason);
         if (err == TALLY_E_NO_MEMORY) return err;
         if (err != TALLY_OK) {
             char key_id[65];
 
             bytes_hex(signer->key_id.bytes, 32, key_id);
-            tally_diag_set(diag, "the signature by key %s does not verify", key_id);
+            tally_diag_set(diag, "the signature by key %s does not verify%s%s", key_id,
+                           reason.text[0] == '\0' ? "" : ": ", reason.text);
             return TALLY_E_SIGNATURE;
         }
     }
@@ -338,6 +383,13 @@ struct bytes batch_encode(const struct bytes *events, uint32_t events_count,
             canon_data(signers[i].public_key.data, signers[i].public_key.size);
         encoded[i].meaning = (Tally__Meaning)signers[i].meaning;
         encoded[i].signature = canon_data(signers[i].signature, SIGN_SIGNATURE_BYTES);
+        if (signers[i].assertion != NULL) {
+            const struct webauthn_assertion *from = signers[i].assertion;
+
+            encoded[i].authenticator_data =
+                canon_data(from->authenticator_data.data, from->authenticator_data.size);
+            encoded[i].client_data = canon_data(from->client_data.data, from->client_data.size);
+        }
         ASSERT(pointers[position] == NULL); /* each key signs once */
         pointers[position] = &encoded[i];
     }

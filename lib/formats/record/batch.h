@@ -23,6 +23,7 @@ struct batch_signer {
     struct tally_hash key_id;
     uint8_t meaning;
     uint8_t signature[SIGN_SIGNATURE_BYTES];
+    const struct webauthn_assertion *assertion; /* borrowed; NULL unless the key is a passkey */
 };
 
 struct batch {
@@ -41,9 +42,12 @@ void batch_message(const struct tally_hash *ledger_id, uint8_t meaning, uint64_t
                    const struct tally_hash *root, uint8_t ret_message[BATCH_MESSAGE_BYTES]);
 
 /* Verify a signature of a batch_message(). Nodes, audits, receipts and .pending files
- * all use this function. Errors: TALLY_E_SIGNATURE, TALLY_E_NO_MEMORY (undecided). */
+ * all use this function. A passkey's signature is valid only for a batch of one event, with an
+ * assertion whose challenge is the SHA-256 of the message. Errors: TALLY_E_SIGNATURE (for a
+ * passkey, `diag` gives the reason), TALLY_E_NO_MEMORY (undecided). */
 TALLY_NODISCARD enum tally_err batch_signer_verify(const struct batch_signer *signer,
-                                                   const uint8_t message[BATCH_MESSAGE_BYTES]);
+                                                   const uint8_t message[BATCH_MESSAGE_BYTES],
+                                                   struct tally_diag *diag);
 /* Convert a signer to the form in which a record stores it, and back. A record lacks the public
  * key, which the result of batch_signer_of() borrows. */
 struct record_signer batch_signer_record(const struct batch_signer *signer, uint64_t batch_size,

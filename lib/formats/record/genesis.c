@@ -272,8 +272,8 @@ static enum tally_err check_signers(const Tally__GenesisFile *file, struct genes
         bool root = false;
 
         if (from->public_key.len != SIGN_PUBLIC_BYTES ||
-            from->signature.len != SIGN_SIGNATURE_BYTES ||
-            from->meaning != TALLY__MEANING__MEANING_AUTHOR) {
+            from->signature.len != SIGN_SIGNATURE_BYTES || from->authenticator_data.len > 0 ||
+            from->client_data.len > 0 || from->meaning != TALLY__MEANING__MEANING_AUTHOR) {
             tally_diag_set(diag, "signer %u is malformed", (unsigned)i);
             return TALLY_E_MALFORMED;
         }
@@ -295,7 +295,7 @@ static enum tally_err check_signers(const Tally__GenesisFile *file, struct genes
             tally_diag_set(diag, "the genesis file is signed by a key that is not a root key");
             return TALLY_E_SIGNERS;
         }
-        if (batch_signer_verify(to, message) != TALLY_OK) {
+        if (batch_signer_verify(to, message, NULL) != TALLY_OK) {
             tally_diag_set(diag, "the signature of root key %u does not verify", (unsigned)i);
             return TALLY_E_SIGNATURE;
         }

@@ -28,6 +28,50 @@ const char *record_kind_name(enum record_kind kind)
     return "?";
 }
 
+/* ---- assertions ---- */
+
+enum tally_err record_assertion_of(struct bytes authenticator_data, struct bytes client_data,
+                                   struct arena *arena,
+                                   const struct webauthn_assertion **ret_assertion)
+{
+    const struct webauthn_assertion given = {authenticator_data, client_data};
+
+    *ret_assertion = NULL;
+    if (authenticator_data.size == 0 && client_data.size == 0) return TALLY_OK;
+    if (!webauthn_sizes_valid(&given)) return TALLY_E_MALFORMED;
+    struct webauthn_assertion *copy = arena_alloc(arena, sizeof *copy);
+    if (copy == NULL) return TALLY_E_NO_MEMORY;
+    *copy = given;
+    *ret_assertion = copy;
+    return TALLY_OK;
+}
+
+/* The encoded size of a field of fewer than 16,384 bytes, with its tag and length. */
+static size_t field_size(struct bytes value)
+{
+    return (value.size < 0x80 ? 2 : 3) + value.size;
+}
+
+/* The bytes that assertions add to a record. Each also makes its Signer longer than 127 bytes,
+ * and so adds a byte to that length. */
+static size_t assertions_size(const struct record *record)
+{
+    size_t size = 0;
+
+    for (uint32_t i = 0; i < record->event.signers_count; i++) {
+        const struct webauthn_assertion *one = record->event.signers[i].assertion;
+
+        if (one != NULL)
+            size += field_size(one->authenticator_data) + field_size(one->client_data) + 1;
+    }
+    return size;
+}
+
+bool record_fits_denied(const struct record *record, size_t size)
+{
+    return size <= LIMIT_DENIED_LEAF_SIZE + assertions_size(record);
+}
+
 /* ---- the record of an event ----
  * Every member encodes every event of the ledger here, so speed matters. The record is written
  * backwards, which makes a message's length known once its fields are written. protobuf-c would
@@ -96,8 +140,14 @@ static void put_decision(struct backward *to, const struct record_decision *deci
 
 static void put_signer(struct backward *to, const struct record_signer *signer)
 {
+    const struct webauthn_assertion *assertion = signer->assertion;
     const uint8_t *end = to->at;
 
+    if (assertion != NULL) {
+        put_bytes(to, 7, assertion->client_data.data, assertion->client_data.size);
+        put_bytes(to, 6, assertion->authenticator_data.data,
+                  assertion->authenticator_data.size);
+    }
     put_number(to, 5, signer->batch_index);
     put_number(to, 4, signer->batch_size);
     put_bytes(to, 3, signer->signature, sizeof signer->signature);
@@ -110,7 +160,7 @@ static struct bytes encode_event(const struct record *record, struct arena *aren
 {
     enum { SIGNER_MAX = 144, RULE_MAX = 3, REST_MAX = 160 };
     const struct record_decision *decision = &record->event.decision;
-    const size_t capacity = record->event.event.size +
+    const size_t capacity = record->event.event.size + assertions_size(record) +
                             (size_t)record->event.signers_count * SIGNER_MAX +
                             (size_t)decision->failed_rules_count * RULE_MAX + REST_MAX;
     struct backward to = {.begin = arena_alloc(arena, capacity)};
@@ -137,7 +187,7 @@ static struct bytes encode_event_record(const struct record *record, struct aren
     struct record cut;
 
     if (bytes.data == NULL || record->event.decision.allowed || record->event.cut ||
-        bytes.size <= LIMIT_DENIED_LEAF_SIZE) {
+        record_fits_denied(record, bytes.size)) {
         return bytes;
     }
     cut = *record;
@@ -258,6 +308,12 @@ static enum tally_err decode_event(const Tally__SequencedEvent *from, struct are
             signer->batch_index >= signer->batch_size) {
             return malformed(diag, "signer is malformed");
         }
+        const enum tally_err err =
+            record_assertion_of(canon_bytes(signer->authenticator_data),
+                                canon_bytes(signer->client_data), arena, &view->assertion);
+        if (err == TALLY_E_MALFORMED)
+            return malformed(diag, "passkey assertion has an invalid size");
+        if (err != TALLY_OK) return err;
         memcpy(view->key_id.bytes, signer->key_id.data, 32);
         memcpy(view->signature, signer->signature.data, SIGN_SIGNATURE_BYTES);
         view->meaning = (uint8_t)signer->meaning;

@@ -15,6 +15,7 @@
 #include "base/bytes.h"
 #include "base/limits.h"
 #include "crypto/sign.h"
+#include "crypto/webauthn.h"
 #include "formats/event/event.h"
 
 enum record_kind {
@@ -31,6 +32,7 @@ struct record_signer {
     uint8_t meaning;
     uint8_t signature[SIGN_SIGNATURE_BYTES];
     uint64_t batch_size, batch_index;
+    const struct webauthn_assertion *assertion; /* NULL unless the key is a passkey */
 };
 
 struct record_decision {
@@ -74,8 +76,8 @@ struct record {
 };
 
 /* Encode into the arena. A denied event's record is truncated if it exceeds
- * LIMIT_DENIED_LEAF_SIZE. Anything that a committed block can hold fits LIMIT_RECORD_SIZE.
- * `data` is NULL if out of memory. */
+ * LIMIT_DENIED_LEAF_SIZE without its assertions. Anything that a committed block can hold fits
+ * LIMIT_RECORD_SIZE. `data` is NULL if out of memory. */
 struct bytes record_encode(const struct record *record, struct arena *arena);
 /* Decode and check the form; the event inside is not decoded (record_event does).
  * Errors: TALLY_E_MALFORMED, TALLY_E_TOO_LARGE, TALLY_E_NO_MEMORY. */
@@ -86,6 +88,14 @@ TALLY_NODISCARD enum tally_err record_decode(struct bytes bytes, struct arena *a
  * event. Errors: as event_decode(), and TALLY_E_INVALID for another kind of record. */
 TALLY_NODISCARD enum tally_err record_event(const struct record *record, struct arena *arena,
                                             struct event *ret_event, struct tally_diag *diag);
+/* Returns whether the record of an event, which has `size` bytes, would fit
+ * LIMIT_DENIED_LEAF_SIZE if its signers had no assertions. */
+bool record_fits_denied(const struct record *record, size_t size);
+/* Take a signer's assertion from its two fields, which it borrows. *ret_assertion is NULL if
+ * both are empty. Errors: TALLY_E_MALFORMED (a size is invalid), TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err
+record_assertion_of(struct bytes authenticator_data, struct bytes client_data,
+                    struct arena *arena, const struct webauthn_assertion **ret_assertion);
 const char *record_kind_name(enum record_kind kind); /* "event"; "?" if unknown */
 
 #endif

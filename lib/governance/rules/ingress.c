@@ -141,7 +141,7 @@ static enum tally_err types_known(const struct entries *entries, const struct ba
     tally_diag_set(entries->diag,
                    "%s requires feature level %u, but the ledger is at level %u; see "
                    "'tally cluster upgrade'",
-                   by_key ? "a P-256 key" : "the event", (unsigned)begins,
+                   by_key ? "a P-256 key or a passkey" : "the event", (unsigned)begins,
                    (unsigned)governance.level);
     return TALLY_E_MALFORMED;
 }

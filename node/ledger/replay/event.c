@@ -252,7 +252,7 @@ static enum tally_err check_cut(const struct replay_item *item, const struct fac
                       !(facts->facts.subject.has_head &&
                         hash_equal(&facts->facts.subject.head, &event->expected_head));
 
-    if (item->leaf.size > LIMIT_DENIED_LEAF_SIZE) {
+    if (!record_fits_denied(&item->record, item->leaf.size)) {
         tally_diag_set(diag, "the record of a denied event should have at most %d bytes",
                        (int)LIMIT_DENIED_LEAF_SIZE);
     } else if (failed(recorded, RULE_KEY_REVOKED) != facts->facts.signer_revoked) {

@@ -58,7 +58,7 @@ TALLY_NODISCARD enum tally_err replay_decode_known(struct bytes leaf,
 /* A signature of a batch, which the receiver must verify. */
 struct replay_signature {
     uint64_t index;             /* of the batch's first record */
-    struct batch_signer signer; /* its key is borrowed until the callback returns */
+    struct batch_signer signer; /* its key and assertion are borrowed during the callback */
     uint8_t message[BATCH_MESSAGE_BYTES];
 };
 /* A decision and its inputs, for explaining it. It borrows from the replay until the callback

@@ -12,7 +12,8 @@
 static const char magic[] = "tally-pending v1\n";
 enum {
     MAGIC_SIZE = sizeof magic - 1,
-    FILE_SIZE_MAX = MAGIC_SIZE + LIMIT_EVENT_SIZE + LIMIT_EVENT_SIGNERS * 128 + 64,
+    SIGNER_SIZE_MAX = PUBKEY_SIZE_MAX + SIGN_SIGNATURE_BYTES + LIMIT_ASSERTION_SIZE + 16,
+    FILE_SIZE_MAX = MAGIC_SIZE + LIMIT_EVENT_SIZE + LIMIT_EVENT_SIGNERS * SIGNER_SIZE_MAX + 64,
 };
 
 bool pending_is(struct bytes file)
@@ -50,7 +51,7 @@ static enum tally_err take_signer(struct pending *pending, const struct batch_si
         return TALLY_E_SIGNERS;
     }
     batch_message(&pending->event.ledger_id, signer->meaning, 1, &pending->event.hash, message);
-    const enum tally_err err = batch_signer_verify(signer, message);
+    const enum tally_err err = batch_signer_verify(signer, message, NULL);
     if (err == TALLY_E_SIGNATURE)
         tally_diag_set(diag, "a signature in the file does not verify");
     if (err != TALLY_OK) return err;

@@ -14,6 +14,7 @@
 #include "crypto/pubkey.h"
 #include "crypto/secret.h"
 #include "formats/record/batch.h"
+#include "formats/record/record.h"
 #include "gateway/write_schemas.h"
 
 enum { NUMBER_SIZE = 24, SIGNATURE_SIZE_MAX = 80 };
@@ -222,8 +223,8 @@ static enum tally_err take_key(const json_t *object, struct pubkey *ret_key,
         (uint8_t)hex_in(object, "public_key", ret_key->data, sizeof ret_key->data).size;
     return pubkey_type(pubkey_bytes(ret_key)) != PUBKEY_UNKNOWN
                ? TALLY_OK
-               : refuse("'public_key' must be lower-case hex: 32 bytes of Ed25519, or 01 and "
-                        "an uncompressed P-256 point",
+               : refuse("'public_key' must be lower-case hex: 32 bytes of Ed25519, 01 and "
+                        "an uncompressed P-256 point, or a passkey with its origin",
                         diag);
 }
 
@@ -325,6 +326,38 @@ void write_request_fingerprint(const struct write_request *request,
 
 /* ---- batches ------------------------------------------------------------------------- */
 
+/* The schema has checked that the text is base64. NULL gives no bytes. The result has no data
+ * if memory runs out. */
+static struct bytes from_base64(const char *text, struct arena *arena)
+{
+    if (text == NULL) return bytes_of("", 0);
+    const size_t length = strlen(text), size = base64_decoded_size(text, length);
+    uint8_t *data = arena_alloc(arena, size + 1);
+
+    if (data == NULL) return (struct bytes){0};
+    (void)base64_decode(text, length, data);
+    return bytes_of(data, size);
+}
+
+static enum tally_err take_assertion(const json_t *object, struct arena *arena,
+                                     struct batch_signer *signer, struct tally_diag *diag)
+{
+    const struct bytes first = from_base64(text_in(object, "authenticator_data"), arena),
+                       second = from_base64(text_in(object, "client_data"), arena);
+
+    if (first.data == NULL || second.data == NULL) return TALLY_E_NO_MEMORY;
+    const enum tally_err err = record_assertion_of(first, second, arena, &signer->assertion);
+    if (err == TALLY_E_NO_MEMORY) return err;
+    if (err == TALLY_OK && (signer->assertion != NULL) == pubkey_is_passkey(signer->public_key))
+        return TALLY_OK;
+    return refuse(
+        pubkey_is_passkey(signer->public_key)
+            ? "a passkey's signature needs 'authenticator_data' of 37 to 128 bytes and "
+              "'client_data' of 1 to 512 bytes"
+            : "only a passkey's signature has 'authenticator_data' and 'client_data'",
+        diag);
+}
+
 /* The meaning of a signature is the one that the event requires of its key. */
 static enum tally_err take_signature(const json_t *object, const struct event *event,
                                      struct arena *arena, struct batch_signer *signer,
@@ -332,16 +365,17 @@ static enum tally_err take_signature(const json_t *object, const struct event *e
 {
     uint8_t signature[SIGNATURE_SIZE_MAX];
     struct pubkey key;
-    const enum tally_err err = take_key(object, &key, diag);
+    enum tally_err err = take_key(object, &key, diag);
 
     if (err != TALLY_OK) return err;
     if (pubkey_signature_import(pubkey_bytes(&key),
                                 hex_in(object, "signature", signature, sizeof signature),
                                 signer->signature) != TALLY_OK)
-        return refuse("'signature' must be lower-case hex: 64 bytes, or DER for a P-256 key",
-                      diag);
+        return refuse("'signature' must be lower-case hex: 64 bytes, or DER for ECDSA", diag);
     signer->public_key = arena_copy(arena, pubkey_bytes(&key));
     if (signer->public_key.data == NULL) return TALLY_E_NO_MEMORY;
+    err = take_assertion(object, arena, signer, diag);
+    if (err != TALLY_OK) return err;
     pubkey_id(pubkey_bytes(&key), &signer->key_id);
     for (uint32_t i = 0; i < event->signers_count; i++) {
         signer->meaning = event->signers[i].meaning;
@@ -364,13 +398,8 @@ enum tally_err write_request_batch(json_t *body, struct arena *arena, struct byt
     struct event first;
 
     for (uint32_t i = 0; i < count; i++) {
-        const char *text = json_string_value(json_array_get(texts, i));
-        const size_t length = strlen(text), size = base64_decoded_size(text, length);
-        uint8_t *data = arena_alloc(arena, size);
-
-        if (data == NULL) return TALLY_E_NO_MEMORY;
-        (void)base64_decode(text, length, data);
-        events[i] = bytes_of(data, size);
+        events[i] = from_base64(json_string_value(json_array_get(texts, i)), arena);
+        if (events[i].data == NULL) return TALLY_E_NO_MEMORY;
     }
     enum tally_err err = event_decode(events[0], arena, &first, diag);
     for (uint32_t i = 0; err == TALLY_OK && i < signers_count; i++) {

@@ -145,7 +145,8 @@ static const struct api_schema artifact_schema = {
      .optional = true, .schema = &artifact_schema}
 #define PUBLIC_KEY                                                                             \
     {"public_key", API_TEXT,                                                                   \
-     .text = "The key in hex: 32 bytes of Ed25519, or 01 and a P-256 point."}
+     .text = "The key in hex: 32 bytes of Ed25519, 01 and a P-256 point, or a passkey as it "  \
+             "was enrolled."}
 
 static const struct api_field command_fields[] = {
     EVENT_ID(.optional = false),
@@ -181,7 +182,12 @@ const struct api_schema draft_request_schema = {
 
 static const struct api_field signature_fields[] = {
     PUBLIC_KEY,
-    {"signature", API_TEXT, .text = "The signature in hex: 64 bytes, or DER for P-256."},
+    {"signature", API_TEXT, .text = "The signature in hex: 64 bytes, or DER for ECDSA."},
+    {"authenticator_data", API_BASE64, .optional = true,
+     .text = "For a passkey: the authenticator data of its assertion."},
+    {"client_data", API_BASE64, .optional = true,
+     .text = "For a passkey: the client data JSON of its assertion, whose challenge is the "
+             "SHA-256 of the message to sign."},
 };
 static const struct api_schema signature_schema = {
     "BatchSignature", "One signature of a batch.", API_FIELDS(signature_fields)};

@@ -96,6 +96,16 @@ void audit_window_decode(struct audit_window *window, struct pool *pool)
 
 /* ---- verify -------------------------------------------------------------------------- */
 
+static enum tally_err copy_assertion(struct arena *arena, struct batch_signer *signer)
+{
+    if (signer->assertion == NULL) return TALLY_OK;
+    const struct bytes first = arena_copy(arena, signer->assertion->authenticator_data),
+                       second = arena_copy(arena, signer->assertion->client_data);
+
+    if (first.data == NULL || second.data == NULL) return TALLY_E_NO_MEMORY;
+    return record_assertion_of(first, second, arena, &signer->assertion);
+}
+
 enum tally_err audit_window_add(struct audit_window *window,
                                 const struct replay_signature *signature)
 {
@@ -121,8 +131,9 @@ enum tally_err audit_window_add(struct audit_window *window,
             ? added[-1].signer.public_key
             : arena_copy(window->keys, key);
     if (added->signer.public_key.data == NULL) return TALLY_E_NO_MEMORY;
-    window->signatures_count++;
-    return TALLY_OK;
+    const enum tally_err err = copy_assertion(window->keys, &added->signer);
+    if (err == TALLY_OK) window->signatures_count++;
+    return err;
 }
 
 static void check(void *argument)
@@ -132,7 +143,7 @@ static void check(void *argument)
     for (self->failed = 0; self->failed < self->count; self->failed++) {
         const struct replay_signature *one = &self->signatures[self->failed];
 
-        self->err = batch_signer_verify(&one->signer, one->message);
+        self->err = batch_signer_verify(&one->signer, one->message, NULL);
         if (self->err != TALLY_OK) return;
     }
 }

@@ -57,7 +57,8 @@ static enum tally_err check_bytes(const struct event_field *row, struct bytes va
         if (pubkey_type(value) != PUBKEY_UNKNOWN) return TALLY_OK;
         return wrong(
             key_path,
-            "must be a 32-byte Ed25519 key, or the byte 01 and an uncompressed P-256 point");
+            "must be a 32-byte Ed25519 key, the byte 01 and an uncompressed P-256 point, "
+            "or a passkey with a valid origin");
     default:
         ASSERT(row->form == FORM_BYTES);
         if (value.size >= row->min && value.size <= row->max) return TALLY_OK;

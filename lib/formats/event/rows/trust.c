@@ -90,19 +90,38 @@ EVENT_TYPE(principal_named, "principal.named",
            .subject = SUBJECT_PRINCIPAL, .roles = ADMIN, .policy = 73,
            .level = LEVEL_ELIGIBILITY, .by_role = true, .check = check_named);
 
+#define FIELD_CREDENTIAL_ID                                                                    \
+    FIELD_BYTES("credential_id", 1, LIMIT_CREDENTIAL_ID_SIZE,                                  \
+                "the WebAuthn credential id, if the key is a passkey", MAYBE,                  \
+                INTO(key_enrolled.credential_id))
+
+/* A browser needs the credential id to ask for a signature by this very key. */
+static const char *check_credential(ProtobufCBinaryData key, ProtobufCBinaryData credential_id)
+{
+    if (pubkey_is_passkey(canon_bytes(key)) == (credential_id.len > 0)) return NULL;
+    return "credential_id must be given for a passkey, and for no other key";
+}
+
 static const struct event_field key_enrolled[] = {
     FIELD_KEY("public_key", "the public key to enrol", .any_key = true,
               INTO(key_enrolled.public_key)),
+    FIELD_CREDENTIAL_ID,
 };
+static const char *check_enrolled(const Tally__Event *event)
+{
+    return check_credential(event->key_enrolled->public_key,
+                            event->key_enrolled->credential_id);
+}
 EVENT_TYPE(key_enrolled, "key.enrolled", "a signing key was enrolled for a principal",
            .subject = SUBJECT_PRINCIPAL, .roles = ADMIN, .need = NEED_NOTHING,
-           .head = HEAD_MOVES, .policy = 10);
+           .head = HEAD_MOVES, .policy = 10, .check = check_enrolled);
 
 static const struct event_field key_rotated[] = {
     FIELD_HASH("old_key_id", "the id of the key that is replaced",
                INTO(key_enrolled.old_key_id)),
     FIELD_KEY("public_key", "the new public key", .any_key = true,
               INTO(key_enrolled.public_key)),
+    FIELD_CREDENTIAL_ID,
 };
 static const char *check_rotated(const Tally__Event *event)
 {
@@ -110,7 +129,8 @@ static const char *check_rotated(const Tally__Event *event)
     struct tally_hash key_id;
 
     pubkey_id(canon_bytes(rotated->public_key), &key_id);
-    if (memcmp(key_id.bytes, rotated->old_key_id.data, sizeof key_id.bytes) != 0) return NULL;
+    if (memcmp(key_id.bytes, rotated->old_key_id.data, sizeof key_id.bytes) != 0)
+        return check_credential(rotated->public_key, rotated->credential_id);
     return "key_rotated.public_key must differ from the old key";
 }
 EVENT_TYPE(key_rotated, "key.rotated", "a principal's key was replaced with a new one",

@@ -1,0 +1,166 @@
+#include "crypto/webauthn.h"
+
+#include <string.h>
+
+#include "base/assert.h"
+#include "base/text/base64.h"
+#include "crypto/hash.h"
+
+enum { FLAGS_OFFSET = TALLY_HASH_BYTES, LABEL_SIZE_MAX = 63, PORT_MAX = 65535 };
+
+/* Removes `prefix` from the start of *rest, if it is there. */
+static bool skip(struct bytes *rest, struct bytes prefix)
+{
+    if (rest->size < prefix.size || memcmp(rest->data, prefix.data, prefix.size) != 0)
+        return false;
+    *rest = bytes_of(rest->data + prefix.size, rest->size - prefix.size);
+    return true;
+}
+
+static bool skip_text(struct bytes *rest, const char *prefix)
+{
+    return skip(rest, bytes_of(prefix, strlen(prefix)));
+}
+
+/* ---- origins ---- */
+
+static bool is_letter(uint8_t byte)
+{
+    return byte >= 'a' && byte <= 'z';
+}
+
+static bool is_digit(uint8_t byte)
+{
+    return byte >= '0' && byte <= '9';
+}
+
+/* Browsers take a host that ends in a number for an IP address, and WebAuthn refuses those. */
+static bool host_valid(struct bytes host)
+{
+    size_t label = 0; /* where the current label starts */
+
+    for (size_t i = 0; i <= host.size; i++) {
+        if (i < host.size && host.data[i] != '.') {
+            const uint8_t byte = host.data[i];
+
+            if (!is_letter(byte) && !is_digit(byte) && byte != '-') return false;
+            continue;
+        }
+        if (i == label || i - label > LABEL_SIZE_MAX) return false;
+        if (host.data[label] == '-' || host.data[i - 1] == '-') return false;
+        if (i < host.size) label = i + 1;
+    }
+    return is_letter(host.data[label]);
+}
+
+static bool port_valid(struct bytes digits, uint32_t default_port)
+{
+    uint32_t port = 0;
+
+    if (digits.size == 0 || digits.data[0] == '0') return false;
+    for (size_t i = 0; i < digits.size; i++) {
+        if (!is_digit(digits.data[i])) return false;
+        port = port * 10 + (uint32_t)(digits.data[i] - '0');
+        if (port > PORT_MAX) return false;
+    }
+    return port != default_port;
+}
+
+static struct bytes before_colon(struct bytes text)
+{
+    size_t size = 0;
+
+    while (size < text.size && text.data[size] != ':') size++;
+    return bytes_of(text.data, size);
+}
+
+bool webauthn_origin_valid(struct bytes origin)
+{
+    if (origin.size > LIMIT_PASSKEY_ORIGIN_SIZE) return false;
+    if (skip_text(&origin, "http://localhost:")) return port_valid(origin, 80);
+    if (!skip_text(&origin, "https://")) return false;
+    const struct bytes host = before_colon(origin);
+    if (!host_valid(host) || !skip(&origin, host)) return false;
+    return !skip_text(&origin, ":") || port_valid(origin, 443);
+}
+
+struct bytes webauthn_rp_id(struct bytes origin)
+{
+    const bool known = skip_text(&origin, "https://") || skip_text(&origin, "http://");
+
+    ASSERT(known);
+    return before_colon(origin);
+}
+
+/* ---- assertions ---- */
+
+bool webauthn_sizes_valid(const struct webauthn_assertion *assertion)
+{
+    return assertion->authenticator_data.size >= WEBAUTHN_AUTHENTICATOR_DATA_MIN &&
+           assertion->authenticator_data.size <= LIMIT_AUTHENTICATOR_DATA_SIZE &&
+           assertion->client_data.size > 0 &&
+           assertion->client_data.size <= LIMIT_CLIENT_DATA_SIZE;
+}
+
+bool webauthn_has_flag(const struct webauthn_assertion *assertion, uint8_t flag)
+{
+    ASSERT(webauthn_sizes_valid(assertion));
+    return (assertion->authenticator_data.data[FLAGS_OFFSET] & flag) != 0;
+}
+
+/* Browsers write the first members in a fixed order and form, so that a verifier needs no JSON
+ * parser. A valid origin has no character that JSON escapes. */
+static const char *client_data_fault(struct bytes rest, struct bytes origin,
+                                     const struct tally_hash *challenge)
+{
+    char text[BASE64_TEXT_SIZE(TALLY_HASH_BYTES)];
+
+    base64_encode(challenge->bytes, TALLY_HASH_BYTES, text);
+    text[sizeof text - 1] = '"'; /* replaces the padding */
+    for (size_t i = 0; i < sizeof text; i++) {
+        if (text[i] == '+') text[i] = '-';
+        if (text[i] == '/') text[i] = '_';
+    }
+    if (!skip_text(&rest, "{\"type\":\"webauthn.get\",\"challenge\":\""))
+        return "the client data is not that of a WebAuthn assertion";
+    if (!skip(&rest, bytes_of(text, sizeof text)))
+        return "the assertion answers a different challenge";
+    if (!skip_text(&rest, ",\"origin\":\"") || !skip(&rest, origin) || !skip_text(&rest, "\""))
+        return "the assertion was not made at the origin for which the passkey is enrolled";
+    if (!skip_text(&rest, "}") && !skip_text(&rest, ",\"crossOrigin\":false"))
+        return "the client data does not rule out a frame inside a page of another origin";
+    return NULL;
+}
+
+const char *webauthn_fault(const struct webauthn_assertion *assertion, struct bytes origin,
+                           const struct tally_hash *challenge)
+{
+    const struct bytes rp_id = webauthn_rp_id(origin);
+    struct tally_hash rp_id_hash;
+
+    if (!webauthn_sizes_valid(assertion))
+        return "the authenticator data or the client data has an invalid size";
+    const char *fault = client_data_fault(assertion->client_data, origin, challenge);
+    if (fault != NULL) return fault;
+    hash_sha256(rp_id.data, rp_id.size, &rp_id_hash);
+    if (memcmp(assertion->authenticator_data.data, rp_id_hash.bytes, TALLY_HASH_BYTES) != 0)
+        return "the authenticator data is for a different host";
+    if (!webauthn_has_flag(assertion, WEBAUTHN_USER_PRESENT))
+        return "the authenticator did not test that the user was present";
+    if (!webauthn_has_flag(assertion, WEBAUTHN_USER_VERIFIED))
+        return "the authenticator did not verify the user with a PIN or a biometric";
+    return NULL;
+}
+
+struct bytes webauthn_signed(const struct webauthn_assertion *assertion,
+                             uint8_t buffer[WEBAUTHN_SIGNED_SIZE_MAX])
+{
+    const struct bytes first = assertion->authenticator_data;
+    struct tally_hash hash;
+
+    ASSERT(webauthn_sizes_valid(assertion));
+    hash_sha256(assertion->client_data.data, assertion->client_data.size, &hash);
+    memcpy(buffer, first.data, first.size);
+    memcpy(buffer + first.size, hash.bytes, TALLY_HASH_BYTES);
+    return bytes_of(buffer, first.size + TALLY_HASH_BYTES);
+}

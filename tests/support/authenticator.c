@@ -1,0 +1,87 @@
+#include "support/authenticator.h"
+
+#include <sodium.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "crypto/hash.h"
+
+struct authenticator authenticator_new(enum pubkey_type type, uint64_t seed, const char *origin)
+{
+    struct authenticator key = {.flags = WEBAUTHN_USER_PRESENT | WEBAUTHN_USER_VERIFIED,
+                                .origin = origin,
+                                .client_tail = ",\"crossOrigin\":false}"};
+    uint8_t raw[P256_POINT_BYTES], secret[crypto_sign_SECRETKEYBYTES];
+    const bool ecdsa = type == PUBKEY_PASSKEY_ES256;
+
+    hash_tagged("test authenticator", &seed, sizeof seed, &key.secret);
+    const bool made = ecdsa ? p256_point_of(key.secret.bytes, raw) == TALLY_OK
+                            : crypto_sign_seed_keypair(raw, secret, key.secret.bytes) == 0;
+    ASSERT(made);
+    const struct pubkey plain = ecdsa ? pubkey_of_p256(raw) : pubkey_of_ed25519(raw);
+    key.public_key = pubkey_of_passkey(pubkey_bytes(&plain), bytes_of(origin, strlen(origin)));
+    pubkey_id(pubkey_bytes(&key.public_key), &key.id);
+    bytes_hex(key.public_key.data, key.public_key.size, key.hex);
+    return key;
+}
+
+static void sign_raw(const struct authenticator *key, struct bytes message,
+                     uint8_t ret_signature[SIGN_SIGNATURE_BYTES])
+{
+    uint8_t raw[crypto_sign_PUBLICKEYBYTES], secret[crypto_sign_SECRETKEYBYTES];
+    const bool signed_it =
+        key->public_key.data[0] == PUBKEY_PASSKEY_ES256
+            ? p256_sign(key->secret.bytes, message, ret_signature) == TALLY_OK
+            : crypto_sign_seed_keypair(raw, secret, key->secret.bytes) == 0 &&
+                  crypto_sign_detached(ret_signature, NULL, message.data, message.size,
+                                       secret) == 0;
+
+    ASSERT(signed_it);
+}
+
+struct batch_signer authenticator_answer(const struct authenticator *key,
+                                         const struct tally_hash *challenge,
+                                         struct arena *arena)
+{
+    enum { CLIENT_CAPACITY = 2 * LIMIT_CLIENT_DATA_SIZE };
+    const struct bytes rp_id = webauthn_rp_id(pubkey_origin(pubkey_bytes(&key->public_key)));
+    const size_t size = WEBAUTHN_AUTHENTICATOR_DATA_MIN + key->extension_size;
+    struct webauthn_assertion *assertion = arena_alloc(arena, sizeof *assertion);
+    uint8_t *data = arena_zalloc(arena, 1, size + TALLY_HASH_BYTES);
+    char *client = arena_alloc(arena, CLIENT_CAPACITY), text[64];
+    struct batch_signer signer = {.public_key = pubkey_bytes(&key->public_key),
+                                  .key_id = key->id,
+                                  .assertion = assertion};
+
+    ASSERT(assertion != NULL && data != NULL && client != NULL);
+    (void)sodium_bin2base64(text, sizeof text, challenge->bytes, TALLY_HASH_BYTES,
+                            sodium_base64_VARIANT_URLSAFE_NO_PADDING);
+    (void)snprintf(client, CLIENT_CAPACITY,
+                   "{\"type\":\"webauthn.get\",\"challenge\":\"%s\",\"origin\":\"%s\"%s", text,
+                   key->origin, key->client_tail);
+    *assertion =
+        (struct webauthn_assertion){bytes_of(data, size), bytes_of(client, strlen(client))};
+    (void)crypto_hash_sha256(data, rp_id.data, rp_id.size);
+    data[TALLY_HASH_BYTES] = key->flags;
+    (void)crypto_hash_sha256(data + size, assertion->client_data.data,
+                             assertion->client_data.size);
+    sign_raw(key, bytes_of(data, size + TALLY_HASH_BYTES), signer.signature);
+    return signer;
+}
+
+struct batch_signer authenticator_sign(const struct authenticator *key, struct bytes event,
+                                       uint8_t meaning, struct arena *arena)
+{
+    uint8_t message[BATCH_MESSAGE_BYTES];
+    struct tally_hash challenge;
+    struct event decoded;
+    const enum tally_err err = event_decode(event, arena, &decoded, NULL);
+
+    ASSERT(err == TALLY_OK);
+    batch_message(&decoded.ledger_id, meaning, 1, &decoded.hash, message);
+    hash_sha256(message, sizeof message, &challenge);
+    struct batch_signer signer = authenticator_answer(key, &challenge, arena);
+    signer.meaning = meaning;
+    return signer;
+}
