@@ -24,7 +24,9 @@ def free_port() -> int:
 def policy() -> str:
     """The built-in policy `small` without its waiting period, and with the rules of rules.yaml."""
     text = (ROOT / "tools/policies/small.yaml").read_text().replace("name: small", "name: demo")
-    text = text.replace("      - delay: 24h\n", "").replace("  - id: 2310\n", "  - id: 2310\n    tiers: [low, medium]\n")
+    text = text.replace("      - delay: 24h\n", "").replace(
+        "  - id: 2310\n", "  - id: 2310\n    tiers: [low, medium]\n"
+    )
     return text + (HERE / "rules.yaml").read_text()
 
 
@@ -41,8 +43,15 @@ class Ledger:
 
     def run(self, *command: str | Path, allowed: tuple[int, ...] = (0,)) -> str:
         """Run a program in the ledger's folder, and return its standard output."""
-        done = subprocess.run(command, cwd=self.folder, env=self.env, stdin=subprocess.DEVNULL, capture_output=True,
-                              text=True, check=False)
+        done = subprocess.run(
+            command,
+            cwd=self.folder,
+            env=self.env,
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            text=True,
+            check=False,
+        )
         if done.returncode not in allowed:
             words = " ".join(map(str, command))
             raise DemoError(f"'{words}' exited with status {done.returncode}:\n{done.stdout}{done.stderr}")
@@ -51,12 +60,23 @@ class Ledger:
     def start(self, roles: dict[str, str]) -> None:
         """Create the ledger with these people and their roles, and wait until its node is ready."""
         people = " ".join(f"{name}:{role}" for name, role in roles.items())
-        self.run(ROOT / "cluster/local", "start", f"--dir={self.cluster}", "--nodes=1", "--name=demo", f"--people={people}",
-                 f"--policy={self.write('policy.yaml', policy())}")
+        self.run(
+            ROOT / "cluster/local",
+            "start",
+            f"--dir={self.cluster}",
+            "--nodes=1",
+            "--name=demo",
+            f"--people={people}",
+            f"--policy={self.write('policy.yaml', policy())}",
+        )
         documents = self.folder / "documents"
         documents.mkdir()
         with (self.cluster / "env").open("a") as file:
             file.write(f"export TALLY_DOCUMENTS={documents}\n")
+        self.read_env()
+
+    def read_env(self) -> None:
+        """Take over the settings of the ledger in the folder, which another process may have started."""
         for line in (self.cluster / "env").read_text().splitlines():
             name, _, value = line.removeprefix("export ").partition("=")
             self.env[name] = value
@@ -71,7 +91,9 @@ class Ledger:
         path.write_text(text, encoding="utf-8")
         return path
 
-    def tally(self, command: str, *arguments: str | Path, allowed: tuple[int, ...] = (0,), **options: str | Path) -> str:
+    def tally(
+        self, command: str, *arguments: str | Path, allowed: tuple[int, ...] = (0,), **options: str | Path
+    ) -> str:
         """Run `tally`, and return its standard output. The keyword risk_tier="low" becomes --risk-tier=low."""
         flags = [f"--{name.replace('_', '-')}={value}" for name, value in options.items()]
         return self.run("tally", *command.split(), *flags, *arguments, allowed=allowed)
@@ -87,13 +109,19 @@ class Ledger:
         self.run(ROOT / "cluster/local", "wait", f"--dir={self.cluster}")
 
     @contextmanager
-    def console(self, *options: str, port: int = 0) -> Iterator[str]:
+    def console(self, *options: str, port: int = 0, documents: bool = True) -> Iterator[str]:
         """Serve the console, by default on a free port, and yield its URL. Passkeys need the host name `localhost`."""
         port = port or free_port()
         log = self.folder / f"console-{port}.log"
         command = ["tally", "console", f"--listen=127.0.0.1:{port}", *options]
-        with log.open("w") as errors, subprocess.Popen(command, env=self.env, stdin=subprocess.DEVNULL, stderr=errors,
-                                                       stdout=subprocess.PIPE, text=True) as process:
+        if documents:
+            command.append(f"--documents={self.env['TALLY_DOCUMENTS']}")
+        with (
+            log.open("w") as errors,
+            subprocess.Popen(
+                command, env=self.env, stdin=subprocess.DEVNULL, stderr=errors, stdout=subprocess.PIPE, text=True
+            ) as process,
+        ):
             try:
                 if not (process.stdout and process.stdout.readline()):
                     raise DemoError(f"the console did not start:\n{log.read_text()}")

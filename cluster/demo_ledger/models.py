@@ -20,27 +20,41 @@ class Model:
     limits: str
 
     def create(self, ledger: Ledger) -> None:
-        ledger.record("ml-engineer", "model create", model=self.id, name=self.name, owner="ml-engineer", risk_tier=self.tier)
-        ledger.record("ml-engineer", "annotate", subject=f"model/{self.id}", kind="purpose",
-                      file=ledger.write(f"purposes/{self.id}.txt", self.purpose + "\n"))
+        ledger.record(
+            "ml-engineer", "model create", model=self.id, name=self.name, owner="ml-engineer", risk_tier=self.tier
+        )
+        ledger.record(
+            "ml-engineer",
+            "annotate",
+            subject=f"model/{self.id}",
+            kind="purpose",
+            file=ledger.write(f"purposes/{self.id}.txt", self.purpose + "\n"),
+        )
         ledger.record("admin", "endpoint register", endpoint=self.endpoint, environment=PRODUCTION, kind="online")
 
 
 class Version:
     """A registered version. Its files are in the folder `artifacts/MODEL-NUMBER` of the ledger's folder."""
 
-    def __init__(self, ledger: Ledger, model: Model, number: int, base: str, data: str, changes: str, alpha: int = 32) -> None:
+    def __init__(
+        self, ledger: Ledger, model: Model, number: int, base: str, data: str, changes: str, alpha: int = 32
+    ) -> None:
         self.ledger, self.model, self.changes = ledger, model, changes
         self.id = f"{model.id}/{number}"
         self.folder = ledger.folder / "artifacts" / f"{model.id}-{number}"
         ledger.run(ROOT / "cluster/sample-adapter", self.folder, str(zlib.crc32(self.id.encode()) % 1000))
         config = self.folder / "adapter_config.json"
-        config.write_text(json.dumps(json.loads(config.read_text()) | {"base_model_name_or_path": base, "lora_alpha": alpha}))
+        config.write_text(
+            json.dumps(json.loads(config.read_text()) | {"base_model_name_or_path": base, "lora_alpha": alpha})
+        )
         (self.folder / "README.md").write_text(
             f"# {model.name}, version {number}\n\n{SAMPLE}\n\n## Intended use\n\n{model.purpose}\n\n"
             f"## Changes\n\n{changes}\n\n## Training\n\n- Base model: `{base}`\n- Data: {data.replace(',', ', ')}\n"
-            f"- Method: LoRA on the attention layers\n\n## Limitations\n\n{model.limits}\n")
-        ledger.record("ml-engineer", "register", self.folder, model=model.id, version=str(number), base=base, trained_on=data)
+            f"- Method: LoRA on the attention layers\n\n## Limitations\n\n{model.limits}\n"
+        )
+        ledger.record(
+            "ml-engineer", "register", self.folder, model=model.id, version=str(number), base=base, trained_on=data
+        )
 
     def evaluate(self, category: str, suite: str, metrics: dict[str, float | dict[str, float]], **options: str) -> None:
         """Record a result file. A metric has one value, or a value for each group."""
@@ -48,18 +62,36 @@ class Version:
         for name, values in metrics.items():
             groups = values if isinstance(values, dict) else {"": values}
             rows += [f"{name},{group},{value}" for group, value in groups.items()]
-        self.ledger.record("validator", "evaluate", version=self.id, category=category, suite=suite, tool="sample data",
-                           tests=self.ledger.write(f"suites/{suite}.txt", f"The sample test suite {suite}.\n"),
-                           report=self.ledger.write(f"reports/{self.id}/{suite}.csv", "\n".join(rows) + "\n"), **options)
+        self.ledger.record(
+            "validator",
+            "evaluate",
+            version=self.id,
+            category=category,
+            suite=suite,
+            tool="sample data",
+            tests=self.ledger.write(f"suites/{suite}.txt", f"The sample test suite {suite}.\n"),
+            report=self.ledger.write(f"reports/{self.id}/{suite}.csv", "\n".join(rows) + "\n"),
+            **options,
+        )
 
     def assess(self, findings: str) -> None:
-        report = f"# Risk assessment of {self.id}\n\n{SAMPLE}\n\n## Use\n\n{self.model.purpose}\n\n## Findings\n\n{findings}\n"
-        self.ledger.record("validator", "assess", version=self.id, tier=self.model.tier, substantial_modification="no",
-                           report=self.ledger.write(f"reports/{self.id}/risk-assessment.md", report))
+        report = (
+            f"# Risk assessment of {self.id}\n\n{SAMPLE}\n\n"
+            f"## Use\n\n{self.model.purpose}\n\n## Findings\n\n{findings}\n"
+        )
+        self.ledger.record(
+            "validator",
+            "assess",
+            version=self.id,
+            tier=self.model.tier,
+            substantial_modification="no",
+            report=self.ledger.write(f"reports/{self.id}/risk-assessment.md", report),
+        )
 
     def request(self, reason: str = "", environment: str = PRODUCTION, **options: str) -> None:
-        self.ledger.record("ml-engineer", "request", version=self.id, environment=environment, reason=reason or self.changes,
-                           **options)
+        self.ledger.record(
+            "ml-engineer", "request", version=self.id, environment=environment, reason=reason or self.changes, **options
+        )
 
     def approve(self, person: str, comment: str) -> None:
         self.ledger.record(person, "approve", version=self.id, environment=PRODUCTION, comment=comment)

@@ -27,6 +27,17 @@ struct audit {
     bool told; /* the sink's `state` callback has run */
 };
 
+static _Thread_local struct {
+    void (*observe)(void *context, uint64_t done, uint64_t total);
+    void *context;
+} observer;
+
+void audit_observe(void (*observe)(void *context, uint64_t done, uint64_t total), void *context)
+{
+    observer.observe = observe;
+    observer.context = context;
+}
+
 /* ---- faults -------------------------------------------------------------------------- */
 
 /* Keeps the fault with the smallest record index. A fault without an index is kept only if
@@ -232,6 +243,8 @@ static enum tally_err replay_window(struct audit *audit, const struct audit_wind
     for (uint32_t i = 0; i < window->parts_count && err == TALLY_OK; i++) {
         err = replay_part(audit, &window->parts[i]);
         progress_show(&audit->progress, audit->builder.size, until != 0 ? until : size);
+        if (observer.observe != NULL)
+            observer.observe(observer.context, audit->builder.size, until != 0 ? until : size);
     }
     if (err != TALLY_OK || enough(audit)) return err;
     if (window->err != TALLY_OK)

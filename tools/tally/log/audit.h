@@ -54,6 +54,10 @@ struct audit_options {
 };
 /* Returns the value of --jobs, or by default the number of cores. */
 uint32_t audit_threads(const struct cli *cli);
+/* Also report the progress of every later audit on the calling thread to `observe`, in records.
+ * `context` must stay valid until the thread ends or calls this function with NULL. */
+void audit_observe(void (*observe)(void *context, uint64_t done, uint64_t total),
+                   void *context);
 
 struct audit_result {
     uint64_t size; /* records that were replayed */

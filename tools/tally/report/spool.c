@@ -5,38 +5,28 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/os/disk.h"
+#include "base/os/scratch.h"
 
 /* Precedes the bytes of each entry. */
 struct head {
     uint64_t number, size;
 };
 
-static const char *directory(void)
-{
-    const char *path = getenv("TMPDIR");
-
-    return path == NULL || path[0] == '\0' ? "/tmp" : path;
-}
-
 static enum tally_err failed(const char *action, int cause, struct tally_diag *diag)
 {
     tally_diag_set(diag,
                    "cannot %s the report's temporary file in '%.80s': %s; set TMPDIR to a "
                    "writable directory with more free space",
-                   action, directory(), strerror(cause));
+                   action, scratch_directory(), strerror(cause));
     return TALLY_E_IO;
 }
 
 static enum tally_err open_file(struct spool *spool, struct tally_diag *diag)
 {
-    char path[DISK_PATH_MAX];
-    const int size = snprintf(path, sizeof path, "%s/tally-report.XXXXXX", directory());
+    const int fd = scratch_file();
 
-    if (size < 0 || (size_t)size >= sizeof path) return failed("create", ENAMETOOLONG, diag);
-    const int fd = mkstemp(path);
     if (fd < 0) return failed("create", errno, diag);
-    if (unlink(path) == 0) spool->file = fdopen(fd, "w+b");
+    spool->file = fdopen(fd, "w+b");
     /* cppcheck-suppress resourceLeak ; the stream owns the descriptor */
     if (spool->file != NULL) return TALLY_OK;
     const int cause = errno;

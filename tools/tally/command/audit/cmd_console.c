@@ -3,6 +3,7 @@
 
 #include "command/commands.h"
 #include "console/ask.h"
+#include "console/downloads.h"
 #include "console/pages.h"
 #include "console/readers.h"
 #include "gateway/response.h"
@@ -60,6 +61,7 @@ static struct http_response handle(void *context, const struct http_request *req
     if (routes_own(request->path))
         return routes_serve(console->api,
                             &(struct caller){ACCESS_FULL, .name = "a console user"}, request);
+    if (downloads_own(request->path)) return downloads_serve(console->cli, request);
     return ask(console->cli, request);
 }
 

@@ -16,6 +16,7 @@
 #include "formats/receipt/receipt.h"
 #include "formats/record/record.h"
 #include "report/evidence/pack.h"
+#include "report/evidence/pack_archive.h"
 
 enum { ARENA_SIZE_MAX = 8 * 1024 * 1024, MAX_AGE_MS = 24 * 3600 * 1000 };
 
@@ -263,8 +264,9 @@ static enum tally_err run(struct cli *cli)
     enum tally_err err = arena_open(ARENA_SIZE_MAX, &arena);
     if (err != TALLY_OK) return cli_fail(cli, err, NULL);
     err = load(cli, cli_text(cli, "trust"), LIMIT_TRUST_FILE_SIZE, arena, &trust);
-    if (err == TALLY_OK && !present && directory == NULL && pack_is(file)) {
-        err = pack_verify(cli, file, trust);
+    if (err == TALLY_OK && !present && directory == NULL &&
+        (pack_is(file) || pack_archive_is(file))) {
+        err = (pack_is(file) ? pack_verify : pack_archive_verify)(cli, file, trust);
         arena_close(arena);
         return err;
     }
@@ -368,7 +370,9 @@ const struct cli_command command_verify = {
         "PROOF.files. The verdict does not depend on that list.\n\n"
         "If PROOF is a directory written by 'tally report pack', the command verifies its "
         "proofs and documents, and checks that the evidence page matches them. It names each "
-        "file that was altered, and each document that is absent.\n\n"
+        "file that was altered, and each document that is absent. PROOF may also be the zip "
+        "file "
+        "that the console offers for download.\n\n"
         "With --environment, PROOF is a status proof from 'tally check --out'. The command "
         "evaluates the rules again on the ledger state in the proof. It gives the answer and "
         "the exit status of 'tally check', as of the time of the proof.",

@@ -14,6 +14,7 @@
 
 #include "base/os/clock.h"
 #include "base/os/file.h"
+#include "base/os/scratch.h"
 #include "base/text/decimal.h"
 
 #define MARKER        ".tally-sandbox"
@@ -268,11 +269,10 @@ static enum tally_err resolve(struct sandbox *sandbox, const char *path, uint64_
 
 enum tally_err sandbox_create(struct sandbox *sandbox, const char *path)
 {
-    const char *parent = getenv("TMPDIR");
+    const char *parent = scratch_directory();
     char name[PATH_MAX];
     uint64_t inode = 0;
 
-    if (parent == NULL || parent[0] == '\0') parent = P_tmpdir;
     if (path == NULL) {
         (void)snprintf(name, sizeof name, "%s/tally-sandbox.XXXXXX", parent);
         path = mkdtemp(name);

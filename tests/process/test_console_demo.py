@@ -1,0 +1,137 @@
+#!/usr/bin/env python3
+"""cluster/console-demo serves the history that it describes and leaves nothing behind. Its console prepares evidence
+packs that `tally verify` accepts, and its pages hash files as `tally adapter root` does."""
+import io
+import json
+import os
+import random
+import re
+import signal
+import subprocess
+import sys
+import tempfile
+import urllib.error
+import urllib.request
+import zipfile
+from pathlib import Path
+
+from support import BIN, SOURCE, check, good, run, until
+
+sys.path.insert(0, SOURCE + "/cluster")
+from demo_ledger import Ledger
+
+VERSION = "credit-scorer/2"
+
+
+def get(url):
+    try:
+        with urllib.request.urlopen(url, timeout=60) as response:
+            return response.status, response.read()
+    except urllib.error.HTTPError as error:
+        return error.code, error.read()
+
+
+def start_pack(url, subject):
+    status, body = get(f"{url}api/pack/start?subject={subject}")
+    check(status == 200, f"the pack of {subject} does not start: {status} {body}")
+    return json.loads(body)["id"]
+
+
+def finish_pack(url, job):
+    """The status and the body of the download, or of the error that ended the job."""
+    until(lambda: b'"ready": false' not in get(f"{url}api/pack/state?id={job}")[1], "the pack is finished")
+    return get(f"{url}api/pack/file?id={job}")
+
+
+def verify(ledger, content):
+    (ledger.folder / "pack.zip").write_bytes(content)
+    return run("tally", "verify", f"--trust={ledger.trust}", ledger.folder / "pack.zip")
+
+
+def history(ledger):
+    status = ledger.tally("status", allowed=tuple(range(64)))
+    for fact in ("in quarantine", "drift breach", "may run only until", "model/credit-scorer/version/2"):
+        check(fact in status, f"the status lacks '{fact}':\n{status}")
+    ledger.record("risk-officer", "approve", version="credit-scorer/5")
+    ledger.record("release-manager", "promote", version="credit-scorer/5", environment="production")
+
+
+def one_pack_at_a_time(ledger, url):
+    """The paused node keeps the first job from finishing."""
+    node = int((ledger.cluster / "n1.pid").read_text())
+    os.kill(node, signal.SIGSTOP)
+    try:
+        job = start_pack(url, VERSION)
+        check(start_pack(url, VERSION) == job, "a second request for the same pack starts another job")
+        check(get(url + "api/pack/start?subject=credit-scorer/1")[0] == 409, "two packs are prepared at once")
+        check(get(f"{url}api/pack/file?id={job}")[0] == 409, "an unfinished pack is served")
+        check(get(url + "api/trust")[0] == 200, "the pack blocks other requests")
+    finally:
+        os.kill(node, signal.SIGCONT)
+    status, content = finish_pack(url, job)
+    check(status == 200, f"no pack: {content[:500]}")
+    progress = json.loads(get(f"{url}api/pack/state?id={job}")[1])
+    check(progress["done"] == progress["total"] > 100 and progress["size"] == len(content), f"progress: {progress}")
+    done = verify(ledger, content)
+    check(done.status == 0, done.text)
+    zipfile.ZipFile(io.BytesIO(content)).extractall(ledger.folder / "extracted")
+    good("tally", "verify", f"--trust={ledger.trust}", ledger.folder / "extracted")
+    check(b"Model risk officer" in content, "the pack lacks the documents")
+    return content
+
+
+def altered_packs(ledger, content):
+    seeded = random.Random(36)
+    for at in [12, len(content) - 1, *seeded.sample(range(len(content)), 2), *seeded.sample(range(-2000, 0), 4)]:
+        changed = bytearray(content)
+        changed[at] ^= 1
+        check(verify(ledger, changed).status == 2, f"a pack with a changed bit at {at} is not refused")
+    for name in ("../escaped", "receipts/../../escaped", "receipts/..", "other"):
+        extended = io.BytesIO(content)
+        with zipfile.ZipFile(extended, "a") as archive:
+            archive.writestr(name, "text")
+        done = verify(ledger, extended.getvalue())
+        check(done.status == 2 and "extract it" in done.err, f"{name}: {done.text}")
+
+
+def refused_packs(ledger, url):
+    status, body = finish_pack(url, start_pack(url, "credit-scorer/99"))
+    check(status == 404 and b"credit-scorer/version/99" in body, f"an unknown version: {status} {body}")
+    check(get(url + "api/pack/start")[0] == 400, "a pack without a subject starts")
+    check(get(url + "api/pack/file?id=0")[0] == 410, "an unknown job is served")
+    with ledger.console(documents=False) as private:  # although $TALLY_DOCUMENTS is set
+        status, content = finish_pack(private, start_pack(private, VERSION))
+    check(status == 200 and verify(ledger, content).status == 0, "the pack without documents does not verify")
+    check(b"Model risk officer" not in content and b"manual scorecard" not in content, "the pack discloses documents")
+    check(not [name for name in zipfile.ZipFile(io.BytesIO(content)).namelist() if "documents" in name], "documents")
+
+
+def main():
+    with tempfile.TemporaryDirectory(prefix="tally-test-") as temporary:
+        os.environ["TMPDIR"] = temporary
+        command = [SOURCE + "/cluster/console-demo", "--no-browser"]
+        with subprocess.Popen(command, env=os.environ | {"TALLY_BIN_DIR": BIN}, stdin=subprocess.PIPE,
+                              stdout=subprocess.PIPE, text=True) as demo:
+            try:
+                said = ""
+                while "Ctrl-C" not in said:
+                    line = demo.stdout.readline()
+                    check(line, "the demo has ended:\n" + said)
+                    said += line
+                url = re.search(r"http://localhost:\d+/", said)[0]
+                ledger = Ledger(next(Path(temporary).iterdir()))
+                ledger.read_env()
+                node = Path("/proc", (ledger.cluster / "n1.pid").read_text().strip(), "cmdline")
+                history(ledger)
+                altered_packs(ledger, one_pack_at_a_time(ledger, url))
+                refused_packs(ledger, url)
+            finally:
+                demo.send_signal(signal.SIGINT)
+                demo.communicate()
+        check(demo.returncode == 0, f"the demo exited with status {demo.returncode}")
+        check(not os.listdir(temporary), f"temporary files remain: {os.listdir(temporary)}")
+        check(not node.exists() or not node.read_bytes(), "the node still runs")
+    print("ok")
+
+
+main()
