@@ -7,6 +7,7 @@
 #include "base/assert.h"
 #include "base/os/file.h"
 #include "base/text/lines.h"
+#include "crypto/hash.h"
 #include "crypto/keyfile.h"
 #include "crypto/secret.h"
 #include "crypto/vkey.h"
@@ -31,6 +32,33 @@ size_t public_file_format(const char *name, struct bytes key,
     return (size_t)snprintf(ret_text, PUBLIC_FILE_TEXT_MAX, "%s\n", line);
 }
 
+const char *public_file_code(const struct public_file *file, char to[PUBLIC_FILE_CODE_SIZE])
+{
+    struct tally_hash id;
+
+    pubkey_id(pubkey_bytes(&file->key), &id);
+    for (size_t group = 0; group < PUBLIC_FILE_CODE_SIZE / 5; group++) {
+        if (group > 0) to[5 * group - 1] = ' ';
+        bytes_hex(id.bytes + 2 * group, 2, to + 5 * group);
+    }
+    return to;
+}
+
+void public_file_challenge(const struct public_file *file, struct tally_hash *ret_challenge)
+{
+    static const char tag[] = "tally/enrol/v1\n";
+    struct tally_hash hashes[3] = {file->ledger_id};
+    uint8_t message[sizeof tag + sizeof hashes + sizeof file->name];
+    const size_t start = sizeof tag - 1, name_size = strlen(file->name);
+
+    pubkey_id(pubkey_bytes(&file->key), &hashes[1]);
+    hash_sha256(file->credential_id, file->credential_size, &hashes[2]);
+    memcpy(message, tag, start);
+    memcpy(message + start, hashes, sizeof hashes);
+    memcpy(message + start + sizeof hashes, file->name, name_size);
+    hash_sha256(message, start + sizeof hashes + name_size, ret_challenge);
+}
+
 /* Removes the first line from `text` if it begins with `start`, and returns the rest of it. */
 static bool take_line(struct bytes *text, const char *start, struct bytes *ret_value)
 {
@@ -46,13 +74,57 @@ static bool take_line(struct bytes *text, const char *start, struct bytes *ret_v
     return true;
 }
 
+/* Like take_line(), for a value in hex. Returns its size, or 0 if it does not fit `max`. */
+static size_t take_hex(struct bytes *text, const char *start, uint8_t *to, size_t max)
+{
+    struct bytes hex = {0};
+
+    if (!take_line(text, start, &hex) || hex.size > 2 * max) return 0;
+    return bytes_unhex((const char *)hex.data, hex.size, to, hex.size / 2) ? hex.size / 2 : 0;
+}
+
+/* `text` follows the line of a passkey. */
+static enum tally_err parse_trial(struct bytes text, struct public_file *file,
+                                  struct tally_diag *diag)
+{
+    uint8_t authenticator[LIMIT_AUTHENTICATOR_DATA_SIZE], client[LIMIT_CLIENT_DATA_SIZE];
+    uint8_t signature[SIGN_SIGNATURE_BYTES];
+    struct webauthn_assertion assertion = {{authenticator, 0}, {client, 0}};
+    struct tally_diag detail = {""};
+    struct tally_hash challenge;
+    const size_t ledger = take_hex(&text, "ledger ", file->ledger_id.bytes, TALLY_HASH_BYTES);
+
+    file->credential_size =
+        take_hex(&text, "credential ", file->credential_id, sizeof file->credential_id);
+    assertion.authenticator_data.size =
+        take_hex(&text, "authenticator-data ", authenticator, sizeof authenticator);
+    assertion.client_data.size = take_hex(&text, "client-data ", client, sizeof client);
+    if (take_hex(&text, "signature ", signature, sizeof signature) != sizeof signature ||
+        ledger != TALLY_HASH_BYTES || file->credential_size == 0 || text.size > 0) {
+        tally_diag_set(diag,
+                       "the passkey's file is incomplete or damaged; ask its owner to send "
+                       "it again as an attachment");
+        return TALLY_E_MALFORMED;
+    }
+    public_file_challenge(file, &challenge);
+    const enum tally_err err = pubkey_verify_assertion(pubkey_bytes(&file->key), &challenge,
+                                                       &assertion, signature, &detail);
+    if (err == TALLY_OK) file->synced = webauthn_has_flag(&assertion, WEBAUTHN_BACKUP_ELIGIBLE);
+    if (err != TALLY_E_SIGNATURE) return err;
+    tally_diag_set(diag,
+                   "the passkey's trial signature is invalid (%.100s); ask its owner for an "
+                   "unchanged copy",
+                   detail.text);
+    return TALLY_E_MALFORMED;
+}
+
 /* `text` follows the first line. */
 static enum tally_err parse_typed(struct bytes text, struct public_file *file,
                                   struct tally_diag *diag)
 {
     struct bytes name = {0}, hex = {0};
     const bool lines = take_line(&text, "name ", &name) && take_line(&text, "key ", &hex) &&
-                       text.size == 0 && name.size <= LIMIT_NAME_SIZE;
+                       name.size <= LIMIT_NAME_SIZE;
 
     if (lines) memcpy(file->name, name.data, name.size);
     if (!lines || strlen(file->name) != name.size || !keyfile_name_valid(file->name)) {
@@ -66,6 +138,12 @@ static enum tally_err parse_typed(struct bytes text, struct public_file *file,
         bytes_unhex((const char *)hex.data, hex.size, file->key.data, hex.size / 2)) {
         file->key.size = (uint8_t)(hex.size / 2);
         err = pubkey_check(pubkey_bytes(&file->key));
+    }
+    if (err == TALLY_OK && text.size > 0) {
+        if (pubkey_is_passkey(pubkey_bytes(&file->key))) return parse_trial(text, file, diag);
+        tally_diag_set(diag, "the file must end after its line 'key HEX'; ask the key's owner "
+                             "for a new copy");
+        return TALLY_E_MALFORMED;
     }
     if (err != TALLY_E_INVALID) return err;
     tally_diag_set(diag, "the key is damaged, or of a type that this version does not support; "
@@ -106,11 +184,11 @@ enum tally_err public_file_parse(struct bytes text, struct public_file *ret_file
 enum tally_err public_file_load(const char *path, struct public_file *ret_file,
                                 struct tally_diag *diag)
 {
-    uint8_t text[PUBLIC_FILE_TEXT_MAX + 1]; /* lines_tidy() may add a newline */
+    uint8_t text[PUBLIC_FILE_SIZE_MAX + 1]; /* lines_tidy() may add a newline */
     struct tally_diag detail = {""};
     uint8_t *data = NULL;
     size_t size = 0;
-    enum tally_err err = file_read_input(path, PUBLIC_FILE_TEXT_MAX, &data, &size, diag);
+    enum tally_err err = file_read_input(path, PUBLIC_FILE_SIZE_MAX, &data, &size, diag);
 
     if (err == TALLY_E_TOO_LARGE) {
         tally_diag_set(diag, "%s: the file is too large to be a key file", path);

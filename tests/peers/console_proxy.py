@@ -134,7 +134,7 @@ def tunnel(folder):
     good("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key)
     os.makedirs("/run/sshd", exist_ok=True)
     with (
-        console("127.0.0.1:7700", "http://127.0.0.1:7700/"),
+        console("127.0.0.1:7700", "http://localhost:7700/"),
         peer(
             22,
             shutil.which("sshd"),

@@ -2,9 +2,11 @@
 import { askJson, ledgerSize } from './api.js';
 import { Refused } from './bytes.js';
 import { h } from './dom.js';
+import { enrolPage } from './enrol.js';
 import { ledgerPage, recordPage } from './ledger.js';
 import { livePage } from './live.js';
 import { modelPage, modelsPage } from './model.js';
+import { passkeysPage } from './passkeys.js';
 import {
   LOCAL,
   checkGrown,
@@ -28,6 +30,8 @@ const pages = {
   model: modelPage,
   subject: subjectPage,
   search: searchPage,
+  enrol: enrolPage,
+  passkeys: passkeysPage,
   ledger: ledgerPage,
   record: (index) => recordPage({ index }),
   event: (event) => recordPage({ event }),

@@ -16,10 +16,14 @@ import { keyId, passkeyOrigin } from './pubkey.js';
  * @property {any} row the record of the enrolment, as rowOf() returns it
  */
 
-// Consoles under different paths of one host share the browser's storage.
-const PATH = location.pathname.replace(/\/[^/]*$/, '');
-const ME = `tally.me${PATH}`;
-const KEY = `tally.passkey${PATH}`;
+/**
+ * The name of an item in localStorage. Consoles under different paths of one host share the browser's storage.
+ * @param {string} name
+ */
+export const storageKey = (name) => `tally.${name}${location.pathname.replace(/\/[^/]*$/, '')}`;
+
+const ME = storageKey('me');
+const KEY = storageKey('passkey');
 
 /** Returns the remembered principal's id without "principal/", or "" if there is none. */
 export const me = () => localStorage.getItem(ME) ?? '';
@@ -51,7 +55,7 @@ export async function passkeyHistory(principal) {
   for (const row of rows.filter((one) => one.allowed && one.subject === subject).reverse()) {
     const ended = row.type === 'key.revoked' && keys.get(row.payload.key_id);
     if (ended) ended.revoked = true;
-    const publicKey = bytesOf(row.type === 'key.enrolled' ? row.payload.public_key : '');
+    const publicKey = bytesOf(['key.enrolled', 'key.rotated'].includes(row.type) ? row.payload.public_key : '');
     const origin = passkeyOrigin(publicKey);
     if (origin === null) continue;
     const id = await keyId(publicKey);
@@ -61,13 +65,16 @@ export async function passkeyHistory(principal) {
   return [...keys.values()];
 }
 
+/** @param {Passkey} key */
+export const usable = (key) => !key.revoked && key.origin === location.origin;
+
 /**
  * Returns the passkeys with which a principal can sign on this page: enrolled, not revoked, and for this origin.
  * @param {string} principal
  */
 export async function passkeysOf(principal) {
   const keys = principal === '' ? [] : await passkeyHistory(principal);
-  return keys.filter((key) => !key.revoked && key.origin === location.origin && key.credentialId.length > 0);
+  return keys.filter(usable);
 }
 
 /** @param {Passkey} key */

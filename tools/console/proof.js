@@ -1,6 +1,7 @@
 // What a receipt proves, for people: the record, read from the bytes that were checked, and each step of the check.
 import { hex } from './bytes.js';
 import { h } from './dom.js';
+import { keyType, passkeyFlags, passkeyOrigin } from './pubkey.js';
 import { hash, moment, person, show, table, versionName, word } from './words.js';
 
 // The type of a verified event: approval_granted is approval.granted.
@@ -10,7 +11,18 @@ export const artifactRoot = (event) => event.artifacts?.[0] && hex(event.artifac
 
 const step = (title, ...text) => h.li(h.b(title), ' ', text);
 
-function steps({ record, event, checkpoint, index, leaf }) {
+// How a passkey signed. The flags are the authenticator's claims; a signature without UV does not verify.
+function passkeyNote(key, signer) {
+  const flags = passkeyFlags(signer);
+  if (flags === null) return null;
+  return [
+    `, a passkey (${keyType(key) === 'passkey-es256' ? 'ES256' : 'Ed25519'}) at ${passkeyOrigin(key)}. `,
+    'Its device reported that it verified the user (UV), and that the passkey ',
+    flags.synced ? 'may be synced to other devices (BE)' : 'cannot be synced to other devices (no BE)',
+  ];
+}
+
+function steps({ record, event, checkpoint, index, leaf, extra }) {
   const members = checkpoint.cosigners.map(({ name }) => name).join(', ');
   return h.ol(
     { class: 'steps' },
@@ -35,6 +47,7 @@ function steps({ record, event, checkpoint, index, leaf }) {
           word(signer.meaning),
           ', key: ',
           hash(hex(signer.key_id)),
+          passkeyNote(extra.public_keys[i], signer),
         ]),
       ),
     event &&

@@ -11,7 +11,11 @@ const USER_PRESENT = 0x01;
 const USER_VERIFIED = 0x04;
 const BACKUP_ELIGIBLE = 0x08;
 
-const ORIGIN = /^(?:https:\/\/[a-z0-9.-]+(?::[1-9][0-9]{0,4})?|http:\/\/localhost:[1-9][0-9]{0,4})$/;
+// An origin as a browser serialises it. The last label of the host starts with a letter, so it is no IP address.
+const LABEL_END = '(?:[a-z0-9-]{0,61}[a-z0-9])?';
+const HOST = `(?:[a-z0-9]${LABEL_END}\\.)*[a-z]${LABEL_END}`;
+const PORT = '([1-9][0-9]{0,4})';
+const ORIGIN = new RegExp(`^(?:https://${HOST}(?::${PORT})?|http://localhost:${PORT})$`);
 
 /**
  * Returns the origin with which a passkey's encoding ends, or null if the bytes are not the encoding of a passkey.
@@ -21,17 +25,18 @@ const ORIGIN = /^(?:https:\/\/[a-z0-9.-]+(?::[1-9][0-9]{0,4})?|http:\/\/localhos
 export function passkeyOrigin(key) {
   const start = key[0] === 2 && key[1] === 4 ? 66 : key[0] === 3 ? 33 : key.length;
   const origin = decode(key.subarray(start)) ?? '';
-  return origin.length <= 128 && ORIGIN.test(origin) ? origin : null;
+  const [whole, secure, local] = (origin.length <= 128 && ORIGIN.exec(origin)) || [];
+  return whole && secure !== '443' && local !== '80' && Number(secure ?? local ?? 0) <= 65535 ? origin : null;
 }
 
 /**
  * Returns null if the bytes are not the encoding of a key.
  * @param {Bytes} key
- * @returns {'ed25519' | 'p256' | 'webauthn-es256' | 'webauthn-ed25519' | null}
+ * @returns {'ed25519' | 'p256' | 'passkey-es256' | 'passkey-ed25519' | null}
  */
 export function keyType(key) {
   if (key.length === 32) return 'ed25519';
-  if (passkeyOrigin(key) !== null) return key[0] === 2 ? 'webauthn-es256' : 'webauthn-ed25519';
+  if (passkeyOrigin(key) !== null) return key[0] === 2 ? 'passkey-es256' : 'passkey-ed25519';
   return key.length === 66 && key[0] === 1 && key[1] === 4 ? 'p256' : null;
 }
 
@@ -62,7 +67,7 @@ async function verifyP256(point, message, signature) {
  * @param {Signer} signer
  */
 export function passkeyFlags({ authenticator_data: data }) {
-  return data ? { verified: Boolean(data[32] & USER_VERIFIED), synced: Boolean(data[32] & BACKUP_ELIGIBLE) } : null;
+  return data ? { synced: Boolean(data[32] & BACKUP_ELIGIBLE) } : null;
 }
 
 /**

@@ -131,13 +131,19 @@ const struct workflow workflow_rows_making[] = {
      .example = "--principal=p7f3"},
     {.name = "key enrol",
      .type = EVENT_KEY_ENROLLED,
+     .found = "credential_id",
+     .take = take_passkey,
      .summary = "enrol a key that signs for a principal",
      .text = "'tally keygen' creates the secret key FILE and the public key FILE.pub. Only the "
-             "public key is needed here; the secret key stays with its owner.",
+             "public key is needed here; the secret key stays with its owner. For a passkey, "
+             "FILE.pub comes from the page of 'tally key invite'. A person who has had a key "
+             "must consent to another one: name one of their keys in --with.",
      .example = "--principal=p7f3 --public-key=p7f3.pub"},
     {.name = "key rotate",
      .type = EVENT_KEY_ROTATED,
+     .found = "credential_id",
      .filled = "old_key_id",
+     .take = take_passkey,
      .find = find_own_key,
      .summary = "replace a principal's key with a new one",
      .text = "The key that is replaced is the one of --key, unless --old-key-id names another.",

@@ -5,7 +5,7 @@ random loopback address of a test cluster. The commands need the cluster's varia
 
     with console(host + ":7700", ...), Browser(localhost(host)) as browser:
         Authenticator(browser)
-        enrol(browser, "http://localhost:7700/", "officer", cluster.key("admin"), cluster.path("officer.pub"))
+        enrol(browser, "http://localhost:7700/", "officer", [admin_key, admin2_key], cluster.path("officer.pub"))
 """
 import json
 import pathlib
@@ -55,11 +55,15 @@ def create(browser: Browser, url: str, principal: str, path: str, algorithm: int
         document.getElementById('create').click()""")
     browser.wait("document.getElementById('public-file')")
     pathlib.Path(path).write_text(browser.ask("document.getElementById('public-file').textContent"))
+    # Chromium warns about every page that does not offer RS256, which the ledger does not support.
+    browser.complaints[:] = [text for text in browser.complaints if "pubKeyCredParams is missing" not in text]
     browser.ask("location.hash = '#/passkeys'")
-    browser.wait("!document.getElementById('public-file')")
+    browser.wait("document.getElementById('keys')")
 
 
-def enrol(browser: Browser, url: str, principal: str, admin_key: str, path: str, algorithm: int = ES256) -> None:
-    """Give a registered principal that never had a key its first passkey. The browser then remembers the principal."""
+def enrol(browser: Browser, url: str, principal: str, admin_keys: list[str], path: str, algorithm: int = ES256) -> None:
+    """Give a registered principal that never had a key its first passkey. The browser then remembers the principal.
+    The built-in policies need two administrators."""
     create(browser, url, principal, path, algorithm)
-    good("tally", "key", "enrol", "--key=" + admin_key, "--principal=" + principal, "--public-key=" + path)
+    others = ["--with=" + ",".join(admin_keys[1:])] if admin_keys[1:] else []
+    good("tally", "key", "enrol", "--key=" + admin_keys[0], *others, "--principal=" + principal, "--public-key=" + path)

@@ -40,7 +40,8 @@ static const struct cli_section sections[] = {
      "keygen, key passphrase, principal register, principal update, principal name, principal "
      "suspend, "
      "principal reinstate, "
-     "organisation register, key enrol, key rotate, key revoke, role grant, role revoke, "
+     "organisation register, key invite, key show, key enrol, key rotate, key revoke, "
+     "role grant, role revoke, "
      "delegation grant, delegation revoke, delegation list, root rotate"},
     {"Write policies", CLI_SECTION_OTHER,
      "policy check, policy test, policy explain, policy compile, policy publish"},

@@ -18,6 +18,8 @@ static const struct cli_command *const rest[] = {
     &command_outbox,
     &command_sign,
     &command_key_passphrase,
+    &command_key_invite,
+    &command_key_show,
     &command_events_describe,
     &command_events,
     &command_schema,

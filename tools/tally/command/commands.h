@@ -10,7 +10,7 @@ extern const struct cli_command command_setup;
 extern const struct cli_command command_keygen;
 extern const struct cli_command command_reader_init, command_reader_issue,
     command_reader_revoke, command_reader_list;
-extern const struct cli_command command_key_passphrase;
+extern const struct cli_command command_key_passphrase, command_key_invite, command_key_show;
 extern const struct cli_command command_genesis_new;
 extern const struct cli_command command_genesis_sign;
 extern const struct cli_command command_genesis_seal;

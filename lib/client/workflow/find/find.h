@@ -14,6 +14,9 @@ enum tally_err find_organisation_kind(struct workflow_run *run);
 enum tally_err find_principal_facts(struct workflow_run *run);
 /* The key that a rotation replaces: the key of --key. */
 enum tally_err find_own_key(struct workflow_run *run);
+/* The credential id, if --public-key is the file of a passkey. It refuses a file that was made
+ * for another principal or ledger. */
+enum tally_err take_passkey(struct workflow_run *run);
 /* The event that set the present root keys. */
 enum tally_err find_root_keys(struct workflow_run *run);
 /* The ledger's newest recovery. */

@@ -72,6 +72,20 @@ static void log_line(void *context, const char *text)
     cli_note(console->cli, "%s", text);
 }
 
+/* Prints the URL. Browsers refuse passkeys at an IP address, but allow them at localhost. */
+static void announce(struct cli *cli, const struct http_server_options *web, const char *url)
+{
+    static const char *const local[] = {"http://127.0.0.1:", "http://[::1]:"};
+
+    for (size_t i = 0; i < CLI_COUNT(local) && web->public_url == NULL; i++)
+        if (strncmp(url, local[i], strlen(local[i])) == 0) {
+            (void)fputs("http://localhost:", cli->out);
+            url += strlen(local[i]);
+        }
+    (void)fprintf(cli->out, "%s\n", url);
+    (void)fflush(cli->out);
+}
+
 static enum tally_err serve(struct cli *cli, struct api *api,
                             const struct http_server_options *web, struct tally_diag *diag)
 {
@@ -80,8 +94,7 @@ static enum tally_err serve(struct cli *cli, struct api *api,
 
     if (err != TALLY_OK) return err;
     api->server = server;
-    (void)fprintf(cli->out, "%s\n", http_server_url(server));
-    (void)fflush(cli->out);
+    announce(cli, web, http_server_url(server));
     return http_server_run(server, diag);
 }
 
