@@ -1,46 +1,30 @@
 // The ledger itself: its nodes, what the members signed last, what was denied, emergencies, and every record.
-import { askJson, backwards, rowOf } from './api.js';
-import { h, later, save, tableOf } from './dom.js';
+import { askJson, backwards, ledgerSize, rowOf } from './api.js';
+import { Refused } from './bytes.js';
+import { h, later, save } from './dom.js';
+import { findInput, personLink, prose, subjectLink } from './names.js';
 import { showProof } from './proof.js';
 import { mark, receiptOf, trustNow } from './receipts.js';
 import { recordList } from './records.js';
-import { ago, moment, said, show, word } from './words.js';
+import { reportFailure } from './trust.js';
+import { badge, button, callout, capitalised, card, dataTable, fields, pageHeader, tabs } from './ui.js';
+import { ago, moment, show, word } from './words.js';
 
-const node = (one, leader) =>
-  h.tr(
-    { class: one.reachable && !one.trouble ? null : 'denied' },
-    h.th({ scope: 'row' }, one.name ?? one.url),
-    h.td(
-      !one.reachable
-        ? h.span({ class: 'no' }, 'unreachable')
-        : one.trouble
-          ? h.span({ class: 'no' }, one.trouble)
-          : h.span({ class: 'yes' }, one.name === leader ? 'leader' : 'follower'),
-    ),
-    h.td(one.records ?? ''),
-    h.td(one.published ?? ''),
-    h.td(one.scrubbed_ms ? ago(one.scrubbed_ms) : ''),
-  );
+function nodeState(one, leader) {
+  if (!one.reachable) return badge('danger', 'Unreachable');
+  return one.trouble ? badge('danger', one.trouble) : badge('success', one.name === leader ? 'Leader' : 'Follower');
+}
 
 // The newest checkpoint, by the receipt of its last record.
 async function checkpoint(size) {
   if (!trustNow() || size === 0) return h.p({ class: 'quiet' }, 'Choose a trust file to see the verified checkpoint.');
   try {
     const found = (await receiptOf({ index: size - 1 })).checkpoint;
-    return h.dl(
-      { class: 'fields' },
-      h.dt('records'),
-      h.dd(String(found.size), ' ', mark({ index: size - 1 })),
-      h.dt('root hash'),
-      h.dd(show(found.root)),
-      h.dt('cosigned by'),
-      h.dd(
-        h.ul(
-          { class: 'list plain' },
-          found.cosigners.map(({ name, time }) => h.li(name, ', ', ago(time * 1000))),
-        ),
-      ),
-    );
+    return fields([
+      ['Records', [String(found.size), ' ', mark({ index: size - 1 })]],
+      ['Cosigned by', found.cosigners.map(({ name, time }) => h.div(name, ', ', ago(time * 1000)))],
+      ['Root hash', show(found.root)],
+    ]);
   } catch (error) {
     return h.p({ class: 'no' }, error.message);
   }
@@ -49,31 +33,41 @@ async function checkpoint(size) {
 const KINDS = {
   all: { title: 'All records', keep: (row) => Boolean(row.event) },
   denied: { title: 'Denied attempts', keep: (row) => row.allowed === false, empty: 'No attempt has been denied.' },
-  emergencies: { title: 'Emergencies', filter: { subject: 'incident' }, empty: 'No emergency has been recorded.' },
+  emergencies: {
+    title: 'Incidents and emergencies',
+    filter: { subject: 'incident' },
+    empty: 'No incident or emergency has been recorded.',
+  },
 };
 
 async function nodes() {
   const { origin, leader, nodes: all } = await askJson('nodes');
-  const rows = all.map((one) => node(one, leader));
+  const rows = all.map((one) => [
+    one.name ?? one.url,
+    nodeState(one, leader),
+    one.records,
+    one.published,
+    one.scrubbed_ms ? ago(one.scrubbed_ms) : null,
+  ]);
   return [
-    tableOf(['Node', 'Status', 'Records', 'Signed records', 'Last full disk check'], rows, { class: 'small' }),
-    h.p({ class: 'quiet' }, "The ledger's name in signed checkpoints is ", h.code({ class: 'whole' }, origin)),
+    dataTable(['Node', 'Status', 'Records', 'Signed', 'Disk checked'], rows),
+    h.p({ class: 'note' }, "The ledger's name in signed checkpoints is ", h.code({ class: 'whole' }, origin)),
   ];
 }
 
-export async function ledgerPage(kind = 'denied') {
+export async function ledgerPage(kind = 'all') {
   const { ledger, records } = await askJson('ledger');
-  const chosen = KINDS[kind] ?? KINDS.denied;
-  const tab = ([name, { title }]) =>
-    h.a({ href: `#/ledger/${name}`, 'aria-current': chosen === KINDS[name] ? 'page' : null }, title);
+  const chosen = Object.hasOwn(KINDS, kind) ? KINDS[kind] : KINDS.all;
+  const tab = ([name, { title }]) => ({ text: title, href: `#/ledger/${name}`, current: chosen === KINDS[name] });
   return [
-    h.h1(ledger),
-    h.h2('Nodes'),
-    later(nodes()),
-    h.h2('Latest signed checkpoint'),
-    later(checkpoint(records)),
-    h.nav({ class: 'tabs', 'aria-label': 'records' }, Object.entries(KINDS).map(tab)),
-    recordList(backwards(chosen.filter), chosen),
+    pageHeader('Ledger', { subtitle: `${ledger} has ${records.toLocaleString('en')} records.` }),
+    h.div(
+      { class: 'columns' },
+      card('Nodes', later(nodes())),
+      card('Latest signed checkpoint', later(checkpoint(records))),
+    ),
+    tabs('Records', Object.entries(KINDS).map(tab)),
+    card({}, recordList(backwards(chosen.filter), chosen)),
   ];
 }
 
@@ -82,11 +76,11 @@ function decision(index) {
   const place = h.div({ role: 'status' });
   const clause = ({ needs, missing: lacks, looked_at: seen = [] }) =>
     h.li(
-      said(needs),
-      lacks && [': ', h.b({ class: 'no' }, said(lacks))],
+      prose(needs),
+      lacks && [': ', h.b({ class: 'no' }, prose(lacks))],
       h.ul(
         { class: 'plain quiet' },
-        seen.map((text) => h.li(said(text))),
+        seen.map((text) => h.li(prose(text))),
       ),
     );
   const rule =
@@ -111,61 +105,92 @@ function decision(index) {
       place.replaceChildren(h.p({ class: 'no' }, error.message));
     }
   }
-  return [
-    h.h3('Reasons for the decision'),
+  return card(
+    'Reasons for the decision',
     h.p(h.button({ type: 'button', id: 'why', onclick: ask }, 'Show the rules that were applied')),
     place,
+  );
+}
+
+// The name of a registered input, or the type and subject of an event that a field refers to.
+async function nameOf(code) {
+  const input = await findInput(code.textContent);
+  if (input) return subjectLink(input.subject);
+  if (!code.parentElement.matches('a')) return null;
+  const row = rowOf(await askJson('record', { event: code.textContent }));
+  return [capitalised(word(row.type)), ' ', subjectLink(row.subject), ' by ', personLink(row.actor)];
+}
+
+// Puts its name above each hash that has one. The hash stays, because it is what was signed.
+function withNames(element) {
+  for (const code of element.querySelectorAll('code.whole')) {
+    code.classList.add('hash');
+    nameOf(code).then(
+      (name) => name && (code.closest('a') ?? code).before(h.div(name)),
+      () => {},
+    );
+  }
+  return element;
+}
+
+function verified(result) {
+  const denied = result.event && !result.allowed;
+  return [
+    callout(
+      denied ? 'warning' : 'info',
+      denied ? 'Verified: this attempt was denied.' : 'Verified.',
+      h.p('Your browser verified the receipt. The details below come from the signed record.'),
+    ),
+    withNames(card('Signed record', showProof(result, { person: personLink, subject: subjectLink }))),
+    result.event && decision(result.index),
+    card(
+      'Receipt',
+      h.p(
+        'A saved receipt can be ',
+        h.a({ href: 'verify.html' }, 'verified at any time'),
+        ', without access to the ledger.',
+      ),
+      button('Save the receipt', () => save(`record-${result.index}.tlog-proof`, result.text)),
+    ),
   ];
+}
+
+async function recordContent(row) {
+  if (!trustNow())
+    return [
+      callout(
+        'warning',
+        'Not verified.',
+        h.p('This is an unverified response from a node. Choose a trust file to verify it.'),
+      ),
+      withNames(
+        card(
+          'Record',
+          h.p(moment(row.time), row.event && [' by ', personLink(row.actor)]),
+          row.event && show(row.event),
+        ),
+      ),
+    ];
+  try {
+    return verified(await receiptOf({ index: row.index }));
+  } catch (error) {
+    if (!(error instanceof Refused) || error.kind === 'STALE')
+      return callout('warning', 'Not verified.', h.p(error.message));
+    reportFailure(`The receipt of record ${row.index} was refused: ${error.message}.`);
+    return callout('danger', 'Verification failed.', h.p(error.message));
+  }
 }
 
 // One record, {index} or {event: HASH}: what its receipt proves, or else what a node says.
 export async function recordPage(key) {
-  const row = rowOf(await askJson('record', key));
-  const title = h.h1(`Record ${row.index}`);
-  const others = h.p(
-    row.index > 0 && h.a({ href: `#/record/${row.index - 1}` }, 'Previous record'),
-    ' \u00b7 ',
-    h.a({ href: `#/record/${row.index + 1}` }, 'Next record'),
-  );
-  if (!trustNow())
-    return [
-      title,
-      others,
-      h.div(
-        { class: 'verdict warn' },
-        h.h2('Not verified.'),
-        h.p('This is an unverified response from a node. Choose a trust file to verify it.'),
-      ),
-      h.p(moment(row.time)),
-      row.event && show(row.event),
-    ];
-  try {
-    const result = await receiptOf({ index: row.index });
-    const kind = result.event && !result.allowed ? 'warn' : 'good';
-    return [
-      title,
-      others,
-      h.div(
-        { class: `verdict ${kind}` },
-        h.h2(kind === 'good' ? 'Verified.' : 'Verified: this attempt was denied.'),
-        h.p('Your browser verified the receipt. The details below come from the signed record.'),
-      ),
-      showProof(result),
-      result.event && decision(row.index),
-      h.p(
-        h.button(
-          { type: 'button', onclick: () => save(`record-${row.index}.tlog-proof`, result.text) },
-          'Save the receipt',
-        ),
-        ' ',
-        h.span(
-          { class: 'quiet' },
-          'A saved receipt can be verified at any time, without access to the ledger: ',
-          h.a({ href: 'verify.html' }, 'Verify a receipt'),
-        ),
-      ),
-    ];
-  } catch (error) {
-    return [title, others, h.div({ class: 'verdict bad' }, h.h2('Verification failed.'), h.p(error.message))];
-  }
+  const [row, size] = await Promise.all([askJson('record', key).then(rowOf), ledgerSize()]);
+  const neighbour = (text, index) =>
+    index >= 0 && index < size && h.a({ class: 'button', href: `#/record/${index}` }, text);
+  return [
+    pageHeader(`Record ${row.index}`, {
+      breadcrumbs: [['Ledger', '#/ledger']],
+      actions: [neighbour('Previous', row.index - 1), neighbour('Next', row.index + 1)],
+    }),
+    await recordContent(row),
+  ];
 }

@@ -111,3 +111,20 @@ export function rootLink(root) {
   );
   return link;
 }
+
+const SEGMENT = '[a-z0-9](?:[a-z0-9._-]*[a-z0-9])?';
+const KINDS = 'base|code|dataset|endpoint|environment|incident|model|principal|recipe';
+const REFERENCE = new RegExp(
+  `(?<![\\w/-])(model/${SEGMENT}/version/${SEGMENT}|(?:${KINDS})/${SEGMENT}|record \\d+|[0-9a-f]{64})(?![\\w/])`,
+);
+
+/**
+ * A node's explanation, in which subjects, records and hashes become named links. The rest stays text.
+ * @param {string} text
+ */
+export const prose = (text) =>
+  text.split(REFERENCE).map((part, i) => {
+    if (i % 2 === 0) return part;
+    if (part.startsWith('record ')) return h.a({ class: 'plain', href: `#/${part.replace(' ', '/')}` }, part);
+    return part.includes('/') ? subjectLink(part) : rootLink(part);
+  });

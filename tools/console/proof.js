@@ -80,8 +80,8 @@ const ENVELOPE = [
   'chosen',
 ];
 
-// The result of checkReceipt() as elements.
-export function showProof(result) {
+// The result of checkReceipt() as elements. `names` shows a principal and a subject; a receipt alone has only their ids.
+export function showProof(result, names = { person, subject: versionName }) {
   const { record, event } = result;
   if (!event) {
     const { index, time_ms: time, ...body } = record;
@@ -90,8 +90,8 @@ export function showProof(result) {
   const more = Object.entries(event).filter(([name]) => !ENVELOPE.includes(name) && name !== event.chosen);
   const facts = [
     ['event', word(typeOf(event))],
-    ['subject', versionName(event.subject)],
-    ['actor', person(event.actor) + (event.on_behalf_of ? ` on behalf of ${person(event.on_behalf_of)}` : '')],
+    ['subject', names.subject(event.subject)],
+    ['actor', [names.person(event.actor), event.on_behalf_of && [' on behalf of ', names.person(event.on_behalf_of)]]],
     ['time (UTC)', moment(record.time_ms)],
     ['decision', decision(record.event)],
     ...(event.artifacts ?? []).map((artifact) => [`artifact hash (${artifact.role})`, show(artifact.manifest_root)]),

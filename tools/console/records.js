@@ -1,8 +1,9 @@
 // Lists of records, and lists that go on.
 import { h, tableOf } from './dom.js';
-import { subjectAddress } from './names.js';
+import { personLink, subjectAddress, subjectLink } from './names.js';
 import { mark } from './receipts.js';
-import { moment, person, versionName, word } from './words.js';
+import { capitalised } from './ui.js';
+import { moment, word } from './words.js';
 
 const OVERRIDES = new Map([
   ['set_aside', 'override'],
@@ -17,7 +18,9 @@ function detail({ payload = {}, rules = [], allowed, reason }) {
     payload.suite,
     payload.result && `recorded as ${word(payload.result)}`,
     payload.role,
+    payload.severity && `${word(payload.severity)} severity`,
     payload.status && word(payload.status),
+    payload.cause && `cause: ${word(payload.cause)}`,
     payload.tier && `${word(payload.tier)} risk`,
     payload.mode === 'SERVING_MODE_ADD' && 'in addition to existing deployments',
     OVERRIDES.get(payload.field),
@@ -29,8 +32,6 @@ function detail({ payload = {}, rules = [], allowed, reason }) {
   return [text, allowed === false && [text && ' ', h.span({ class: 'no' }, `denied: ${why}`)]];
 }
 
-const link = (subject) => h.a({ href: subjectAddress(subject) }, versionName(subject));
-
 export { subjectAddress };
 
 // All that a row shows is compared with the record.
@@ -39,14 +40,10 @@ export const rowMark = (row) => mark({ index: row.index }, { event: row.event, l
 const line = (row) =>
   h.tr(
     { class: row.allowed === false ? 'denied' : null },
-    h.td({ class: 'when' }, h.a({ href: `#/record/${row.index}` }, moment(row.time))),
-    h.td(h.b(word(row.type)), ' ', row.subject && link(row.subject)),
+    h.td({ class: 'when' }, h.a({ class: 'plain quiet', href: `#/record/${row.index}` }, moment(row.time))),
+    h.td(capitalised(word(row.type)), ' ', row.subject && subjectLink(row.subject)),
     h.td(detail(row)),
-    h.td(
-      row.actor
-        ? h.a({ class: 'plain', href: `#/search/${encodeURIComponent(row.actor)}` }, person(row.actor))
-        : row.event && person(''),
-    ),
+    h.td(row.event && personLink(row.actor)),
     h.td({ class: 'proof' }, rowMark(row)),
   );
 

@@ -13,6 +13,9 @@ export const h = /** @type {any} */ (untypedH);
 /** @type {{[Tag in keyof SVGElementTagNameMap]: (...parts: unknown[]) => SVGElementTagNameMap[Tag]}} */
 export const svg = /** @type {any} */ (untypedSvg);
 
+/** @param {string} text */
+export const capitalised = (text) => text.charAt(0).toUpperCase() + text.slice(1);
+
 const CIRCLE = 'M8 1.75a6.25 6.25 0 1 0 0 12.5a6.25 6.25 0 1 0 0-12.5';
 const ICONS = {
   danger: `${CIRCLE}M3.6 3.6l8.8 8.8`,
@@ -46,7 +49,11 @@ export const badge = (tone, text, options = {}) =>
  * @param {...Content} content
  */
 export const callout = (tone, title, ...content) =>
-  h.div({ class: `callout ${tone}` }, icon(tone), h.div(title ? h.p({ class: 'callout-title' }, title) : null, content));
+  h.div(
+    { class: `callout ${tone}` },
+    icon(tone),
+    h.div(title ? h.p({ class: 'callout-title' }, title) : null, content),
+  );
 
 /**
  * The top of a page, with its only h1.

@@ -33,7 +33,7 @@ export const versionName = (subject) => subject.replace(/^model\/([^/]+)\/versio
 // "VERSION_KIND_ADAPTER" as "adapter", "approval.granted" as "approval granted".
 export const word = (name) =>
   name
-    .replace(/^(?:VERSION_KIND|RISK_TIER|SERVING_MODE|[A-Z]+)_(?=[A-Z])/, '')
+    .replace(/^(?:[A-Z]+_(?:KIND|CAUSE|STATUS|FAULT|RESOLUTION|TIER|MODE)|[A-Z]+)_(?=[A-Z])/, '')
     .replace(/[._]/g, ' ')
     .toLowerCase();
 

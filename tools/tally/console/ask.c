@@ -8,6 +8,7 @@
 #include "base/limits.h"
 #include "base/os/disk.h"
 #include "base/text/decimal.h"
+#include "console/summaries.h"
 #include "log/cluster.h"
 
 enum {
@@ -29,6 +30,7 @@ static const struct question {
     const char *options[OPTIONS_MAX];
 } questions[] = {
     {"/api/status", "--cluster", {"status", "--timeout=10"}, {"--environment"}},
+    {"/api/strict-status", "--cluster", {"status", "--strict", "--timeout=10"}, {NULL}},
     {"/api/pending",
      "--cluster",
      {"pending", "--all", "--no-documents", "--timeout=10"},
@@ -230,6 +232,45 @@ static struct http_response answer_growth(const struct cli *cli,
     return answer;
 }
 
+/* Takes ownership of `object`. */
+static struct http_response answer_object(json_t *object)
+{
+    const struct tally_diag diag = {"the response could not be encoded"};
+    char *text = object == NULL ? NULL : json_dumps(object, 0);
+
+    json_decref(object);
+    if (text == NULL) return refuse(TALLY_E_NO_MEMORY, &diag);
+    return (struct http_response){
+        .status = 200, .type = "application/json", .body = text, .size = strlen(text)};
+}
+
+static struct http_response answer_names(const struct cli *cli,
+                                         const struct http_request *request)
+{
+    struct tally_client *client = NULL;
+    struct tally_diag diag = {""};
+    json_t *names = NULL;
+    enum tally_err err = open_client(cli, &client, &diag);
+
+    (void)request;
+    if (err == TALLY_OK)
+        err = summaries_names(client, cli_text(cli, "documents"), &names, &diag);
+    return err == TALLY_OK ? answer_object(names) : refuse(err, &diag);
+}
+
+static struct http_response answer_inbox(const struct cli *cli,
+                                         const struct http_request *request)
+{
+    struct tally_client *client = NULL;
+    struct tally_diag diag = {""};
+    json_t *inbox = NULL;
+    enum tally_err err = open_client(cli, &client, &diag);
+
+    if (err == TALLY_OK)
+        err = summaries_inbox(client, parameter(request, "principal"), &inbox, &diag);
+    return err == TALLY_OK ? answer_object(inbox) : refuse(err, &diag);
+}
+
 /* Returns {ledger, records}. It must be fast, because every list starts with this request. */
 static struct http_response answer_ledger(const struct cli *cli,
                                           const struct http_request *request)
@@ -244,13 +285,8 @@ static struct http_response answer_ledger(const struct cli *cli,
     if (err != TALLY_OK) return refuse(err, &diag);
     json_t *object = json_pack("{s:s, s:I}", "ledger", result->ledger, "records",
                                (json_int_t)result->records);
-    char *text = object == NULL ? NULL : json_dumps(object, 0);
-    json_decref(object);
     cluster_calls->free_result(result);
-    return (struct http_response){.status = 200,
-                                  .type = "application/json",
-                                  .body = text,
-                                  .size = text == NULL ? 0 : strlen(text)};
+    return answer_object(object);
 }
 
 /* Returns the trust file that `tally` uses on this machine, so that the user need not find
@@ -277,10 +313,9 @@ static struct http_response answer_trust(const struct cli *cli,
 static const struct {
     const char *path;
     struct http_response (*answer)(const struct cli *cli, const struct http_request *request);
-} files[] = {{"/api/growth", answer_growth},
-             {"/api/ledger", answer_ledger},
-             {"/api/receipt", answer_receipt},
-             {"/api/story", answer_story},
+} files[] = {{"/api/growth", answer_growth},   {"/api/inbox", answer_inbox},
+             {"/api/ledger", answer_ledger},   {"/api/names", answer_names},
+             {"/api/receipt", answer_receipt}, {"/api/story", answer_story},
              {"/api/trust", answer_trust}};
 
 struct http_response ask(const struct cli *cli, const struct http_request *request)
