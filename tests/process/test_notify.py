@@ -255,7 +255,8 @@ def check_types(messages):
           == ["model/scorer/version/1", "model/scorer/version/2", "recipe/auto"], requests)  # fmt: skip
     for message in requests:
         check(message["data"]["waiting_for"] == ["principal/bob", "principal/carol"], message)
-    check(requests[0]["link"] == "https://tally.example/a/#/", requests[0])
+    check(requests[0]["link"] == "https://tally.example/a/#/review/scorer/1/production", requests[0])
+    check(requests[2]["link"] == "https://tally.example/a/#/", requests[2])
     links = {m["link"] for m in of_type(messages, "deadline")}
     check("https://tally.example/a/#/subject/recipe%2Fauto" in links, links)
     [breach], [failure], [denial] = (of_type(messages, t) for t in ("breach", "failure", "denial"))

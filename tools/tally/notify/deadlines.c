@@ -245,8 +245,8 @@ static enum tally_err announce(const struct scan *scan, const struct replay_item
     (void)snprintf(id, sizeof id, "%s-%.16s-%" PRIu64 "-%s", kind->name,
                    out_hex(event->hash.bytes, hash), deadline->due_ms,
                    duration_format(notice_ms, notice));
-    const struct notify_head head = {id,   NOTIFY_DEADLINE, scan->now_ms,
-                                     line, event->subject,  0};
+    const struct notify_head head = {
+        id, NOTIFY_DEADLINE, scan->now_ms, line, event->subject, 0, NULL};
     const struct notify_topic topic = {NOTIFY_DEADLINE, event_type_info(event->type)->name,
                                        event->subject};
     json_t *message = notify_message_new(

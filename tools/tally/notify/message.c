@@ -116,22 +116,43 @@ static json_t *link_to(const struct notify_settings *settings, const char *page)
                         page);
 }
 
+/* Appends one percent-encoded segment of a page's address. */
+static void put_segment(struct text *text, const char *segment, size_t size)
+{
+    text_put(text, "/");
+    for (const char *at = segment; at < segment + size; at++)
+        if ((*at >= 'a' && *at <= 'z') || (*at >= '0' && *at <= '9') || *at == '-')
+            text_put(text, "%c", *at);
+        else
+            text_put(text, "%%%02X", (unsigned char)*at);
+}
+
+static void put_page(struct text *text, const struct notify_head *head)
+{
+    if (head->subject == NULL) {
+        text_put(text, "record/%" PRIu64, head->index);
+    } else if (head->environment != NULL) {
+        const char *model = head->subject + strlen("model/");
+        const char *version = strrchr(head->subject, '/') + 1;
+
+        text_put(text, "review");
+        put_segment(text, model, strcspn(model, "/"));
+        put_segment(text, version, strlen(version));
+        put_segment(text, head->environment, strlen(head->environment));
+    } else if (head->subject[0] != '\0') {
+        text_put(text, "subject");
+        put_segment(text, head->subject, strlen(head->subject));
+    }
+}
+
 json_t *notify_message_new(const struct notify_log *log, const struct notify_head *head,
                            json_t *data)
 {
-    char ledger[OUT_HEX_SIZE], page[3 * LIMIT_SUBJECT_SIZE + 32];
+    char ledger[OUT_HEX_SIZE], page[3 * (LIMIT_SUBJECT_SIZE + LIMIT_NAME_SIZE) + 32];
     struct text text = text_begin(page, sizeof page);
 
     (void)out_hex(replay_ledger_id(log->report.replay)->bytes, ledger);
-    if (head->subject == NULL)
-        text_put(&text, "record/%" PRIu64, head->index);
-    else if (head->subject[0] != '\0')
-        text_put(&text, "subject/");
-    for (const char *at = head->subject; at != NULL && *at != '\0'; at++)
-        if ((*at >= 'a' && *at <= 'z') || (*at >= '0' && *at <= '9') || *at == '-')
-            text_put(&text, "%c", *at);
-        else
-            text_put(&text, "%%%02X", (unsigned char)*at);
+    put_page(&text, head);
     return json_pack("{s:o, s:s, s:o, s:s, s:s, s:o*, s:o}", "id",
                      json_sprintf("%.16s-%s", ledger, head->id), "type",
                      notify_type_names[head->type], "timestamp", out_json_time(head->time_ms),
@@ -255,13 +276,17 @@ enum tally_err notify_message_of(struct notify_log *log, const struct replay_ite
     /* A recovery reuses indexes, so the id also contains the leaf hash. */
     (void)snprintf(id, sizeof id, "%" PRIu64 "-%.16s", item->record.index,
                    out_hex(item->hash.bytes, leaf));
-    const struct notify_head head = {.id = id,
-                                     .type = topic->type,
-                                     .time_ms = item->record.time_ms,
-                                     .text = line,
-                                     .subject = topic->type == NOTIFY_REQUEST ? "" : NULL,
-                                     .index = item->record.index};
+    struct notify_head head = {.id = id,
+                               .type = topic->type,
+                               .time_ms = item->record.time_ms,
+                               .text = line,
+                               .subject = topic->type == NOTIFY_REQUEST ? "" : NULL,
+                               .index = item->record.index};
 
+    if (topic->type == NOTIFY_REQUEST && item->event.type == EVENT_APPROVAL_REQUESTED) {
+        head.subject = item->event.subject;
+        head.environment = item->event.environment;
+    }
     *ret_message = notify_message_new(log, &head, data);
     return *ret_message == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }

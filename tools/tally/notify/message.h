@@ -47,6 +47,8 @@ struct notify_head {
      * to record `index`. */
     const char *subject;
     uint64_t index;
+    /* If this is set, `subject` is a version, and the link leads to its review page. */
+    const char *environment;
 };
 /* Returns a new message, and takes ownership of `data`. NULL if `data` is NULL. */
 struct json_t *notify_message_new(const struct notify_log *log, const struct notify_head *head,
