@@ -248,7 +248,15 @@ def the_console_reads():
         Client(address).ask("/v1/check", LIVE)
         check("names" not in Client(address).ask("/v1/pending").json(), "documents were read")
         Client(address).ask("/v1/documents", b"text", 404)
+        Client(address).ask("/v1/commands/quarantine", {"event_id": "1", "options": {}}, 404)
+        for path in ("/v1/drafts", "/v1/batches"):
+            Client(address).ask(path, {}, 400)
+    with serve("--read-only", command="console") as address:
+        for path in ("/v1/drafts", "/v1/batches"):
+            Client(address).ask(path, {}, 404)
     with serve("--links-by=alice.pub", "--public-url=https://a.example/", command="console") as at:
+        for path in ("/v1/drafts", "/v1/batches"):
+            Client(at).ask(path, {}, 403)
         for path in ("/v1/records", "/%76%31/records"):
             Client(at).ask(path, status=403)
 

@@ -7,7 +7,7 @@ import { readMessage } from './schema.js';
 const MEANINGS = ['', 'AUTHOR', 'REVIEW', 'APPROVE', 'RESPONSIBILITY', 'WITNESS', 'EXECUTE'];
 
 const malformed = (text) => refuse('MALFORMED', text);
-const leafHash = (bytes) => sha256(Uint8Array.of(0), bytes);
+export const leafHash = (bytes) => sha256(Uint8Array.of(0), bytes);
 export const nodeHash = (left, right) => sha256(Uint8Array.of(1), left, right);
 
 // Where a path leads from a leaf: the root, or null when its length is wrong (RFC 9162, 2.1.3.2).
@@ -48,6 +48,12 @@ function readProof(bytes) {
   return { extra, index, path, checkpoint: text.slice(empty + 2) };
 }
 
+// The message that a key signs for a batch of `size` events. The root of a batch of one event is that event's hash.
+export function signedMessage(ledger, meaning, size, root) {
+  const byte = MEANINGS.indexOf(meaning.replace('MEANING_', ''));
+  return join(encode('tally/sign/v1\n'), ledger, Uint8Array.of(byte), number(size, 8), root);
+}
+
 async function checkSigners(record, event, eventHash, extra) {
   const signers = record.event.signers ?? [];
   const required = event.required_signers ?? [];
@@ -62,14 +68,7 @@ async function checkSigners(record, event, eventHash, extra) {
     const size = signer.batch_size ?? 0;
     const root = size > 4096 ? null : await pathRoot(eventHash, signer.batch_index ?? 0, size, extra.batch_path ?? []);
     if (root === null) bad(i, "the batch's inclusion path is invalid");
-    const meaning = MEANINGS.indexOf(signer.meaning.replace('MEANING_', ''));
-    const message = join(
-      encode('tally/sign/v1\n'),
-      event.ledger_id ?? new Uint8Array(32),
-      Uint8Array.of(meaning),
-      number(size, 8),
-      root,
-    );
+    const message = signedMessage(event.ledger_id ?? new Uint8Array(32), signer.meaning, size, root);
     if (!(await verifySigner(keys[i], message, signer))) bad(i, 'verification failed');
   }
 }

@@ -23,6 +23,7 @@ const receipts = new Map();
 // ---- the trust file ----
 
 export const trustNow = () => trust;
+export const schemaNow = () => types;
 
 // The one that the console has: an update of it counts here, too.
 export const localTrust = () => askText('trust');

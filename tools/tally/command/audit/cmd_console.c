@@ -1,4 +1,4 @@
-/* `tally console`: serves the read-only web console. */
+/* `tally console`: serves the web console. */
 #include <string.h>
 
 #include "command/commands.h"
@@ -8,12 +8,13 @@
 #include "console/readers.h"
 #include "gateway/response.h"
 #include "gateway/routes.h"
+#include "gateway/writer.h"
 #include "http/options.h"
 #include "http/server.h"
 #include "http/url.h"
 #include "log/cluster.h"
 
-enum { BODY_MAX = 64 * 1024 }; /* a request with a body up to this size gets 405, not 413 */
+enum { BODY_MAX = 256 * 1024 }; /* enough for the largest event, or comment, as JSON */
 
 static const char default_address[] = "127.0.0.1:7700";
 
@@ -135,6 +136,18 @@ static enum tally_err check_options(struct cli *cli, const struct http_server_op
     return TALLY_OK;
 }
 
+/* The writer has no key: it only forwards what browsers have signed. The console can show the
+ * ledger without it, so an unusable trust file is not an error. */
+static void open_writer(struct cli *cli, struct api *api)
+{
+    struct tally_diag diag = {""};
+
+    if (!cli_flag(cli, "read-only") && cli_text(cli, "trust") != NULL &&
+        writer_open(api, NULL, NULL, &diag) != TALLY_OK)
+        cli_note(cli, "the console is read-only: %s", diag.text);
+    api->read_only = api->writer == NULL;
+}
+
 static enum tally_err run(struct cli *cli)
 {
     const char *file = cli_text(cli, "save-verifier"), *address = cli_text(cli, "listen"),
@@ -165,14 +178,17 @@ static enum tally_err run(struct cli *cli)
     if (linkers != NULL) err = console_readers_open(linkers, &console.readers, &diag);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     console.api = api_open(cli, API_TIMEOUT_S * 1000);
-    console.api->read_only = true;
     err = api_open_documents(console.api);
     if (err != TALLY_OK) {
         api_close(console.api);
         return err;
     }
+    open_writer(cli, console.api);
     err = serve(cli, console.api, &web, &diag);
-    if (console.api->server == NULL) api_close(console.api);
+    if (console.api->server == NULL) {
+        writer_close(console.api->writer);
+        api_close(console.api);
+    }
     return err == TALLY_OK ? TALLY_OK : cli_fail(cli, err, &diag);
 }
 
@@ -202,6 +218,9 @@ static const struct cli_option options[] = {
      .text = "show the model cards, reports, comments and names in this document store to "
              "every reader of the console (default: none); serving other machines then "
              "requires --links-by or --proxy-secret-file"},
+    {.name = "read-only",
+     .type = CLI_FLAG,
+     .text = "do not forward signed events to the ledger, and store no comments"},
     HTTP_OPTION_PUBLIC_URL,
     HTTP_OPTION_PROXY_SECRET,
     {.name = "save-verifier",
@@ -233,11 +252,14 @@ const struct cli_command command_console = {
     .arguments = "",
     .options = options,
     .options_count = CLI_COUNT(options),
-    .summary = "serve a read-only web console for the ledger",
+    .summary = "serve a web console for the ledger",
     .description =
         "Prints the URL of the console and serves it until you press Ctrl-C. The console shows "
-        "pending requests, live deployments and the history of each model. It is read-only. "
+        "pending requests, live deployments and the history of each model. "
         "The browser verifies the receipts of the displayed records against the trust file.\n\n"
+        "People can approve, reject, quarantine and revoke with their passkeys. The console "
+        "holds no signing key, and only forwards the events that they sign. With --read-only, "
+        "or without a trust file, it forwards nothing.\n\n"
         "To serve other machines, pass --certificate and --key. Users must then open the "
         "console by a host name that is in the certificate. To restrict access, pass "
         "--links-by and create access links with 'tally console link'.\n\n"
