@@ -3,13 +3,17 @@
 cluster of three gets a fourth node as a learner, then as a voter; leadership goes to it; an old member is
 removed; two more come and go, to whom genesis does not say who leads; one of the three left is killed, and the
 ledger goes on. Every command may be run again."""
+import base64
 import json
 import os
+import pathlib
 import re
+import shutil
 import signal
 import subprocess
 import threading
 
+import test_verifier
 from support import Cluster, check, good, model, run, until
 
 ADMIN = ["--ack=committed"]
@@ -149,6 +153,38 @@ def update_trust(cluster, url):
     update("--believe-admins", "--stolen-keys=0")
 
 
+def browser_follows(cluster, url, early, index):
+    """Goal: the console's verifier follows the members as `tally` does. Only n3 and n4 cosigned record `index`, so the
+    first trust file accepts its receipt only by the chain. `early` is a receipt by the first members."""
+    if shutil.which("node") is None:
+        return
+    folder = pathlib.Path(cluster.dir)
+    late, forged, trust = folder / "late.tlog-proof", folder / "forged.tlog-proof", folder / "browser.trust"
+    good("tally", "prove", "--index=%d" % index, "--out=%s" % late, "--cluster=" + url, "--ca=" + cluster.env["TALLY_CA"])
+    extra = re.search(r"(?m)^extra (.*)", late.read_text()).group(1)
+    unsigned = re.sub(rb"/n[12] ", b"/n9 ", base64.b64decode(extra))  # the links lose the old members' cosignatures
+    forged.write_text(late.read_text().replace(extra, base64.b64encode(unsigned).decode()))
+    receipts = [late, early, forged, folder / "n4.tlog-proof"]
+    for name in "n1", "n4":
+        receipts.append(folder / ("without-" + name))
+        receipts[-1].write_text(re.sub(r"(?m)^\u2014 \S+/%s .*\n" % name, "", receipts[3].read_text()))
+    first, new = pathlib.Path(cluster.env["TALLY_TRUST"]).read_text(), (folder / "new.trust").read_text()
+    by_n4 = re.sub(r"(?m)^quorum members", "quorum n4", new)  # which leaves `early` to the former members
+    modules = test_verifier.modules(folder)
+    for text, accepted in [
+        (first, [True, True, False]),
+        (first.replace("# tally config", "# config"), [False, True, False]),
+        (first.replace("quorum members", "quorum n1"), [False]),
+        (by_n4, [True, True, True]),
+        (re.sub(r"until \d+", "until 0", by_n4), [True, False]),
+        (by_n4 + "# tally-recovery until 0 1\n", [True, False]),
+    ]:
+        trust.write_text(text)
+        found = [test_verifier.by_tally(trust, receipt) for receipt in receipts[:len(accepted)]]
+        check([verdict == "OK" for verdict in found] == accepted, "tally says %s by:\n%s" % (found, text))
+        test_verifier.compare(folder, modules, trust, receipts, 0)
+
+
 def ask_who_was_away(cluster, node):
     """n3 was down when n4 came, and hears nobody: it must not say that there is no n4 to remove."""
     node.send_signal(signal.SIGSTOP)
@@ -193,6 +229,8 @@ def main():
             follower = "n1" if leader(cluster) != "n1" else "n2"
             refused = cluster.tally("cluster", "transfer", follower, "--key=" + cluster.key("author"), "--timeout=5")
             check(refused.status not in (0, 10), "an author hands leadership on: %s" % refused.text)
+            early = pathlib.Path(cluster.path("early.tlog-proof"))
+            check(cluster.tally("prove", "--index=0", "--out=%s" % early).status == 0, "an early receipt")
             cluster.local("kill", "--node=n3")
             node, url = add_node(cluster)
             urls = cluster.env["TALLY_CLUSTER"]
@@ -226,6 +264,7 @@ def main():
                       "acknowledged record %d is lost" % index)
             configs = [r for r in records if "config" in r]
             check(len(configs) == 9, "%d Configs are recorded" % len(configs))
+            browser_follows(cluster, url, early, acknowledged[-1][0])
             print("%d appends acknowledged while a member was added, promoted, made leader, and another removed"
                   % len(acknowledged))
         finally:

@@ -126,9 +126,7 @@ def audit(cluster, keys):
 def console(cluster):
     folder, trust = pathlib.Path(cluster.dir), pathlib.Path(cluster.env["TALLY_TRUST"])
     receipts = [folder / (name + ".tlog-proof") for name in ("enrolled", "alone", "first", "rotated")]
-    # The signatures of the checkpoint stay unchanged: `tally` would fall back on the log key that the leader has
-    # generated since the trust file was written, and the console does not follow such a change.
-    test_verifier.compare(folder, test_verifier.modules(folder), trust, receipts, 8, before="\n\u2014 ".encode())
+    test_verifier.compare(folder, test_verifier.modules(folder), trust, receipts, 8)
 
 
 def main():

@@ -16,7 +16,8 @@ from collections.abc import Iterable
 
 from support import SOURCE, check, fail, good, run
 
-KINDS = {0: "OK", 1: "OK", 16: "OK", 2: "MALFORMED", 3: "PROOF", 4: "SIGNATURE", 5: "SPLIT_VIEW", 14: "QUORUM", 19: "WRONG_LEDGER"}
+KINDS = {0: "OK", 1: "OK", 16: "OK", 2: "MALFORMED", 3: "PROOF", 4: "SIGNATURE", 5: "SPLIT_VIEW", 14: "QUORUM", 19: "WRONG_LEDGER",
+         31: "LOST"}
 RUNNER = pathlib.Path(SOURCE, "tests/process/runner")
 
 
@@ -41,12 +42,11 @@ def by_tally(trust: pathlib.Path, receipt: pathlib.Path) -> str:
     return KINDS.get(run("tally", "verify", "--trust=%s" % trust, "--proof=%s" % receipt).status, "another status")
 
 
-def compare(folder: pathlib.Path, console: pathlib.Path, trust: pathlib.Path, receipts: list[pathlib.Path], places: int,
-            before: bytes = b"") -> int:
-    """Each receipt as it is, and then with one bit changed at so many places, all of them ahead of `before`."""
+def compare(folder: pathlib.Path, console: pathlib.Path, trust: pathlib.Path, receipts: list[pathlib.Path], places: int) -> int:
+    """Each receipt as it is, and then with one bit changed at so many places."""
     cases = [(receipt, -1) for receipt in receipts]
     for receipt in receipts:
-        size = receipt.read_bytes().index(before) if before else receipt.stat().st_size
+        size = receipt.stat().st_size
         cases += [(receipt, place) for place in random.sample(range(size), min(places, size))]
     said = by_modules("verify.mjs", console, pathlib.Path(SOURCE, "proto"), trust,
                       lines=["%s %s" % (receipt, place if place >= 0 else "") for receipt, place in cases])

@@ -1,5 +1,5 @@
 // Signed checkpoints, and the trust files that say which ones to believe (docs/reference/formats.md).
-import { decimal, encode, equal, fromBase64, hex, refuse, sha256, tidy, unhex } from './bytes.js';
+import { decimal, encode, equal, fromBase64, hex, join, refuse, sha256, tidy, toBase64, unhex } from './bytes.js';
 import { verify } from './ed25519.js';
 
 const LOG = 0x01;
@@ -123,13 +123,8 @@ function mayBeCut(trust, line) {
   return what === 'quorum' && words.length === 2 && [...trust.members.keys()].some(longer);
 }
 
-// Whom to believe: {ledger, origin, logs, witnesses, quorum, expires, checkpoint, ...}.
-export async function readTrust(bytes) {
-  if (bytes.length > 262144) malformed('the trust file is too large');
-  const text = tidy(bytes, false);
-  if (/[\u0000-\u0008\u000b-\u001f\u007f]/.test(text)) malformed('the trust file contains a control character');
+async function readPolicy(lines) {
   const trust = { members: new Map(), logs: [], witnesses: [] };
-  const lines = text.split('\n');
   for (const [i, line] of lines.entries()) {
     if (i === lines.length - 1 && mayBeCut(trust, line))
       malformed('the final newline of the trust file is missing, so the file may be truncated');
@@ -143,6 +138,41 @@ export async function readTrust(bytes) {
     new Set(keys.map((key) => key.name + key.id)).size < keys.length
   )
     malformed('a key appears twice in the trust file');
+  return trust;
+}
+
+// The former policies of a trust file, oldest first: {policy, records, time, recovered}. Each is valid for the records
+// below `records` and up to `time`. One that does not parse accepts nothing.
+async function readHistory(lines) {
+  const history = [];
+  let policy = [];
+  for (const [i, line] of lines.entries()) {
+    const [, kind, rest] = line.match(/^[ \t]*# tally-(former|recovery) (.*)$/s) ?? [];
+    if (!kind) continue;
+    if (kind === 'former' && !rest.startsWith('until ')) {
+      policy.push(rest);
+      continue;
+    }
+    const [records, time] = (rest.match(/^until (\S+) (\S+)$/) ?? []).slice(1).map((text) => decimal(text));
+    if ((records ?? null) === null || time === null)
+      malformed(`line ${i + 1} of the trust file: expected 'until <records> <time>'`);
+    if (kind === 'recovery')
+      for (const old of history) if (records <= old.records) Object.assign(old, { records, recovered: true });
+    const parsed = kind === 'former' && (await readPolicy([...policy, '']).catch(() => null));
+    if (parsed) history.push({ policy: parsed, records, time, recovered: false });
+    policy = [];
+  }
+  return history;
+}
+
+// The keys to trust: {ledger, origin, logs, witnesses, quorum, history, expires, checkpoint, ...}.
+export async function readTrust(bytes) {
+  if (bytes.length > 262144) malformed('the trust file is too large');
+  const text = tidy(bytes, false);
+  if (/[\u0000-\u0008\u000b-\u001f\u007f]/.test(text)) malformed('the trust file contains a control character');
+  const lines = text.split('\n');
+  const trust = await readPolicy(lines);
+  trust.history = await readHistory(lines);
   if (!trust.ledger) malformed("the trust file has no '# tally ledger' line");
   if (trust.origin.split('/').at(-1) !== hex(trust.ledger).slice(0, 32))
     refuse('WRONG_LEDGER', "the trust file's origin does not match its ledger id");
@@ -198,33 +228,41 @@ async function signedBy(note, key) {
   return found;
 }
 
-const satisfied = (member, signers) =>
+export const satisfied = (member, signers) =>
   member.witness
     ? signers.has(member)
     : member.members.filter((one) => satisfied(one, signers)).length >= member.threshold;
 
-// A checkpoint that the trust file lets one believe: {origin, size, root, cosigners: [{name, time}]}.
-export async function checkCheckpoint(trust, text) {
+// Who of a trust file's keys signed a checkpoint: {origin, size, root, logged, signers, strangers}. `logged` tells
+// whether a log key did, `signers` maps witnesses to the times of their cosignatures, and `strangers` tells whether
+// a member signed whom the file does not list. It refuses an invalid signature, but does not judge the quorum.
+export async function readSigned(trust, text) {
   const note = readNote(text);
   const checkpoint = readCheckpoint(note.text, trust.origin);
-  let logs = 0;
-  for (const key of trust.logs) logs += (await signedBy(note, key)) ? 1 : 0;
-  if (logs === 0)
-    refuse(
-      'SIGNATURE',
-      "no log key in the trust file signed the checkpoint; if the ledger's members have changed, use the trust file from the time of the receipt",
-    );
+  let logged = false;
+  for (const key of trust.logs) logged = Boolean(await signedBy(note, key)) || logged;
   const signers = new Map();
   for (const member of trust.witnesses) {
     const time = member.witness.type === WITNESS ? await signedBy(note, member.witness) : null;
     if (time !== null) signers.set(member, time);
   }
-  if (trust.quorum !== null && !satisfied(trust.quorum, signers))
-    refuse(
-      'QUORUM',
-      `no quorum: only ${signers.size} of the trust file's ${trust.witnesses.length} witnesses cosigned the checkpoint`,
-    );
-  if (trust.checkpoint?.size === checkpoint.size && !equal(trust.checkpoint.root, checkpoint.root))
-    refuse('SPLIT_VIEW', `two different trees of ${checkpoint.size} records were signed; keep both files as evidence`);
-  return { ...checkpoint, cosigners: [...signers].map(([member, time]) => ({ name: member.name, time })) };
+  const listed = ({ name, id }) => trust.witnesses.some(({ witness }) => witness.name === name && witness.id === id);
+  const strangers = note.lines.some((line) => line.name.startsWith(`${trust.origin}/`) && !listed(line));
+  return { ...checkpoint, logged, signers, strangers };
+}
+
+// A key as a trust file spells it.
+async function keyText(name, type, key) {
+  const typed = join(Uint8Array.of(type), key);
+  return `${name}+${hex((await sha256(encode(`${name}\n`), typed)).subarray(0, 4))}+${toBase64(typed)}`;
+}
+
+// The keys and the publication policy of a Config, as readTrust() returns them.
+export async function readConfig(origin, config) {
+  const lines = [];
+  for (const key of config.log_key ? [config.log_key] : config.members.map((member) => member.log_key))
+    lines.push(`log ${await keyText(origin, LOG, key)}`);
+  for (const { name, role, cosign_key: key } of config.members)
+    if (role === 'MEMBER_ROLE_VOTER') lines.push(`witness ${name} ${await keyText(`${origin}/${name}`, WITNESS, key)}`);
+  return readPolicy([...lines, ...config.publication_policy.split('\n')]);
 }

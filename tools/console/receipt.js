@@ -1,6 +1,7 @@
 // Checks a receipt: a record is in the ledger, somebody signed it, and so it was decided (docs/reference/formats.md, "Receipts").
-import { decimal, encode, equal, fromBase64, join, number, refuse, sha256, tidy } from './bytes.js';
-import { checkCheckpoint } from './note.js';
+import { Refused, decimal, encode, equal, fromBase64, hex, join, number, refuse, sha256, tidy } from './bytes.js';
+import { checkCheckpoint, checkCovers, followConfig } from './chain.js';
+import { readSigned } from './note.js';
 import { keyId, keyType, verifySigner } from './pubkey.js';
 import { readMessage } from './schema.js';
 
@@ -54,6 +55,63 @@ export function signedMessage(ledger, meaning, size, root) {
   return join(encode('tally/sign/v1\n'), ledger, Uint8Array.of(byte), number(size, 8), root);
 }
 
+function readExtra(types, proof) {
+  if (proof.extra.length === 0 || proof.extra.length > 73727 + 262144)
+    malformed('the record in the receipt is missing or too large');
+  const extra = readMessage(types, 'ProofExtra', proof.extra);
+  const hashesFit = (extra.batch_path ?? []).every((hash) => hash.length === 32);
+  if (!extra.record || !hashesFit || !(extra.public_keys ?? []).every(keyType) || extra.chain?.length > 128)
+    malformed('the receipt is damaged: it has no record, or a key, a hash or its chain has the wrong size');
+  return extra;
+}
+
+// The record of a proof, after its inclusion in the checkpoint's tree was verified: {record, leaf}.
+async function includedRecord(types, proof, extra, checkpoint) {
+  const leaf = await leafHash(extra.record);
+  const root = await pathRoot(leaf, proof.index, checkpoint.size, proof.path);
+  if (root === null || !equal(root, checkpoint.root))
+    refuse('PROOF', `the inclusion proof fails for record ${proof.index} of ${checkpoint.size}`);
+  const record = readMessage(types, 'Record', extra.record);
+  if (BigInt(record.index ?? 0) !== proof.index)
+    refuse('PROOF', `the record has index ${record.index ?? 0}, but the proof has ${proof.index}`);
+  return { record, leaf };
+}
+
+// The result of `run`, or `fallback` if it refuses its input.
+async function unlessRefused(run, fallback) {
+  try {
+    return await run();
+  } catch (error) {
+    if (error instanceof Refused) return fallback;
+    throw error;
+  }
+}
+
+async function followLink(types, trust, link) {
+  const proof = readProof(link);
+  const extra = readExtra(types, proof);
+  // Without a version, the trust file could not tell a later Config from an earlier one.
+  if (!(readMessage(types, 'Record', extra.record).config?.version > trust.config)) return trust;
+  const signed = await readSigned(trust, proof.checkpoint);
+  return followConfig(trust, (await includedRecord(types, proof, extra, signed)).record, signed);
+}
+
+// For each trust file, the last chain and where it led. The receipts of one page have the same chain.
+const followed = new WeakMap();
+
+// The trust file after the membership changes that a receipt proves. A link that cannot be applied is ignored.
+async function followChain(types, trust, links = []) {
+  if (links.length === 0) return trust;
+  const id = hex(await sha256(...(await Promise.all(links.map(leafHash)))));
+  const follow = async () => {
+    let now = trust;
+    for (const link of links) now = await unlessRefused(() => followLink(types, now, link), now);
+    return now;
+  };
+  if (followed.get(trust)?.id !== id) followed.set(trust, { id, result: follow() });
+  return followed.get(trust).result;
+}
+
 async function checkSigners(record, event, eventHash, extra) {
   const signers = record.event.signers ?? [];
   const required = event.required_signers ?? [];
@@ -77,20 +135,12 @@ async function checkSigners(record, event, eventHash, extra) {
 // Throws a Refused that says what is wrong.
 export async function checkReceipt(types, trust, bytes) {
   const proof = readProof(bytes);
-  const checkpoint = await checkCheckpoint(trust, proof.checkpoint);
-  if (proof.extra.length === 0 || proof.extra.length > 73727 + 262144)
-    malformed('the record in the receipt is missing or too large');
-  const extra = readMessage(types, 'ProofExtra', proof.extra);
-  const hashesFit = (extra.batch_path ?? []).every((hash) => hash.length === 32);
-  if (!extra.record || !hashesFit || !(extra.public_keys ?? []).every(keyType))
-    malformed('the receipt is damaged: it has no record, or a key or hash has the wrong size');
-  const leaf = await leafHash(extra.record);
-  const root = await pathRoot(leaf, proof.index, checkpoint.size, proof.path);
-  if (root === null || !equal(root, checkpoint.root))
-    refuse('PROOF', `the inclusion proof fails for record ${proof.index} of ${checkpoint.size}`);
-  const record = readMessage(types, 'Record', extra.record);
-  if (BigInt(record.index ?? 0) !== proof.index)
-    refuse('PROOF', `the record has index ${record.index ?? 0}, but the proof has ${proof.index}`);
+  // The extra data is needed first, for its chain, but its faults are reported second.
+  const readable = await unlessRefused(() => readExtra(types, proof), null);
+  const checkpoint = await checkCheckpoint(await followChain(types, trust, readable?.chain), proof.checkpoint);
+  const extra = readable ?? readExtra(types, proof);
+  const { record, leaf } = await includedRecord(types, proof, extra, checkpoint);
+  checkCovers(checkpoint, record);
   const found = { record, leaf, checkpoint, index: Number(proof.index), extra };
   if (!record.event) return found;
   const event = readMessage(types, 'Event', record.event.event);

@@ -21,9 +21,9 @@ const struct page *page_named(const char *name)
 
 /* Each file depends only on those before it. */
 static const char *const parts[] = {
-    "event.proto", "ledger.proto", "noble-ed25519.js", "bytes.js",   "ed25519.js",
-    "schema.js",   "note.js",      "pubkey.js",        "receipt.js", "dom.js",
-    "words.js",    "manifest.js",  "proof.js",         "verifier.js"};
+    "event.proto", "ledger.proto", "noble-ed25519.js", "bytes.js",  "ed25519.js",
+    "schema.js",   "note.js",      "chain.js",         "pubkey.js", "receipt.js",
+    "dom.js",      "words.js",     "manifest.js",      "proof.js",  "verifier.js"};
 
 static void put(FILE *file, const char *name)
 {
