@@ -1,6 +1,7 @@
 // The console's entry point: the router, and the header above every page.
 import { askJson, ledgerSize } from './api.js';
 import { readStatus } from './attention.js';
+import { cosignPage } from './cosign.js';
 import { h } from './dom.js';
 import { enrolPage } from './enrol.js';
 import { me } from './identity.js';
@@ -25,6 +26,7 @@ const pages = {
   model: modelPage,
   subject: subjectPage,
   search: searchPage,
+  cosign: cosignPage,
   enrol: enrolPage,
   passkeys: passkeysPage,
   ledger: ledgerPage,
@@ -133,5 +135,6 @@ askJson('ledger').then(
 await Promise.all([startReceipts(), loadPeople()]);
 addEventListener('hashchange', show);
 addEventListener('identity', showMe);
+addEventListener('trust', () => showTrust(at('trust-box'), show));
 await Promise.all([showTrust(at('trust-box'), show), show()]);
 setInterval(watch, 15000);

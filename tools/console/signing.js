@@ -11,7 +11,7 @@ import { rememberSigner } from './signer.js';
 import { actOf, statement } from './statement.js';
 import { sentenceOf } from './steps.js';
 import { submit } from './submit.js';
-import { button, callout, h } from './ui.js';
+import { callout, h } from './ui.js';
 import { moment, said } from './words.js';
 
 /** @typedef {import('./encoder.js').Message} Message */
@@ -25,9 +25,18 @@ const ATTEMPTS = 2; // before the user is asked whether to send again
 const fileName = ({ event, hash }) =>
   `${event.subject.replaceAll('/', '-')}-${event.chosen.replaceAll('_', '-')}-${hex(hash).slice(0, 8)}`;
 
+/** @type {(action: string, text: string, name: string, content: string | Uint8Array) => Element} */
+const saveButton = (action, text, name, content) =>
+  h.button({ type: 'button', 'data-action': action, onclick: () => save(name, content) }, text);
+
 /** @param {Pending} pending */
-const saveButton = (pending) =>
-  button('Save the .pending file', () => save(`${fileName(pending)}.pending`, writePending(schemaNow(), pending)));
+const savePending = (pending) =>
+  saveButton(
+    'save-pending',
+    'Save the .pending file',
+    `${fileName(pending)}.pending`,
+    writePending(schemaNow(), pending),
+  );
 
 /** @param {Uint8Array} file A .pending file. */
 export const cosignAddress = (file) =>
@@ -127,7 +136,7 @@ async function recorded(pending, { state, index, receipt, rules }) {
         ),
     state === 'allowed' && (await stillNeeded(pending.event)),
     h.p('Your browser has verified the receipt, which proves this outcome without the console.'),
-    h.p(button('Save the receipt', () => save(`${fileName(pending)}.tlog-proof`, receipt))),
+    h.p(saveButton('save-receipt', 'Save the receipt', `${fileName(pending)}.tlog-proof`, receipt)),
   ];
 }
 
@@ -157,7 +166,7 @@ async function send(steps, pending) {
         'Sending it again needs no new signature, and never records it twice. You can also save it, and open the file ',
         'later on the co-signing page.',
       ),
-      h.p(saveButton(pending)),
+      h.p(savePending(pending)),
     );
     steps.insist();
     const choices = [{ text: 'Send again', id: 'send-again' }];
@@ -186,7 +195,7 @@ function passOn(pending, owners) {
       h.input({ id: 'cosign-link', readonly: true, value: link, 'aria-label': 'Link for the next signer' }),
       copyButton(link),
     ),
-    h.p(saveButton(pending)),
+    h.p(savePending(pending)),
   ];
 }
 

@@ -24,7 +24,7 @@ struct route {
     const char *id;   /* OpenAPI's operationId */
     const char *summary, *text;
     enum access access;
-    bool writes; /* the console does not have it */
+    bool writes; /* a read-only console does not have it */
     const struct api_field *parameters;
     size_t parameters_count;
     const struct api_schema *request; /* of a JSON body, or NULL */
