@@ -108,6 +108,20 @@ bool webauthn_has_flag(const struct webauthn_assertion *assertion, uint8_t flag)
     return (assertion->authenticator_data.data[FLAGS_OFFSET] & flag) != 0;
 }
 
+const char *webauthn_flags_text(bool user_verified, bool backup_eligible)
+{
+    if (user_verified)
+        return backup_eligible ? "user verified, may be synced" : "user verified, device-bound";
+    return backup_eligible ? "user not verified, may be synced"
+                           : "user not verified, device-bound";
+}
+
+const char *webauthn_text(const struct webauthn_assertion *assertion)
+{
+    return webauthn_flags_text(webauthn_has_flag(assertion, WEBAUTHN_USER_VERIFIED),
+                               webauthn_has_flag(assertion, WEBAUTHN_BACKUP_ELIGIBLE));
+}
+
 /* Browsers write the first members in a fixed order and form, so that a verifier needs no JSON
  * parser. A valid origin has no character that JSON escapes. */
 static const char *client_data_fault(struct bytes rest, struct bytes origin,

@@ -48,6 +48,12 @@ bool webauthn_sizes_valid(const struct webauthn_assertion *assertion);
 /* Does an assertion with valid sizes (asserted) have the flag? */
 bool webauthn_has_flag(const struct webauthn_assertion *assertion, uint8_t flag);
 
+/* Returns the flags UV and BE in words, as a static string such as "user verified,
+ * device-bound". */
+const char *webauthn_flags_text(bool user_verified, bool backup_eligible);
+/* The same for an assertion with valid sizes. */
+const char *webauthn_text(const struct webauthn_assertion *assertion);
+
 /* Returns NULL if the assertion answers `challenge` at the valid `origin` with a verified user.
  * Otherwise returns the reason, as a static string. */
 const char *webauthn_fault(const struct webauthn_assertion *assertion, struct bytes origin,

@@ -198,6 +198,20 @@ static enum tally_err verify_once(struct tally_hash *last, const struct batch_si
     return err;
 }
 
+static enum tally_err tell_key(const struct batch_signer *signer, struct arena *arena,
+                               struct tally_receipt_key *to)
+{
+    const struct bytes key = signer->public_key;
+
+    *to = (struct tally_receipt_key){
+        .type = pubkey_type_name(pubkey_type(key)), .data = key.data, .size = key.size};
+    if (signer->assertion == NULL) return TALLY_OK;
+    to->user_verified = webauthn_has_flag(signer->assertion, WEBAUTHN_USER_VERIFIED);
+    to->backup_eligible = webauthn_has_flag(signer->assertion, WEBAUTHN_BACKUP_ELIGIBLE);
+    to->origin = (const char *)arena_copy(arena, pubkey_origin(key)).data;
+    return to->origin == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+}
+
 /* Verify one of the event's signatures, which covers the event's batch. */
 static enum tally_err check_signer(struct checked *checked, uint32_t number,
                                    struct tally_diag *diag)
@@ -231,10 +245,8 @@ static enum tally_err check_signer(struct checked *checked, uint32_t number,
     memcpy(to->key_id, key_id.bytes, sizeof to->key_id);
     if (pubkey_type(public_key) == PUBKEY_ED25519)
         memcpy(to->public_key, public_key.data, sizeof to->public_key);
-    checked->keys[number] = (struct tally_receipt_key){
-        pubkey_type_name(pubkey_type(public_key)), public_key.data, public_key.size};
     to->meaning = event_meaning_name(signer->meaning);
-    return TALLY_OK;
+    return tell_key(&whole, checked->arena, &checked->keys[number]);
 }
 
 static enum tally_err check_signers(struct checked *checked, struct tally_diag *diag)

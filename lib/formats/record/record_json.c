@@ -11,6 +11,21 @@
 #include "formats/record/record.h"
 #include "ledger.pb-c.h"
 
+/* Spell out the flags in the assertions of passkeys. */
+static void add_passkeys(json_t *signers, const struct record *record)
+{
+    for (uint32_t i = 0; i < record->event.signers_count; i++) {
+        const struct webauthn_assertion *assertion = record->event.signers[i].assertion;
+
+        if (assertion == NULL) continue;
+        json_object_set_new(json_array_get(signers, i), "passkey",
+                            json_pack("{s:b, s:b}", "user_verified",
+                                      webauthn_has_flag(assertion, WEBAUTHN_USER_VERIFIED),
+                                      "backup_eligible",
+                                      webauthn_has_flag(assertion, WEBAUTHN_BACKUP_ELIGIBLE)));
+    }
+}
+
 /* Add the derived values that readers need beside an event record's fields. */
 static enum tally_err add_event_facts(json_t *json, const struct record *record,
                                       const char *(*rule_name)(uint16_t number),
@@ -30,6 +45,7 @@ static enum tally_err add_event_facts(json_t *json, const struct record *record,
         return err;
     }
     json_object_set_new(body, "event", message_json(message));
+    add_passkeys(json_object_get(body, "signers"), record);
     json_object_set_new(body, "event_hash", message_json_bytes(bytes_of(event.hash.bytes, 32)));
     if (event_type_info(event.type) != NULL) {
         json_object_set_new(body, "type", json_string(event_type_info(event.type)->name));

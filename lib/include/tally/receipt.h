@@ -42,9 +42,18 @@ struct tally_receipt_signer {
 
 /* The public key of a signer, of any type. */
 struct tally_receipt_key {
-    const char *type;    /* The type of the key: "ed25519" or "p256". */
-    const uint8_t *data; /* The key as the ledger encodes it. */
-    size_t size;         /* The size of `data` in bytes. */
+    /* The type of the key: "ed25519", "p256", "passkey-es256" or "passkey-ed25519". */
+    const char *type;
+    /* The key as the ledger encodes it. */
+    const uint8_t *data;
+    /* The size of `data` in bytes. */
+    size_t size;
+    /* The web origin at which a passkey signed, or NULL if the key is not a passkey. */
+    const char *origin;
+    /* The passkey's authenticator states that it verified the user, by a PIN or a biometric. */
+    bool user_verified;
+    /* The passkey's authenticator states that the key may be synced to other devices. */
+    bool backup_eligible;
 };
 
 /* A cosigner of the checkpoint. */

@@ -12,7 +12,7 @@
 #include "formats/event/event_json.h"
 #include "governance/rules/rules.h"
 
-enum { SIGNERS_SIZE = LIMIT_GENESIS_SIGNERS * 96, RULES_SIZE = 2048 };
+enum { SIGNERS_SIZE = LIMIT_GENESIS_SIGNERS * 112, RULES_SIZE = 2048 };
 
 enum tally_err report_open(struct cli *cli, const struct report_kind *kind,
                            struct report *ret_report)
@@ -216,7 +216,18 @@ static json_t *details(const struct replay_item *item)
     return all;
 }
 
-/* Writes "author:ID approve:ID". With `keys`, the owners of the keys replace the ids. */
+static const char *passkey_note(const struct webauthn_assertion *assertion)
+{
+    static const char *const notes[2][2] = {{"(passkey)", "(passkey,BE)"},
+                                            {"(passkey,UV)", "(passkey,UV,BE)"}};
+
+    if (assertion == NULL) return "";
+    return notes[webauthn_has_flag(assertion, WEBAUTHN_USER_VERIFIED)]
+                [webauthn_has_flag(assertion, WEBAUTHN_BACKUP_ELIGIBLE)];
+}
+
+/* Writes "author:ID approve:ID". With `keys`, the owners of the keys replace the ids, and
+ * passkeys are marked. */
 static void put_signers(const struct record *record, const json_t *keys, char to[SIGNERS_SIZE])
 {
     char hex[OUT_HEX_SIZE];
@@ -227,9 +238,10 @@ static void put_signers(const struct record *record, const json_t *keys, char to
         const char *id = out_hex(record->event.signers[i].key_id.bytes, hex);
         const char *whose = json_string_value(json_object_get(keys, id));
 
-        at += (size_t)snprintf(to + at, SIGNERS_SIZE - at, "%s%s:%s", i == 0 ? "" : " ",
-                               event_meaning_name(record->event.signers[i].meaning),
-                               whose == NULL ? id : whose);
+        at += (size_t)snprintf(
+            to + at, SIGNERS_SIZE - at, "%s%s:%s%s", i == 0 ? "" : " ",
+            event_meaning_name(record->event.signers[i].meaning), whose == NULL ? id : whose,
+            keys == NULL ? "" : passkey_note(record->event.signers[i].assertion));
     }
 }
 

@@ -72,6 +72,17 @@ static enum tally_err print_json(struct reader *reader, struct bytes record, boo
     return TALLY_OK;
 }
 
+static void print_passkeys(struct cli *cli, const struct record *record)
+{
+    for (uint32_t i = 0; i < record->event.signers_count; i++) {
+        const struct record_signer *signer = &record->event.signers[i];
+
+        if (signer->assertion != NULL)
+            (void)fprintf(cli->out, " [%s by passkey, %s]", event_meaning_name(signer->meaning),
+                          webauthn_text(signer->assertion));
+    }
+}
+
 /* Prints the record's index, time and content on one line. */
 static enum tally_err print_line(struct reader *reader, struct bytes bytes)
 {
@@ -96,8 +107,10 @@ static enum tally_err print_line(struct reader *reader, struct bytes bytes)
     const struct event_type_info *info = event_type_info(event->type);
     if (record->event.decision.failed_rules_count > 0)
         reader_wait(reader); /* looking up rule names needs the client */
-    (void)fprintf(cli->out, "%s %s by %s: %s\n", info == NULL ? "(cut)" : info->name,
-                  event->subject, out_actor(event->actor),
+    (void)fprintf(cli->out, "%s %s by %s", info == NULL ? "(cut)" : info->name, event->subject,
+                  out_actor(event->actor));
+    print_passkeys(cli, record);
+    (void)fprintf(cli->out, ": %s\n",
                   denial_recorded(&reader->names, record, decision, sizeof decision));
     return TALLY_OK;
 }

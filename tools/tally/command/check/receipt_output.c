@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "cli/out.h"
+#include "crypto/webauthn.h"
 
 enum { TEXT_SIZE = 2048 };
 
@@ -22,6 +23,14 @@ static const char *verdict_name(enum tally_verdict verdict)
     return "?";
 }
 
+/* Returns NULL for a key that is not a passkey. */
+static json_t *json_passkey(const struct tally_receipt_key *key)
+{
+    if (key->origin == NULL) return NULL;
+    return json_pack("{s:s, s:b, s:b}", "origin", key->origin, "user_verified",
+                     key->user_verified, "backup_eligible", key->backup_eligible);
+}
+
 static json_t *json_people(const struct tally_receipt *receipt, json_t *cosigners)
 {
     json_t *signers = json_array();
@@ -29,11 +38,12 @@ static json_t *json_people(const struct tally_receipt *receipt, json_t *cosigner
     for (size_t i = 0; i < receipt->signers_count; i++)
         (void)json_array_append_new(
             signers,
-            json_pack("{s:o, s:o, s:s, s:s}", "key_id",
+            json_pack("{s:o, s:o, s:s, s:s, s:o*}", "key_id",
                       out_json_hex(receipt->signers[i].key_id, 32), "public_key",
                       out_json_hex(receipt->signer_keys[i].data, receipt->signer_keys[i].size),
                       "key_type", receipt->signer_keys[i].type, "meaning",
-                      receipt->signers[i].meaning));
+                      receipt->signers[i].meaning, "passkey",
+                      json_passkey(&receipt->signer_keys[i])));
     for (size_t i = 0; i < receipt->cosigners_count; i++)
         (void)json_array_append_new(
             cosigners, json_pack("{s:s, s:o, s:o}", "name", receipt->cosigners[i].name,
@@ -73,6 +83,21 @@ enum tally_err receipt_output_json(struct cli *cli, const struct tally_receipt *
     return out_json(cli, object);
 }
 
+static void print_signers(struct cli *cli, const struct tally_receipt *receipt)
+{
+    char hex[OUT_HEX_SIZE];
+
+    for (size_t i = 0; i < receipt->signers_count; i++) {
+        const struct tally_receipt_key *key = &receipt->signer_keys[i];
+
+        out_line(cli, i == 0 ? "signed" : "", "%s by the key %s", receipt->signers[i].meaning,
+                 out_hex(receipt->signers[i].key_id, hex));
+        if (key->origin != NULL)
+            out_line(cli, "", "a passkey for %s (%s)", key->origin,
+                     webauthn_flags_text(key->user_verified, key->backup_eligible));
+    }
+}
+
 static void print_cosigners(struct cli *cli, const struct tally_receipt *receipt)
 {
     const uint32_t keys = receipt->tolerated;
@@ -108,9 +133,7 @@ void receipt_output_text(struct cli *cli, const struct tally_receipt *receipt)
         out_line(cli, "by", "%s%s%s", out_actor(receipt->actor),
                  receipt->on_behalf_of[0] == '\0' ? "" : " on behalf of ",
                  receipt->on_behalf_of);
-        for (size_t i = 0; i < receipt->signers_count; i++)
-            out_line(cli, i == 0 ? "signed" : "", "%s by the key %s",
-                     receipt->signers[i].meaning, out_hex(receipt->signers[i].key_id, hex));
+        print_signers(cli, receipt);
     }
     out_line(cli, "when", "%s", out_time_ms(receipt->time_ms, time));
     if (event)

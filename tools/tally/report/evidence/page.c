@@ -216,6 +216,8 @@ static void put_signers(struct page *page, const struct replay_item *item)
                       page->pack->edition == 1 ? " (%s)"
                                                : " with the meaning \xe2\x80\x9c%s\xe2\x80\x9d",
                       event_meaning_name(signer->meaning));
+        if (signer->assertion != NULL)
+            (void)fprintf(page->to, " by passkey (%s)", webauthn_text(signer->assertion));
         put_key_compromise(page, &signer->key_id, record->index);
     }
     if (page->pack->edition >= 2 && item->event.on_behalf_of[0] != '\0') {
