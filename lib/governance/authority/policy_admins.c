@@ -99,13 +99,14 @@ static char *copy_text(const struct policy_admins *policy_admins, struct bytes t
     return copy;
 }
 
-/* Does the principal being examined have a valid key? */
+/* Does the principal being examined have a valid key that can sign a policy? A passkey
+ * cannot. */
 static enum tally_err has_key(const struct policy_admins *policy_admins, bool *ret_has)
 {
     const struct principal *principal = &policy_admins->principal;
     enum tally_err err = TALLY_OK;
 
-    *ret_has = policy_admins->compromises.from == 0 && principal->keys_count > 0;
+    *ret_has = false;
     for (uint32_t i = 0; i < principal->keys_count && !*ret_has && err == TALLY_OK; i++) {
         struct ledger_key key;
         bool found = false, compromised = false;
@@ -114,7 +115,8 @@ static enum tally_err has_key(const struct policy_admins *policy_admins, bool *r
         if (err == TALLY_OK && found)
             err = compromise_check_record(policy_admins->entries, &policy_admins->compromises,
                                           key.enrolled_index, &compromised);
-        *ret_has = err == TALLY_OK && found && !compromised;
+        *ret_has = err == TALLY_OK && found && !compromised &&
+                   !pubkey_is_passkey(pubkey_bytes(&key.public_key));
     }
     return err;
 }

@@ -16,6 +16,7 @@ static void check_actor(const struct decide_facts *facts, const struct event *ev
     fail_if(failures, facts->trust.lock_out, RULE_LOCK_OUT);
     fail_if(failures, facts->trust.unconfirmed, RULE_UNCONFIRMED);
     fail_if(failures, facts->trust.too_deep, RULE_BASIS_LIMIT);
+    fail_if(failures, facts->trust.by_passkey, RULE_PASSKEY_FORBIDDEN);
     if (facts->root.authorised) {
         roots_decide_may(event, failures);
         return;

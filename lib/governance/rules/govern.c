@@ -4,6 +4,7 @@
 #include "governance/rules/artifacts/evidence.h"
 #include "governance/rules/artifacts/findings.h"
 #include "governance/rules/authorisation.h"
+#include "governance/rules/people/passkeys.h"
 #include "governance/rules/release/endpoints.h"
 #include "governance/rules/release/votes.h"
 
@@ -57,9 +58,11 @@ static enum tally_err gather_signers(const struct entries *entries, const struct
         enum tally_err err = key_get(entries, batch->signers[i].key_id.bytes, &found, &key);
 
         if (err != TALLY_OK) return err;
-        if (found && batch->signers[i].meaning == meaning &&
-            strcmp(key.principal, event->actor) == 0)
-            facts->actor_key = batch->signers[i].key_id;
+        const bool by_actor = found && batch->signers[i].meaning == meaning &&
+                              strcmp(key.principal, event->actor) == 0;
+        if (by_actor) facts->actor_key = batch->signers[i].key_id;
+        if (found && passkeys_forbidden(event, &key, batch->signers[i].meaning, by_actor))
+            facts->facts.trust.by_passkey = true;
         if (found && batch->signers[i].meaning == MEANING_RESPONSIBILITY)
             err = add_responsible(entries, key.principal, &facts->parties);
         if (err != TALLY_OK) return err;

@@ -440,6 +440,11 @@ static const struct rule_info rules[] = {
      .text = "the new P-256 key is not a point on the curve",
      .remedy = "ask the key's owner for the public key file that 'tally keygen' wrote",
      .since = LEVEL_TYPED_KEYS},
+    {RULE_PASSKEY_FORBIDDEN, "passkey_forbidden", AUTHORITY,
+     .text = "a passkey signed an event that changes who may act, or under which conditions",
+     .remedy = "sign it on the command line with another key; if the signer did not intend "
+               "this event, treat the console as compromised",
+     .since = LEVEL_TYPED_KEYS},
     {RULES_OF_POLICY, "policy_permits_not", AUTHORITY,
      .text = "no rule of the policy in force permits the event", .unless = {RULE_FACTS_LIMIT},
      .remedy = "ask the policy administrators to publish a policy that permits the event"},

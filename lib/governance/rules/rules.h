@@ -141,6 +141,7 @@ enum rule {
     RULE_RECIPE_OTHER = 141,
     RULE_PERSON_REQUIRED = 142,
     RULE_KEY_INVALID = 150,
+    RULE_PASSKEY_FORBIDDEN = 151,
 };
 enum {
     RULES_MAX = 160, /* an upper bound on the count and on the numbers of built-in rules */

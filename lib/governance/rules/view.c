@@ -121,6 +121,13 @@ enum tally_err view_parties(struct view_maker *maker, const struct bytes *ids, u
     return err;
 }
 
+/* A passkey's signature on an enrolment is only the consent of its owner. */
+static bool only_consents(const struct event *event, const struct ledger_key *key)
+{
+    return event->type == EVENT_KEY_ENROLLED &&
+           pubkey_is_passkey(pubkey_bytes(&key->public_key));
+}
+
 /* A signature on the event itself is an approval of it. */
 static enum tally_err add_signers(struct view_maker *maker, const struct batch *batch)
 {
@@ -133,7 +140,8 @@ static enum tally_err add_signers(struct view_maker *maker, const struct batch *
         uint8_t position = POLICY_NOBODY;
 
         err = key_get(maker->entries, batch->signers[i].key_id.bytes, &found, &key);
-        if (err == TALLY_OK && found) err = view_person(maker, key.principal, &position);
+        if (err == TALLY_OK && found && !only_consents(maker->event, &key))
+            err = view_person(maker, key.principal, &position);
         if (err != TALLY_OK || position == POLICY_NOBODY) continue;
         to->approvals[to->view.approvals_count++] =
             (struct policy_approval){.person = position,

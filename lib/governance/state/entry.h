@@ -26,7 +26,7 @@
  *   e i m r s t w  subject.h          subjects, types, events
  *   g              governance.h       ledger-wide state, and policies
  *   h o u          duty.h             emergencies, holds, retention, commitments
- *   k p z Z        people.h           keys, principals, role rosters
+ *   A k p z Z      people.h           keys, principals, role rosters
  *   v              results.h          results about artifacts
  *   y Y            auth_chain.h       authorisation chains and key compromises
  *   a b l n        legacy/assertion.h findings and lineage at feature levels 1 to 3

@@ -206,6 +206,25 @@ enum tally_err key_put(const struct entries *entries, const uint8_t key_id[32],
     return entry_put(entries, &name, bytes_of(value, writer.at));
 }
 
+enum tally_err passkey_index_get(const struct entries *entries,
+                                 const struct tally_hash *plain_id, uint64_t *ret_index)
+{
+    struct entry_key key;
+
+    entry_key_make('A', plain_id->bytes, sizeof plain_id->bytes, &key);
+    *ret_index = 0;
+    return entry_read(entries, &key, "passkey index", entry_decode_number, ret_index, NULL);
+}
+
+enum tally_err passkey_index_put(const struct entries *entries,
+                                 const struct tally_hash *plain_id, uint64_t index)
+{
+    struct entry_key key;
+
+    entry_key_make('A', plain_id->bytes, sizeof plain_id->bytes, &key);
+    return entry_put_number(entries, &key, index);
+}
+
 /* ---- rosters ---- */
 
 static bool decode_roster(struct bytes value, void *ret)

@@ -1,6 +1,7 @@
 /* people - Stores principals, their keys and their roles (entry.h).
  *
  *   key            value
+ *   'A' key id     u64: the record that enrolled this Ed25519 or P-256 key inside a passkey
  *   'k' key id     struct ledger_key
  *   'p' id         struct principal; `id` is a principal without "principal/"
  *   'z' role name  struct roster
@@ -68,6 +69,14 @@ TALLY_NODISCARD enum tally_err key_get(const struct entries *entries, const uint
                                        bool *ret_found, struct ledger_key *ret_key);
 TALLY_NODISCARD enum tally_err key_put(const struct entries *entries, const uint8_t key_id[32],
                                        const struct ledger_key *key);
+
+/* The record that enrolled a passkey around the key with this id (pubkey_plain()); 0: none. */
+TALLY_NODISCARD enum tally_err passkey_index_get(const struct entries *entries,
+                                                 const struct tally_hash *plain_id,
+                                                 uint64_t *ret_index);
+TALLY_NODISCARD enum tally_err passkey_index_put(const struct entries *entries,
+                                                 const struct tally_hash *plain_id,
+                                                 uint64_t index);
 
 /* The people who hold a role with a scope that covers policies. */
 enum { ROSTER_MAX = 64 };

@@ -114,8 +114,8 @@ uint64_t replay_fault_index(const struct ledger_replay *replay);
 TALLY_NODISCARD enum tally_err replay_dry_run(struct ledger_replay *replay,
                                               const struct event *event, uint64_t time_ms,
                                               struct tally_diag *diag);
-/* Find the newest key that is currently valid for principal/<id>. Errors: TALLY_E_UNKNOWN_KEY
- * (there is none), TALLY_E_NO_MEMORY. */
+/* Find the newest key that is currently valid for principal/<id>, or a passkey if it has no
+ * other kind. Errors: TALLY_E_UNKNOWN_KEY (there is none), TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err replay_key_of(struct ledger_replay *replay,
                                              const char *principal,
                                              struct pubkey *ret_public_key,

@@ -114,10 +114,13 @@ enum tally_err replay_key_of(struct ledger_replay *replay, const char *principal
                        principal);
         return TALLY_E_UNKNOWN_KEY;
     }
-    err = key_get(entries, found->keys[found->keys_count - 1].bytes, &is_there, &key);
-    if (err != TALLY_OK) return err;
-    ASSERT(is_there);
-    *ret_public_key = key.public_key;
+    for (uint32_t i = found->keys_count; i > 0; i--) {
+        err = key_get(entries, found->keys[i - 1].bytes, &is_there, &key);
+        if (err != TALLY_OK) return err;
+        ASSERT(is_there);
+        *ret_public_key = key.public_key;
+        if (!pubkey_is_passkey(pubkey_bytes(&key.public_key))) break;
+    }
     return TALLY_OK;
 }
 

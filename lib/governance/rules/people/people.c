@@ -6,6 +6,7 @@
 #include "governance/authority/policy_admins.h"
 #include "governance/rules/failures.h"
 #include "governance/rules/govern.h"
+#include "governance/rules/people/passkeys.h"
 
 /* principal.suspended, principal.reinstated, key.*, role.* */
 static bool is_about_trust(enum event_type type)
@@ -105,6 +106,9 @@ static enum tally_err gather_rotated(const struct entries *entries, const struct
 
     pubkey_id(event->key_enrolled.public_key, &next);
     err = key_get(entries, next.bytes, &facts->facts.trust.new_key_known, &key);
+    if (err == TALLY_OK && !facts->facts.trust.new_key_known)
+        err = passkeys_key_reused(entries, event->key_enrolled.public_key,
+                                  &facts->facts.trust.new_key_known);
     if (err != TALLY_OK) return err;
     facts->key_id = event->key_enrolled.old_key_id;
     return gather_key(entries, event, facts);
@@ -142,6 +146,9 @@ enum tally_err people_gather(const struct entries *entries, const struct event *
     case EVENT_KEY_ENROLLED:
         pubkey_id(event->key_enrolled.public_key, &facts->key_id);
         err = gather_key(entries, event, facts);
+        if (err == TALLY_OK && !facts->facts.key.enrolled)
+            err = passkeys_key_reused(entries, event->key_enrolled.public_key,
+                                      &trust->new_key_known);
         trust->keys_full =
             !facts->facts.key.enrolled && facts->target.keys_count == LIMIT_PRINCIPAL_KEYS;
         trust->unasked = !facts->facts.key.enrolled && facts->target.had_key &&
@@ -216,6 +223,9 @@ enum tally_err people_gather_left(struct govern *govern, const struct event *eve
     case EVENT_ROLE_GRANTED: /* it may add an expiry to a held role */
     case EVENT_ROLE_REVOKED:
         break;
+    case EVENT_KEY_ROTATED: /* a passkey cannot sign a policy */
+        if (pubkey_is_passkey(event->key_enrolled.public_key)) break;
+        return TALLY_OK;
     default:
         return TALLY_OK;
     }
@@ -308,6 +318,7 @@ void people_decide(const struct decide_facts *facts, const struct event *event,
         return;
     case EVENT_KEY_ENROLLED:
         fail_if(failures, facts->key.enrolled && !confirms(&facts->key), RULE_KEY_EXISTS);
+        fail_if(failures, trust->new_key_known, RULE_KEY_EXISTS);
         fail_if(failures, trust->keys_full, RULE_KEY_LIMIT);
         /* An administrator must not be able to obtain a key that signs as another person. */
         fail_if(failures, trust->unasked && facts->governed.policy != NULL, RULE_KEY_UNASKED);
@@ -340,7 +351,9 @@ static enum tally_err put_new_key(struct govern *govern, const struct event *eve
     key.public_key = pubkey_of(event->key_enrolled.public_key);
     memcpy(key.principal, event->subject, strlen(event->subject));
     pubkey_id(event->key_enrolled.public_key, &key_id);
-    return key_put(&govern->entries, key_id.bytes, &key);
+    const enum tally_err err =
+        passkeys_note_key(&govern->entries, event->key_enrolled.public_key, govern->index);
+    return err == TALLY_OK ? key_put(&govern->entries, key_id.bytes, &key) : err;
 }
 
 static enum tally_err revoke_key(struct govern *govern, bool rotated, struct facts *facts)

@@ -33,13 +33,15 @@ struct decide_trust {
     bool suspended;       /* any event: the actor, or the principal it acts for, is suspended */
     bool subject_is;      /* principal.suspended, .reinstated: its subject is suspended, ... */
     bool subject_by_it;   /* ... by the event that principal.reinstated names */
-    bool new_key_known;   /* key.rotated: the new key is enrolled already */
+    bool new_key_known;   /* key.enrolled, key.rotated: the new key was enrolled in some form */
     bool new_key_invalid; /* key.enrolled, key.rotated: pubkey_check() rejects the key */
     bool keys_full;       /* key.enrolled: the principal has the maximum number of keys */
     bool unasked;         /* key.enrolled: the person has had a key and did not sign */
     bool lock_out;        /* too few policy administrators would remain */
     bool unconfirmed; /* any event: the actor or a signing key depends on a compromised key */
-    bool too_deep;    /* its authorisation chain is longer than AUTH_CHAIN_MAX */
+    bool
+        by_passkey; /* any event: a passkey gave a signature that passkeys_forbidden() denies */
+    bool too_deep;  /* its authorisation chain is longer than AUTH_CHAIN_MAX */
 };
 
 /* Check that the event's parties may act. Anything that depends on a compromised key is
