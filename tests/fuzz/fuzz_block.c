@@ -29,6 +29,28 @@ static void try_block(struct bytes bytes, struct arena *arena)
     }
 }
 
+/* Signatures are verified against a fixed message, which the seeds with passkeys have
+ * signed. */
+static void try_batch(struct bytes bytes, struct arena *arena)
+{
+    static const struct tally_hash zeros;
+    const struct batch_signer *signers;
+    const struct bytes *events;
+    uint32_t events_count, signers_count;
+    uint8_t message[BATCH_MESSAGE_BYTES];
+
+    if (batch_split(bytes, arena, &events, &events_count, &signers, &signers_count, NULL) !=
+        TALLY_OK)
+        return;
+    batch_message(&zeros, MEANING_APPROVE, events_count, &zeros, message);
+    for (uint32_t i = 0; i < signers_count; i++) {
+        ASSERT((signers[i].assertion != NULL) == pubkey_is_passkey(signers[i].public_key));
+        if (batch_signer_verify(&signers[i], message, NULL) == TALLY_OK &&
+            signers[i].assertion != NULL)
+            ASSERT(webauthn_has_flag(signers[i].assertion, WEBAUTHN_USER_VERIFIED));
+    }
+}
+
 static void try_record(struct bytes bytes, struct arena *arena)
 {
     struct record record;
@@ -48,6 +70,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
     if (sign_init() != TALLY_OK || arena_open(0, &arena) != TALLY_OK) return 0;
     try_block(bytes_of(data, size), arena);
+    try_batch(bytes_of(data, size), arena);
     try_record(bytes_of(data, size), arena);
     arena_close(arena);
     return 0;

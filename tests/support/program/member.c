@@ -4,6 +4,10 @@
  *       has it derived, while it ran, what a new member would derive from the same blocks? It
  *       does not run now.
  *
+ *   member propose-passkey DATA_DIR KEYFILE PENDING_FILE
+ *       adds two blocks to the log of a stopped leader, without checking them. The first
+ *       has the file's batch. The second also has its event with the signature of a passkey.
+ *
  * It ends with status 1 when the answer is no. */
 #include <inttypes.h>
 #include <stdio.h>
@@ -11,10 +15,12 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/os/disk.h"
 #include "crypto/keyfile.h"
 #include "formats/event/level.h"
 #include "ledger/ledger.h"
 #include "store/store_mem.h"
+#include "support/authenticator.h"
 #include "support/ledger/ledger_run.h"
 
 enum { READ_BLOCKS = 64 };
@@ -110,10 +116,72 @@ static int compare(const char *data)
     return status;
 }
 
+/* Returns the end of the log, and gives the fixture the keys of its last leader. */
+static struct fixture_chain chain_of(struct store *store, const char *key_path,
+                                     struct fixture *fixture)
+{
+    struct tally_diag diag = {{0}};
+    struct store_block *blocks = NULL;
+    struct block_header last;
+    size_t count = 0;
+
+    must(store_read(store, store_last(store), 1, SIZE_MAX, &blocks, &count, &diag), &diag);
+    must(block_header_decode(blocks[0].data, &last, &diag), &diag);
+    free(blocks);
+    struct fixture_chain chain = {
+        .index = last.index, .term = last.term, .time_ms = last.time_ms, .leader = last.leader};
+    block_hash(&last, &chain.hash);
+    must(keyfile_node_load(key_path, &fixture->members[last.leader - 1], &diag), &diag);
+    return chain;
+}
+
+static int propose_passkey(const char *data, const char *key_path, const char *pending_path)
+{
+    enum { FIRST_LINE_SIZE = sizeof "tally-pending v1" };
+    const struct authenticator key =
+        authenticator_new(PUBKEY_PASSKEY_ES256, 1, "https://tally.example");
+    const struct batch_signer *signers;
+    struct tally_diag diag = {{0}};
+    const struct bytes *events;
+    uint32_t events_count, signers_count;
+    struct bytes file, batches[2];
+    struct store *store = NULL;
+    struct fixture fixture;
+    char path[4096];
+
+    fixture_open(&fixture, 1);
+    must(disk_read(pending_path, LIMIT_BLOCK_SIZE, fixture.arena, &file, &diag), &diag);
+    batches[0] = bytes_of(file.data + FIRST_LINE_SIZE, file.size - FIRST_LINE_SIZE);
+    must(batch_split(batches[0], fixture.arena, &events, &events_count, &signers,
+                     &signers_count, &diag),
+         &diag);
+    const struct batch_signer signer =
+        authenticator_sign(&key, events[0], MEANING_AUTHOR, fixture.arena);
+    batches[1] = batch_encode(events, 1, &signer, 1, fixture.arena);
+    (void)snprintf(path, sizeof path, "%s/db", data);
+    must(store_rocksdb_open(path, &store, &diag), &diag);
+    struct fixture_chain chain = chain_of(store, key_path, &fixture);
+    for (size_t count = 1; count <= 2; count++) {
+        const struct bytes encoded =
+            fixture_block_events(&fixture, &chain, false, batches, count);
+        const struct store_block block = {.index = chain.index, .data = encoded};
+
+        must(store_append(store, &(struct store_append){.blocks = &block, .blocks_count = 1},
+                          &diag),
+             &diag);
+    }
+    store_close(store);
+    fixture_close(&fixture);
+    return EXIT_SUCCESS;
+}
+
 int main(int argc, char **argv)
 {
     if (sign_init() != TALLY_OK) return EXIT_FAILURE;
     if (argc == 3 && strcmp(argv[1], "derived") == 0) return compare(argv[2]);
-    (void)fprintf(stderr, "usage: member derived DATA_DIR\n");
+    if (argc == 5 && strcmp(argv[1], "propose-passkey") == 0)
+        return propose_passkey(argv[2], argv[3], argv[4]);
+    (void)fprintf(stderr, "usage: member derived DATA_DIR\n"
+                          "       member propose-passkey DATA_DIR KEYFILE PENDING_FILE\n");
     return EXIT_FAILURE;
 }
