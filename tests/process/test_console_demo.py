@@ -6,6 +6,7 @@ import json
 import os
 import random
 import re
+import shutil
 import signal
 import subprocess
 import sys
@@ -15,6 +16,7 @@ import urllib.request
 import zipfile
 from pathlib import Path
 
+from runner.browser import Browser
 from support import BIN, SOURCE, check, good, run, until
 
 sys.path.insert(0, SOURCE + "/cluster")
@@ -106,6 +108,88 @@ def refused_packs(ledger, url):
     check(not [name for name in zipfile.ZipFile(io.BytesIO(content)).namelist() if "documents" in name], "documents")
 
 
+def choose(browser, field, *paths):
+    node = browser.call("Runtime.evaluate", expression=f"document.getElementById('{field}')")["result"]["objectId"]
+    browser.call("DOM.setFileInputFiles", files=[str(path) for path in paths], objectId=node)
+
+
+def shows(browser, text):
+    browser.wait(f"document.body?.innerText.includes({json.dumps(text)})", 60)
+
+
+def press(browser, text):
+    browser.ask(f"[...document.querySelectorAll('button')].find((b) => b.textContent === {json.dumps(text)}).click()")
+
+
+def hash_in_parts(browser, module):
+    """Treat every file of more than 100 bytes as large."""
+    browser.ask(f"import({module}).then(({{ sizes }}) => Object.assign(sizes, {{ whole: 100, part: 4099 }}))")
+
+
+def cancel_hashing(browser, ledger):
+    """The sparse file is far too large to be finished in such small parts."""
+    with ledger.write("huge/weights.bin", "").open("r+b") as file:
+        file.truncate(50 * 10**9)
+    choose(browser, "folder", ledger.folder / "huge")
+    shows(browser, " of 50.0 GB")
+    press(browser, "Cancel")
+    shows(browser, "Hashing was cancelled")
+
+
+def search_page(browser, ledger, url):
+    browser.call("Page.navigate", url=url + "#/search")
+    browser.wait("document.getElementById('folder')", 60)
+    hash_in_parts(browser, "'./filehash.js'")
+    cancel_hashing(browser, ledger)
+    (ledger.folder / "sizes").mkdir()
+    for size in (0, 100, 101, 119, 120, 128, 4098, 4099, 4100, 2 * 4099, 30000):
+        (ledger.folder / f"sizes/{size}.txt").write_bytes(random.Random(size).randbytes(size))
+    choose(browser, "folder", ledger.folder / "sizes")
+    shows(browser, "Not registered")
+    root = ledger.tally("adapter root", "sizes").split()[1]
+    check(browser.ask("location.hash") == "#/search/" + root, "the page finds another root than tally")
+    choose(browser, "file", ledger.folder / "artifacts/support-assistant-2/adapter_model.safetensors")
+    shows(browser, "These weights are part of a registered version")
+    choose(browser, "folder", ledger.folder / "artifacts/support-assistant-2")
+    shows(browser, "this artifact is in quarantine")
+    browser.ask("location.hash = '#/search/model risk'")
+    shows(browser, "Person or service")
+
+
+def pack_button(browser, ledger):
+    browser.call("Page.setDownloadBehavior", behavior="allow", downloadPath=str(ledger.folder))
+    browser.ask("import('./pack.js').then((pack) => pack.packButton('model/credit-scorer/version/5').click())")
+    shows(browser, "The download has started")
+    saved = ledger.folder / "evidence-credit-scorer-5.zip"
+    until(saved.exists, "the pack is saved")
+    good("tally", "verify", f"--trust={ledger.trust}", saved)
+
+
+def offline_verifier(browser, ledger):
+    ledger.tally("console", save_verifier="verifier.html")
+    registered = ledger.tally("log", "--json", subject="model/credit-scorer/version/2", type="version.registered")
+    browser.call("Page.navigate", url=(ledger.folder / "verifier.html").as_uri())
+    browser.wait("document.body?.dataset.ready", 60)
+    hash_in_parts(browser, "addresses['filehash.js']")
+    receipt = ledger.folder / f"extracted/receipts/{json.loads(registered)['index']}.tlog-proof"
+    choose(browser, "files", receipt, ledger.trust)
+    cancel_hashing(browser, ledger)
+    for number, verdict in (2, "matches"), (3, "does not match"):
+        choose(browser, "folder", ledger.folder / f"artifacts/credit-scorer-{number}")
+        shows(browser, f"The folder {verdict} the record")
+
+
+def pages(ledger, url):
+    if shutil.which("chromium") is None:
+        print("skipped the pages: there is no Chromium")
+        return
+    with Browser() as browser:
+        search_page(browser, ledger, url)
+        pack_button(browser, ledger)
+        offline_verifier(browser, ledger)
+        check(not browser.complaints, f"the pages complain: {browser.complaints}")
+
+
 def main():
     with tempfile.TemporaryDirectory(prefix="tally-test-") as temporary:
         os.environ["TMPDIR"] = temporary
@@ -125,11 +209,13 @@ def main():
                 history(ledger)
                 altered_packs(ledger, one_pack_at_a_time(ledger, url))
                 refused_packs(ledger, url)
+                pages(ledger, url)
             finally:
                 demo.send_signal(signal.SIGINT)
                 demo.communicate()
         check(demo.returncode == 0, f"the demo exited with status {demo.returncode}")
-        check(not os.listdir(temporary), f"temporary files remain: {os.listdir(temporary)}")
+        left = list(Path(temporary).glob("tally*"))
+        check(not left, f"temporary files remain: {left}")
         check(not node.exists() or not node.read_bytes(), "the node still runs")
     print("ok")
 

@@ -1,8 +1,7 @@
 // The manifest root of a folder that was dropped on the page (docs/reference/formats.md, "Manifest root"). Nothing leaves the
 // browser.
 import { encode, hex, join, number, refuse, sha256, tagged } from './bytes.js';
-
-const FILE_SIZE_MAX = 1 << 30; // a browser hashes a file as a whole
+import { hashFile } from './filehash.js';
 
 // What other programs leave beside a model: the list of lib/artifact/leftovers.c.
 const FOLDERS =
@@ -51,45 +50,45 @@ const compare = (a, b) => {
   return at < 0 ? a.length - b.length : (a[at] ?? 0) - (b[at] ?? -1);
 };
 
-async function leafOf({ path, name, file }) {
-  if (file.size > FILE_SIZE_MAX)
-    refuse(
-      'TOO_LARGE',
-      `${path} is larger than 1 GiB, the limit in a browser; use 'tally adapter root' to hash the folder`,
-    );
-  const content = await sha256(new Uint8Array(await file.arrayBuffer()));
+function leafOf({ name, file, content }) {
   const head = join(encode('tally/file/v1'), new Uint8Array(1), number(name.length, 4), name, number(file.size, 8));
   return sha256(Uint8Array.of(0), head, content);
 }
 
-// {root, older, files, leftOut} of [{path, file}]; `older` is the root that the first release found. `tell` hears how
-// many bytes are done.
-export async function manifestRoot(entries, tell = () => {}) {
+/**
+ * `older` is the root as the first release computed it, and `single` is the SHA-256 of the file if there is only one.
+ * @param {{path: string, file: Blob}[]} entries
+ * @param {(done: number, total: number) => void} [tell] Receives the progress in bytes.
+ * @param {AbortSignal} [signal]
+ */
+export async function manifestRoot(entries, tell = () => {}, signal = undefined) {
   const all = entries
     .filter(({ path }) => !isOldLeftover(path))
     .map((entry) => ({ ...entry, name: encode(entry.path) }));
   all.sort((a, b) => compare(a.name, b.name));
-  let done = 0;
-  for (const entry of all) {
-    entry.leaf = await leafOf(entry);
-    tell((done += entry.file.size));
-  }
   const kept = all.filter(({ path, file }) => !isLeftover(path, file.size));
   if (kept.length === 0) refuse('MALFORMED', 'the folder contains no model files');
   if (new Set(kept.map(({ path }) => path.replace(/[A-Z]/g, (letter) => letter.toLowerCase()))).size < kept.length)
     refuse('MALFORMED', 'two file names differ only in case, so some systems would treat them as one file; rename one');
+  const total = all.reduce((size, { file }) => size + file.size, 0);
+  let done = 0;
+  for (const entry of all) {
+    entry.content = await hashFile(entry.file, entry.path, (bytes) => tell(done + bytes, total), signal);
+    entry.leaf = await leafOf(entry);
+    tell((done += entry.file.size), total);
+  }
   const rootOf = async (list) => hex(await treeRoot(list.map(({ leaf }) => leaf)));
   return {
     root: await rootOf(kept),
     older: await rootOf(all),
     files: kept.length,
-    leftOut: entries.length - kept.length,
+    single: entries.length === 1 ? all[0].content : null,
   };
 }
 
 // The name of weights in one file, whatever is beside it: an alias of what was registered (docs/reference/formats.md, "Events").
-export async function weightsName(file) {
-  return hex(await tagged('tally/weights/v1', await sha256(new Uint8Array(await file.arrayBuffer()))));
+export async function weightsName(fileHash) {
+  return hex(await tagged('tally/weights/v1', fileHash));
 }
 
 // What was dropped, with paths below the folder: a folder, or files.

@@ -1,13 +1,17 @@
-// Finds records by what is in them: a name, a person, a hash. Or bytes, which are hashed here.
+// The search page: finds records by a name, a person or a hash, and artifacts by their files, which are hashed here.
 import { askJson, backwards, every, people } from './api.js';
-import { h, later } from './dom.js';
-import { manifestRoot, readChosen, readDrop, weightsName } from './manifest.js';
-import { recordList, subjectAddress } from './records.js';
+import { later } from './dom.js';
+import { startHashing } from './hashing.js';
+import { readChosen, readDrop, weightsName } from './manifest.js';
+import { person, subjectAddress, subjectName } from './names.js';
+import { recordList } from './records.js';
+import { badge, callout, card, dataTable, h, pageHeader } from './ui.js';
 import { hash, said, warningList } from './words.js';
 
-const ABSENT = 23; // the exit status for bytes that were never registered
+const ABSENT = 23; // the exit status for an artifact that was never registered
+const LISTED_MAX = 50;
 
-// What is registered under an index, so that all of the ledger is looked at.
+// The ledger has an index for each event type, so these searches cover the whole log.
 const NAMED = [
   'model.created',
   'base_model.registered',
@@ -15,45 +19,66 @@ const NAMED = [
   'endpoint.registered',
   'environment.registered',
 ];
+const WITH_ARTIFACT = ['base_model.registered', 'dataset.registered', 'code.registered', 'version.registered'];
 
-const WITH_BYTES = ['base_model.registered', 'dataset.registered', 'code.registered', 'version.registered'];
+const KINDS = { base: 'Base model', dataset: 'Data set', principal: 'Person or service' };
 
 const registered = async (types, text) =>
-  (await Promise.all(types.map((type) => every({ type, text })))).flat().map((row) => row.subject);
+  (await Promise.all(types.map((type) => every({ type, text })))).flat().filter((row) => row.allowed);
 
-const list = (subjects) =>
-  h.ul(
-    { class: 'list plain' },
-    [...new Set(subjects)].slice(0, 50).map((subject) => h.li(h.a({ href: subjectAddress(subject) }, subject))),
+function kindOf(subject) {
+  const [kind, , part] = subject.split('/');
+  return part === 'version' ? 'Version' : (KINDS[kind] ?? kind[0].toUpperCase() + kind.slice(1));
+}
+
+function subjectTable(title, rows) {
+  const line = ({ subject, payload }) => [
+    [
+      h.a({ href: subjectAddress(subject) }, subjectName(subject)),
+      payload?.name && h.span({ class: 'quiet' }, ` ${payload.name}`),
+    ],
+    kindOf(subject),
+  ];
+  return card(
+    title,
+    dataTable(['Name', 'Kind'], rows.slice(0, LISTED_MAX).map(line)),
+    rows.length > LISTED_MAX && h.p({ class: 'quiet' }, `These are the first ${LISTED_MAX} of ${rows.length} matches.`),
   );
+}
 
 async function byName(text) {
   const [persons, others] = await Promise.all([people(), registered(NAMED, text)]);
-  const found = [...others, ...persons.map((name) => `principal/${name}`)].filter((subject) => subject.includes(text));
-  return found.length > 0 && [h.h2('Matching names'), list(found)];
+  const matches = (...names) => names.some((name) => name?.toLowerCase().includes(text));
+  const found = [
+    ...others.filter(({ subject, payload }) => matches(subject, payload.name)),
+    ...persons.map((id) => ({ subject: `principal/${id}` })).filter(({ subject }) => matches(subject, person(subject))),
+  ];
+  return found.length > 0 && subjectTable('Matching names', found);
 }
 
-// Whose hash is it, and may these bytes run? An answer for each environment that knows them.
+// Shows what is registered with this hash, and whether it may run in each environment.
 async function byHash(text) {
-  const environments = (await every({ type: 'environment.registered' })).filter((row) => row.allowed);
+  const environments = await registered(['environment.registered']);
   const check = (row) => askJson('check', { root: text, environment: row.subject.replace('environment/', '') });
-  const [subjects, answers] = await Promise.all([registered(WITH_BYTES, text), Promise.all(environments.map(check))]);
-  const answer = ({ approved, environment, why, warnings }) =>
-    h.li(
-      { class: approved ? 'done' : 'against' },
-      h.span({ class: 'sign', 'aria-hidden': 'true' }, approved ? '\u2713' : '\u2715'),
-      h.span(h.b(environment), approved ? ': may run, ' : ': must not run, ', said(why), warningList(warnings)),
-    );
+  const [rows, answers] = await Promise.all([registered(WITH_ARTIFACT, text), Promise.all(environments.map(check))]);
+  const line = ({ approved, environment, why, warnings }) => [
+    environment.replace('environment/', ''),
+    approved ? badge('success', 'May run') : badge('danger', 'Must not run'),
+    h.div(said(why), warningList(warnings)),
+  ];
   const known = answers.filter(({ status }) => status !== ABSENT);
+  const weightsOnly = known.length === 0 && rows.some((row) => kindOf(row.subject) === 'Version' && row.root !== text);
   return [
-    known.length > 0 && [h.h2('May this artifact run?'), h.ul({ class: 'checks' }, known.map(answer))],
-    subjects.length > 0
-      ? [h.h2('Registered with this hash'), list(subjects)]
-      : h.div(
-          { class: 'verdict warn' },
-          h.h2('Not registered.'),
-          h.p('No artifact with this hash has been registered in the ledger.'),
-        ),
+    weightsOnly &&
+      callout(
+        'info',
+        'These weights are part of a registered version',
+        h.p('An approval covers all files of a version. Choose the whole folder to see whether it may run.'),
+      ),
+    known.length > 0 && card('May this artifact run?', dataTable(['Environment', 'Answer', 'Reason'], known.map(line))),
+    rows.length > 0
+      ? subjectTable('Registered with this hash', rows)
+      : callout('warning', 'Not registered', h.p('No artifact with this hash has been registered in the ledger.')),
   ];
 }
 
@@ -61,34 +86,69 @@ function results(text) {
   const isHash = /^[0-9a-f]{64}$/.test(text);
   return [
     later(isHash ? byHash(text) : byName(text)),
-    h.h2('Records that contain ', isHash ? hash(text) : `\u201c${text}\u201d`),
-    recordList(backwards({ text }), { empty: 'No record matches.' }),
+    card(
+      { title: ['Records that contain ', isHash ? hash(text) : `\u201c${text}\u201d`] },
+      recordList(backwards({ text }), { empty: 'No record matches.' }),
+    ),
   ];
 }
 
-export async function searchPage(text = '') {
-  const told = h.p({ role: 'status', class: 'quiet' });
-  const go = (found) => (location.hash = `#/search/${encodeURIComponent(found.trim().toLowerCase())}`);
+const go = (text) => (location.hash = `#/search/${encodeURIComponent(text.trim().toLowerCase())}`);
+
+// One file may be a whole base model, or the weights of a larger artifact.
+async function registeredHash({ root, older, single }) {
+  const names = [root, older, single && (await weightsName(single))].filter(Boolean);
+  const rows = await Promise.all(names.map((name) => registered(WITH_ARTIFACT, name)));
+  return names.find((_, i) => rows[i].length > 0) ?? root;
+}
+
+// `shown` has the results of the previous search, which must not be mistaken for those of the new files.
+function dropZone(shown) {
+  const told = h.div({ role: 'status' });
+  let current = null;
   async function take(entries) {
-    const total = entries.reduce((size, { file }) => size + file.size, 0);
+    current?.cancel();
+    const hashing = (current = startHashing(entries));
+    const wanted = () => current === hashing && told.isConnected;
+    shown.hidden = true;
+    told.replaceChildren(hashing.element);
+    addEventListener('hashchange', hashing.cancel, { once: true });
     try {
-      const { root, older, files, leftOut } = await manifestRoot(
-        entries,
-        (done) => (told.textContent = `Hashing: ${Math.floor((100 * done) / (total || 1))} %`),
-      );
-      told.textContent = `${files} files${leftOut > 0 ? `, ${leftOut} ignored` : ''}`;
-      // One file may be all of a base model, or the weights of something larger.
-      const names = [root, older, entries.length === 1 && (await weightsName(entries[0].file))].filter(Boolean);
-      const subjects = await Promise.all(names.map((name) => registered(WITH_BYTES, name)));
-      go(names.find((_, i) => subjects[i].length > 0) ?? root);
+      const found = await hashing.result;
+      const name = found && (await registeredHash(found));
+      if (!wanted()) return;
+      if (!name) return told.replaceChildren(h.p('Hashing was cancelled.'));
+      told.replaceChildren(h.p(`The ${found.files === 1 ? 'file has' : 'files have'} the hash `, hash(name), '.'));
+      shown.hidden = location.hash !== `#/search/${name}`;
+      go(name);
     } catch (error) {
-      told.textContent = error.message;
+      if (wanted()) told.replaceChildren(callout('danger', 'The files could not be looked up', h.p(error.message)));
     }
   }
   const drop = async (event) => {
     event.preventDefault();
     await take(await readDrop(event.dataTransfer));
   };
+  const choose = ({ target }) => {
+    if (target.files.length > 0) take(readChosen(target));
+    target.value = ''; // the same files can be chosen again
+  };
+  const chooser = (text, properties) =>
+    h.label({ class: 'button' }, text, h.input({ type: 'file', onchange: choose, ...properties }));
+  return h.div(
+    { class: 'drop', ondragover: (event) => event.preventDefault(), ondrop: drop },
+    h.p(h.b("Drop a model's folder or weights file here"), ' to see whether it is registered and may run.'),
+    h.p({ class: 'quiet' }, 'Your browser hashes files of any size, and does not upload them.'),
+    h.p(
+      { class: 'row' },
+      chooser('Choose a folder', { id: 'folder', webkitdirectory: true }),
+      chooser('Choose a file', { id: 'file' }),
+    ),
+    told,
+  );
+}
+
+export async function searchPage(text = '') {
   const field = h.input({
     type: 'search',
     id: 'query',
@@ -97,37 +157,15 @@ export async function searchPage(text = '') {
     placeholder: 'Name, person or hash',
     autofocus: true,
   });
+  const submit = (event) => {
+    event.preventDefault();
+    go(field.value);
+  };
+  const shown = h.div(text && results(text));
   return [
-    h.h1('Search'),
-    h.form(
-      {
-        class: 'search',
-        onsubmit: (event) => {
-          event.preventDefault();
-          go(field.value);
-        },
-      },
-      field,
-      h.button('Search'),
-    ),
-    h.div(
-      { class: 'drop', ondragover: (event) => event.preventDefault(), ondrop: drop },
-      h.p(
-        "You can also drop a model's folder or weights file here to see whether it is registered and may run. ",
-        'Your browser hashes the files and does not upload them. ',
-        h.label(
-          { class: 'button' },
-          'Choose a folder ',
-          h.input({
-            type: 'file',
-            webkitdirectory: true,
-            id: 'folder',
-            onchange: (event) => take(readChosen(event.target)),
-          }),
-        ),
-      ),
-      told,
-    ),
-    text && results(text),
+    pageHeader('Search', { subtitle: 'Find a model, a data set, a person or a record.' }),
+    h.form({ class: 'search', onsubmit: submit }, field, h.button({ class: 'primary' }, 'Search')),
+    dropZone(shown),
+    shown,
   ];
 }

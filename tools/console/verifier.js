@@ -1,7 +1,8 @@
 // The page that checks receipts without a node: a trust file, a receipt, and perhaps the folder that it is about.
 import { Refused, hex } from './bytes.js';
 import { h } from './dom.js';
-import { manifestRoot, readChosen, readDrop } from './manifest.js';
+import { startHashing } from './hashing.js';
+import { readChosen, readDrop } from './manifest.js';
 import { readTrust } from './note.js';
 import { showProof } from './proof.js';
 import { checkReceipt } from './receipt.js';
@@ -14,6 +15,9 @@ const textOf = async (name) => at(name)?.textContent ?? (await (await fetch(name
 
 const files = { trust: null, receipt: null, folder: null };
 
+let hashing = null; // of files.folder; the result is kept for further receipts
+let checks = 0;
+
 const isTrust = (name, text) => name.endsWith('.trust') || /^(# tally ledger|log )/m.test(text);
 
 async function take(entries) {
@@ -24,7 +28,11 @@ async function take(entries) {
     else if (file.size < 262144 && isTrust(path, start)) files.trust = file;
     else folder.push({ path, file });
   }
-  if (folder.length > 0) files.folder = folder;
+  if (folder.length > 0) {
+    files.folder = folder;
+    hashing?.cancel();
+    hashing = null;
+  }
   await check();
 }
 
@@ -40,12 +48,15 @@ function recordedRoots(event) {
   ].map(hex);
 }
 
-async function compareFolder(event) {
+async function compareFolder(event, show) {
   if (!files.folder) return null;
   const recorded = recordedRoots(event);
   if (recorded.length === 0)
     return verdict('warn', 'This record does not refer to an artifact.', 'The folder was not compared.');
-  const found = await manifestRoot(files.folder);
+  hashing ??= startHashing(files.folder);
+  show(hashing.element);
+  const found = await hashing.result;
+  if (!found) return verdict('warn', 'The folder was not compared.', 'Hashing was cancelled. Choose the folder again.');
   return recorded.includes(found.root) || recorded.includes(found.older)
     ? verdict('good', 'The folder matches the record.', `All ${found.files} files are unchanged.`)
     : verdict('bad', 'The folder does not match the record.', 'Its hash (manifest root) is ', h.code(found.root), '.');
@@ -66,6 +77,8 @@ function tell(result) {
 }
 
 async function check() {
+  const number = ++checks;
+  const show = (...content) => number === checks && at('result').replaceChildren(...content);
   const chosen = Object.entries(files).filter(([, file]) => file);
   at('chosen').replaceChildren(
     ...chosen.map(([kind, file]) => h.li(h.b(`${kind}: `), file.name ?? `${file.length} files`)),
@@ -85,12 +98,13 @@ async function check() {
     const trust = await readTrust(new Uint8Array(await files.trust.arrayBuffer()));
     const result = await checkReceipt(types, trust, new Uint8Array(await files.receipt.arrayBuffer()));
     const expired = trust.expires && trust.expires < Date.now() / 1000;
-    at('result').replaceChildren(
+    if (number !== checks) return; // other files were chosen meanwhile
+    show(
       ...[
         expired
           ? verdict('warn', 'The trust file has expired.', 'Get a new one before you rely on this result.')
           : tell(result),
-        await compareFolder(result.event),
+        await compareFolder(result.event, show),
         ...showProof(result),
       ]
         .flat(Infinity)
@@ -98,7 +112,7 @@ async function check() {
     );
   } catch (error) {
     if (!(error instanceof Refused)) console.error(error);
-    at('result').replaceChildren(verdict('bad', 'Verification failed.', `${error.message}.`));
+    show(verdict('bad', 'Verification failed.', `${error.message}.`));
   }
   at('result').querySelector('.verdict')?.focus();
 }
@@ -106,7 +120,10 @@ async function check() {
 at('files').addEventListener('change', (event) =>
   take(Array.from(event.target.files, (file) => ({ path: file.name, file }))),
 );
-at('folder').addEventListener('change', (event) => take(readChosen(event.target)));
+at('folder').addEventListener('change', ({ target }) => {
+  take(readChosen(target));
+  target.value = ''; // the same folder can be chosen again
+});
 document.addEventListener('dragover', (event) => event.preventDefault());
 document.addEventListener('drop', async (event) => {
   event.preventDefault();

@@ -20,10 +20,29 @@ const struct page *page_named(const char *name)
 /* ---- the verifier in one file ---------------------------------------------------------- */
 
 /* Each file depends only on those before it. */
-static const char *const parts[] = {
-    "event.proto", "ledger.proto", "noble-ed25519.js", "bytes.js",  "ed25519.js",
-    "schema.js",   "note.js",      "chain.js",         "pubkey.js", "receipt.js",
-    "dom.js",      "words.js",     "manifest.js",      "proof.js",  "verifier.js"};
+static const char *const parts[] = {"event.proto",
+                                    "ledger.proto",
+                                    "noble-ed25519.js",
+                                    "bytes.js",
+                                    "ed25519.js",
+                                    "schema.js",
+                                    "note.js",
+                                    "chain.js",
+                                    "pubkey.js",
+                                    "receipt.js",
+                                    "dom.js",
+                                    "words.js",
+                                    "noble-hashes/utils.js",
+                                    "noble-hashes/_u64.js",
+                                    "noble-hashes/_md.js",
+                                    "noble-hashes/sha2.js",
+                                    "filehash.js",
+                                    "manifest.js",
+                                    "ui.js",
+                                    "progress.js",
+                                    "hashing.js",
+                                    "proof.js",
+                                    "verifier.js"};
 
 static void put(FILE *file, const char *name)
 {
