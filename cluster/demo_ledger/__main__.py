@@ -4,13 +4,15 @@ The command first installs missing dependencies and builds Tally, unless TALLY_B
 """
 
 import argparse
+import contextlib
 import os
+import shlex
 import signal
 import sys
 import webbrowser
 from pathlib import Path
 
-from . import DemoError, demo_ledger
+from . import DemoError, demo_ledger, passkey
 
 STOP_SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 
@@ -23,13 +25,18 @@ def serve(port: int, browse: bool) -> None:
     print("Recording a sample history of four models...", flush=True)
     with demo_ledger() as ledger, ledger.console(port=port) as url:
         print(
-            f"\nThe console is at {url}\n\nTo use the same ledger from another shell:\n"
-            f"  . {ledger.cluster}/env; PATH={folder}:$PATH\n  tally pending --key=$TALLY_KEYS/risk-officer\n\n"
+            f"\nThe console is at {url}\n\n{passkey.instructions(ledger, url)}\n\n"
+            "To promote the version after your vote, use another shell:\n"
+            f"  . {ledger.cluster}/env; PATH={shlex.quote(str(folder))}:$PATH\n"
+            "  tally promote --key=$TALLY_KEYS/release-manager --version=credit-scorer/5 --environment=production\n\n"
             "Press Ctrl-C to stop the demo and remove its ledger.",
             flush=True,
         )
         if browse and (os.environ.get("DISPLAY") or os.environ.get("WAYLAND_DISPLAY")):
             webbrowser.open(url)
+        signal.signal(signal.SIGTTIN, signal.SIG_IGN)  # a background job cannot read the terminal, but keeps serving
+        with contextlib.suppress(OSError):
+            passkey.enrol_on_request(ledger, url)
         signal.pause()
 
 

@@ -16,6 +16,7 @@ import urllib.request
 import zipfile
 from pathlib import Path
 
+from runner import passkeys
 from runner.browser import Browser
 from support import BIN, SOURCE, check, good, run, until
 
@@ -179,13 +180,25 @@ def offline_verifier(browser, ledger):
         shows(browser, f"The folder {verdict} the record")
 
 
-def pages(ledger, url):
+def own_passkey(browser, ledger, url, demo):
+    passkeys.Authenticator(browser)
+    passkeys.create(browser, url, "risk-officer", str(ledger.folder / "my key.pub"))
+    for typed, answer in ("it's missing", "No passkey was enrolled"), (f"'{ledger.folder}/my key.pub' ", "is enrolled"):
+        print(typed, file=demo.stdin, flush=True)
+        said = demo.stdout.readline()
+        check(answer in said, f"{typed}: {said}")
+    enrolled = ledger.tally("log", "--json", subject="principal/risk-officer", type="key.enrolled")
+    check("VERDICT_ALLOW" in enrolled, "the passkey is not enrolled")
+
+
+def pages(ledger, url, demo):
     if shutil.which("chromium") is None:
         print("skipped the pages: there is no Chromium")
         return
     with Browser() as browser:
         search_page(browser, ledger, url)
         pack_button(browser, ledger)
+        own_passkey(browser, ledger, url, demo)
         offline_verifier(browser, ledger)
         check(not browser.complaints, f"the pages complain: {browser.complaints}")
 
@@ -209,7 +222,7 @@ def main():
                 history(ledger)
                 altered_packs(ledger, one_pack_at_a_time(ledger, url))
                 refused_packs(ledger, url)
-                pages(ledger, url)
+                pages(ledger, url, demo)
             finally:
                 demo.send_signal(signal.SIGINT)
                 demo.communicate()
