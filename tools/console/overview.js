@@ -71,9 +71,9 @@ function stoppedItem(row) {
   return item(
     [h.h3(servedName(row)), stateBadge(row, { serving: true })],
     fields([
-      ['Where', [servedPlace(row), ' in ', h.b(row.environment), ', since ', lazy(servingSince)]],
+      ['Where', [servedPlace(row), ' in ', h.b(row.environment), ', from ', lazy(servingSince)]],
       ['Why', [h.b({ class: 'no' }, reasonLabel(row), ':'), ' ', prose(row.why), warningsOf(row)]],
-      ['Not allowed since', lazy(() => stoppedSince(row))],
+      ['Since', lazy(() => stoppedSince(row))],
     ]),
   );
 }
@@ -129,7 +129,10 @@ function requestLine(request) {
 function requestItem(request, mine) {
   const title = `${subjectName(request.version)} for ${request.environment}`;
   const href = reviewAddress(request);
-  const lacks = request.policy_lacks.filter(Boolean).length;
+  // The missing votes have a line of their own.
+  const lacks = request.policy_lacks.filter(
+    (/** @type {string} */ text, /** @type {number} */ i) => text && !/^\d+ approvals? /.test(request.policy_asks[i]),
+  );
   const votes = request.approvals_missing;
   const warnings = request.warnings.map((/** @type {Json} */ one) => word(one.type));
   return item(
@@ -141,12 +144,15 @@ function requestItem(request, mine) {
     [
       requestLine(request),
       h.p(
-        votes > 0 ? `Needs ${counted(votes, 'more approval')}. ` : 'It has all of its approvals. ',
-        lacks > 0
-          ? `${counted(lacks, 'requirement of the policy is', 'requirements of the policy are')} not met yet. `
-          : 'It can be promoted. ',
+        votes > 0 ? `It needs ${counted(votes, 'more approval')}. ` : 'It has all of its approvals. ',
+        request.policy_lacks.every((/** @type {string} */ text) => !text) && votes === 0 && 'It can be promoted. ',
         request.not_for_you && `${capitalised(request.not_for_you)}.`,
       ),
+      lacks.length > 0 &&
+        h.ul(
+          { class: 'warnings' },
+          lacks.map((/** @type {string} */ text) => h.li(h.b('Unmet requirement:'), ' ', prose(text))),
+        ),
     ],
     h.a({ href, class: mine ? 'button primary' : 'button', 'aria-label': `Review ${title}` }, 'Review'),
   );
@@ -180,20 +186,16 @@ const taskItem = (task) =>
     command(`${task.answer} --key=YOUR-KEY`),
   ]);
 
+// Once somebody is chosen, the header names them and links to the page that changes the choice.
 function chooser() {
-  const list = h.select(
-    { id: 'who' },
-    h.option({ value: '' }, 'anyone'),
-    me() && h.option({ value: me(), selected: true }, person(me())),
-  );
+  const list = h.select({ id: 'who' }, h.option({ value: '' }, 'anyone'));
   list.addEventListener('change', () => {
     remember(list.value);
     reload();
   });
   people().then(
-    (/** @type {string[]} */ ids) =>
-      list.append(...ids.filter((id) => id !== me()).map((id) => h.option({ value: id }, person(id)))),
-    () => {}, // the current choice stays
+    (/** @type {string[]} */ ids) => list.append(...ids.map((id) => h.option({ value: id }, person(id)))),
+    () => {}, // the page works without a choice
   );
   return h.label({ class: 'row quiet' }, 'Show requests for', list);
 }
@@ -313,7 +315,10 @@ export async function overviewPage() {
   const found = await readAttention(me());
   const { inbox, now, serving } = found;
   return [
-    pageHeader('Overview', { subtitle: ['As of ', moment(now), '. All times are in UTC.'], actions: chooser() }),
+    pageHeader('Overview', {
+      subtitle: ['As of ', moment(now), '. All times are in UTC.'],
+      actions: !me() && chooser(),
+    }),
     stoppedSection(found.stopped),
     incomplete(found.failures),
     found.recovery && recovered(found.recovery),
@@ -327,5 +332,9 @@ export async function overviewPage() {
     section({ id: 'tasks', title: 'Other tasks' }, inbox?.others ?? [], taskItem),
     section({ id: 'stuck', title: 'Requests that cannot be completed' }, inbox?.stuck ?? [], stuckItem),
     section({ id: 'suspended', title: 'Suspended delegations' }, found.suspended, suspendedItem),
+    h.p(
+      { class: 'note' },
+      "The marks verify single records. The current state, and whether a list is complete, are unverified responses from the ledger's leader node.",
+    ),
   ];
 }
