@@ -42,6 +42,7 @@ def make_ledger(cluster: Cluster) -> None:
     tally("admin", "endpoint", "register", "--endpoint=north", "--environment=production", "--kind=online")
     tally("author", "base", "register", "--base=tiny", "base")
     tally("author", "model", "create", "--model=scorer", "--owner=author", "--risk-tier=low")
+    tally("admin", "principal", "name", "--principal=author", "--name=The <b>Author")
     version(1)
     tally("author", "approve", "--version=scorer/1", status=16)
     tally("approver", "approve", "--version=scorer/1")
@@ -102,7 +103,8 @@ class Reader:
         self.browser, self.address, self.pictures = browser, address, pictures
 
     def open(self, page: str, *texts: str) -> None:
-        self.browser.ask("location.hash = '#/%s'" % page)
+        self.browser.ask("delete document.body.dataset.page; location.hash === '#/%s' ? dispatchEvent(new Event('hashchange')) "
+                         ": location.hash = '#/%s'" % (page, page))
         self.browser.wait("document.body.dataset.page === '#/%s' && !document.querySelector('[aria-busy]')" % page)
         for text in texts:
             self.browser.wait("document.body?.innerText.includes(%s)" % json.dumps(text))
@@ -110,8 +112,17 @@ class Reader:
             self.browser.wait("!document.querySelector('main').innerText.includes('\\u2026\\n')")
             for name, width, dark in ("wide", 1200, False), ("dark", 1200, True), ("phone", 390, False):
                 self.browser.look(width, 900, dark)
-                self.browser.picture("%s/%s-%s.png" % (self.pictures, page.replace("/", "-") or "waiting", name))
+                self.browser.picture("%s/%s-%s.png" % (self.pictures, page.replace("/", "-") or "overview", name))
             self.browser.look(1200, 900)
+
+    def reload(self) -> None:
+        self.browser.ask("document.body.dataset.old = 'true'")
+        self.browser.call("Page.reload")
+        self.browser.wait("document.body?.dataset.page !== undefined && !document.body.dataset.old")
+
+    def texts(self, selector: str) -> list[str]:
+        found: list[str] = self.browser.ask("[...document.querySelectorAll(%s)].map((one) => one.textContent)" % json.dumps(selector))
+        return found
 
     def marks(self, kind: str) -> int:
         found: int = self.browser.ask("document.querySelectorAll('main .mark.%s').length" % kind)
@@ -120,24 +131,28 @@ class Reader:
 
 def read_pages(reader: Reader) -> None:
     browser = reader.browser
-    browser.wait("document.querySelectorAll('main .mark.said').length === 3")  # without a trust file nothing is proven
-    check(reader.marks("proven") == 0, "something is proven by nothing")
+    browser.wait("document.querySelector('main .mark.said') && document.getElementById('use-local')")
+    check(reader.marks("proven") == 0, "a record is verified without a trust file")
     browser.ask("document.getElementById('use-local').click()")
-    browser.wait("document.querySelectorAll('main .mark.proven').length === 3 && !document.querySelector('.mark.checking')")
-    check(reader.marks("bad") + reader.marks("said") == 0, "not all of the request is proven")
-    browser.wait("[...document.getElementById('me').options].some((option) => option.value === 'approver')")
-    browser.ask("const me = document.getElementById('me'); me.value = 'approver'; me.dispatchEvent(new Event('change'))")
-    browser.wait("document.querySelector('h1').textContent.includes('for approver')")
-    reader.open("live", "All served models may run", "north", "scorer 1")
+    browser.wait("document.querySelectorAll('#requests .mark.proven').length === 1 && !document.querySelector('.mark.checking')")
+    check(reader.marks("bad") + reader.marks("said") == 0, "the request is not verified")
+    browser.wait("[...document.getElementById('who').options].some((option) => option.value === 'approver')")
+    browser.ask("const who = document.getElementById('who'); who.value = 'approver'; who.dispatchEvent(new Event('change'))")
+    browser.wait("document.querySelector('#mine a[href=\"#/review/scorer/2/production\"]')")
+    reader.open("", "The <b>Author (author) requested approval", "It needs 1 more approval.")
+    reader.open("live", "Live at north", "scorer 1")
+    check(reader.texts("main .badge.success") == ["Approved"], "a version without warnings is not green")
     browser.wait("document.querySelectorAll('main .mark.proven').length === 2")
-    reader.open("", "scorer 2", "tally approve --key=approver --version=scorer/2 --environment=production", "accuracy 0.93", "0 of 1 found")
-    reader.open("", "<i>x</i> 1", "ROUGE_L 0.0016243636028391095")
+    reader.open("pending", "accuracy 0.93", "<i>x</i> 1", "ROUGE_L 0.0016243636028391095")
     found = good("tally", "log", "--json", "--type=evaluation.recorded").text.splitlines()[0]
     reader.open("event/" + json.loads(found)["event"]["event_hash"], "<i>x</i>", "ROUGE_L", "0.0016243636028391095")
+    reader.open("subject/principal%2Fauthor", "The <b>Author (author)", "Principal named")
+    reader.open("constructor", "Page not found")
+    reader.open("subject/%", "This page could not be loaded")
     reader.open("models", "scorer")
     reader.open("model/scorer", "live at north", "version registered", "base/tiny")
-    reader.open("ledger", "n1", "cosigned by", "approval granted", "denied")
-    reader.open("search/evaluator", "evaluation recorded")
+    reader.open("ledger/denied", "n1", "Cosigned by", "Approval granted", "denied: ")
+    reader.open("search/evaluator", "Evaluation recorded")
     check(reader.marks("bad") == 0, "a mark is red for no reason")
 
 
@@ -165,25 +180,139 @@ def bad_answers(reader: Reader) -> None:
     browser, reader.pictures = reader.browser, None
     reader.open("record/1", "Verified.")
     with browser.spoilt("/api/receipt", other_byte):
-        browser.call("Page.reload")
-        browser.wait("document.querySelector('main .verdict.bad')")
-        reader.open("models")
+        reader.reload()
+        browser.wait("document.querySelector('main .callout.danger')")
+        reader.open("live")
         browser.wait("document.querySelector('main .mark.bad')")
+    reader.reload()  # the answers are correct again
+    reader.open("record/1", "Verified.", "Verification failed in this browser.", "The receipt of record 1 was refused")
+    dismiss_failure(reader)
     with urllib.request.urlopen("http://%s/api/receipt?index=0" % reader.address) as answer:
         other = answer.read()
-    reader.open("record/1", "Verified.")
     with browser.spoilt("/api/receipt", lambda _: other):
-        browser.call("Page.reload")
-        browser.wait("document.body?.innerText.includes('the receipt of another record')")
+        reader.reload()
+        browser.wait("document.querySelector('main').innerText.includes('the receipt of another record')")
+    dismiss_failure(reader)
+    with browser.spoilt("/api/inbox", lambda answer: answer.replace(b"principal/author", b"principal/admin")):
+        reader.open("", "admin requested approval", "Verification failed in this browser.")
+        check(reader.marks("bad") == 1, "another requester is not noticed")
     with browser.spoilt("/api/pending", lambda answer: answer.replace(b"0.93", b"0.99")):
-        browser.call("Page.reload")
-        reader.open("", "accuracy 0.99")
+        reader.open("pending", "accuracy 0.99")
         browser.wait("document.querySelectorAll('main .mark.bad').length === 1")
     version = "subject/model%2Fscorer%2Fversion%2F1"
     reader.open(version, "complete", "all of them are listed here")
     with browser.spoilt("/api/log", without_record):
-        browser.call("Page.reload")
-        browser.wait("document.body?.innerText.includes('This history is incomplete.')")
+        reader.open(version, "This history is incomplete.")
+    dismiss_failure(reader)
+
+
+def dismiss_failure(reader: Reader) -> None:
+    reader.browser.ask("document.querySelector('#failure button').click()")
+    check(reader.texts("#failure") == [""], "a dismissed failure stays")
+
+
+def all_clear(reader: Reader) -> None:
+    """The overview is all clear only if each of its queries has succeeded."""
+    browser = reader.browser
+    reader.open("", "All clear")
+    for query in "status", "strict-status", "inbox", "log?subject=incident", "log?subject=recipe":
+        browser.call("Network.setBlockedURLs", urls=["*/api/%s*" % query])
+        reader.open("", "This overview is incomplete")
+        check(not reader.texts("main .success"), "all clear without " + query)
+    browser.call("Network.setBlockedURLs", urls=[])
+    with browser.spoilt("/api/status", lambda answer: answer.replace(b'"open_requests"', b'"omitted"')):
+        reader.open("", "Could not read the reviews and erasures that are due")
+        check(not reader.texts("main .success"), "all clear without the duties")
+
+
+STATES = """import('./state.js').then(({ versionState }) => {
+  const types = ['incident', 'rolled_back', 'outside_finding', 'monitoring_breach', 'rejected', 'of_a_newer_node'];
+  const reasons = ['', 'revoked', 'quarantined', 'not_approved', 'retired', 'approval_expired', 'of_a_newer_node'];
+  return reasons.flatMap((reason) => [false, true].flatMap((serving) => Array.from({ length: 1 << types.length }, (_, bits) => {
+    const chosen = types.filter((_, i) => bits & (1 << i));
+    const answer = { [serving ? 'may_run' : 'approved']: reason === '', reason, warnings: chosen.map((type) => ({ type })) };
+    return [reason, chosen, serving, versionState(answer, { serving })];
+  })));
+})"""
+
+
+def state_badges(browser: Browser) -> None:
+    """Only a yes without a warning is green, and every no is red."""
+    for reason, warnings, serving, state in browser.ask(STATES):
+        case = "%s, %s: %s" % (reason, warnings, state)
+        check(state["tone"] == ("danger" if reason else "warning" if warnings else "success"), case)
+        if reason and serving:
+            check(state["label"] == "Must not run", case)
+            continue
+        for warning, text in ("incident", "open incident"), ("rolled_back", "rolled back"):
+            check((warning in warnings) == (text in state["label"]), case)
+
+
+def recorder(cluster: Cluster):
+    def tally(who: str, *words: str) -> None:
+        good("tally", *words, "--key=" + cluster.key(who), "--ack=committed", cwd=cluster.dir)
+    return tally
+
+
+def release_router(cluster: Cluster, number: int, *options: str) -> None:
+    tally, version, folder = recorder(cluster), "--version=router/%d" % number, "router%d" % number
+    good(SOURCE + "/cluster/sample-adapter", cluster.path(folder), 100 + number)
+    tally("author", "register", "--model=router", "--version=%d" % number, "--base=base/tiny", *options, folder)
+    tally("author", "request", version, "--environment=production")
+    tally("approver", "approve", version)
+    tally("deployer", "promote", version, "--environment=production")
+    tally("deployer", "deploy", "start", "--endpoint=south", version)
+    tally("deployer", "deploy", "activate", "--endpoint=south", "--root=" + folder)
+
+
+def deadlines(reader: Reader, cluster: Cluster) -> None:
+    """Everything may run, but one version for only 30 more days. An overdue task comes before that deadline."""
+    tally = recorder(cluster)
+    os.mkdir(cluster.path("chats"))
+    pathlib.Path(cluster.path("chats/rows.csv")).write_text("rows\n")
+    tally("admin", "endpoint", "register", "--endpoint=south", "--environment=production", "--kind=online")
+    tally("author", "dataset", "register", "--dataset=chats", "chats")
+    tally("author", "model", "create", "--model=router", "--owner=author", "--risk-tier=low")
+    release_router(cluster, 1, "--trained-on=chats")
+    tally("author", "dataset", "withdraw", "--dataset=chats", "--scope=all", "--effective=-1m")
+    reader.open("", "Grace period for withdrawn data ends: router 1 in production", "in 30 days")
+    check(not reader.texts("main .success, #stopped"), "a deadline of 30 days is all clear, or already stops the version")
+    reader.open("live", "1 deadline needs attention", "Approved \u00b7 data withdrawn")
+    late = {"event": "breakglass.opened", "subject": "incident/night", "late": True, "due": "2020-01-01T00:00:00.000Z"}
+    with reader.browser.spoilt("/api/status", lambda answer: json.dumps(json.loads(answer) | {"due": [late]}).encode()):
+        reader.open("", "Emergency review is due: night")
+    first, second = reader.texts("#deadlines .badge")
+    check(first.startswith("Overdue") and second == "in 30 days", "the deadlines are not in order: %s, %s" % (first, second))
+
+
+def rolled_back(reader: Reader, cluster: Cluster) -> None:
+    """A version that was rolled back for discrimination is still approved, and must not look like it."""
+    tally = recorder(cluster)
+    release_router(cluster, 2)
+    tally("approver", "incident", "open", "--incident=bias", "--severity=serious", "--kind=discrimination", "--about=model/router/version/2")
+    tally("deployer", "deploy", "rollback", "--endpoint=south", "--cause=safety")
+    tally("approver", "incident", "open", "--incident=outage", "--severity=low", "--kind=outage")
+    tally("approver", "incident", "close", "--incident=outage", "--resolution=fixed")
+    reader.open("")
+    reader.browser.ask("document.getElementById('incidents').scrollIntoView()")
+    reader.browser.wait("document.getElementById('incidents').innerText.includes('Not serving in production')")
+    check(reader.texts("#incidents h3") == ["bias"], "the open incidents are %s" % reader.texts("#incidents h3"))
+    check("Discrimination incident about router 2" in reader.texts("#incidents")[0], "the incident is not described")
+    check(reader.texts("#incidents .badge.warning") == ["Approved \u00b7 rolled back \u00b7 open incident"], "the badge hides the rollback")
+    check(not reader.texts("main .success"), "something is green")
+
+
+def order_of_sections(reader: Reader, cluster: Cluster) -> None:
+    """What must not run comes first, with its place, its cause and the time since when."""
+    tally = recorder(cluster)
+    tally("approver", "request", "--version=router/2", "--environment=production")
+    tally("approver", "quarantine", "--version=scorer/1", "--cause=safety")
+    tally("author", "request", "--version=router/1", "--environment=production")
+    cluster.wait()
+    reader.open("", "3 serving models must not run", "Live at north in production", "Quarantined:", "version quarantined by approver")
+    order = reader.browser.ask("[...document.querySelectorAll('main > section')].map((section) => section.id)")
+    check(order[:6] == ["stopped", "deadlines", "mine", "requests", "incidents", "warned"], "the sections are %s" % order)
+    check(reader.texts("#stopped .badge.danger.solid") == ["Must not run"] * 3, "what must not run is not red")
 
 
 def later_visit(browser: Browser, cluster: Cluster) -> None:
@@ -200,19 +329,16 @@ def later_visit(browser: Browser, cluster: Cluster) -> None:
 
 def everything_serving(reader: Reader, cluster: Cluster) -> None:
     """The pages list what `tally status` lists, with the warnings, and an event with the field `mode` is proven."""
-    def tally(who: str, *words: str) -> None:
-        good("tally", *words, "--key=" + cluster.key(who), cwd=cluster.dir)
-
+    tally = recorder(cluster)
     tally("approver", "reject", "--version=scorer/2", "--cause=fairness")
     tally("author", "request", "--version=scorer/1", "--environment=production")
     tally("deployer", "alias", "set", "--model=scorer", "--alias=champion", "--environment=production", "--version=scorer/1")
     tally("deployer", "observe", "--endpoint=north", "--method=files", "--root=base", "--add")
     tally("deployer", "monitor", "--endpoint=north", "--kind=drift", "--outcome=breach", "--from=-1d", "--report=base")
     cluster.wait()
-    reader.browser.call("Page.reload")
-    reader.open("live", "1 of 3 served models must not run", "alias champion", "never registered", "monitoring breach:")
-    reader.browser.wait("document.querySelectorAll('main .mark.proven').length === 5")
-    reader.open("", "requested a renewal", "monitoring breach:", "rejected:", "for low risk")
+    reader.open("live", "1 of 4 serving models must not run", "alias champion", "never registered", "Monitoring breach:")
+    reader.browser.wait("document.querySelectorAll('main .mark.proven').length === 7")
+    reader.open("", "requested a renewal", "Monitoring breach", "Rejected", "Low risk")
     reader.open("model/scorer", "live at north, alias champion", "monitoring breach:")
     reader.open("subject/endpoint%2Fnorth", "in addition to existing deployments")
 
@@ -249,9 +375,11 @@ def main() -> None:
     address = "127.%d.%d.9:%d" % (random.randint(20, 219), random.randint(2, 251), PORT)
     options = ["--policy=small", "--people=" + PEOPLE]
     with Cluster(options=options) as cluster:
+        documents = cluster.env["TALLY_DOCUMENTS"] = cluster.path("documents")
+        os.makedirs(documents, exist_ok=True)
         os.environ.update(cluster.env)
         make_ledger(cluster)
-        with console(address, "http://%s/" % address), Browser() as browser:
+        with console(address, "http://%s/" % address, "--documents=" + documents), Browser() as browser:
             strangers(address)
             browser.look(1200, 900)
             browser.call("Page.navigate", url="http://%s/" % address)
@@ -259,9 +387,14 @@ def main() -> None:
             read_pages(reader)
             drop_folder(reader, cluster.path("v1"))
             check(not browser.complaints, "the browser complains: %s" % browser.complaints)
+            state_badges(browser)
             bad_answers(reader)
+            all_clear(reader)
             reader.pictures = pictures
+            deadlines(reader, cluster)
+            rolled_back(reader, cluster)
             everything_serving(reader, cluster)
+            order_of_sections(reader, cluster)
             later_visit(browser, cluster)
             asked = {url for url in browser.requests if not url.startswith(("http://%s/" % address, "blob:"))}
             check(not asked, "the pages ask elsewhere: %s" % asked)
