@@ -55,6 +55,11 @@ export function ledgerSize() {
   return size;
 }
 
+// A new page must not miss the records that were appended since the previous one.
+export function forgetSize() {
+  size = null;
+}
+
 // Records from the newest on, a part at a time: {rows, from}, where `from` is how far back one has looked. `text`: only
 // those that have it somewhere. A ledger has an index for subjects and types, so parts of those may grow.
 export async function* backwards({ text = '', ...filter } = {}) {

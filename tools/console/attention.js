@@ -19,9 +19,10 @@ const DAY_MS = 86_400_000;
 /** @type {Promise<Json> | null} */
 let status = null;
 
-/** Returns the output of `tally status`. Callers that ask at the same time share one query. */
+/** Returns the output of `tally status`. The header and the page ask in the same task, and share one query. */
 export function readStatus() {
-  status ??= askJson('status').finally(() => (status = null));
+  status ??= askJson('status');
+  queueMicrotask(() => (status = null));
   return status;
 }
 

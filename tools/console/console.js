@@ -1,5 +1,5 @@
 // The console's entry point: the router, and the header above every page.
-import { askJson, ledgerSize } from './api.js';
+import { askJson, forgetSize, ledgerSize } from './api.js';
 import { readStatus } from './attention.js';
 import { cosignPage } from './cosign.js';
 import { h } from './dom.js';
@@ -55,8 +55,9 @@ function showMe() {
 }
 
 // A failed query must not look like a ledger in which everything may run.
-async function showNumbers() {
+async function showNumbers(number) {
   const status = await readStatus().catch(() => null);
+  if (number !== shown) return;
   const bad = status?.serving.filter((row) => !row.may_run).length;
   at('bad').textContent = status === null ? 'unknown' : bad ? `${bad} must not run` : '';
 }
@@ -86,7 +87,8 @@ let shown = 0;
 
 async function show() {
   const number = ++shown;
-  const [name, ...rest] = location.hash.replace(/^#\/?/, '').split('/');
+  const address = location.hash;
+  const [name, ...rest] = address.replace(/^#\/?/, '').split('/');
   for (const link of document.querySelectorAll('body > header nav a'))
     if (link.getAttribute('href') === `#/${above(name, rest)}`) link.setAttribute('aria-current', 'page');
     else link.removeAttribute('aria-current');
@@ -94,7 +96,8 @@ async function show() {
   main.setAttribute('aria-busy', 'true');
   forgetMarks();
   forgetInputs();
-  showNumbers();
+  forgetSize();
+  showNumbers(number);
   showMe();
   at('news').replaceChildren();
   ledgerSize().then(
@@ -120,7 +123,7 @@ async function show() {
   document.title = `${title.textContent} \u2013 Tally`;
   (main.querySelector('[autofocus]') ?? title).focus({ preventScroll: true });
   scrollTo(0, 0);
-  document.body.dataset.page = location.hash;
+  document.body.dataset.page = address;
 }
 
 // The link must not change the address, which names the page.

@@ -37,7 +37,7 @@ static const struct question {
      {"--principal"}},
     {"/api/log",
      "--cluster",
-     {"log", "--limit=500", "--timeout=10"},
+     {"log", "--fresh", "--limit=500", "--timeout=10"},
      {"--subject", "--type", "--from", "--to"}},
     {"/api/record", "--cluster", {"get", "--fresh", "--timeout=10"}, {"--index", "--event"}},
     {"/api/subject", "--cluster", {"get", "--fresh", "--timeout=10"}, {"--subject"}},
