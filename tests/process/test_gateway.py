@@ -252,7 +252,7 @@ def the_console_reads():
         for path in ("/v1/drafts", "/v1/batches"):
             Client(address).ask(path, {}, 400)
     with serve("--read-only", command="console") as address:
-        for path in ("/v1/drafts", "/v1/batches"):
+        for path in ("/v1/drafts", "/v1/dry-runs", "/v1/batches"):
             Client(address).ask(path, {}, 404)
     with serve("--links-by=alice.pub", "--public-url=https://a.example/", command="console") as at:
         for path in ("/v1/drafts", "/v1/batches"):

@@ -234,6 +234,8 @@ def callers_sign_for_themselves(gateway, key, ledger_id):
     check(gateway.ask("/v1/batches", batch(drafted))["outcomes"][0]["index"] == first["index"], first)
     again = draft("model-create", creation("own"))
     check(again["expected"]["precondition"], again)
+    check(gateway.ask("/v1/dry-runs", {"event": again["event"]}) == again["expected"], "the dry run differs")
+    gateway.ask("/v1/dry-runs", {"event": "CAE="}, 400)
     problem = gateway.ask("/v1/batches", batch(again), 422)
     check(problem["recorded"] and problem["outcomes"][0]["verdict"] == "deny", problem)
     reasoned = draft("request", {"version": "m/1", "environment": "production", "reason": "ready"})

@@ -40,7 +40,7 @@ struct route {
 
 extern const struct route route_health, route_openapi, route_ledger, route_status, route_live,
     route_pending, route_subject, route_records, route_record, route_receipt, route_check,
-    route_document, route_upload, route_command, route_draft, route_batch;
+    route_document, route_upload, route_command, route_draft, route_dry_run, route_batch;
 
 /* Returns the n-th route, or NULL after the last one. */
 const struct route *route_at(size_t n);

@@ -1,4 +1,4 @@
-/* The routes that record events: drafts, batches and the sidecar's commands. */
+/* The routes that record events: drafts, dry runs, batches and the sidecar's commands. */
 #include <jansson.h>
 #include <string.h>
 
@@ -63,6 +63,14 @@ static const char *why_of(const struct write_draft *draft)
 
 /* ---- drafts -------------------------------------------------------------------------- */
 
+static json_t *describe_expected(const struct write_draft *draft)
+{
+    return json_pack("{s:s, s:o, s:b, s:s}", "verdict",
+                     draft->dry_run->outcome.allowed ? "allow" : "deny", "failed_rules",
+                     failed_rules(draft), "precondition", draft->dry_run->slip, "why",
+                     why_of(draft) == NULL ? "" : why_of(draft));
+}
+
 /* The response has no hash and no decoded fields, so that a caller cannot sign or check
  * anything but the bytes themselves. */
 static json_t *describe_draft(const struct write_draft *draft)
@@ -72,12 +80,9 @@ static json_t *describe_draft(const struct write_draft *draft)
 
     if (text == NULL) return NULL;
     base64_encode(event.data, event.size, text);
-    return json_pack("{s:s%, s:{s:s, s:o, s:b, s:s}, s:o, s:O}", "event", text,
-                     BASE64_TEXT_SIZE(event.size), "expected", "verdict",
-                     draft->dry_run->outcome.allowed ? "allow" : "deny", "failed_rules",
-                     failed_rules(draft), "precondition", draft->dry_run->slip, "why",
-                     why_of(draft) == NULL ? "" : why_of(draft), "salts",
-                     write_draft_salts(draft), "notes", draft->notes);
+    return json_pack("{s:s%, s:o, s:o, s:O}", "event", text, BASE64_TEXT_SIZE(event.size),
+                     "expected", describe_expected(draft), "salts", write_draft_salts(draft),
+                     "notes", draft->notes);
 }
 
 static enum tally_err post_draft(struct call *call)
@@ -95,6 +100,25 @@ static enum tally_err post_draft(struct call *call)
     if (err == TALLY_OK) err = write_draft_ask(&draft);
     if (err == TALLY_OK && draft.dry_run->outcome.allowed) err = write_draft_store(&draft);
     err = err == TALLY_OK ? call_json(call, describe_draft(&draft)) : refuse(call, err, &draft);
+    write_draft_end(&draft);
+    json_decref(draft.notes);
+    return err;
+}
+
+static enum tally_err post_dry_run(struct call *call)
+{
+    struct tally_client *client = NULL;
+    enum tally_err err = require_writer(call);
+
+    if (err == TALLY_OK) err = call_client(call, &client);
+    if (err != TALLY_OK) return err;
+    struct write_draft draft = draft_for(call);
+
+    draft.cluster = cluster_of(client);
+    err = write_request_event(call->body, call->arena, &draft.event, &call->diag);
+    if (err == TALLY_OK) err = write_draft_ask(&draft);
+    err = err == TALLY_OK ? call_json(call, describe_expected(&draft))
+                          : refuse(call, err, &draft);
     write_draft_end(&draft);
     json_decref(draft.notes);
     return err;
@@ -203,6 +227,11 @@ static const struct route_error draft_errors[] = {
     {409, .text = "The event id was used for another event."},
     {0},
 };
+static const struct route_error dry_run_errors[] = {
+    {404, .text = "The route is off."},
+    {409, .text = "The event id was used for another event."},
+    {0},
+};
 static const struct route_error record_errors[] = {
     {404, .text = "The command, a subject or a document does not exist, or the route is off."},
     {409, .text = "The event id was used for another event."},
@@ -228,6 +257,20 @@ const struct route route_draft = {
     .response = &draft_result_schema,
     .errors = draft_errors,
     .handle = post_draft,
+};
+const struct route route_dry_run = {
+    "POST",
+    "/v1/dry-runs",
+    "evaluateEvent",
+    "Evaluate an encoded event without recording it",
+    "The dry run assumes that all required signers have signed. A co-signer can use it before "
+    "signing an event that another person has built.",
+    .access = ACCESS_FULL,
+    .writes = true,
+    .request = &dry_run_request_schema,
+    .response = &expected_schema,
+    .errors = dry_run_errors,
+    .handle = post_dry_run,
 };
 const struct route route_batch = {
     "POST",

@@ -339,6 +339,14 @@ static struct bytes from_base64(const char *text, struct arena *arena)
     return bytes_of(data, size);
 }
 
+enum tally_err write_request_event(json_t *body, struct arena *arena, struct event *ret_event,
+                                   struct tally_diag *diag)
+{
+    const struct bytes event = from_base64(text_in(body, "event"), arena);
+
+    return event.data == NULL ? TALLY_E_NO_MEMORY : event_decode(event, arena, ret_event, diag);
+}
+
 static enum tally_err take_assertion(const json_t *object, struct arena *arena,
                                      struct batch_signer *signer, struct tally_diag *diag)
 {

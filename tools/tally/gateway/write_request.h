@@ -36,6 +36,10 @@ TALLY_NODISCARD enum tally_err write_request_decode(const char *command, struct 
 void write_request_fingerprint(const struct write_request *request,
                                const struct tally_hash *ledger_id, struct tally_hash *ret_hash);
 
+/* Decodes the event in the body of a dry run. Further errors: those of event_decode(). */
+TALLY_NODISCARD enum tally_err write_request_event(struct json_t *body, struct arena *arena,
+                                                   struct event *ret_event,
+                                                   struct tally_diag *diag);
 /* Converts the body of a batch to an encoded Batch, without verifying its signatures. Further
  * errors: those of event_decode(), and TALLY_E_SIGNERS. */
 TALLY_NODISCARD enum tally_err write_request_batch(struct json_t *body, struct arena *arena,

@@ -180,6 +180,12 @@ static const struct api_field draft_fields[] = {
 const struct api_schema draft_request_schema = {
     "DraftRequest", "An event for the gateway to build.", API_FIELDS(draft_fields)};
 
+static const struct api_field dry_run_fields[] = {
+    {"event", API_BASE64, .text = "The encoded event."},
+};
+const struct api_schema dry_run_request_schema = {"DryRunRequest", "An event to evaluate.",
+                                                  API_FIELDS(dry_run_fields)};
+
 static const struct api_field signature_fields[] = {
     PUBLIC_KEY,
     {"signature", API_TEXT, .text = "The signature in hex: 64 bytes, or DER for ECDSA."},
@@ -253,7 +259,7 @@ static const struct api_field expected_fields[] = {
     {"precondition", API_FLAG, .text = "Only preconditions fail, which the caller can fix."},
     {"why", API_TEXT, .text = "The facts behind the decision, or an empty string."},
 };
-static const struct api_schema expected_schema = {
+const struct api_schema expected_schema = {
     "ExpectedDecision", "The decision that the event would get now. It is not a promise.",
     API_FIELDS(expected_fields)};
 
