@@ -86,6 +86,17 @@ export async function every(filter) {
   return all;
 }
 
+// All records that match {subject, type, from}, oldest first, including every one that was acknowledged before the call.
+export async function forwards({ from = 0, ...filter }) {
+  const rows = [];
+  for (let full = true; full; from = rows.at(-1)?.index + 1) {
+    const lines = (await ask('fresh-log', { ...filter, from })).split('\n').filter(Boolean);
+    rows.push(...lines.map((line) => rowOf(parse(line))));
+    full = lines.length === 500;
+  }
+  return rows;
+}
+
 // The newest allowed record that `keep` accepts, or null.
 export async function newest(filter, keep = () => true) {
   for await (const { rows } of backwards(filter)) {

@@ -12,6 +12,7 @@ import { forgetInputs, loadPeople, person } from './names.js';
 import { overviewPage } from './overview.js';
 import { passkeysPage } from './passkeys.js';
 import { forgetMarks, startReceipts } from './receipts.js';
+import { reviewPage } from './review.js';
 import { searchPage } from './search.js';
 import { subjectPage } from './subject.js';
 import { showTrust } from './trust.js';
@@ -21,6 +22,7 @@ import { waitingPage } from './waiting.js';
 const pages = {
   '': overviewPage,
   pending: waitingPage,
+  review: reviewPage,
   live: livePage,
   models: modelsPage,
   model: modelPage,

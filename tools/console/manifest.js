@@ -1,6 +1,6 @@
 // The manifest root of a folder that was dropped on the page (docs/reference/formats.md, "Manifest root"). Nothing leaves the
 // browser.
-import { encode, hex, join, number, refuse, sha256, tagged } from './bytes.js';
+import { encode, hex, join, number, refuse, sha256, tagged, unhex } from './bytes.js';
 import { hashFile } from './filehash.js';
 
 // What other programs leave beside a model: the list of lib/artifact/leftovers.c.
@@ -117,3 +117,17 @@ export const readChosen = (input) =>
     path: file.webkitRelativePath.split('/').slice(1).join('/') || file.name,
     file,
   }));
+
+/**
+ * Reads a list of files (lib/artifact/file_list.h). The result is empty unless the list hashes to the manifest root.
+ * @param {string} text
+ * @param {string} root
+ * @returns {Promise<{path: string, digest: string}[]>}
+ */
+export async function listedFiles(text, root) {
+  const listed = Array.from(text.matchAll(/([0-9a-f]{64}) (\d{1,19}) ([^\n]+)\n/gy), ([, digest, size, written]) => {
+    const path = written.replace(/\\[n\\]/g, (escape) => (escape === '\\n' ? '\n' : '\\'));
+    return { path, digest, name: encode(path), file: { size }, content: unhex(digest, 32) };
+  });
+  return listed.length > 0 && hex(await treeRoot(await Promise.all(listed.map(leafOf)))) === root ? listed : [];
+}

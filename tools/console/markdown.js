@@ -30,6 +30,7 @@ function table({ header, rows }) {
   return h.div(
     { class: 'scrolls', tabindex: 0 },
     h.table(
+      { class: 'small' },
       h.thead(
         h.tr(header.map((/** @type {Token} */ cell) => h.th({ scope: 'col', ...align(cell) }, nodes(cell.tokens)))),
       ),

@@ -189,6 +189,14 @@ function difference(result, { event: told, payload = {}, mentions, ...said }) {
   return null;
 }
 
+// Verifies all that rowOf() returns of an event, except its time. Throws Refused if the signed record differs.
+export async function checkRow({ index, event, leaf, allowed, type, hash }) {
+  const result = await receiptOf({ index });
+  const wrong = difference(result, { event, leaf, allowed, type });
+  if (wrong !== null) throw new Refused('MISMATCH', `record ${index}: ${wrong}`);
+  if (hex(result.eventHash) !== hash) throw new Refused('MISMATCH', `record ${index} has another event hash`);
+}
+
 const seen = new IntersectionObserver(
   (entries) => {
     for (const { target, isIntersecting } of entries) {

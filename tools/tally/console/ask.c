@@ -35,6 +35,14 @@ static const struct question {
      "--cluster",
      {"pending", "--all", "--no-documents", "--timeout=10"},
      {"--principal"}},
+    {"/api/review",
+     "--cluster",
+     {"pending", "--no-documents", "--timeout=10"},
+     {"--version", "--environment", "--principal"}},
+    {"/api/fresh-log",
+     "--cluster",
+     {"log", "--fresh", "--limit=500", "--timeout=10"},
+     {"--subject", "--type", "--from"}},
     {"/api/log",
      "--cluster",
      {"log", "--fresh", "--limit=500", "--timeout=10"},
@@ -271,7 +279,7 @@ static struct http_response answer_inbox(const struct cli *cli,
     return err == TALLY_OK ? answer_object(inbox) : refuse(err, &diag);
 }
 
-/* Returns {ledger, records}. It must be fast, because every list starts with this request. */
+/* Returns {ledger, records, documents}. It must be fast, because every list starts with this request. */
 static struct http_response answer_ledger(const struct cli *cli,
                                           const struct http_request *request)
 {
@@ -283,8 +291,9 @@ static struct http_response answer_ledger(const struct cli *cli,
     (void)request;
     if (err == TALLY_OK) err = cluster_calls->status(client, &result, &diag);
     if (err != TALLY_OK) return refuse(err, &diag);
-    json_t *object = json_pack("{s:s, s:I}", "ledger", result->ledger, "records",
-                               (json_int_t)result->records);
+    json_t *object =
+        json_pack("{s:s, s:I, s:b}", "ledger", result->ledger, "records",
+                  (json_int_t)result->records, "documents", cli_text(cli, "documents") != NULL);
     cluster_calls->free_result(result);
     return answer_object(object);
 }
