@@ -55,7 +55,7 @@ MAY = {
     "tools/tally/delivery": LIB | {"cli", "http"},
     "tools/tally/notify": LIB | {"cli", "http", "log", "explain", "report", "delivery", "ledger"},
     "tools/tally/gateway": LIB | {"cli", "http", "log", "explain", "submit", "report"},
-    "tools/tally/console": LIB | {"cli", "http", "log", "report", "gateway"},
+    "tools/tally/console": LIB | {"cli", "http", "log", "explain", "report", "gateway"},
     "tools/tally/command": LIB | TOOL,
     "tools/signers": {"crypto"},
     "tools/tally": {"cli", "crypto"},

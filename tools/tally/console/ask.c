@@ -8,6 +8,7 @@
 #include "base/limits.h"
 #include "base/os/disk.h"
 #include "base/text/decimal.h"
+#include "console/models.h"
 #include "console/summaries.h"
 #include "log/cluster.h"
 
@@ -321,6 +322,35 @@ static struct http_response answer_trust(const struct cli *cli,
 
 static const struct {
     const char *path;
+    models_answer *write;
+} model_queries[] = {{"/api/records", models_records},
+                     {"/api/states", models_states},
+                     {"/api/version", models_version}};
+
+static struct http_response answer_models(const struct cli *cli, models_answer *write,
+                                          const struct http_request *request)
+{
+    struct http_response answer = {.status = 200, .type = "application/json"};
+    const char *folder = cli_text(cli, "documents");
+    struct tally_diag diag = {""};
+    struct documents store;
+    struct review_source source = {
+        .cluster.calls = cluster_calls, .store = folder == NULL ? NULL : &store, .diag = &diag};
+    FILE *out = open_memstream(&answer.body, &answer.size);
+    enum tally_err err = out == NULL ? TALLY_E_NO_MEMORY : arena_open(0, &source.arena);
+
+    if (err == TALLY_OK && folder != NULL) err = documents_open(folder, NULL, &store, &diag);
+    if (err == TALLY_OK) err = open_client(cli, &source.cluster.client, &diag);
+    if (err == TALLY_OK) err = write(&source, request, out);
+    if (out != NULL && fclose(out) != 0 && err == TALLY_OK) err = TALLY_E_NO_MEMORY;
+    arena_close(source.arena);
+    if (err == TALLY_OK) return answer;
+    free(answer.body);
+    return refuse(err, &diag);
+}
+
+static const struct {
+    const char *path;
     struct http_response (*answer)(const struct cli *cli, const struct http_request *request);
 } files[] = {{"/api/growth", answer_growth},   {"/api/inbox", answer_inbox},
              {"/api/ledger", answer_ledger},   {"/api/names", answer_names},
@@ -333,6 +363,9 @@ struct http_response ask(const struct cli *cli, const struct http_request *reque
 
     for (size_t i = 0; i < CLI_COUNT(files); i++)
         if (strcmp(request->path, files[i].path) == 0) return files[i].answer(cli, request);
+    for (size_t i = 0; i < CLI_COUNT(model_queries); i++)
+        if (strcmp(request->path, model_queries[i].path) == 0)
+            return answer_models(cli, model_queries[i].write, request);
     for (size_t i = 0; i < CLI_COUNT(questions); i++)
         if (strcmp(request->path, questions[i].path) == 0)
             return answer_question(cli, &questions[i], request);
