@@ -199,10 +199,10 @@ def bad_answers(reader: Reader) -> None:
     with browser.spoilt("/api/pending", lambda answer: answer.replace(b"0.93", b"0.99")):
         reader.open("pending", "accuracy 0.99")
         browser.wait("document.querySelectorAll('main .mark.bad').length === 1")
-    version = "subject/model%2Fscorer%2Fversion%2F1"
-    reader.open(version, "complete", "all of them are listed here")
+    endpoint = "subject/endpoint%2Fnorth"
+    reader.open(endpoint, "complete", "all of them are listed here")
     with browser.spoilt("/api/log", without_record):
-        reader.open(version, "This history is incomplete.")
+        reader.open(endpoint, "This history is incomplete.")
     dismiss_failure(reader)
 
 

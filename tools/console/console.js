@@ -3,20 +3,24 @@ import { askJson, forgetSize, ledgerSize } from './api.js';
 import { readStatus } from './attention.js';
 import { cosignPage } from './cosign.js';
 import { h } from './dom.js';
+import { comparePage } from './compare.js';
 import { enrolPage } from './enrol.js';
 import { me } from './identity.js';
 import { ledgerPage, recordPage } from './ledger.js';
 import { livePage } from './live.js';
-import { modelPage, modelsPage } from './model.js';
+import { modelPage } from './model.js';
+import { modelsPage } from './models.js';
 import { forgetInputs, loadPeople, person } from './names.js';
 import { overviewPage } from './overview.js';
 import { passkeysPage } from './passkeys.js';
 import { forgetMarks, startReceipts } from './receipts.js';
 import { reviewPage } from './review.js';
+import { isVersion } from './registry.js';
 import { searchPage } from './search.js';
 import { subjectPage } from './subject.js';
 import { showTrust } from './trust.js';
 import { button, callout, pageHeader } from './ui.js';
+import { versionPage } from './version.js';
 import { waitingPage } from './waiting.js';
 
 const pages = {
@@ -26,7 +30,8 @@ const pages = {
   live: livePage,
   models: modelsPage,
   model: modelPage,
-  subject: subjectPage,
+  compare: comparePage,
+  subject: (subject) => (isVersion(subject) ? versionPage(subject) : subjectPage(subject)),
   search: searchPage,
   cosign: cosignPage,
   enrol: enrolPage,

@@ -1,8 +1,9 @@
 // A picture of what versions were made of: the base and the data on the left, the versions on the right. The same in
 // words for who does not see it, and on a phone.
-import { askJson, every, rowOf } from './api.js';
+import { askJson, rowOf } from './api.js';
 import { h, svg } from './dom.js';
-import { subjectAddress } from './records.js';
+import { subjectAddress, subjectName } from './names.js';
+import { allRecords } from './registry.js';
 
 const ROW = 34;
 const WIDTH = 640;
@@ -21,8 +22,10 @@ function subjectOf(event) {
 const inputRefs = (row) =>
   (row?.event.refs ?? []).filter(({ rel }) => rel === 'REL_BASE' || rel === 'REL_TRAINED_ON' || rel === 'REL_MERGES');
 
-async function inputsOf(row, runs) {
-  const run = runs.find((started) => started.allowed && started.subject.endsWith(`/run/${row.payload.run}`));
+async function inputsOf(model, row) {
+  const subject = `${model}/run/${row.payload.run}`;
+  const runs = row.payload.run ? await allRecords({ subject, type: 'run.started' }) : [];
+  const run = runs.find((started) => started.allowed);
   const found = await Promise.all(
     [...inputRefs(row), ...inputRefs(run)].map(({ event_hash: event }) => subjectOf(event)),
   );
@@ -30,6 +33,8 @@ async function inputsOf(row, runs) {
   return [...new Set([...found, ...merged])];
 }
 
+const KINDS = { base: ' (base)', dataset: ' (data)' };
+const label = (subject) => subjectName(subject) + (KINDS[subject.split('/')[0]] ?? '');
 const short = (text) => (text.length > 30 ? `${text.slice(0, 29)}\u2026` : text);
 
 function box(subject, text, x, y, kind) {
@@ -55,7 +60,7 @@ function picture(made, serving) {
   return svg.svg(
     { viewBox: `0 0 ${WIDTH} ${height}`, class: 'lineage', 'aria-hidden': true },
     lines,
-    inputs.map((input) => box(input, input, 0, place.get(input), 'input')),
+    inputs.map((input) => box(input, label(input), 0, place.get(input), 'input')),
     made.map(({ row }, i) => {
       const isLive = serving.some((one) => one.how === 'live' && one.version === row.subject);
       return box(
@@ -69,19 +74,13 @@ function picture(made, serving) {
   );
 }
 
-export function lineage(model, versions, serving) {
-  const place = h.section(h.h2('Lineage'), h.p({ class: 'quiet' }, 'Loading \u2026'));
-  every({ subject: model, type: 'run.started' })
-    .then((runs) => Promise.all(versions.map(async (row) => ({ row, inputs: await inputsOf(row, runs) }))))
-    .then((made) =>
-      place.lastChild.replaceWith(
-        picture(made, serving),
-        h.ul(
-          { class: 'in-words' },
-          made.map(({ row, inputs }) => h.li(`version ${row.subject.split('/').at(-1)}: ${inputs.join(', ')}`)),
-        ),
-      ),
-    )
-    .catch((error) => (place.lastChild.textContent = error.message));
-  return place;
+export async function lineage(model, versions, serving) {
+  const made = await Promise.all(versions.map(async (row) => ({ row, inputs: await inputsOf(model, row) })));
+  return [
+    picture(made, serving),
+    h.ul(
+      { class: 'in-words' },
+      made.map(({ row, inputs }) => h.li(`version ${row.subject.split('/').at(-1)}: ${inputs.map(label).join(', ')}`)),
+    ),
+  ];
 }

@@ -1,89 +1,145 @@
-// The models, and one of them: its versions, where each stands, what it was made of, and its story.
-import { askJson, backwards, every } from './api.js';
-import { h, longTable } from './dom.js';
+// The page of a model: its purpose and owner, and tabs for its versions, its incidents and its history.
+import { askJson } from './api.js';
+import { compareForm } from './compare.js';
+import { filteredHistory } from './history.js';
 import { lineage } from './lineage.js';
-import { whenSeen } from './receipts.js';
-import { recordList, rowMark, subjectAddress } from './records.js';
-import { ago, answerDetails, hash, moment, person, placeName, word } from './words.js';
+import { purposeOf } from './markdown.js';
+import { servingList, tierText, titleOf } from './models.js';
+import { personLink, subjectLink } from './names.js';
+import { deferred, once, pagedTable } from './paging.js';
+import { rowMark } from './records.js';
+import * as registry from './registry.js';
+import { noteOf, valueWord, versionLink } from './sentences.js';
+import { openIncidents, setbackCards } from './setbacks.js';
+import { badge, card, fields, h, pageHeader, tabs } from './ui.js';
+import { versionPage } from './version.js';
+import { readStates, stateView } from './version-state.js';
+import { moment } from './words.js';
 
-const VERSIONS = 12; // shown at once
-const MODELS = 100;
+/** @typedef {import('./registry.js').Row} Row */
+/**
+ * @typedef {object} Context
+ * @property {string} subject
+ * @property {Row[]} newest The newest registrations.
+ * @property {string[]} environments
+ * @property {Promise<any[]>} serving
+ * @property {import('./registry.js').Setbacks} setbacks
+ */
 
-export async function modelsPage() {
-  const models = await every({ type: 'model.created' });
-  const line = (row) =>
-    h.tr(
-      h.th({ scope: 'row' }, h.a({ href: subjectAddress(row.subject) }, row.subject.replace('model/', ''))),
-      h.td(person(row.payload.owner)),
-      h.td(`${word(row.payload.risk_tier ?? '')} risk`),
-      h.td(ago(row.time)),
-      h.td({ class: 'proof' }, rowMark(row)),
-    );
-  const allowed = models.filter((row) => row.allowed);
-  return [
-    h.h1(allowed.length === 1 ? '1 model' : `${allowed.length} models`),
-    longTable(['Name', 'Owner', 'Risk tier', 'Created', 'Verification'], allowed, line, MODELS),
-  ];
+const PAGE = 20;
+const DRAWN = 8; // versions in the lineage drawing
+
+/**
+ * The model's newest annotation of the kind `purpose`, or else a quotation from the card of its newest version.
+ * @param {string} subject @param {Row} [version]
+ */
+async function purpose(subject, version) {
+  const notes = await registry.allRecords({ subject, type: 'annotation.added' });
+  const stated = notes.find((row) => row.allowed && row.subject === subject && row.payload.kind === 'purpose');
+  if (stated?.note?.text)
+    return [
+      h.div({ class: 'purpose', dir: 'auto' }, stated.note.text),
+      h.div({ class: 'note' }, 'Stated by ', personLink(stated.actor), ' ', rowMark(stated)),
+    ];
+  if (stated) return noteOf(stated) ?? h.span({ class: 'quiet' }, 'The purpose was not recorded as text.');
+  const view = version && (await askJson('version', { version: version.subject })).model_card;
+  const text = view?.text && purposeOf(view.text);
+  if (text) return [text, h.div({ class: 'note' }, 'From the model card of ', versionLink(version.subject))];
+  const unread = view && view.text === undefined;
+  return h.span(
+    { class: 'quiet' },
+    unread ? 'The model card is not available in this console.' : 'No model card states it.',
+  );
 }
 
-const HOW = { live: 'live at ', rollout: 'rolling out to ', observed: 'observed at ', alias: '' };
-
-// Where a version stands in an environment.
-export function stand(version, environment, serving) {
-  const places = serving
-    .filter((row) => row.environment === environment && row.version === version)
-    .map((row) => HOW[row.how] + placeName(row));
-  const cell = h.td('\u2026');
-  return whenSeen(cell, async () => {
-    try {
-      const answer = await askJson('check', { version, environment });
-      const state =
-        places.length > 0
-          ? `${places.join(', ')}${answer.approved ? '' : ', but must not run'}`
-          : answer.approved
-            ? 'approved'
-            : 'must not run';
-      cell.replaceChildren(
-        h.span({ class: answer.approved ? 'yes' : places.length > 0 ? 'no' : 'quiet' }, state),
-        h.div({ class: 'quiet' }, answerDetails(answer.approved, answer)),
-      );
-    } catch (error) {
-      cell.textContent = error.message;
-    }
+/** @param {Context} context */
+function versionTable({ subject, environments, serving, setbacks }) {
+  /** @param {Row} row */
+  const cells = (row) => {
+    const states = once(() => readStates(row.subject, environments, serving, Promise.resolve(setbacks)));
+    return [
+      h.a({ href: `#/${row.subject}` }, `Version ${registry.numberOf(row.subject)}`),
+      ...environments.map((_, i) => deferred(async () => stateView((await states())[i]))),
+      subjectLink(row.payload.base_model),
+      [personLink(row.actor), h.div({ class: 'note' }, moment(row.time), ' ', rowMark(row))],
+    ];
+  };
+  return pagedTable(['Version', ...environments, 'Base model', 'Registered by'], cells, {
+    load: (to) => registry.recordPage({ subject, type: 'version.registered', limit: PAGE }, to),
+    keep: (row) => row.allowed,
+    size: PAGE,
+    more: 'Show earlier versions',
+    empty: 'No version has been registered.',
   });
 }
 
-function versionTable(rows, environments, serving) {
-  const line = (row) =>
-    h.tr(
-      h.th({ scope: 'row' }, h.a({ href: subjectAddress(row.subject) }, row.subject.split('/').at(-1))),
-      environments.map((name) => stand(row.subject, name, serving)),
-      h.td({ class: 'when' }, hash(row.root)),
-      h.td(moment(row.time), ' by ', person(row.actor)),
-      h.td({ class: 'proof' }, rowMark(row)),
-    );
-  return longTable(['Version', ...environments, 'Artifact hash', 'Registered', 'Verification'], rows, line, VERSIONS);
+/** @param {Context} context */
+function versionsTab(context) {
+  const { subject, newest, serving } = context;
+  const numbers = newest.map((row) => registry.numberOf(row.subject));
+  const aside = numbers.length > 1 && compareForm(subject, numbers, numbers[1], numbers[0]);
+  return [
+    card({ title: 'Versions', id: 'versions', aside }, versionTable(context)),
+    newest.length > 0 &&
+      card(
+        newest.length > DRAWN ? `Lineage of the newest ${DRAWN} versions` : 'Lineage',
+        deferred(async () => lineage(subject, newest.slice(0, DRAWN), await serving)),
+      ),
+  ];
 }
 
-export async function modelPage(name) {
-  const subject = `model/${name}`;
-  const [versions, created, environments, { serving }] = await Promise.all([
-    every({ subject, type: 'version.registered' }),
-    every({ subject, type: 'model.created' }),
-    every({ type: 'environment.registered' }),
-    askJson('status'),
+/** @param {Context} context @param {NonNullable<Awaited<ReturnType<typeof registry.readModel>>>} model */
+function summary({ subject, newest, serving, setbacks }, { created, owner, tier, archived }) {
+  const about = fields([
+    ['Purpose', deferred(() => purpose(subject, newest[0]))],
+    ['Owner', [personLink(owner.payload.owner), ' ', owner !== created && rowMark(owner)]],
+    ['Risk tier', [tierText(tier), ' ', tier !== created && rowMark(tier)]],
+    ['Created', [moment(created.time), ' ', rowMark(created)]],
+    ['Archived', archived && [moment(archived.time), ` (${valueWord(archived.payload.cause)}) `, rowMark(archived)]],
+    ['Successor', archived?.payload.successor && subjectLink(archived.payload.successor)],
   ]);
-  const allowed = versions.filter((row) => row.allowed);
-  const [model] = created.filter((row) => row.allowed);
-  if (!model) return [h.h1(name), h.p('The ledger has no model with this name.')];
-  const names = environments.filter((row) => row.allowed).map((row) => row.subject.replace('environment/', ''));
+  const live = deferred(async () => servingList(subject, await serving, async () => setbacks, 5));
+  return h.div({ class: 'with-sidebar model-summary' }, card('About', about), card('Serving now', live));
+}
+
+/** @param {string} name @param {string} [tab] @param {...string} rest */
+export async function modelPage(name, tab = '', ...rest) {
+  const subject = `model/${name}`;
+  if (tab === 'version') return versionPage(`${subject}/version/${rest[0]}`);
+  const serving = registry.readServing();
+  const [model, newest, environments, setbacks] = await Promise.all([
+    registry.readModel(subject),
+    registry.newestVersions(subject, PAGE),
+    registry.environmentNames(),
+    registry.readSetbacks(subject),
+  ]);
+  /** @type {[string, string][]} */
+  const breadcrumbs = [['Models', '#/models']];
+  if (!model) return [pageHeader(name, { breadcrumbs }), h.p('The ledger has no model with this name.')];
+  const context = { subject, newest, environments, setbacks, serving };
+  const count = setbacks.incidents.length + setbacks.rollbacks.length;
+  const views = [
+    { key: '', text: 'Versions', view: () => versionsTab(context) },
+    {
+      key: 'incidents',
+      text: ['Incidents and rollbacks ', h.span({ class: 'count' }, count > 0 && count)],
+      view: () => (count > 0 ? setbackCards(setbacks) : card('', h.p('This model has had no incident or rollback.'))),
+    },
+    { key: 'history', text: 'History', view: () => card('', filteredHistory(subject, rest)) },
+  ];
+  const current = views.find(({ key }) => key === tab) ?? views[0];
+  const title = titleOf(model.created);
   return [
-    h.h1(name),
-    h.p(`${word(model.payload.risk_tier ?? '')} risk, owned by ${person(model.payload.owner)}`),
-    h.h2('Versions'),
-    allowed.length === 0 ? h.p('No version has been registered.') : versionTable(allowed, names, serving),
-    allowed.length > 0 && lineage(subject, allowed.slice(0, 8), serving),
-    h.h2('History'),
-    recordList(backwards({ subject })),
+    pageHeader(title, {
+      breadcrumbs,
+      badges: [badge('info', `${tierText(model.tier)} risk`), model.archived && badge('neutral', 'Archived')],
+      subtitle: title !== name && name,
+    }),
+    tabs(
+      'Views of the model',
+      views.map(({ key, text }) => ({ text, href: `#/${subject}${key && `/${key}`}`, current: key === current.key })),
+    ),
+    current.key === '' && [openIncidents(setbacks, `#/${subject}/incidents`), summary(context, model)],
+    current.view(),
   ];
 }

@@ -35,6 +35,7 @@ const CONCERNS = new Map([
   ['outside_finding', 'adverse finding'],
   ['monitoring_breach', 'monitoring breach'],
   ['data_withdrawal', 'data withdrawn'],
+  ['closed_incident', 'past incident'], // added by version-state.js
 ]);
 
 /** @param {Answer} answer */

@@ -1,11 +1,10 @@
-// One thing that records are about: a version, a data set, an endpoint, a person. Its story, and the proof that a node
+// One thing that records are about: a data set, an endpoint, a person. Its story, and the proof that a node
 // left nothing out of it.
 import { askJson, backwards, every } from './api.js';
 import { Refused } from './bytes.js';
 import { h } from './dom.js';
-import { stand } from './model.js';
 import { checkComplete, trustNow } from './receipts.js';
-import { recordList, subjectAddress } from './records.js';
+import { recordList } from './records.js';
 import { moment, versionName } from './words.js';
 
 const STORY_MAX = 5000; // records that are fetched to see whether they are all
@@ -30,6 +29,13 @@ async function tellComplete(place, subject, rows) {
   }
 }
 
+// A line that says whether `rows`, newest first, are all records about exactly this subject.
+export function completeness(subject, rows) {
+  const place = h.p({ class: 'quiet', role: 'status' });
+  if (trustNow()) tellComplete(place, subject, rows);
+  return place;
+}
+
 async function story(subject) {
   const place = h.p({ class: 'quiet', role: 'status' });
   const { events } = await askJson('subject', { subject });
@@ -38,21 +44,9 @@ async function story(subject) {
     return [place, recordList(backwards({ subject }))];
   }
   const rows = await every({ subject });
-  if (trustNow()) tellComplete(place, subject, rows);
-  return [place, recordList([{ rows, from: 0 }])];
-}
-
-// What is more to say of a version.
-async function version(subject, model) {
-  const [environments, { serving }] = await Promise.all([every({ type: 'environment.registered' }), askJson('status')]);
-  const names = environments.filter((row) => row.allowed).map((row) => row.subject.replace('environment/', ''));
-  return [
-    h.p('A version of ', h.a({ href: subjectAddress(model) }, model.replace('model/', ''))),
-    h.table(h.tbody(names.map((name) => h.tr(h.th({ scope: 'row' }, name), stand(subject, name, serving))))),
-  ];
+  return [completeness(subject, rows), recordList([{ rows, from: 0 }])];
 }
 
 export async function subjectPage(subject) {
-  const [, model] = subject.match(/^(model\/[^/]+)\/version\//) ?? [];
-  return [h.h1(versionName(subject)), model && (await version(subject, model)), h.h2('History'), await story(subject)];
+  return [h.h1(versionName(subject)), h.h2('History'), await story(subject)];
 }
