@@ -162,7 +162,7 @@ def drop_folder(reader: Reader, folder: str) -> None:
     reader.open("search")
     node = reader.browser.call("Runtime.evaluate", expression="document.getElementById('folder')")["result"]["objectId"]
     reader.browser.call("DOM.setFileInputFiles", files=[folder], objectId=node)
-    reader.browser.wait("document.body?.innerText.includes('may run, approved as model/scorer/version/1')")
+    reader.browser.wait("/May run\\s+approved as scorer 1/.test(document.body?.innerText)")
 
 
 def other_byte(answer: bytes) -> bytes:

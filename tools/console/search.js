@@ -3,10 +3,10 @@ import { askJson, backwards, every, people } from './api.js';
 import { later } from './dom.js';
 import { startHashing } from './hashing.js';
 import { readChosen, readDrop, weightsName } from './manifest.js';
-import { person, subjectAddress, subjectName } from './names.js';
+import { person, prose, subjectLink } from './names.js';
 import { recordList } from './records.js';
 import { badge, callout, card, dataTable, h, pageHeader } from './ui.js';
-import { hash, said, warningList } from './words.js';
+import { hash, warningList } from './words.js';
 
 const ABSENT = 23; // the exit status for an artifact that was never registered
 const LISTED_MAX = 50;
@@ -19,7 +19,7 @@ const NAMED = [
   'endpoint.registered',
   'environment.registered',
 ];
-const WITH_ARTIFACT = ['base_model.registered', 'dataset.registered', 'code.registered', 'version.registered'];
+const INPUTS = ['base_model.registered', 'dataset.registered', 'code.registered'];
 
 const KINDS = { base: 'Base model', dataset: 'Data set', principal: 'Person or service' };
 
@@ -33,15 +33,12 @@ function kindOf(subject) {
 
 function subjectTable(title, rows) {
   const line = ({ subject, payload }) => [
-    [
-      h.a({ href: subjectAddress(subject) }, subjectName(subject)),
-      payload?.name && h.span({ class: 'quiet' }, ` ${payload.name}`),
-    ],
-    kindOf(subject),
+    subjectLink(subject),
+    [kindOf(subject), payload?.name && h.span({ class: 'quiet' }, ' \u00b7 ', h.bdi(payload.name))],
   ];
   return card(
     title,
-    dataTable(['Name', 'Kind'], rows.slice(0, LISTED_MAX).map(line)),
+    dataTable(['Name', 'Details'], rows.slice(0, LISTED_MAX).map(line)),
     rows.length > LISTED_MAX && h.p({ class: 'quiet' }, `These are the first ${LISTED_MAX} of ${rows.length} matches.`),
   );
 }
@@ -56,29 +53,46 @@ async function byName(text) {
   return found.length > 0 && subjectTable('Matching names', found);
 }
 
-// Shows what is registered with this hash, and whether it may run in each environment.
-async function byHash(text) {
+// Returns the answer of each environment that knows this manifest root, and what is registered with it. The cost does
+// not depend on the number of versions.
+async function byRoot(root) {
   const environments = await registered(['environment.registered']);
-  const check = (row) => askJson('check', { root: text, environment: row.subject.replace('environment/', '') });
-  const [rows, answers] = await Promise.all([registered(WITH_ARTIFACT, text), Promise.all(environments.map(check))]);
-  const line = ({ approved, environment, why, warnings }) => [
-    environment.replace('environment/', ''),
-    approved ? badge('success', 'May run') : badge('danger', 'Must not run'),
-    h.div(said(why), warningList(warnings)),
-  ];
-  const known = answers.filter(({ status }) => status !== ABSENT);
-  const weightsOnly = known.length === 0 && rows.some((row) => kindOf(row.subject) === 'Version' && row.root !== text);
+  const check = (row) => askJson('check', { root, environment: row.subject.replace('environment/', '') });
+  const [inputs, all] = await Promise.all([registered(INPUTS, root), Promise.all(environments.map(check))]);
+  const answers = all.filter(({ status }) => status !== ABSENT);
+  const versions = new Set(answers.map(({ version }) => version).filter(Boolean));
+  return { answers, rows: [...inputs, ...[...versions].map((subject) => ({ subject }))] };
+}
+
+// No query finds a version by its weights, so this reads every registration.
+const versionsWith = (text) => registered(['version.registered'], text);
+
+async function amongVersions(text) {
+  const rows = await versionsWith(text);
+  if (rows.length === 0)
+    return callout('warning', 'Not registered', h.p('No artifact with this hash has been registered in the ledger.'));
   return [
-    weightsOnly &&
+    rows.some((row) => row.root !== text) &&
       callout(
         'info',
         'These weights are part of a registered version',
         h.p('An approval covers all files of a version. Choose the whole folder to see whether it may run.'),
       ),
-    known.length > 0 && card('May this artifact run?', dataTable(['Environment', 'Answer', 'Reason'], known.map(line))),
-    rows.length > 0
-      ? subjectTable('Registered with this hash', rows)
-      : callout('warning', 'Not registered', h.p('No artifact with this hash has been registered in the ledger.')),
+    subjectTable('Registered with this hash', rows),
+  ];
+}
+
+async function byHash(text) {
+  const { answers, rows } = await byRoot(text);
+  const line = ({ approved, environment, why, warnings }) => [
+    environment,
+    approved ? badge('success', 'May run') : badge('danger', 'Must not run'),
+    h.div(prose(why), warningList(warnings)),
+  ];
+  return [
+    answers.length > 0 &&
+      card('May this artifact run?', dataTable(['Environment', 'Answer', 'Reason'], answers.map(line))),
+    rows.length > 0 ? subjectTable('Registered with this hash', rows) : later(amongVersions(text)),
   ];
 }
 
@@ -97,9 +111,10 @@ const go = (text) => (location.hash = `#/search/${encodeURIComponent(text.trim()
 
 // One file may be a whole base model, or the weights of a larger artifact.
 async function registeredHash({ root, older, single }) {
-  const names = [root, older, single && (await weightsName(single))].filter(Boolean);
-  const rows = await Promise.all(names.map((name) => registered(WITH_ARTIFACT, name)));
-  return names.find((_, i) => rows[i].length > 0) ?? root;
+  const weights = single && (await weightsName(single));
+  for (const name of new Set([root, older, weights].filter(Boolean)))
+    if ((await byRoot(name)).rows.length > 0) return name;
+  return weights && (await versionsWith(weights)).length > 0 ? weights : root;
 }
 
 // `shown` has the results of the previous search, which must not be mistaken for those of the new files.
