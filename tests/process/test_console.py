@@ -143,7 +143,7 @@ def read_pages(reader: Reader) -> None:
     reader.open("live", "Live at north", "scorer 1")
     check(reader.texts("main .badge.success") == ["Approved"], "a version without warnings is not green")
     browser.wait("document.querySelectorAll('main .mark.proven').length === 2")
-    reader.open("pending", "accuracy 0.93", "<i>x</i> 1", "ROUGE_L 0.0016243636028391095")
+    reader.open("review/scorer/2/production", "0.93", "<i>x</i>", "ROUGE_L", "0.0016243636028391095")
     found = good("tally", "log", "--json", "--type=evaluation.recorded").text.splitlines()[0]
     reader.open("event/" + json.loads(found)["event"]["event_hash"], "<i>x</i>", "ROUGE_L", "0.0016243636028391095")
     reader.open("subject/principal%2Fauthor", "The <b>Author (author)", "Principal named")
@@ -196,13 +196,11 @@ def bad_answers(reader: Reader) -> None:
     with browser.spoilt("/api/inbox", lambda answer: answer.replace(b"principal/author", b"principal/admin")):
         reader.open("", "admin requested approval", "Verification failed in this browser.")
         check(reader.marks("bad") == 1, "another requester is not noticed")
-    with browser.spoilt("/api/pending", lambda answer: answer.replace(b"0.93", b"0.99")):
-        reader.open("pending", "accuracy 0.99")
-        browser.wait("document.querySelectorAll('main .mark.bad').length === 1")
+    dismiss_failure(reader)
     endpoint = "subject/endpoint%2Fnorth"
     reader.open(endpoint, "complete", "all of them are listed here")
     with browser.spoilt("/api/log", without_record):
-        reader.open(endpoint, "This history is incomplete.")
+        reader.open(endpoint, "This history is incomplete.", "The history of endpoint/north was refused")
     dismiss_failure(reader)
 
 
@@ -289,6 +287,7 @@ def rolled_back(reader: Reader, cluster: Cluster) -> None:
     """A version that was rolled back for discrimination is still approved, and must not look like it."""
     tally = recorder(cluster)
     release_router(cluster, 2)
+    roots = {name: re.search("[0-9a-f]{64}", good("tally", "adapter", "root", cluster.path(name)).out)[0].encode() for name in ("router2", "v1")}
     tally("approver", "incident", "open", "--incident=bias", "--severity=serious", "--kind=discrimination", "--about=model/router/version/2")
     tally("deployer", "deploy", "rollback", "--endpoint=south", "--cause=safety")
     tally("approver", "incident", "open", "--incident=outage", "--severity=low", "--kind=outage")
@@ -300,6 +299,10 @@ def rolled_back(reader: Reader, cluster: Cluster) -> None:
     check("Discrimination incident about router 2" in reader.texts("#incidents")[0], "the incident is not described")
     check(reader.texts("#incidents .badge.warning") == ["Approved \u00b7 rolled back \u00b7 open incident"], "the badge hides the rollback")
     check(not reader.texts("main .success"), "something is green")
+    reader.open("subject/dataset%2Fchats", "Withdrawal of consent recorded", "router 1", "Live at south")
+    reader.open("subject/incident%2Foutage", "Closed")
+    with reader.browser.spoilt("/api/log?type=deployment.rolled_back", lambda answer: answer.replace(roots["router2"], roots["v1"])):
+        reader.open("live", "Approved \u00b7 rolled back")  # scorer 1, for which the ledger has no warning
 
 
 def order_of_sections(reader: Reader, cluster: Cluster) -> None:

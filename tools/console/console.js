@@ -21,11 +21,9 @@ import { subjectPage } from './subject.js';
 import { showTrust } from './trust.js';
 import { button, callout, pageHeader } from './ui.js';
 import { versionPage } from './version.js';
-import { waitingPage } from './waiting.js';
 
 const pages = {
   '': overviewPage,
-  pending: waitingPage,
   review: reviewPage,
   live: livePage,
   models: modelsPage,
@@ -66,7 +64,8 @@ async function showNumbers(number) {
   const status = await readStatus().catch(() => null);
   if (number !== shown) return;
   const bad = status?.serving.filter((row) => !row.may_run).length;
-  at('bad').textContent = status === null ? 'unknown' : bad ? `${bad} must not run` : '';
+  const count = bad ? [bad, h.span({ class: 'wide-only' }, ' must not run')] : [];
+  at('bad').replaceChildren(...(status === null ? ['unknown'] : count));
 }
 
 // ---- pages ----

@@ -34,7 +34,7 @@ const KINDS = {
   all: { title: 'All records', keep: (row) => Boolean(row.event) },
   denied: { title: 'Denied attempts', keep: (row) => row.allowed === false, empty: 'No attempt has been denied.' },
   emergencies: {
-    title: 'Incidents and emergencies',
+    title: 'Incidents',
     filter: { subject: 'incident' },
     empty: 'No incident or emergency has been recorded.',
   },
@@ -139,7 +139,7 @@ function verified(result) {
     callout(
       denied ? 'warning' : 'info',
       denied ? 'Verified: this attempt was denied.' : 'Verified.',
-      h.p('Your browser verified the receipt. The details below come from the signed record.'),
+      h.p('Your browser verified the receipt. The details below come from the signed record, except for the names.'),
     ),
     withNames(card('Signed record', showProof(result, { person: personLink, subject: subjectLink }))),
     result.event && decision(result.index),

@@ -1,46 +1,10 @@
 // What is serving in each environment, and whether it may run: the answers of `tally status`. Every no comes first.
-import { deadlinesOf, readStatus } from './attention.js';
-import { h, longTable } from './dom.js';
-import { prose } from './names.js';
-import { approvalRecord, lazy, servedName, servedPlace, servingRecord, warningsOf } from './serving.js';
-import { stateBadge } from './state.js';
-import { callout, card, pageHeader } from './ui.js';
-import { moment } from './words.js';
+import { deadlinesOf } from './attention.js';
+import { h } from './dom.js';
+import { readServing, servingCard } from './serving.js';
+import { callout, pageHeader } from './ui.js';
 
-const PAGE = 50; // rows at once
-
-// The record that brought it there, and the one that approved it.
-async function proofs(row) {
-  const [serving, approval] = await Promise.all([servingRecord(row), approvalRecord(row)]);
-  const line = (text, time, mark) => h.span({ class: 'line' }, text, moment(time), ' ', mark);
-  return [
-    line('Serving since ', serving.record.time, serving.mark),
-    approval && line('Approved ', approval.time, approval.mark),
-  ];
-}
-
-const line = (row) =>
-  h.tr(
-    h.th({ scope: 'row' }, servedName(row), h.div({ class: 'note' }, servedPlace(row))),
-    h.td(
-      stateBadge(row, { serving: true }),
-      row.valid_until && h.span({ class: 'note' }, ' until ', moment(row.valid_until)),
-      !row.may_run && h.div(h.b({ class: 'no' }, 'Reason:'), ' ', prose(row.why)),
-      warningsOf(row),
-    ),
-    h.td(
-      { class: 'note' },
-      lazy(() => proofs(row)),
-    ),
-  );
-
-function environment(name, rows) {
-  const [table, more] = longTable(['Version', 'State', 'Records (UTC)'], rows, line, PAGE);
-  table.className = 'stacked serving';
-  return card({ title: name, aside: h.span({ class: 'count' }, rows.length) }, table, more);
-}
-
-// Says that everything may run only if nothing limits that statement.
+// What needs attention. Only the overview, which reads more, can say that all is clear.
 function summary(status) {
   const { serving } = status;
   const bad = serving.filter((row) => !row.may_run).length;
@@ -71,14 +35,14 @@ const newer = (policy) =>
   );
 
 export async function livePage() {
-  const status = await readStatus();
+  const status = await readServing();
   const { serving, newer_policy: policy } = status;
   const names = [...new Set(serving.map((row) => row.environment))]; // those with a no come first, as the rows do
   return [
     pageHeader('Live', { subtitle: 'Everything that is serving, and whether it may run.' }),
     summary(status),
     names.map((name) =>
-      environment(
+      servingCard(
         name,
         serving.filter((row) => row.environment === name),
       ),

@@ -71,7 +71,7 @@ function stoppedItem(row) {
   return item(
     [h.h3(servedName(row)), stateBadge(row, { serving: true })],
     fields([
-      ['Where', [servedPlace(row), ' in ', h.b(row.environment), ', from ', lazy(servingSince)]],
+      ['Where', [servedPlace(row), ' in ', h.b(row.environment), '; serving since ', lazy(servingSince)]],
       ['Why', [h.b({ class: 'no' }, reasonLabel(row), ':'), ' ', prose(row.why), warningsOf(row)]],
       ['Since', lazy(() => stoppedSince(row))],
     ]),

@@ -1,11 +1,16 @@
-// Parts of the rows of `tally status`, for the overview and the Live page.
-import { askJson, newest } from './api.js';
+// Parts of the rows of `tally status`, for the overview, the Live page and the pages of subjects.
+import { askJson, every, newest } from './api.js';
+import { readStatus } from './attention.js';
+import { longTable } from './dom.js';
 import { prose, rootLink, subjectAddress, subjectLink } from './names.js';
 import { mark, whenSeen } from './receipts.js';
-import { capitalised, h } from './ui.js';
-import { placeName, word } from './words.js';
+import { stateBadge } from './state.js';
+import { capitalised, card, h } from './ui.js';
+import { moment, placeName, word } from './words.js';
 
 /** @typedef {any} Row */
+
+const PAGE = 50; // the rows of a table before "Show more"
 
 /**
  * For each way of serving: its description, and the types of the records that start it.
@@ -17,6 +22,20 @@ const WAYS = {
   observed: { text: 'Observed at', types: ['deployment.observed'] },
   alias: { text: 'Target of the', types: ['alias.set'] },
 };
+
+/**
+ * Returns the output of `tally status`, with `rolledBack` set in each row whose artifact was ever rolled back. The
+ * ledger does not warn about every rollback, but such a version must not have a plain green badge.
+ */
+export async function readServing() {
+  const [status, records] = await Promise.all([readStatus(), every({ type: 'deployment.rolled_back' })]);
+  const roots = new Set(records.filter((row) => row.allowed).map((row) => row.payload.from_root));
+  const serving = status.serving.map((/** @type {Row} */ row) => ({
+    ...row,
+    rolledBack: roots.has(row.manifest_root),
+  }));
+  return { ...status, serving };
+}
 
 /** @param {Row} row */
 const subjectOf = (row) => row.endpoint || row.version.split('/').slice(0, 2).join('/');
@@ -78,10 +97,48 @@ export async function servingRecord(row) {
  * Returns the time of the approval of the row's version and a mark that verifies it, or null if there is none.
  * @param {Row} row
  */
-export async function approvalRecord({ version, environment, manifest_root: root }) {
+async function approvalRecord({ version, environment, manifest_root: root }) {
   const answer = version ? await askJson('check', { version, environment }) : {};
   if (!answer.index) return null;
   const payload = { environment, manifest_root: root };
   const said = { type: 'stage.transitioned', subject: answer.version, allowed: true, payload };
   return { time: answer.time, mark: mark({ index: answer.index }, said) };
+}
+
+/** @param {Row} row */
+async function proofs(row) {
+  const [serving, approval] = await Promise.all([servingRecord(row), approvalRecord(row)]);
+  /** @type {(text: string, time: number | string, mark: unknown) => HTMLElement} */
+  const line = (text, time, mark) => h.span({ class: 'line' }, text, moment(time), ' ', mark);
+  return [
+    line('Serving since ', serving.record.time, serving.mark),
+    approval && line('Approved ', approval.time, approval.mark),
+  ];
+}
+
+/** @param {Row} row */
+const tableRow = (row) =>
+  h.tr(
+    h.th({ scope: 'row' }, servedName(row), h.div({ class: 'note' }, servedPlace(row))),
+    h.td(
+      stateBadge(row, { serving: true, rolledBack: row.rolledBack }),
+      row.valid_until && h.span({ class: 'note' }, ' until ', moment(row.valid_until)),
+      !row.may_run && h.div(h.b({ class: 'no' }, 'Reason:'), ' ', prose(row.why)),
+      warningsOf(row),
+    ),
+    h.td(
+      { class: 'note' },
+      lazy(() => proofs(row)),
+    ),
+  );
+
+/**
+ * A card with a table of these rows.
+ * @param {string} title
+ * @param {Row[]} rows
+ */
+export function servingCard(title, rows) {
+  const [table, more] = longTable(['Version', 'State', 'Records (UTC)'], rows, tableRow, PAGE);
+  table.className = 'stacked serving';
+  return card({ title, aside: h.span({ class: 'count' }, rows.length) }, table, more);
 }

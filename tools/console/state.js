@@ -9,6 +9,11 @@ import { badge } from './ui.js';
  * The output of `tally check --json`, or a row of `tally status --json`.
  * @typedef {{approved?: boolean, may_run?: boolean, reason?: string, warnings?: {type: string}[]}} Answer
  */
+/**
+ * @typedef {object} Context
+ * @property {boolean} [serving] The version is serving in this environment.
+ * @property {boolean} [rolledBack] The version was rolled back, even if the answer does not warn about that.
+ */
 
 const REASONS = new Map([
   ['unknown', 'Not registered'],
@@ -35,6 +40,7 @@ const CONCERNS = new Map([
   ['outside_finding', 'adverse finding'],
   ['monitoring_breach', 'monitoring breach'],
   ['data_withdrawal', 'data withdrawn'],
+  ['closed_incident', 'earlier incident'], // added by the pages of models
   ['closed_incident', 'past incident'], // added by version-state.js
 ]);
 
@@ -43,11 +49,12 @@ export const reasonLabel = (answer) => REASONS.get(answer.reason ?? '') ?? 'Must
 
 /**
  * @param {Answer} answer
- * @param {{serving?: boolean}} [context] `serving`: the version is serving in this environment.
+ * @param {Context} [context]
  * @returns {{tone: import('./ui.js').Tone, label: string, variant?: 'solid' | 'outline'}}
  */
-export function versionState(answer, { serving = false } = {}) {
+export function versionState(answer, { serving = false, rolledBack = false } = {}) {
   const types = (answer.warnings ?? []).map(({ type }) => type);
+  if (rolledBack) types.push('rolled_back');
   const named = [...CONCERNS].filter(([type]) => types.includes(type)).map(([, text]) => text);
   if ((answer.approved ?? answer.may_run) !== true) {
     if (serving) return { tone: 'danger', label: 'Must not run', variant: 'solid' };
@@ -63,7 +70,7 @@ export function versionState(answer, { serving = false } = {}) {
 
 /**
  * @param {Answer} answer
- * @param {{serving?: boolean}} [context]
+ * @param {Context} [context]
  */
 export function stateBadge(answer, context) {
   const { tone, label, variant } = versionState(answer, context);

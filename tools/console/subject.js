@@ -1,11 +1,15 @@
-// One thing that records are about: a data set, an endpoint, a person. Its story, and the proof that a node
-// left nothing out of it.
+// The page of a subject such as a data set, an endpoint or a person: its history, and the proof that the node omitted
+// nothing from it.
 import { askJson, backwards, every } from './api.js';
 import { Refused } from './bytes.js';
 import { h } from './dom.js';
 import { checkComplete, trustNow } from './receipts.js';
 import { recordList } from './records.js';
-import { moment, versionName } from './words.js';
+import { readServing } from './serving.js';
+import { subjectSummary } from './subject-summary.js';
+import { reportFailure } from './trust.js';
+import { callout, capitalised, card } from './ui.js';
+import { moment } from './words.js';
 
 const STORY_MAX = 5000; // records that are fetched to see whether they are all
 
@@ -21,11 +25,12 @@ async function tellComplete(place, subject, rows) {
       ', and all of them are listed here.',
     );
   } catch (error) {
-    if (error instanceof Refused && error.kind !== 'STALE')
-      place.replaceWith(
-        h.div({ class: 'verdict bad', role: 'alert' }, h.h3('This history is incomplete.'), h.p(`${error.message}.`)),
-      );
-    else place.textContent = `Could not verify that this history is complete: ${error.message}`;
+    if (error instanceof Refused && error.kind !== 'STALE') {
+      place.replaceWith(callout('danger', 'This history is incomplete.', h.p(`${capitalised(error.message)}.`)));
+      reportFailure(`The history of ${subject} was refused: ${error.message}.`);
+    } else {
+      place.textContent = `Could not verify that this history is complete: ${error.message}`;
+    }
   }
 }
 
@@ -36,17 +41,25 @@ export function completeness(subject, rows) {
   return place;
 }
 
-async function story(subject) {
-  const place = h.p({ class: 'quiet', role: 'status' });
+// The subject's records, newest first, or null if there are too many.
+async function readHistory(subject) {
   const { events } = await askJson('subject', { subject });
-  if (events > STORY_MAX) {
-    place.textContent = `This history is too long to verify here. To check that it is complete, run 'tally log --complete --subject=${subject}'.`;
-    return [place, recordList(backwards({ subject }))];
-  }
-  const rows = await every({ subject });
-  return [completeness(subject, rows), recordList([{ rows, from: 0 }])];
+  return events > STORY_MAX ? null : every({ subject });
 }
 
+const longHistory = (subject) => [
+  h.p(
+    { class: 'quiet' },
+    'This history is too long to verify here. To check that it is complete, run ',
+    h.code(`tally log --complete --subject=${subject}`),
+  ),
+  recordList(backwards({ subject })),
+];
+
 export async function subjectPage(subject) {
-  return [h.h1(versionName(subject)), h.h2('History'), await story(subject)];
+  const [rows, { serving }] = await Promise.all([readHistory(subject), readServing()]);
+  return [
+    subjectSummary(subject, rows ?? [], serving),
+    card('History', rows ? [completeness(subject, rows), recordList([{ rows, from: 0 }])] : longHistory(subject)),
+  ];
 }

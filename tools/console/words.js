@@ -72,12 +72,6 @@ export function warningList(warnings) {
   return warnings.length > 0 && h.ul({ class: 'warnings' }, warnings.map(line));
 }
 
-// What there is to know beside yes or no: the reason of a no, the end of a yes, and all warnings.
-export const answerDetails = (yes, { why, valid_until: until, warnings }) => [
-  yes ? until && h.span({ class: 'quiet' }, 'until ', moment(until)) : said(why),
-  warningList(warnings),
-];
-
 // Where a row of `tally status` serves: "north", or "alias champion".
 export const placeName = (row) => (row.alias ? `alias ${row.alias}` : row.endpoint.replace('endpoint/', ''));
 
