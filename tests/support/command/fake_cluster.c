@@ -175,11 +175,23 @@ static enum tally_err fake_ask(struct tally_client *client, const uint8_t *event
     return fake.unasked;
 }
 
+static enum tally_err fake_event(struct tally_client *client, const uint8_t event_hash[32],
+                                 const struct tally_get_result **ret_result,
+                                 struct tally_diag *diag)
+{
+    (void)client;
+    (void)event_hash;
+    (void)ret_result;
+    (void)diag;
+    return TALLY_E_NOT_FOUND;
+}
+
 static const struct cluster_calls fake_calls = {
     .open = fake_open,
     .close = fake_close,
     .append = fake_append,
     .prove = fake_prove,
+    .event = fake_event,
     .status = fake_status,
     .subject = fake_subject,
     .log = fake_log,

@@ -74,7 +74,7 @@ static enum tally_err open_output(struct submit *submit)
     if (err == TALLY_E_NOT_FOUND)
         return disk_exists(submit->out) ? refuse_existing(submit) : TALLY_OK;
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
-    submit->has_pending = true;
+    submit->has_pending = submit->resumed = true;
     return TALLY_OK;
 }
 
@@ -366,8 +366,14 @@ enum tally_err submit_send(struct submit *submit)
     struct event_signer missing[LIMIT_EVENT_SIGNERS];
     const struct tally_append_result *result = NULL;
     struct tally_diag diag = {""};
+    const uint64_t deadline_ms =
+        cluster_now_ms() + cli_number(cli, "timeout", CLUSTER_TIMEOUT_S) * 1000;
 
     if (pending_missing(&submit->pending, missing) > 0) {
+        struct record record;
+
+        if (submit->resumed && !submit->unheard && submit_find_record(submit, &record))
+            return submit_receipt_of(submit, &record, deadline_ms);
         const enum tally_err reported = tell_missing(submit);
 
         if (reported != TALLY_OK) return reported;
@@ -376,14 +382,13 @@ enum tally_err submit_send(struct submit *submit)
                              "the event was not sent because signatures are missing");
         return cli_failf(cli, TALLY_E_SIGNERS,
                          "the event was not sent because signatures are missing; next: tally "
-                         "sign --key=FILE %s",
+                         "sign --key=FILE %s (for a passkey: open that file on the console's "
+                         "co-signing page)",
                          submit->pending_path);
     }
     if (submit->unheard) return send_failed(submit, TALLY_E_TIMEOUT, &submit->why);
     const struct bytes batch = pending_batch(&submit->pending, submit->arena);
     if (batch.data == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
-    const uint64_t deadline_ms =
-        cluster_now_ms() + cli_number(cli, "timeout", CLUSTER_TIMEOUT_S) * 1000;
     enum tally_err err = cluster_calls->append(submit->client, batch.data, batch.size,
                                                submit->ack, &result, &diag);
     if (err != TALLY_OK) return send_failed(submit, err, &diag);

@@ -68,6 +68,7 @@ struct submit {
     struct arena *arena;
     struct tally_client *client;
     bool has_key, has_trust, has_pending;
+    bool resumed;                /* OUT.pending existed before this command */
     struct user_key key;         /* secret; wiped by submit_close() */
     struct bytes trust;          /* contents of the trust file */
     struct tally_hash ledger_id; /* from the trust file, or else fetched from a node */
@@ -110,7 +111,9 @@ TALLY_NODISCARD enum tally_err submit_file(struct submit *submit, struct bytes f
 /* Adds a signature by another secret key. */
 TALLY_NODISCARD enum tally_err submit_sign(struct submit *submit,
                                            const struct tally_signer *key);
-/* Sends the event and writes the receipt. TALLY_E_DENIED: the event was recorded as denied. */
+/* Sends the event and writes the receipt. If signatures are missing, it still gets the receipt
+ * of an event that another signer has submitted.
+ * TALLY_E_DENIED: the event was recorded as denied. */
 TALLY_NODISCARD enum tally_err submit_send(struct submit *submit);
 
 /* Report the missing signatures, as one line each or as a JSON list of {key_id, meaning}. */

@@ -244,3 +244,46 @@ enum tally_err submit_receipt(struct submit *submit, const struct tally_append_r
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     return tell(submit, outcome);
 }
+
+/* ---- an event that someone else has submitted ---------------------------------------- */
+
+bool submit_find_record(struct submit *submit, struct record *ret_record)
+{
+    const struct tally_get_result *result = NULL;
+    struct tally_diag diag = {""};
+
+    if (cluster_calls->event(submit->client, submit->pending.event.hash.bytes, &result,
+                             &diag) != TALLY_OK)
+        return false;
+    const struct bytes leaf =
+        arena_copy(submit->arena, bytes_of(result->record.data, result->record.size));
+
+    cluster_calls->free_result(result);
+    return leaf.data != NULL &&
+           record_decode(leaf, submit->arena, ret_record, &diag) == TALLY_OK &&
+           ret_record->kind == RECORD_EVENT;
+}
+
+enum tally_err submit_receipt_of(struct submit *submit, const struct record *record,
+                                 uint64_t deadline_ms)
+{
+    const struct record_decision *decision = &record->event.decision;
+    const struct tally_outcome outcome = {.index = record->index,
+                                          .time_ms = record->time_ms,
+                                          .allowed = decision->allowed,
+                                          .repeated = true,
+                                          .failed_rules = decision->failed_rules,
+                                          .failed_rules_count = decision->failed_rules_count,
+                                          .policy_version = decision->policy_version};
+    const struct tally_prove_result *proved = NULL;
+    struct tally_diag diag = {""};
+    enum tally_err err =
+        cluster_calls->prove(submit->client, record->index, 0, WAIT_MS_MAX, &proved, &diag);
+
+    if (err != TALLY_OK) return cluster_fail(submit->cli, err, &diag);
+    const struct tally_append_result result = {&outcome, 1, &proved->proof, 1};
+
+    err = submit_receipt(submit, &result, deadline_ms);
+    cluster_calls->free_result(proved);
+    return err;
+}

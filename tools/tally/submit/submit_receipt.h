@@ -7,6 +7,7 @@
 #include <tally/client.h>
 #include <tally/err.h>
 
+#include "formats/record/record.h"
 #include "submit/submit.h"
 
 /* Processes the response to an append. With --trust, verifies the receipt first, and requests
@@ -16,6 +17,15 @@
 TALLY_NODISCARD enum tally_err submit_receipt(struct submit *submit,
                                               const struct tally_append_result *result,
                                               uint64_t deadline_ms);
+
+/* Asks whether the event is already recorded, as it is when its last signer has submitted a
+ * copy of the pending file. Returns false if it is not, or if no node responds. The record is
+ * allocated in submit->arena. */
+bool submit_find_record(struct submit *submit, struct record *ret_record);
+/* Requests the receipt of that record, and continues as submit_receipt() does. */
+TALLY_NODISCARD enum tally_err submit_receipt_of(struct submit *submit,
+                                                 const struct record *record,
+                                                 uint64_t deadline_ms);
 
 /* Verifies a proof file. While it has too few cosignatures for the trust file, requests a new
  * one until the deadline, so *proof may be replaced by one allocated in the arena. If
