@@ -2,11 +2,13 @@
 // the same bytes in its fragment, which a browser sends to no server.
 import { askJson } from './api.js';
 import { decode, equal, fromBase64, hex, refuse } from './bytes.js';
+import { keyCode } from './enrol.js';
 import { passkeysOf } from './identity.js';
 import { commitmentOf } from './intents.js';
 import { person, subjectLink } from './names.js';
 import { FILE_SIZE_MAX, missingSigners, readPending, writePending } from './pending.js';
 import { provenSigners, provenVersion } from './proven.js';
+import { keyId } from './pubkey.js';
 import { receiptOf, schemaNow, trustNow } from './receipts.js';
 import { acceptTrust, trustOffer } from './signer.js';
 import { commandLine, confirmAndSign, cosignAddress, finish } from './signing.js';
@@ -170,7 +172,8 @@ async function eventView(text) {
       callout(
         'warning',
         '',
-        h.p('Whoever holds this key can act as this principal. Sign only if you have just created it yourself.'),
+        h.p('The new key has the code ', keyCode(hex(await keyId(pending.event.key_enrolled.public_key))), '.'),
+        h.p('Whoever holds it can act as this principal. Sign only if that is the code of a key that you created.'),
       ),
   ];
   const about = h.p(

@@ -76,7 +76,7 @@ const get = (challenge, keys) =>
  * Converts an ECDSA signature from DER to r || s with a low s. The caller verifies the result.
  * @param {Bytes} der
  */
-function fromDer(der) {
+export function fromDer(der) {
   const second = 4 + der[3];
   const [r, s] = [der.subarray(4, second), der.subarray(second + 2)].map((part) => BigInt(`0x0${hex(part)}`));
   return join(number(r, 32), number(s > P256_ORDER / 2n ? P256_ORDER - s : s, 32));

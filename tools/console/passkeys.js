@@ -16,7 +16,7 @@ import { moment } from './words.js';
 function stateOf(key) {
   if (key.revoked) return badge('neutral', 'Revoked');
   if (!usable(key)) return badge('warning', `Only for ${key.origin}`);
-  return badge('success', isRemembered(key) ? 'Active, used here' : 'Active');
+  return badge('success', isRemembered(key) ? 'In use here' : 'Active');
 }
 
 /**
@@ -30,12 +30,13 @@ function rowOfKey(key, several, choose) {
   return [
     keyCode(hex(keyId)),
     stateOf(key),
-    h.span(moment(row.time), ' ', rowMark(row)),
-    h.div(
-      { class: 'row' },
-      several && usable(key) && !isRemembered(key) && button('Use here', () => choose(principal, keyId), 'link'),
-      !key.revoked && button('Save public key', () => save(file, publicText(principal, publicKey)), 'link'),
-    ),
+    h.span(moment(row.time), ' UTC ', rowMark(row)),
+    !key.revoked &&
+      h.div(
+        { class: 'row' },
+        several && usable(key) && !isRemembered(key) && button('Use here', () => choose(principal, keyId), 'link'),
+        button('Save public key', () => save(file, publicText(principal, publicKey)), 'link'),
+      ),
   ];
 }
 
@@ -64,7 +65,7 @@ async function keysOf(principal, choose) {
       keys.length === 0
         ? h.p('No passkey is enrolled. You can read everything, but you need a passkey to sign in this console.')
         : dataTable(
-            ['Code', 'State', 'Enrolled (UTC)', 'Actions'],
+            ['Code', 'State', 'Enrolled', 'Actions'],
             keys.map((key) => rowOfKey(key, active > 1, choose)),
           ),
       active === 1 &&
@@ -82,7 +83,7 @@ const lostDevice = () =>
     h.ol(
       { class: 'steps' },
       h.li('Tell your administrator at once which passkey to revoke, and when you last had the device.'),
-      h.li('Choose “Use here” beside a passkey that you still have.'),
+      h.li('If you still have several passkeys, choose "Use here" beside one of them.'),
       h.li('Add a passkey on the new device, and consent to it with the one that you still have.'),
     ),
   );

@@ -49,6 +49,7 @@ function steps({ record, event, checkpoint, index, leaf, extra }) {
           hash(hex(signer.key_id)),
           passkeyNote(extra.public_keys[i], signer),
         ]),
+        '.',
       ),
     event &&
       event.actor &&
