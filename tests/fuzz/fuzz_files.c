@@ -39,8 +39,10 @@ static void try_key(int kind, const char *path)
     struct public_file file;
     struct vkey vkey;
 
-    if (kind == 0 && public_file_load(path, &file, &diag) == TALLY_OK)
+    if (kind == 0 && public_file_load(path, &file, &diag) == TALLY_OK) {
         ASSERT(pubkey_check(pubkey_bytes(&file.key)) == TALLY_OK);
+        ASSERT(file.credential_size == 0 || pubkey_is_passkey(pubkey_bytes(&file.key)));
+    }
     if (kind == 0 && keyfile_user_public_load(path, &vkey, &diag) == TALLY_OK)
         ASSERT(strlen(vkey.name) <= LIMIT_KEY_NAME_SIZE);
     if (kind == 1 && keyfile_node_public_load(path, &public, &diag) == TALLY_OK)

@@ -4,6 +4,7 @@ release, whole and with one bit changed at many places, and a folder with leftov
 one that the console brings are tried with signatures that libraries disagree about: those of tests/unit/crypto/test_sign.c.
 
 test_verifier.py [BYTES]: how many bytes of each kind of receipt are changed"""
+import json
 import os
 import pathlib
 import random
@@ -82,6 +83,14 @@ def p256_signatures(console: pathlib.Path) -> None:
         check(said == row[0], "%s: the console says %s" % (row[4], said))
 
 
+def passkey_signatures(console: pathlib.Path) -> None:
+    path = pathlib.Path(SOURCE, "tests/unit/crypto/passkey_vectors.json")
+    vectors = json.loads(path.read_text(encoding="utf-8"))
+    check(len(vectors["signatures"]) >= 40 and len(vectors["origins"]) >= 20, "the passkey vectors")
+    for row, said in zip(vectors["signatures"] + vectors["origins"], by_modules("passkeys.mjs", console, path), strict=True):
+        check(said == json.dumps(row["valid"]), "%r: the console says %s" % (row.get("name") or row["origin"], said))
+
+
 def folders(folder: pathlib.Path, console: pathlib.Path) -> None:
     """A folder with all that other programs leave beside a model, and names that are almost like these."""
     table = pathlib.Path(SOURCE, "lib/artifact/leftovers.c").read_text(encoding="utf-8")
@@ -114,6 +123,7 @@ def main() -> None:
         console = modules(folder)
         signatures(console)
         p256_signatures(console)
+        passkey_signatures(console)
         folders(folder, console)
         check(by_modules("growth.mjs", console) == ["210"], "proofs that trees extend each other")
         released = folder / "released"
