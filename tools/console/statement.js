@@ -16,6 +16,7 @@ const ACTS = {
   approval_granted: (name, { environment }) => `approve ${name} for ${environment}`,
   approval_rejected: (name, { cause = '' }) => `reject the request for ${name} on grounds of ${causeWord(cause)}`,
   approval_withdrawn: (name) => `withdraw an approval or a request for ${name}`,
+  key_enrolled: (name) => `enrol a new key for ${name}`,
   version_quarantined: (name, { cause = '' }) => `quarantine ${name} on grounds of ${causeWord(cause)}`,
   version_revoked: (name, { cause = '' }) => `revoke ${name} permanently on grounds of ${causeWord(cause)}`,
 };
