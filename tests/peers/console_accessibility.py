@@ -2,11 +2,9 @@
 """Checks the console's pages on the demo ledger with axe-core: WCAG 2.2 level AA and axe's best practices, in both
 colour schemes, at the widths of a desktop and a phone. No page may be wider than the screen.
 
-usage: console_accessibility.py [FOLDER]
+The script installs axe-core with npm in build/peers. TALLY_BIN_DIR has tally and tallyd."""
 
-FOLDER receives a screenshot of each page. The script installs axe-core with npm in build/peers. TALLY_BIN_DIR has
-tally and tallyd."""
-
+import argparse
 import itertools
 import json
 import pathlib
@@ -72,7 +70,8 @@ def examine(browser, name, pictures):
     for width, dark in LOOKS:
         look = f"{width}-{'dark' if dark else 'light'}"
         browser.look(width, HEIGHT, dark)
-        settle(browser)
+        if not dark:
+            settle(browser)
         for rule in browser.ask(f"axe.run({{runOnly: {json.dumps(TAGS)}}}).then((result) => result.violations)"):
             nodes = rule["nodes"]
             found.append(f"{look}: {rule['id']}, {len(nodes)} times: {nodes[0]['html'][:160]}")
@@ -86,10 +85,14 @@ def examine(browser, name, pictures):
 
 
 def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--pictures", metavar="FOLDER", help="write a screenshot of each page to this folder")
+    parser.add_argument("pages", nargs="*", metavar="PAGE", help="an address without '#/' (default: every page)")
+    arguments = parser.parse_args()
     if not (shutil.which("chromium") and shutil.which("npm")):
         print("skipped: this test needs Chromium and npm")
         sys.exit(77)
-    pictures = sys.argv[1] if len(sys.argv) > 1 else None
+    pictures = arguments.pictures
     axe = axe_source()
     with demo_ledger() as ledger, ledger.console() as url, Browser() as browser:
         browser.call("Page.addScriptToEvaluateOnNewDocument", source=axe)
@@ -99,7 +102,7 @@ def main():
         browser.ask("localStorage['tally.me'] = 'risk-officer'; document.getElementById('use-local').click()")
         browser.wait("document.getElementById('marks')")
         approval = json.loads(ledger.tally("log", "--json", type="stage.transitioned").splitlines()[0])["index"]
-        for page in [*PAGES, f"record/{approval}"]:
+        for page in arguments.pages or [*PAGES, f"record/{approval}"]:
             browser.ask(f"location.hash = '#/{page}'")
             browser.wait(f"document.body.dataset.page === '#/{page}'")
             title = browser.ask("document.querySelector('h1').textContent")

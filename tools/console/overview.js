@@ -138,7 +138,7 @@ function requestItem(request, mine) {
   return item(
     [
       h.h3(h.a({ href }, title)),
-      request.tier && badge('neutral', `${capitalised(request.tier)} risk`, { icon: 'info' }),
+      request.tier && badge(request.tier === 'high' ? 'warning' : 'neutral', `${capitalised(request.tier)} risk`),
       [...new Set(warnings)].map((text) => badge('warning', capitalised(text))),
     ],
     [
