@@ -186,6 +186,8 @@ def version_page(pages):
 
     with browser.spoilt("/api/records", without_record):
         pages.open("model/scorer/version/4", "This history is incomplete.")
+    with browser.spoilt("/v1/documents", lambda body: body.replace(b"50%", b"99%")):
+        pages.open("model/scorer/incidents", "This document was altered")
     with browser.spoilt("/api/states", lambda body: body.replace(b'"approved":true', b'"approved":false')):
         pages.open("model/scorer/version/2", "is serving in production, but must not run")
     with browser.spoilt("/api/records", lambda body: body.replace(b"FAULT_SAFETY", b"FAULT_HEALTH")):
@@ -201,15 +203,11 @@ def get(url):
         return error.code, error.read().decode()
 
 
-def queries(ledger, url):
+def queries(url):
     bad = ["records?limit=201", "records?to=x", "records?type=nothing", "records?related=1", "records?subject=A"]
     for query in [*bad, "records?type=" + "model.created," * 33, "states?version=model/scorer", "version"]:
         check(get(f"{url}api/{query}")[0] == 400, f"{query} is not refused")
     check(get(url + "api/version?version=model/scorer/version/99")[0] == 404, "a missing version")
-    reasons = "api/records?subject=model/scorer/version/5&type=approval.requested"
-    check("why" in get(url + reasons)[1], "the reason is missing")
-    with ledger.console(documents=False) as plain:
-        check("onerror" not in get(plain + reasons)[1], "a console without --documents shows a reason")
 
 
 def main():
@@ -222,7 +220,7 @@ def main():
             ledger.start(ROLES | {"deployer": "deployer"})
             make_history(ledger)
             with ledger.console() as url, Browser() as browser:
-                queries(ledger, url)
+                queries(url)
                 browser.look(1200, 4000)  # everything is in view, and therefore loads
                 browser.call("Page.navigate", url=url + "#/models")
                 browser.wait("document.getElementById('use-local')")

@@ -1,6 +1,8 @@
 // The comparison of two versions of a model: #/compare/MODEL/A/B shows what changes from A to B.
+import { documentOf, loadDocument } from './documents.js';
 import { evaluationsOf } from './evaluations.js';
 import { inert } from './inert.js';
+import { listedFiles } from './manifest.js';
 import { evaluationSection } from './metrics.js';
 import { deferred, once } from './paging.js';
 import { sizeText } from './progress.js';
@@ -84,26 +86,39 @@ function factsCard(a, b) {
   return card({ title: 'Inputs and configuration', id: 'facts' }, table);
 }
 
+/**
+ * The version's files by path. The map is empty unless the recorded list hashes to the artifact's manifest root.
+ * @param {Version} version @returns {Promise<Map<string, any>>}
+ */
+async function filesOf({ registered }) {
+  const named = documentOf(registered, 'file_list');
+  const list = named && (await loadDocument(named)).text;
+  const files = list ? await listedFiles(list, artifactOf(registered).manifest_root) : [];
+  return new Map(files.map((file) => [file.path, file]));
+}
+
 /** @param {Version} a @param {Version} b */
-function filesCard(a, b) {
-  if (!a.files || !b.files)
-    return card('Files', h.p({ class: 'quiet' }, 'The list of files is not available for both versions.'));
-  const [before, after] = [a.files, b.files].map((files) => new Map(files.map((file) => [file.path, file])));
+async function changedFiles(a, b) {
+  const [before, after] = await Promise.all([filesOf(a), filesOf(b)]);
+  if (before.size === 0 || after.size === 0)
+    return h.p({ class: 'quiet' }, 'The list of files is not available for both versions.');
   const paths = [...new Set([...before.keys(), ...after.keys()])].sort();
   const differing = paths.filter((path) => before.get(path)?.digest !== after.get(path)?.digest);
   const rows = differing.slice(0, FILES_MAX).map((path) => {
     const [x, y] = [before.get(path), after.get(path)];
     const change = h.span({ class: 'difference' }, !x ? 'added' : !y ? 'removed' : 'changed');
-    return [[h.code(inert(path)), ' ', change], ...[x, y].map((file) => (file ? sizeText(file.size) : '\u2013'))];
+    return [
+      [h.code(inert(path)), ' ', change],
+      ...[x, y].map((one) => (one ? sizeText(Number(one.file.size)) : '\u2013')),
+    ];
   });
   const table = sideBySide(a, b, rows);
   table.rows[0].cells[0].textContent = 'File';
   const cut = differing.length > FILES_MAX ? ` The table shows the first ${FILES_MAX}.` : '';
-  return card(
-    { title: 'Files', id: 'files' },
+  return [
     rows.length > 0 && table,
     h.p({ class: 'note' }, `The versions differ in ${differing.length} of ${paths.length} files.${cut}`),
-  );
+  ];
 }
 
 /** Suites and metrics that only A has are shown too, because their absence from B is a change. @param {Version} a @param {Version} b */
@@ -190,6 +205,10 @@ export async function comparePage(name, first = '', second = '') {
     stateCard(model, a, b, environments, serving),
     factsCard(a, b),
     metricsCard(a, b),
-    !same && filesCard(a, b),
+    !same &&
+      card(
+        { title: 'Files', id: 'files' },
+        deferred(() => changedFiles(a, b)),
+      ),
   ];
 }

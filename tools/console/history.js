@@ -1,11 +1,12 @@
 // The history of a model as a list of sentences, with a filter that is kept in the address:
 // #/model/scorer/history/kind=approvals/person=p7f3
 import { people } from './api.js';
+import { documentOf, loadDocument, showDocument } from './documents.js';
 import { person } from './names.js';
-import { pagedList } from './paging.js';
+import { deferred, pagedList } from './paging.js';
 import { rowMark } from './records.js';
 import { DEPLOYMENT_TYPES, INCIDENT_TYPES, recordPage } from './registry.js';
-import { noteOf, sentence } from './sentences.js';
+import { sentence } from './sentences.js';
 import { h, icon } from './ui.js';
 import { moment } from './words.js';
 
@@ -48,6 +49,19 @@ const isAdverse = ({ allowed, type, payload }) =>
   (/\.(failed|rejected|rolled_back|quarantined|revoked|opened)$/.test(type) ||
     /_FAILED$/.test(payload.result ?? payload.verdict ?? ''));
 
+/** The record's comment or reason, if it has one. @param {Row} row */
+const remarkOf = (row) => (row.event ? (documentOf(row, 'comment') ?? documentOf(row, 'reason')) : undefined);
+
+/** @param {Row} row */
+function remark(row) {
+  const named = remarkOf(row);
+  if (!named) return null;
+  return h.blockquote(
+    { class: 'remark' },
+    deferred(async () => showDocument(named, await loadDocument(named))),
+  );
+}
+
 /** One record of a history. @param {Row} row */
 export function historyItem(row) {
   const tone = !row.allowed ? 'warning' : isAdverse(row) ? 'danger' : 'neutral';
@@ -56,7 +70,7 @@ export function historyItem(row) {
     tone === 'neutral' ? h.span({ class: 'dot' }) : icon(tone),
     h.div(
       sentence(row),
-      noteOf(row),
+      remark(row),
       h.div(
         { class: 'row note' },
         h.a({ class: 'plain when', href: `#/record/${row.index}` }, moment(row.time)),
@@ -68,7 +82,7 @@ export function historyItem(row) {
 
 /**
  * @param {import('./paging.js').Paging['load']} load
- * @param {{keep?: (row: Row) => boolean}} [options]
+ * @param {{keep?: import('./paging.js').Paging['keep']}} [options]
  */
 export function historyList(load, { keep = () => true } = {}) {
   const list = h.ol({ class: 'history' });
@@ -82,10 +96,16 @@ export function historyList(load, { keep = () => true } = {}) {
 }
 
 /** @param {Row} row @param {Filter} filter */
-function matches(row, { person: id, outcome, text }) {
+async function matches(row, { person: id, outcome, text }) {
   if (id && ![row.actor, row.event?.on_behalf_of].includes(`principal/${id}`)) return false;
   if (outcome && !{ allowed: row.allowed, denied: !row.allowed, adverse: isAdverse(row) }[outcome]) return false;
-  return !text || `${sentence(row).textContent} ${row.note?.text ?? ''}`.toLowerCase().includes(text.toLowerCase());
+  const contains = (/** @type {string | null | undefined} */ whole) =>
+    whole?.toLowerCase().includes(text.toLowerCase());
+  if (!text || contains(sentence(row).textContent)) return true;
+  const named = remarkOf(row);
+  const loaded = named && (await loadDocument(named));
+  if (loaded?.state === 'failed') throw new Error(`a comment could not be searched: ${loaded.error}`);
+  return Boolean(contains(loaded?.text));
 }
 
 /** @param {string} model @param {Filter} filter */

@@ -1,6 +1,6 @@
 // The page of a model: its purpose and owner, and tabs for its versions, its incidents and its history.
-import { askJson } from './api.js';
 import { compareForm } from './compare.js';
+import { documentOf, loadDocument, showDocument } from './documents.js';
 import { filteredHistory } from './history.js';
 import { lineage } from './lineage.js';
 import { purposeOf } from './markdown.js';
@@ -9,7 +9,7 @@ import { personLink, subjectLink } from './names.js';
 import { deferred, once, pagedTable } from './paging.js';
 import { rowMark } from './records.js';
 import * as registry from './registry.js';
-import { noteOf, valueWord, versionLink } from './sentences.js';
+import { valueWord, versionLink } from './sentences.js';
 import { openIncidents, setbackCards } from './setbacks.js';
 import { badge, card, fields, h, pageHeader, tabs } from './ui.js';
 import { versionPage } from './version.js';
@@ -27,6 +27,7 @@ import { moment } from './words.js';
  */
 
 const PAGE = 20;
+const CARD_PARSED = 1 << 14; // characters
 const DRAWN = 8; // versions in the lineage drawing
 
 /**
@@ -34,22 +35,20 @@ const DRAWN = 8; // versions in the lineage drawing
  * @param {string} subject @param {Row} [version]
  */
 async function purpose(subject, version) {
-  const notes = await registry.allRecords({ subject, type: 'annotation.added' });
-  const stated = notes.find((row) => row.allowed && row.subject === subject && row.payload.kind === 'purpose');
-  if (stated?.note?.text)
+  const { rows } = await registry.recordPage({ subject, type: 'annotation.added', kind: 'purpose', limit: 10 });
+  const stated = rows.find((row) => row.allowed);
+  const named = stated ? documentOf(stated, 'purpose') : documentOf(version, 'model_card');
+  if (!named) return h.span({ class: 'quiet' }, 'Not stated.');
+  const loaded = await loadDocument(named);
+  if (stated)
     return [
-      h.div({ class: 'purpose', dir: 'auto' }, stated.note.text),
+      h.div({ class: 'purpose' }, showDocument(named, loaded)),
       h.div({ class: 'note' }, 'Stated by ', personLink(stated.actor), ' ', rowMark(stated)),
     ];
-  if (stated) return noteOf(stated) ?? h.span({ class: 'quiet' }, 'The purpose was not recorded as text.');
-  const view = version && (await askJson('version', { version: version.subject })).model_card;
-  const text = view?.text && purposeOf(view.text);
-  if (text) return [text, h.div({ class: 'note' }, 'From the model card of ', versionLink(version.subject))];
-  const unread = view && view.text === undefined;
-  return h.span(
-    { class: 'quiet' },
-    unread ? 'The model card is not available in this console.' : 'No model card states it.',
-  );
+  if (loaded.text === undefined) return showDocument(named, loaded);
+  const quoted = purposeOf(loaded.text.slice(0, CARD_PARSED));
+  if (!quoted) return h.span({ class: 'quiet' }, 'Not stated.');
+  return [quoted, h.div({ class: 'note' }, 'From the model card of ', versionLink(version.subject))];
 }
 
 /** @param {Context} context */

@@ -6,7 +6,7 @@ import { button, dataTable, h } from './ui.js';
 /**
  * @typedef {object} Paging
  * @property {(to?: number) => Promise<import('./registry.js').Page>} load
- * @property {(row: Row) => boolean} keep
+ * @property {(row: Row) => boolean | Promise<boolean>} keep
  * @property {number} size The number of rows that one step adds.
  * @property {string} more The text of the button.
  * @property {string} empty
@@ -34,7 +34,8 @@ export function pagedList(list, append, { load, keep, size, more, empty }) {
     try {
       for (let i = 0; found.length < size && to !== 0 && i < REQUESTS_MAX; i++) {
         const page = await load(to);
-        found.push(...page.rows.filter(keep));
+        const kept = await Promise.all(page.rows.map(keep));
+        found.push(...page.rows.filter((_, k) => kept[k]));
         to = page.next;
       }
       const rows = found.splice(0, size);

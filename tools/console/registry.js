@@ -4,11 +4,11 @@ import { askJson, every, rowOf } from './api.js';
 import { readStatus } from './attention.js';
 
 /**
- * A record as rowOf() returns it, with `concerns` (the model or version that it is about), `note` (the view of its
- * reason or comment) and, for a rollback, the versions `from` and `to`.
+ * A record as rowOf() returns it, with `concerns` (the model or version that it is about) and, for a
+ * rollback, the versions `from` and `to`.
  * @typedef {any} Row
  */
-/** @typedef {{subject?: string, related?: 1, type?: string, name?: string, limit?: number}} Query */
+/** @typedef {{subject?: string, related?: 1, type?: string, name?: string, kind?: string, limit?: number}} Query */
 /** @typedef {{rows: Row[], next: number}} Page `next` is 0 on the last page. */
 
 export const INCIDENT_TYPES = 'incident.opened,incident.updated,incident.closed';

@@ -1,5 +1,4 @@
 // Writes the records of a model as sentences: "Model risk officer approved version 5 for production."
-import { inert } from './inert.js';
 import { personLink, subjectLink } from './names.js';
 import { isVersion, numberOf } from './registry.js';
 import { h } from './ui.js';
@@ -144,12 +143,4 @@ export function sentence(row) {
     '.',
     !row.allowed && [' ', h.span({ class: 'no' }, `The ledger denied it: ${rules.join(', ')}.`)],
   );
-}
-
-/** The record's reason or comment, or why it cannot be shown. @param {Row} row */
-export function noteOf({ note }) {
-  if (!note) return null;
-  if (note.text !== undefined) return h.blockquote({ class: 'remark' }, inert(note.text), note.truncated && '\u2026');
-  const why = { erased: 'was erased', damaged: 'is damaged' }[String(note.state)] ?? 'cannot be shown in this console';
-  return h.div({ class: 'note' }, `The text of this record ${why}.`);
 }

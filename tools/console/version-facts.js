@@ -15,21 +15,19 @@ import { decimal, moment, word } from './words.js';
  * @property {Row[]} rows All records about exactly this version, newest first.
  * @property {Row} registered
  * @property {any} facts As in `tally pending --json`.
- * @property {{path: string, size: number, digest: string}[]} [files] Absent unless the document store has the list.
- * @property {any} [model_card]
  */
 /** @typedef {{label: string, key: string, view: unknown}} Fact Two versions agree in a fact if the keys are equal. */
 
 /** Returns null if there is no such version. @param {string} subject @returns {Promise<Version | null>} */
 export async function readVersion(subject) {
-  const [rows, view] = await Promise.all([
+  const [rows, facts] = await Promise.all([
     allRecords({ subject }),
     askJson('version', { version: subject }).catch((error) => error),
   ]);
   const registered = rows.find((row) => row.allowed && row.type === 'version.registered');
   if (!registered) return null;
-  if (view instanceof Error) throw view;
-  return { ...view, subject, rows, registered };
+  if (facts instanceof Error) throw facts;
+  return { facts, subject, rows, registered };
 }
 
 /** @param {string} label @param {string | undefined} text @returns {Fact} */

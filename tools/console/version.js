@@ -2,10 +2,10 @@
 import { statusButtons, withdrawButton } from './actions.js';
 import { askJson } from './api.js';
 import { compareForm } from './compare.js';
+import { documentOf, documentsOf, foldedDocument } from './documents.js';
 import { evaluationsOf, resultsOf } from './evaluations.js';
 import { historyAddress, historyList } from './history.js';
 import { me } from './identity.js';
-import { markdown } from './markdown.js';
 import { evaluationSection } from './metrics.js';
 import { personLink } from './names.js';
 import { packButton } from './pack.js';
@@ -43,9 +43,7 @@ const withdrawal = ({ request, version, environment }) =>
   me() &&
   deferred(async () => {
     const { requests } = await askJson('review', { version, environment });
-    return requests
-      .filter((/** @type {any} */ one) => one.environment === environment)
-      .map((/** @type {any} */ one) => withdrawButton(one));
+    return requests.map((/** @type {any} */ one) => withdrawButton(one));
   });
 
 /** @param {State[]} states */
@@ -59,41 +57,44 @@ function stateCard(states) {
   );
 }
 
+/** @param {import('./registry.js').Row} row */
+const reportsOf = (row) =>
+  documentsOf(row)
+    .filter(({ role }) => role !== 'comment')
+    .map((named) => foldedDocument(named, `Show the ${valueWord(named.role)}`));
+
 /** @param {Version} version */
 function evidenceCard({ rows, subject }) {
   const evaluations = evaluationsOf(rows);
   const others = [...resultsOf(rows, 'risk.assessed'), ...resultsOf(rows, 'attestation.attached')].map((row) => {
     const { tier, kind, verdict } = row.payload;
     const result = tier ? `${valueWord(tier)} risk` : valueWord(verdict);
-    return [
-      tier ? 'Risk assessment' : `Attestation (${valueWord(kind)})`,
-      result === 'failed' ? h.span({ class: 'no' }, result) : result,
-      [personLink(row.actor), ' ', rowMark(row)],
-    ];
+    return h.section(
+      { class: 'evaluation' },
+      h.h3(tier ? 'Risk assessment' : `Attestation (${valueWord(kind)})`),
+      h.p({ class: 'note' }, 'Recorded as ', h.b({ class: result === 'failed' && 'no' }, result), [
+        ' by ',
+        personLink(row.actor),
+        ' ',
+        rowMark(row),
+      ]),
+      reportsOf(row),
+    );
   });
   return card(
     { title: 'Evidence', id: 'evidence' },
-    evaluations.map((one) => evaluationSection(one, { own: `Version ${registry.numberOf(subject)}` })),
-    others.length > 0 && h.section({ class: 'evaluation' }, dataTable(['Assessment', 'Result', 'Recorded by'], others)),
+    evaluations.map((one) =>
+      evaluationSection(one, { own: `Version ${registry.numberOf(subject)}` }, reportsOf(one.row)),
+    ),
+    others,
     evaluations.length + others.length === 0 && h.p({ class: 'quiet' }, 'No result has been recorded.'),
   );
 }
 
 /** @param {Version} version */
-function modelCard({ model_card: view }) {
-  if (!view) return null;
-  const why =
-    view.state === 'erased' ? 'The model card was erased.' : 'The model card is not available in this console.';
-  return card(
-    'Model card',
-    view.text === undefined
-      ? h.p({ class: 'quiet' }, why)
-      : h.details(
-          h.summary('Show the model card'),
-          markdown(view.text),
-          view.truncated && h.p({ class: 'note' }, 'Only the beginning of this long card is shown.'),
-        ),
-  );
+function modelCard({ registered }) {
+  const named = documentOf(registered, 'model_card');
+  return named && card('Model card', foldedDocument(named, 'Show the model card'));
 }
 
 /**

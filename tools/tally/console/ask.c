@@ -331,15 +331,11 @@ static struct http_response answer_models(const struct cli *cli, models_answer *
                                           const struct http_request *request)
 {
     struct http_response answer = {.status = 200, .type = "application/json"};
-    const char *folder = cli_text(cli, "documents");
     struct tally_diag diag = {""};
-    struct documents store;
-    struct review_source source = {
-        .cluster.calls = cluster_calls, .store = folder == NULL ? NULL : &store, .diag = &diag};
+    struct models_source source = {.cluster.calls = cluster_calls, .diag = &diag};
     FILE *out = open_memstream(&answer.body, &answer.size);
     enum tally_err err = out == NULL ? TALLY_E_NO_MEMORY : arena_open(0, &source.arena);
 
-    if (err == TALLY_OK && folder != NULL) err = documents_open(folder, NULL, &store, &diag);
     if (err == TALLY_OK) err = open_client(cli, &source.cluster.client, &diag);
     if (err == TALLY_OK) err = write(&source, request, out);
     if (out != NULL && fclose(out) != 0 && err == TALLY_OK) err = TALLY_E_NO_MEMORY;

@@ -8,18 +8,25 @@
 
 #include <stdio.h>
 
+#include "base/arena.h"
+#include "client/workflow/cluster.h"
 #include "http/message.h"
-#include "report/review_documents.h"
 
-/* `source->store` is NULL if the console shows no documents. */
-typedef enum tally_err models_answer(const struct review_source *source,
+struct models_source {
+    struct cluster cluster;
+    struct arena *arena; /* a query may reset it */
+    struct tally_diag *diag;
+};
+
+typedef enum tally_err models_answer(const struct models_source *source,
                                      const struct http_request *request, FILE *out);
 
-/* {records: [{record, concerns, from, to, note}], next}, newest first. The parameters are:
+/* {records: [{record, concerns, from, to}], next}, newest first. The parameters are:
  *   subject  lists this subject and those below it
  *   related  if set, adds the deployments and incidents of that model or version
  *   type     event types, separated by commas
  *   name     a text that the subject must contain
+ *   kind     only events about exactly `subject` whose payload has this `kind`
  *   limit    the number of records, at most 200
  *   to       the `next` of the previous page, which is 0 on the last page
  * A page can be short or empty without being the last, because each has a bound on its work. */
@@ -27,7 +34,7 @@ models_answer models_records;
 /* {ENVIRONMENT: {answer, request, rejection}} for `version` and the names in `environments`,
  * which are separated by commas. `answer` is the output of `tally check --json`. */
 models_answer models_states;
-/* {facts, files, model_card, comments} of `version`, as in `tally pending --json`. */
+/* The `facts` of `version`, as in `tally pending --json`. */
 models_answer models_version;
 
 #endif

@@ -2,17 +2,12 @@
 #include <jansson.h>
 #include <string.h>
 
-#include "base/limits.h"
 #include "base/text/decimal.h"
-#include "client/workflow/notes.h"
 #include "console/models.h"
-#include "formats/event/erasure_index.h"
-#include "formats/event/event_documents.h"
 #include "formats/event/event_types.h"
 #include "formats/record/record.h"
 #include "formats/record/record_json.h"
 #include "governance/rules/rules.h"
-#include "report/document_view.h"
 #include "report/dossier.h"
 #include "report/model_scope.h"
 #include "report/newest.h"
@@ -27,51 +22,22 @@ static const enum event_type related_types[] = {
 enum { RELATED_TYPES = sizeof related_types / sizeof *related_types };
 
 struct listing {
-    const struct review_source *source;
-    const char *subject, *name; /* either may be NULL */
-    bool related;               /* a filter needs `scope` */
+    const struct models_source *source;
+    const char *subject, *name, *kind; /* each may be NULL */
+    bool related;                      /* a filter needs `scope` */
     struct model_scope scope;
     uint64_t limit, listed, examined;
     FILE *out;
 };
 
-static bool is_purpose(const struct event *event, struct arena *arena)
+static bool is_wanted(const struct listing *listing, const struct event *event)
 {
-    const char *kind =
-        event->type == EVENT_ANNOTATION_ADDED ? dossier_word(event, "kind", arena) : NULL;
-
-    return kind != NULL && strcmp(kind, "purpose") == 0;
-}
-
-/* Sets `note` to the view of the event's comment, reason or stated purpose, if it has one. */
-static enum tally_err add_note(const struct review_source *source, const struct event *event,
-                               json_t *row)
-{
-    static const enum event_type types[] = {EVENT_ERASURE_REQUESTED, EVENT_ERASURE_EXECUTED, 0};
-    struct event_documents documents = {0};
-    struct erasure_index erasures = {0};
-    struct history history;
-    enum tally_err err = event_documents(event, source->arena, &documents);
-    const struct event_document *note = event_document(&documents, NOTES_COMMENT);
-
-    if (note == NULL) note = event_document(&documents, NOTES_REASON);
-    if (note == NULL && is_purpose(event, source->arena))
-        note = event_document(&documents, "digest");
-    if (err != TALLY_OK || note == NULL) return err;
-    err = history_read_types(source->cluster, event->subject, types, source->arena, &history,
-                             source->diag);
-    for (uint32_t i = 0; err == TALLY_OK && i < history.count; i++)
-        err = erasure_index_add(&erasures, history.events[i].index, &history.events[i].event);
-    if (err == TALLY_OK) {
-        const bool erased = erasure_index_find(&erasures, &event->hash, &note->id.hash, NULL);
-        const struct event_document text = {note->id,
-                                            NOTES_COMMENT}; /* its view has the text */
-
-        if (json_object_set_new(row, "note", document_view(source->store, &text, erased)) != 0)
-            err = TALLY_E_NO_MEMORY;
-    }
-    erasure_index_free(&erasures);
-    return err;
+    if (listing->name != NULL && strstr(event->subject, listing->name) == NULL) return false;
+    if (listing->kind == NULL) return true;
+    const char *kind = strcmp(event->subject, listing->subject) == 0
+                           ? dossier_word(event, "kind", listing->source->arena)
+                           : NULL;
+    return kind != NULL && strcmp(kind, listing->kind) == 0;
 }
 
 /* Returns the members that accompany a record. */
@@ -87,19 +53,17 @@ static json_t *describe(const struct listing *listing, const struct event *event
                      back ? model_scope_version(scope, &event->deployment.to_root) : NULL);
 }
 
-/* The record is copied as text, because its numbers can exceed the range of a json_t. A denied
- * event gets no note, because no erasure can refer to it. */
-static enum tally_err print(struct listing *listing, struct bytes bytes, bool allowed,
+/* The record is copied as text, because its numbers can exceed the range of a json_t. */
+static enum tally_err print(struct listing *listing, struct bytes bytes,
                             const struct event *event, const char *concerns)
 {
-    const struct review_source *source = listing->source;
+    const struct models_source *source = listing->source;
     json_t *row = describe(listing, event, concerns);
     struct bytes json = {0};
     enum tally_err err = row == NULL ? TALLY_E_NO_MEMORY
                                      : record_json_encode(bytes, false, rule_name,
                                                           source->arena, &json, source->diag);
 
-    if (err == TALLY_OK && allowed) err = add_note(source, event, row);
     if (err == TALLY_OK) {
         (void)fprintf(listing->out, "%s{\"record\":%s,", listing->listed++ == 0 ? "" : ",",
                       (const char *)json.data);
@@ -113,7 +77,7 @@ static enum tally_err print(struct listing *listing, struct bytes bytes, bool al
 static enum tally_err visit(void *context, struct bytes bytes, bool *ret_stop)
 {
     struct listing *listing = context;
-    const struct review_source *source = listing->source;
+    const struct models_source *source = listing->source;
     struct record record;
     struct event event;
 
@@ -124,9 +88,8 @@ static enum tally_err visit(void *context, struct bytes bytes, bool *ret_stop)
         if (err != TALLY_OK) return err;
         const char *concerns =
             listing->related ? model_scope_find(&listing->scope, &event) : event.subject;
-        if (concerns != NULL &&
-            (listing->name == NULL || strstr(event.subject, listing->name) != NULL))
-            err = print(listing, bytes, record.event.decision.allowed, &event, concerns);
+        if (concerns != NULL && is_wanted(listing, &event))
+            err = print(listing, bytes, &event, concerns);
     }
     *ret_stop = listing->listed >= listing->limit || ++listing->examined >= EXAMINED_MAX;
     return err;
@@ -177,12 +140,13 @@ static bool parse_number(const char *text, uint64_t max, uint64_t *value)
     return text == NULL || decimal_parse(text, strlen(text), max, value);
 }
 
-enum tally_err models_records(const struct review_source *source,
+enum tally_err models_records(const struct models_source *source,
                               const struct http_request *request, FILE *out)
 {
     struct listing listing = {.source = source,
                               .subject = http_query(request, "subject"),
                               .name = http_query(request, "name"),
+                              .kind = http_query(request, "kind"),
                               .limit = PAGE_MAX,
                               .out = out};
     struct newest_query query = {.visit = visit, .context = &listing};
@@ -194,9 +158,10 @@ enum tally_err models_records(const struct review_source *source,
         return invalid(&listing, "'to' must be a number, and 'limit' a number up to 200");
     if (listing.subject != NULL && !event_scope_valid(listing.subject))
         return invalid(&listing, "this is not a valid name of a model or a version");
-    if (related &&
+    if ((related || listing.kind != NULL) &&
         (listing.subject == NULL || strncmp(listing.subject, "model/", strlen("model/")) != 0))
-        return invalid(&listing, "'related' requires a model or a version as 'subject'");
+        return invalid(&listing,
+                       "'related' and 'kind' require a model or a version as 'subject'");
     enum tally_err err = add_filters(&listing, http_query(request, "type"), related, &query);
     if (err == TALLY_OK && listing.related)
         err = model_scope_read(source->cluster, listing.subject, &listing.scope, source->diag);

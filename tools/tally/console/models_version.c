@@ -1,20 +1,16 @@
-/* Describes one version: its state in each environment, and its evidence. */
+/* Describes one version: its state in each environment, and its inputs. */
 #include <jansson.h>
 #include <string.h>
 
-#include "artifact/file_list.h"
 #include "base/limits.h"
-#include "cli/out.h"
 #include "client/workflow/history.h"
-#include "client/workflow/register/model_card.h"
 #include "console/models.h"
 #include "explain/answer.h"
-#include "formats/event/erasure_index.h"
-#include "formats/event/event_documents.h"
+#include "formats/event/event_types.h"
 #include "report/dossier.h"
 #include "report/request_licences.h"
 
-static enum tally_err find_version(const struct review_source *source,
+static enum tally_err find_version(const struct models_source *source,
                                    const struct http_request *request, const char **ret_version)
 {
     *ret_version = http_query(request, "version");
@@ -34,7 +30,7 @@ static enum tally_err finish(enum tally_err err, json_t *object, FILE *out)
 
 /* ---- states ---- */
 
-static enum tally_err add_answer(const struct review_source *source, const char *version,
+static enum tally_err add_answer(const struct models_source *source, const char *version,
                                  const char *environment, json_t *states)
 {
     const struct cluster cluster = source->cluster;
@@ -50,7 +46,7 @@ static enum tally_err add_answer(const struct review_source *source, const char 
     return json_object_set_new(states, environment, state) == 0 ? TALLY_OK : TALLY_E_NO_MEMORY;
 }
 
-static enum tally_err add_requests(const struct review_source *source, const char *version,
+static enum tally_err add_requests(const struct models_source *source, const char *version,
                                    json_t *states)
 {
     static const uint8_t none[TALLY_HASH_BYTES];
@@ -78,7 +74,7 @@ static enum tally_err add_requests(const struct review_source *source, const cha
 }
 
 /* A rejection is reported until the version is next approved in that environment. */
-static enum tally_err add_rejections(const struct review_source *source, const char *version,
+static enum tally_err add_rejections(const struct models_source *source, const char *version,
                                      json_t *states)
 {
     struct history history;
@@ -101,7 +97,7 @@ static enum tally_err add_rejections(const struct review_source *source, const c
     return err;
 }
 
-enum tally_err models_states(const struct review_source *source,
+enum tally_err models_states(const struct models_source *source,
                              const struct http_request *request, FILE *out)
 {
     const char *names = http_query(request, "environments"), *version = NULL;
@@ -121,60 +117,9 @@ enum tally_err models_states(const struct review_source *source,
     return finish(err, states, out);
 }
 
-/* ---- evidence ---- */
+/* ---- facts ---- */
 
-/* Returns [{path, size, digest}], or NULL unless the list hashes to the artifact's root. */
-static json_t *files_of(const struct review_source *source, const struct document_id *id,
-                        const struct event_artifact *artifact)
-{
-    const struct tally_manifest_file *list = NULL;
-    struct document document = {0};
-    json_t *files = NULL;
-    size_t count = 0;
-
-    if (documents_get(source->store, id, &document, NULL) == TALLY_OK &&
-        document.size <= MODEL_CARD_SIZE_MAX &&
-        file_list_parse(bytes_of(document.data, (size_t)document.size),
-                        artifact->manifest_root.bytes, source->arena, &list, &count,
-                        NULL) == TALLY_OK)
-        files = json_array();
-    for (size_t i = 0; files != NULL && i < count; i++)
-        (void)json_array_append_new(
-            files, json_pack("{s:s, s:o, s:o}", "path", list[i].path, "size",
-                             out_json_number(list[i].size), "digest",
-                             out_json_hex(list[i].digest.bytes, TALLY_HASH_BYTES)));
-    document_free(&document);
-    return files;
-}
-
-static enum tally_err add_files(const struct review_source *source, const char *version,
-                                json_t *view)
-{
-    const struct history_event *registered = NULL;
-    struct event_documents documents = {0};
-    struct erasure_index erasures = {0};
-    struct history history;
-    enum tally_err err =
-        history_read(source->cluster, version, 0, source->arena, &history, source->diag);
-
-    for (uint32_t i = 0; err == TALLY_OK && i < history.count; i++)
-        err = erasure_index_add(&erasures, history.events[i].index, &history.events[i].event);
-    if (err == TALLY_OK) registered = history_newest(&history, EVENT_VERSION_REGISTERED);
-    if (registered != NULL) {
-        const struct event *event = &registered->event;
-        const struct event_artifact *artifact = event_artifact(event, "adapter");
-
-        err = event_documents(event, source->arena, &documents);
-        const struct event_document *list = event_document(&documents, MODEL_CARD_FILES);
-        if (list != NULL && artifact != NULL &&
-            !erasure_index_find(&erasures, &event->hash, &list->id.hash, NULL))
-            (void)json_object_set_new(view, "files", files_of(source, &list->id, artifact));
-    }
-    erasure_index_free(&erasures);
-    return err;
-}
-
-enum tally_err models_version(const struct review_source *source,
+enum tally_err models_version(const struct models_source *source,
                               const struct http_request *request, FILE *out)
 {
     struct tally_client *client = source->cluster.client;
@@ -184,11 +129,6 @@ enum tally_err models_version(const struct review_source *source,
 
     if (err == TALLY_OK)
         err = dossier_read(client, version, source->arena, &facts, source->diag);
-    if (err != TALLY_OK) return err;
-    json_t *view = json_pack("{s:s, s:o}", "version", version, "facts", facts);
-    err = view == NULL ? TALLY_E_NO_MEMORY
-                       : request_licences_read(client, version, facts, source->diag);
-    if (err == TALLY_OK) err = review_documents_add(source, view);
-    if (err == TALLY_OK && source->store != NULL) err = add_files(source, version, view);
-    return finish(err, view, out);
+    if (err == TALLY_OK) err = request_licences_read(client, version, facts, source->diag);
+    return finish(err, facts, out);
 }
