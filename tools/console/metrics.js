@@ -113,6 +113,11 @@ export function evaluationSection({ row, metrics, otherTests }, labels, footer) 
       { class: 'row' },
       h.h3(h.span({ class: 'category' }, word(category)), ' ', h.span({ class: 'note' }, suite)),
       resultBadge(word(result)),
+      h.span(
+        { class: 'note marks' },
+        [`${labels.own} `, rowMark(row)],
+        baselines.length > 0 && [` \u00b7 ${labels.other}`, baselines.map((baseline) => [' ', rowMark(baseline)])],
+      ),
     ),
     faults.length > 0 && callout('danger', 'Verification failed', faults),
     listed.length > 0 && metricTable(listed, labels),
@@ -121,16 +126,11 @@ export function evaluationSection({ row, metrics, otherTests }, labels, footer) 
       h.p({ class: 'note' }, `${labels.other} was evaluated with different tests, so no value is compared.`),
     h.p(
       { class: 'note' },
-      [
-        `Recorded as ${word(result)} by `,
-        personLink(row.actor),
-        tool && ` with ${tool}`,
-        ', ',
-        ago(row.time),
-        ' ',
-        rowMark(row),
-      ],
-      baselines.length > 0 && [` \u00b7 ${labels.other}`, baselines.map((baseline) => [' ', rowMark(baseline)])],
+      `Recorded as ${word(result)} by `,
+      personLink(row.actor),
+      tool && ` with ${tool}`,
+      ', ',
+      ago(row.time),
     ),
     footer,
   );

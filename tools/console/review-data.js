@@ -203,9 +203,10 @@ async function checkHistory(subject, history) {
  * Rejects with Refused if the ledger contradicts the page, and with another error if a proof is not available.
  * @param {Review} review @returns {Promise<{records: number, outdated: boolean}>}
  */
-export async function verifyReview({ version, history, evidence, other, change }) {
+export async function verifyReview({ version, history, evidence, modelRows, other, change }) {
   const rows = [
     ...new Set([...history, ...evidence]),
+    ...modelRows,
     ...resultsOf(other?.rows ?? [], 'evaluation.recorded'),
     ...(change ? [change] : []),
   ];

@@ -27,7 +27,7 @@ const STATES = {
 export const requestBadge = ({ state }) => badge(...STATES[state]);
 
 /** A node's phrase, with its first letter in upper case. @param {string} text */
-export const phrase = (text) => said(inert(decodedName(capitalised(text))));
+const phrase = (text) => said(inert(decodedName(capitalised(text))));
 
 /** @param {Tone} tone @param {...unknown} content */
 const item = (tone, ...content) => h.li({ class: tone }, icon(tone), h.div(content));
@@ -43,8 +43,7 @@ function commandFor(title, command, review) {
 }
 
 /** @param {Review} review */
-function approvals({ votes, open }) {
-  const missing = open?.approvals_missing ?? 0;
+function approvals({ votes }) {
   /** @param {import('./review-data.js').Vote} vote */
   function line({ row, withdrawn, lost }) {
     const note = withdrawn
@@ -58,15 +57,18 @@ function approvals({ votes, open }) {
       h.div({ class: 'note' }, note, ' ', rowMark(row)),
     );
   }
-  if (votes.length + missing === 0) return null;
-  return [
-    h.h3('Approvals'),
-    h.ul(
-      { class: 'checklist votes' },
-      votes.map(line),
-      missing > 0 && item('warning', h.b(`${missing} more ${missing === 1 ? 'approval is' : 'approvals are'} needed`)),
-    ),
-  ];
+  return votes.length > 0 && [h.h3('Approvals'), h.ul({ class: 'checklist votes' }, votes.map(line))];
+}
+
+/** Nearly every policy asks for the meaning `approve`, so that detail is left out. @param {string} text */
+const requirement = (text) => phrase(text.replace(' (signature meaning: approve)', ''));
+
+/** @param {{text: string, lacks: string}} unmet */
+function unmetItem({ text, lacks }) {
+  const [, found, wanted] = (/^\d+ approvals? /.test(text) && /^(\d+) of (\d+) found$/.exec(lacks)) || [];
+  const missing = Number(wanted) - Number(found);
+  const title = missing > 0 ? h.b(`${missing} more ${missing === 1 ? 'approval' : 'approvals'}`) : phrase(lacks);
+  return item('warning', title, h.div({ class: 'note' }, requirement(text)));
 }
 
 /** @param {any} open */
@@ -79,16 +81,13 @@ function requirements(open) {
   const [unmet, met] = [all.filter(({ lacks }) => lacks), all.filter(({ lacks }) => !lacks)];
   return [
     h.h3(unmet.length > 0 ? 'The policy still needs' : 'The policy needs nothing more'),
-    h.ul(
-      { class: 'checklist unmet' },
-      unmet.map(({ text, lacks }) => item('warning', h.b(phrase(lacks)), h.div({ class: 'note' }, phrase(text)))),
-    ),
+    h.ul({ class: 'checklist unmet' }, unmet.map(unmetItem)),
     met.length > 0 &&
       h.details(
         h.summary(`${met.length} of ${all.length} requirements are met`),
         h.ul(
           { class: 'checklist note' },
-          met.map(({ text }) => item('success', phrase(text))),
+          met.map(({ text }) => item('success', requirement(text))),
         ),
       ),
   ];

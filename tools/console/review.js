@@ -12,11 +12,11 @@ import { trustNow } from './receipts.js';
 import { rowMark } from './records.js';
 import { changesOf } from './review-changes.js';
 import { contradictions, readReview, verifyReview } from './review-data.js';
-import { decisionCard, phrase, requestBadge } from './review-decision.js';
+import { decisionCard, requestBadge } from './review-decision.js';
 import { timeline } from './review-timeline.js';
 import { reportFailure } from './trust.js';
-import { badge, callout, capitalised, card, fields, h, pageHeader } from './ui.js';
-import { ago, moment, word } from './words.js';
+import { badge, button, callout, capitalised, card, fields, h, pageHeader } from './ui.js';
+import { ago, moment, warningList, word } from './words.js';
 
 /** @typedef {import('./review-data.js').Review} Review */
 /** @typedef {import('./evaluations.js').Evaluation} Evaluation */
@@ -57,7 +57,6 @@ function header(review) {
 function concerns({ open, answer, registered }, evaluations) {
   const unmet = evaluations.flatMap(({ metrics }) => metrics.filter(isUnmet));
   const failed = evaluations.filter(({ row }) => row.payload.result === 'RESULT_FAILED');
-  /** @type {{type: string, text: string, index?: number}[]} */
   const warnings = (open ?? answer)?.warnings ?? [];
   /** @param {import('./evaluations.js').Metric} metric */
   function miss(metric) {
@@ -71,8 +70,6 @@ function concerns({ open, answer, registered }, evaluations) {
           : `is ${value}${against}`;
     return h.li(h.b(metricName(metric)), ` ${found}. Threshold: ${limitText(metric)}.`);
   }
-  const warning = (/** @type {typeof warnings[0]} */ { text, index }) =>
-    h.li(phrase(text), index ? [' ', h.a({ href: `#/record/${index}` }, 'Show record')] : null);
   return [
     unmet.length > 0 &&
       callout(
@@ -83,8 +80,7 @@ function concerns({ open, answer, registered }, evaluations) {
     failed.length > 0 &&
       callout('danger', `This version failed ${failed.map(({ row }) => row.payload.suite).join(', ')}`),
     registered.payload.pickle && callout('danger', 'This artifact has a file that can execute code when it is loaded'),
-    warnings.length > 0 &&
-      callout('warning', warnings.length === 1 ? 'Warning' : 'Warnings', h.ul(warnings.map(warning))),
+    warnings.length > 0 && callout('warning', warnings.length === 1 ? 'Warning' : 'Warnings', warningList(warnings)),
   ];
 }
 
@@ -133,6 +129,28 @@ function summary(review, modelCard) {
   );
 }
 
+/** The address names the page, so buttons take the place of links to its sections. */
+function contents() {
+  const sections = {
+    Evaluations: 'evaluations',
+    'Inputs and changes': 'changes',
+    Discussion: 'discussion',
+    'Model card': 'model-card',
+  };
+  /** @param {string} id */
+  function go(id) {
+    const section = /** @type {HTMLElement} */ (document.getElementById(id));
+    section.tabIndex = -1;
+    section.focus({ preventScroll: true });
+    section.scrollIntoView();
+  }
+  return h.nav(
+    { class: 'row note review-contents', 'aria-label': 'Sections' },
+    'Go to',
+    Object.entries(sections).map(([text, id]) => button(text, () => go(id), 'link')),
+  );
+}
+
 /** @param {Row} row */
 const reportsOf = (row) =>
   documentsOf(row)
@@ -143,9 +161,7 @@ const reportsOf = (row) =>
 function results({ version, other, open, environment }, evaluations) {
   const labels = {
     own: `Version ${numberOf(version)}`,
-    other:
-      other &&
-      `${other.live ? 'Live' : 'Version'} ${other.live ? `(${numberOf(other.version)})` : numberOf(other.version)}`,
+    other: other && (other.live ? 'Live' : `Version ${numberOf(other.version)}`),
   };
   const relation = other?.live ? `is live in ${environment}` : `was approved for ${environment} before`;
   const rank = (/** @type {Evaluation} */ { metrics }) =>
@@ -318,6 +334,7 @@ export async function reviewPage(model = '', number = '', environment = '') {
     h.div(
       { class: 'review-evidence' },
       summary(review, modelCard),
+      contents(),
       results(review, evaluations),
       card(
         {

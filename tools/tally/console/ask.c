@@ -280,7 +280,8 @@ static struct http_response answer_inbox(const struct cli *cli,
     return err == TALLY_OK ? answer_object(inbox) : refuse(err, &diag);
 }
 
-/* Returns {ledger, records, documents}. It must be fast, because every list starts with this request. */
+/* Returns {ledger, records, documents}. It must be fast, because every list starts with this
+ * request. */
 static struct http_response answer_ledger(const struct cli *cli,
                                           const struct http_request *request)
 {
