@@ -1,0 +1,49 @@
+#!/usr/bin/env python3
+"""console_picture.py BIN_DIR: regenerate docs/guides/console.png, the review page on the demo ledger.
+
+BIN_DIR has the programs tally and tallyd. The command needs Chromium, and installs pngquant.
+"""
+
+import importlib
+import os
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+PICTURE = ROOT / "docs/guides/console.png"
+SIZE_MAX = 200_000
+WIDTH = 1240
+PAGE = "#/review/credit-scorer/5/production"
+LOADED = """document.querySelector('#review-status .proven') && document.querySelectorAll('#summary .document').length === 3
+    && !document.querySelector('#summary .checking, .evaluation:has(.chart) .checking')"""
+
+
+def main(arguments: list[str]) -> None:
+    if len(arguments) != 1 or not Path(arguments[0], "tally").is_file():
+        sys.exit(__doc__)
+    os.environ["PATH"] = f"{Path(arguments[0]).resolve()}{os.pathsep}{os.environ['PATH']}"
+    if not shutil.which("pngquant"):
+        subprocess.run([ROOT / "tools/dev/install", "pngquant"], check=True)
+    sys.path += [str(ROOT / "cluster"), str(ROOT / "tests/process")]
+    demo, runner = importlib.import_module("demo_ledger"), importlib.import_module("runner.browser")
+    with demo.demo_ledger() as ledger, ledger.console() as url, runner.Browser("--disable-lcd-text") as browser:
+        browser.look(WIDTH, 1500)
+        browser.call("Page.navigate", url=url + PAGE)
+        browser.wait("document.getElementById('use-local')")
+        browser.ask("import('./identity.js').then(({ remember }) => remember('risk-officer'))")
+        browser.ask("document.getElementById('use-local').click()")
+        browser.wait(LOADED)
+        bottom = browser.ask("document.querySelector('.charts').getBoundingClientRect().bottom")
+        browser.look(WIDTH, int(bottom) + 8)
+        browser.picture(str(PICTURE), whole=False)
+    subprocess.run(["pngquant", "--force", "--nofs", "--speed=1", "--output", PICTURE, PICTURE], check=True)
+    size = PICTURE.stat().st_size
+    if size > SIZE_MAX:
+        sys.exit(f"{PICTURE} has {size} bytes, but the limit is {SIZE_MAX}; capture a smaller part of the page")
+    print(f"{PICTURE}: {size} bytes")
+
+
+if __name__ == "__main__":
+    main(sys.argv[1:])
