@@ -30,6 +30,7 @@ import { checkComplete, checkRow } from './receipts.js';
  * @property {{version: string, rows: Row[], live: boolean}} [other] The version to compare with.
  */
 
+const PARALLEL_RECEIPTS = 4; // of a browser's six connections, so that a long history does not delay a decision
 const SEGMENT = /^(?!\.\.?$)[a-z0-9._-]{1,64}$/;
 
 /** The records about a subject and those below it, newest first. @param {string} subject @param {string} [type] */
@@ -210,8 +211,18 @@ export async function verifyReview({ version, history, evidence, modelRows, othe
     ...resultsOf(other?.rows ?? [], 'evaluation.recorded'),
     ...(change ? [change] : []),
   ];
-  const results = await Promise.allSettled([checkHistory(version, history), ...rows.map(checkRow)]);
-  const errors = results.flatMap((result) => (result.status === 'rejected' ? [result.reason] : []));
+  /** @type {any[]} */
+  const errors = [];
+  const [queue, page] = [[...rows], location.hash];
+  async function work() {
+    while (queue.length > 0 && location.hash === page)
+      await checkRow(queue.shift()).catch((error) => errors.push(error));
+  }
+  const [outdated] = await Promise.all([
+    checkHistory(version, history).catch((error) => errors.push(error)),
+    ...Array.from({ length: PARALLEL_RECEIPTS }, work),
+  ]);
+  if (queue.length > 0) errors.push(new Error('the page was left before it was verified'));
   if (errors.length > 0) throw errors.find((error) => error instanceof Refused && error.kind !== 'STALE') ?? errors[0];
-  return { records: rows.length, outdated: results[0].status === 'fulfilled' && results[0].value === true };
+  return { records: rows.length, outdated: outdated === true };
 }
