@@ -16,7 +16,8 @@ PICTURE = ROOT / "docs/guides/console.png"
 SIZE_MAX = 200_000
 WIDTH = 1240
 PAGE = "#/review/credit-scorer/5/production"
-LOADED = """document.querySelector('#review-status .proven') && document.querySelectorAll('#summary .document').length === 3
+LOADED = """document.querySelector('#review-status .proven')
+    && document.querySelectorAll('#summary .document').length === 3
     && !document.querySelector('#summary .checking, .evaluation:has(.chart) .checking')"""
 
 
