@@ -42,6 +42,7 @@ static enum tally_err take_signer(struct pending *pending, const struct batch_si
 {
     const struct event_signer *want = required(&pending->event, &signer->key_id);
     uint8_t message[BATCH_MESSAGE_BYTES];
+    struct tally_diag reason = {""};
 
     if (want == NULL || want->meaning != signer->meaning ||
         signed_by(pending, &signer->key_id)) {
@@ -51,9 +52,10 @@ static enum tally_err take_signer(struct pending *pending, const struct batch_si
         return TALLY_E_SIGNERS;
     }
     batch_message(&pending->event.ledger_id, signer->meaning, 1, &pending->event.hash, message);
-    const enum tally_err err = batch_signer_verify(signer, message, NULL);
+    const enum tally_err err = batch_signer_verify(signer, message, &reason);
     if (err == TALLY_E_SIGNATURE)
-        tally_diag_set(diag, "a signature in the file does not verify");
+        tally_diag_set(diag, "a signature in the file does not verify%s%s",
+                       reason.text[0] == '\0' ? "" : ": ", reason.text);
     if (err != TALLY_OK) return err;
     pending->signers[pending->signers_count++] = *signer;
     return TALLY_OK;
