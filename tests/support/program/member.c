@@ -6,7 +6,7 @@
  *
  *   member propose-passkey DATA_DIR KEYFILE PENDING_FILE
  *       adds two blocks to the log of a stopped leader, without checking them. The first
- *       has the file's batch. The second also has its event with the signature of a passkey.
+ *       has the file's batch. The second also has a batch that a passkey signed.
  *
  * It ends with status 1 when the answer is no. */
 #include <inttypes.h>
@@ -135,15 +135,37 @@ static struct fixture_chain chain_of(struct store *store, const char *key_path,
     return chain;
 }
 
-static int propose_passkey(const char *data, const char *key_path, const char *pending_path)
+/* A batch that a passkey signed, for the same ledger as the batch `other`. */
+static struct bytes passkey_batch(struct fixture *fixture, struct bytes other)
 {
-    enum { FIRST_LINE_SIZE = sizeof "tally-pending v1" };
     const struct authenticator key =
         authenticator_new(PUBKEY_PASSKEY_ES256, 1, "https://tally.example");
+    const struct event_signer required = {.key_id = key.id, .meaning = MEANING_AUTHOR};
     const struct batch_signer *signers;
     struct tally_diag diag = {{0}};
     const struct bytes *events;
     uint32_t events_count, signers_count;
+    struct event first;
+
+    must(batch_split(other, fixture->arena, &events, &events_count, &signers, &signers_count,
+                     &diag),
+         &diag);
+    must(event_decode(events[0], fixture->arena, &first, &diag), &diag);
+    const struct fixture_spec spec = {.type = EVENT_MODEL_CREATED,
+                                      .who = FIXTURE_AUTHOR,
+                                      .signers = &required,
+                                      .signers_count = 1,
+                                      .ledger_id = &first.ledger_id};
+    const struct bytes event = fixture_event(fixture, &spec);
+    const struct batch_signer signer =
+        authenticator_sign(&key, event, MEANING_AUTHOR, fixture->arena);
+    return batch_encode(&event, 1, &signer, 1, fixture->arena);
+}
+
+static int propose_passkey(const char *data, const char *key_path, const char *pending_path)
+{
+    enum { FIRST_LINE_SIZE = sizeof "tally-pending v1" };
+    struct tally_diag diag = {{0}};
     struct bytes file, batches[2];
     struct store *store = NULL;
     struct fixture fixture;
@@ -152,12 +174,7 @@ static int propose_passkey(const char *data, const char *key_path, const char *p
     fixture_open(&fixture, 1);
     must(disk_read(pending_path, LIMIT_BLOCK_SIZE, fixture.arena, &file, &diag), &diag);
     batches[0] = bytes_of(file.data + FIRST_LINE_SIZE, file.size - FIRST_LINE_SIZE);
-    must(batch_split(batches[0], fixture.arena, &events, &events_count, &signers,
-                     &signers_count, &diag),
-         &diag);
-    const struct batch_signer signer =
-        authenticator_sign(&key, events[0], MEANING_AUTHOR, fixture.arena);
-    batches[1] = batch_encode(events, 1, &signer, 1, fixture.arena);
+    batches[1] = passkey_batch(&fixture, batches[0]);
     (void)snprintf(path, sizeof path, "%s/db", data);
     must(store_rocksdb_open(path, &store, &diag), &diag);
     struct fixture_chain chain = chain_of(store, key_path, &fixture);

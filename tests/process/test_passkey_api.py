@@ -1,0 +1,124 @@
+#!/usr/bin/env python3
+"""Goal: a passkey's assertion is recorded through the HTTP API or a .pending file, and every tool accepts and shows it.
+
+Method: software passkeys of both types sign on a ledger of one node. No browser is involved.
+"""
+
+import base64
+import contextlib
+from pathlib import Path
+
+from runner.http_api import Client, serve, token
+from runner.soft_passkey import BACKUP_ELIGIBLE, USER_PRESENT, USER_VERIFIED, SoftPasskey, sha256
+from support import SOURCE, Cluster, base, check, good
+
+AUTHOR, APPROVE = 1, 3  # Meaning in proto/event.proto
+SYNCED = USER_PRESENT | USER_VERIFIED | BACKUP_ELIGIBLE
+
+
+class Ledger:
+    def __init__(self, cluster, client):
+        self.cluster, self.client = cluster, client
+        self.id = bytes.fromhex(cluster.status()["ledger_id"])
+        self.trust = "--trust=" + cluster.env["TALLY_TRUST"]
+        self.log = ["--from-log=" + cluster.env["TALLY_CLUSTER"], "--ca=" + cluster.env["TALLY_CA"], self.trust]
+
+    def tally(self, *words):
+        result = self.cluster.tally(*words)
+        check(result.status == 0, f"{words}: {result.text}")
+        return result
+
+    def draft(self, command, options, *signers):
+        body = {"command": command, "options": options, "actor": "author"}
+        drafted = self.client.ask("/v1/drafts", body | {"signers": [{"public_key": key} for key in signers]}).json()
+        return drafted["event"]
+
+    def message(self, event, meaning=AUTHOR):
+        leaf = sha256(b"\0" + base64.b64decode(event))
+        return b"tally/sign/v1\n" + self.id + bytes([meaning]) + (1).to_bytes(8, "big") + leaf
+
+    def post(self, event, signature, status=200):
+        return self.client.ask("/v1/batches", {"events": [event], "signatures": [signature]}, status).json()
+
+
+def refusals(ledger, passkey, event):
+    message = ledger.message(event)
+    valid = passkey.signature(message)
+    for signature, says in (
+        (passkey.signature(message, USER_PRESENT), "did not verify the user"),
+        (passkey.signature(ledger.message(event, APPROVE)), "different challenge"),
+        ({key: valid[key] for key in ("public_key", "signature")}, "needs 'authenticator_data'"),
+        (valid | {"client_data": base64.b64encode(bytes(513)).decode()}, "512 bytes"),
+        (valid | {"public_key": "11" * 32, "signature": "11" * 64}, "only a passkey"),
+    ):
+        problem = ledger.post(event, signature, 400)
+        check(says in problem["detail"], problem)
+
+
+def record_and_show(ledger, passkey, name, flags):
+    event = ledger.draft("model-create", {"model": name, "owner": "author", "risk-tier": "low"}, passkey.key.hex())
+    refusals(ledger, passkey, event)
+    first, again = (ledger.post(event, passkey.signature(ledger.message(event), flags))["outcomes"][0] for _ in "12")
+    check(first["verdict"] == "allow" and again["index"] == first["index"], (first, again))
+    index, synced = f"--index={first['index']}", flags == SYNCED
+    claims = {"user_verified": True, "backup_eligible": synced}
+    text = "user verified, " + ("may be synced" if synced else "device-bound")
+    ledger.tally("prove", index, ledger.trust, f"--out={name}.tlog-proof")
+    verify = ("tally", "verify", ledger.trust, f"--proof={name}.tlog-proof")
+    check(good(*verify, "--json").json()["signers"][0]["passkey"] == claims | {"origin": passkey.origin}, "verify")
+    check(f"a passkey for {passkey.origin} ({text})" in good(*verify).out, "the text of verify")
+    check(ledger.tally("get", index, "--json").json()["event"]["signers"][0]["passkey"] == claims, "get")
+    check(f"[author by passkey, {text}]" in ledger.tally("log", f"--subject=model/{name}").out, "log")
+
+
+def field(number, value):
+    size = [len(value)] if len(value) < 128 else [len(value) % 128 + 128, len(value) // 128]
+    return bytes([number << 3 | 2, *size]) + value
+
+
+def pending_file(ledger, passkey):
+    """The passkey signs first, and the command line adds its signature and submits the file."""
+    other = good("tally", "keygen", "--name=auditor", "--type=p256", "--out=other", "--json").json()["public_key"]
+    ledger.tally("key", "enrol", "--principal=auditor", "--public-key=other.pub", "--key=keys/admin", "--ack=committed")
+    options = {"model": "together", "owner": "author", "risk-tier": "low"}
+    event = ledger.draft("model-create", options, passkey.key.hex(), other)
+    data, client = passkey.authenticator_data(), passkey.client_data(ledger.message(event))
+    signer = field(1, passkey.key) + bytes([2 << 3, AUTHOR]) + field(3, passkey.sign(data + sha256(client)))
+    batch = field(1, base64.b64decode(event)) + field(2, signer + field(4, data) + field(5, client))
+    Path("together.pending").write_bytes(b"tally-pending v1\n" + batch)
+    good("tally", "sign", "--key=other", "together.pending")
+    ledger.tally("append", ledger.trust, "--out=together", "together.pending")
+    signers = good("tally", "verify", "--json", ledger.trust, "--proof=together").json()["signers"]
+    check(sorted(one["key_type"] for one in signers) == ["p256", "passkey-ed25519"], signers)
+
+
+def audit(ledger):
+    good(Path(SOURCE, "cluster/sample-adapter"), "adapter")
+    check(ledger.cluster.append("author", base("b")).status == 0, "the base")
+    ledger.tally("register", "--model=a", "--version=1", "--base=b", "adapter", "--key=keys/author", ledger.trust)
+    ledger.cluster.wait()
+    good("tally", "audit", *ledger.log)
+    check("(passkey,UV,BE)" in good("tally", "report", "changes", *ledger.log).out, "the report")
+    good("tally", "report", "pack", "--subject=a/1", "--out=pack", *ledger.log)
+    good("tally", "verify", ledger.trust, "pack")
+    pages = "".join(page.read_text(encoding="utf-8") for page in Path("pack").glob("*.html"))
+    check("by passkey (user verified, may be synced)" in pages, "the page of the evidence pack")
+
+
+def main():
+    with Cluster(nodes=1) as cluster, contextlib.chdir(cluster.dir):
+        passkeys = SoftPasskey("a.pem", "es256"), SoftPasskey("b.pem", "ed25519", "http://localhost:7700")
+        for passkey in passkeys:
+            enrolled = cluster.append("admin", passkey.enrolment("author"))
+            check(enrolled.status == 0, enrolled.text)
+        secret, env = token("browser", "full"), cluster.env
+        options = ("--cluster=" + env["TALLY_CLUSTER"], "--ca=" + env["TALLY_CA"], "--trust=" + env["TALLY_TRUST"])
+        with serve("--tokens=tokens", *options) as address:
+            ledger = Ledger(cluster, Client(address, secret))
+            record_and_show(ledger, passkeys[0], "a", SYNCED)
+            record_and_show(ledger, passkeys[1], "b", USER_PRESENT | USER_VERIFIED)
+            pending_file(ledger, passkeys[1])
+        audit(ledger)
+
+
+main()
