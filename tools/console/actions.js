@@ -1,6 +1,7 @@
 // The controls with which a person decides: approve, reject, withdraw, quarantine and revoke. Pages place them. Each
 // opens a dialog that builds the event, shows it, and signs it with a passkey; afterwards the page is built again.
 import { hex } from './bytes.js';
+import { hasDocuments } from './documents.js';
 import { me } from './identity.js';
 import { approval, causeWord, finding, prepare, rejection, withdrawal } from './intents.js';
 import { person, subjectName } from './names.js';
@@ -8,15 +9,22 @@ import { ledgerKeys, proveKey, provenSigners } from './proven.js';
 import { passkeyOrigin } from './pubkey.js';
 import { schemaNow } from './receipts.js';
 import { chooseSigner } from './signer.js';
-import { commandLine, confirmAndSign, finish, requireUnexpired, ruleList } from './signing.js';
-import { runSteps, sentenceOf } from './steps.js';
+import { commandLine, confirmAndSign, finish, foreseenDenial, requireUnexpired } from './signing.js';
+import { runSteps } from './steps.js';
+import { isReadOnly } from './submit.js';
 import { button, callout, h } from './ui.js';
-import { moment, said } from './words.js';
+import { moment } from './words.js';
 
 /** @typedef {import('./encoder.js').Message} Message */
 /** @typedef {import('./steps.js').Steps} Steps */
 /** @typedef {import('./proven.js').LedgerKey} LedgerKey */
 /** @typedef {{intent: import('./intents.js').Intent, comment: string, second?: LedgerKey, notes?: unknown}} Decision */
+/**
+ * Verifies the evidence that a page shows, and throws if it cannot. The page may have been built without a trust file.
+ * @typedef {() => Promise<{outdated: boolean}>} VerifyPage
+ */
+
+const LIFETIME = 'the approval to expire'; // how the text of a policy's `valid_for` clause begins
 
 // ---- the steps of a decision ----
 
@@ -26,16 +34,6 @@ import { moment, said } from './words.js';
  */
 const commandOf = (command, options) => `tally ${command} --key=${me() || 'YOUR-KEY'} ${options}`;
 
-/** @param {Message} expected The result of a dry run. */
-const foreseenDenial = ({ failed_rules: rules = [], why }) =>
-  callout(
-    'warning',
-    'The ledger would deny this',
-    ruleList(rules),
-    why ? h.p(said(sentenceOf(why))) : null,
-    h.p('Nothing was signed or recorded.'),
-  );
-
 /**
  * @param {string} title
  * @param {string} command The equivalent command, for a person without a passkey.
@@ -44,6 +42,15 @@ const foreseenDenial = ({ failed_rules: rules = [], why }) =>
 const decide = (title, command, ask) =>
   runSteps(title, async (steps) => {
     const fallback = [h.p('If you have a key file, you can run this command instead:'), commandLine(command)];
+    if (await isReadOnly())
+      await steps.end('read-only', [
+        callout(
+          'info',
+          'This console is read-only',
+          h.p('Ask its operator to start it with a trust file, and without --read-only.'),
+        ),
+        fallback,
+      ]);
     for (let again = false; ; again = true) {
       const key = await chooseSigner(steps, fallback, again);
       const { intent, comment, second, notes } = await ask(steps, key.principal);
@@ -55,7 +62,7 @@ const decide = (title, command, ask) =>
           h.p(`You would sign as ${person(key.principal)}.`),
           foreseenDenial(expected),
         );
-        await steps.ask('foreseen', content, [{ text: 'I am somebody else', id: 'other-person', kind: '' }], 'Close');
+        await steps.ask('foreseen', content, [{ text: 'Not you?', id: 'other-person', kind: '' }], 'Close');
         continue;
       }
       const owners = await provenSigners(pending.event);
@@ -73,7 +80,15 @@ const decide = (title, command, ask) =>
 const labelled = (label, control) => h.label({ class: 'control' }, h.span(label), control);
 
 /** @param {string} id */
-const commentBox = (id, text = '') => h.textarea({ id, rows: 3, dir: 'auto' }, text);
+function commentBox(id, text = '') {
+  const box = h.textarea({ id, rows: 3, dir: 'auto' }, text);
+  const placeholder = 'This console cannot store comments. Its operator can start it with --documents.';
+  hasDocuments().then(
+    (has) => has || Object.assign(box, { disabled: true, placeholder }),
+    () => {},
+  );
+  return box;
+}
 
 /**
  * @param {string} id
@@ -129,11 +144,22 @@ const titleOf = (request) => `${subjectName(request.version)} for ${request.envi
 /**
  * @param {Message} request
  * @param {string} comment
+ * @param {VerifyPage} verifyPage
  */
-const approve = (request, comment) =>
+const approve = (request, comment, verifyPage) =>
   decide(`Approve ${titleOf(request)}`, commandOf('approve', request.options), async () => {
-    const intent = await approval(request);
-    const notes = intent.expires && h.p('The request expires at ', moment(Number(intent.expires)), ' UTC.');
+    const [intent, { outdated }] = await Promise.all([approval(request), verifyPage()]);
+    const limits = (request.policy_asks ?? []).filter((/** @type {string} */ text) => text.startsWith(LIFETIME));
+    const notes = [
+      outdated &&
+        callout(
+          'warning',
+          'This version has new records',
+          h.p('They were added after this page was loaded. To read them first, cancel and reload the page.'),
+        ),
+      limits.map((/** @type {string} */ text) => h.p(`The policy requires ${text}, counted from the promotion.`)),
+      intent.expires && h.p('The request expires at ', moment(Number(intent.expires)), ' UTC.'),
+    ];
     return { intent, comment, notes };
   });
 
@@ -164,7 +190,8 @@ export function withdrawButton(request, vote = request.approvals?.find(isMine)) 
   const withdraw = () =>
     decide(`Withdraw your approval of ${titleOf(request)}`, commandOf('withdraw', request.options), async (steps) => {
       await fillIn(steps, labelled('Why do you withdraw it? (optional)', comment));
-      return { intent: await withdrawal(request, vote), comment: comment.value };
+      const notes = h.p(`The withdrawn event is the approval for ${request.environment} by ${person(vote.by)}.`);
+      return { intent: await withdrawal(request, vote), comment: comment.value, notes };
     });
   return h.button({ type: 'button', 'data-action': 'withdraw', onclick: withdraw }, 'Withdraw my approval');
 }
@@ -179,8 +206,9 @@ const unsent = new Map();
  * Returns the comment box and the buttons for an open request, and the equivalent commands. A person who has approved
  * gets withdrawButton() in place of "Approve".
  * @param {Message} request An element of the `requests` of `tally pending --json`.
+ * @param {VerifyPage} verifyPage Runs before an approval is built.
  */
-export function voteButtons(request) {
+export function voteButtons(request, verifyPage) {
   const withdraw = withdrawButton(request);
   const counts = request.approvals?.some((/** @type {Message} */ vote) => isMine(vote) && !vote.lost);
   if (counts) unsent.delete(request.request);
@@ -197,7 +225,7 @@ export function voteButtons(request) {
             type: 'button',
             class: 'primary',
             'data-action': 'approve',
-            onclick: () => approve(request, comment.value),
+            onclick: () => approve(request, comment.value, verifyPage),
           },
           'Approve\u2026',
         ),

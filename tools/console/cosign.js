@@ -1,28 +1,25 @@
 // The co-signing page. It reads an event that needs several signatures from a .pending file, or from a link that holds
 // the same bytes in its fragment, which a browser sends to no server.
-import { askJson } from './api.js';
-import { decode, equal, fromBase64, hex, refuse } from './bytes.js';
+import { equal, fromBase64, hex, refuse, toBase64 } from './bytes.js';
+import { loadDocument } from './documents.js';
 import { keyCode } from './enrol.js';
 import { passkeysOf } from './identity.js';
-import { commitmentOf } from './intents.js';
 import { person, subjectLink } from './names.js';
 import { FILE_SIZE_MAX, missingSigners, readPending, writePending } from './pending.js';
 import { provenSigners, provenVersion } from './proven.js';
 import { keyId } from './pubkey.js';
 import { receiptOf, schemaNow, trustNow } from './receipts.js';
 import { acceptTrust, trustOffer } from './signer.js';
-import { commandLine, confirmAndSign, cosignAddress, finish } from './signing.js';
+import { commandLine, confirmAndSign, cosignAddress, finish, foreseenDenial } from './signing.js';
 import { statement } from './statement.js';
 import { runSteps, sentenceOf } from './steps.js';
+import { post } from './submit.js';
 import { button, callout, card, h, pageHeader } from './ui.js';
 
 /** @typedef {import('./encoder.js').Message} Message */
 /** @typedef {import('./pending.js').Pending} Pending */
 
 const TITLE = 'Co-sign an event';
-
-// The ledger denies a passkey's signature on these events, except as the consent to enrolling another key.
-const ADMINISTRATION = /^(principal|key|role|policy|ledger)_|^delegation_granted$/;
 
 function fileChooser() {
   const problem = h.div({ role: 'alert' });
@@ -60,19 +57,18 @@ function fileChooser() {
  */
 async function commentOf(event) {
   const commitment = event.commitments?.find((/** @type {Message} */ one) => one.kind === 'comment');
-  const response = commitment?.hash && (await fetch(`v1/documents/${hex(commitment.hash)}`).catch(() => null));
-  if (!response?.ok) return undefined;
-  const content = new Uint8Array(await response.arrayBuffer());
-  if (!equal(await commitmentOf(response.headers.get('Tally-Salt') ?? '', content), commitment.hash))
-    refuse('MISMATCH', 'the console returned another comment than the one that the first signer wrote');
-  return decode(content) ?? undefined;
+  if (!commitment?.hash) return undefined;
+  const row = /** @type {any} */ ({ subject: event.subject });
+  const { state, text } = await loadDocument({ row, role: 'comment', hash: hex(commitment.hash), salted: true });
+  if (state === 'altered') refuse('MISMATCH', 'the console returned another comment than the first signer wrote');
+  return text;
 }
 
 /**
  * Returns a message that explains why the event should not be signed or sent, or null.
  * @param {Pending} pending
  */
-async function obstacleOf({ event, hash }) {
+async function obstacleOf({ bytes, event, hash }) {
   const found = await receiptOf({ event: hex(hash) }).catch(() => null);
   if (found) {
     const link = h.a({ href: `#/record/${found.index}` }, `record ${found.index}`);
@@ -86,13 +82,11 @@ async function obstacleOf({ event, hash }) {
     !equal(root, (await provenVersion(event.subject)).root)
   )
     refuse('MISMATCH', `the event names another artifact than the one that is registered as ${event.subject}`);
-  const reported = event.expected_head && (await askJson('subject', { subject: event.subject }));
-  if (!reported || reported.head === hex(event.expected_head)) return null;
-  const text = [
-    subjectLink(event.subject),
-    ' has changed since the event was prepared. Ask the first signer to start again.',
-  ];
-  return callout('warning', 'The ledger would deny this', h.p(text));
+  // A read-only console has no dry runs, but a person can still sign there and save the file.
+  const { status, body } = await post('dry-runs', { event: toBase64(bytes) });
+  if (status === 200) return body.verdict === 'allow' ? null : foreseenDenial(body);
+  if (status !== 400 && status !== 409) return null;
+  return callout('warning', 'The ledger would not accept this event', h.p(sentenceOf(body.detail)));
 }
 
 /**
@@ -111,7 +105,6 @@ async function nextSteps(pending, owners, details) {
     );
     return [h.p('The event has all of its signatures.'), control];
   }
-  const barred = ADMINISTRATION.test(pending.event.chosen) && pending.event.chosen !== 'key_enrolled';
   return Promise.all(
     missing.map(async ({ key_id: id }) => {
       const principal = owners.get(hex(id))?.principal ?? '';
@@ -123,10 +116,6 @@ async function nextSteps(pending, owners, details) {
           ),
           commandLine('tally sign --key=KEY FILE.pending'),
         ];
-      if (barred)
-        return h.p(
-          `A passkey cannot sign changes to people, keys, roles, the policy or the ledger. The event must name a key file of ${person(principal)}.`,
-        );
       const sign = () =>
         runSteps(TITLE, async (steps) => {
           const obstacle = await obstacleOf(pending); // the page may have been open for long

@@ -107,7 +107,7 @@ export const causeWord = (value) => word(value.replace(/^[A-Z]+_CAUSE_/, ''));
  * @param {Bytes} content
  * @returns {Promise<Bytes>}
  */
-export const commitmentOf = (salt, content) =>
+const commitmentOf = (salt, content) =>
   tagged('tally/commitment/v1', unhex(salt, 32) ?? refuse('MALFORMED', 'the comment has no valid salt'), content);
 
 /**

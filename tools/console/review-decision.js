@@ -134,8 +134,8 @@ function closed(review) {
   ];
 }
 
-/** @param {Review} review */
-function undecided(review) {
+/** @param {Review} review @param {import('./actions.js').VerifyPage} verifyPage */
+function undecided(review, verifyPage) {
   const { open } = review;
   const voted = open.not_for_you === 'you have already approved it';
   return [
@@ -145,11 +145,18 @@ function undecided(review) {
     h.div(
       { class: 'decision-buttons' },
       open.not_for_you && !voted && h.p({ class: 'note' }, phrase(open.not_for_you), '.'),
-      voteButtons(open),
+      voteButtons(open, verifyPage),
     ),
   ];
 }
 
-/** @param {Review} review @param {unknown} verification The line that tells whether the page is verified. */
-export const decisionCard = (review, verification) =>
-  card({ title: 'Decision', id: 'decision' }, review.open ? undecided(review) : closed(review), h.footer(verification));
+/**
+ * @param {Review} review @param {unknown} verification The line that tells whether the page is verified.
+ * @param {import('./actions.js').VerifyPage} verifyPage
+ */
+export const decisionCard = (review, verification, verifyPage) =>
+  card(
+    { title: 'Decision', id: 'decision' },
+    review.open ? undecided(review, verifyPage) : closed(review),
+    h.footer(verification),
+  );

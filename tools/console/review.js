@@ -327,10 +327,14 @@ export async function reviewPage(model = '', number = '', environment = '') {
   const named = documentOf(review.registered, 'model_card');
   const modelCard = named && loadDocument(named);
   const status = h.p({ class: 'note', id: 'review-status', role: 'status' });
+  const verifyPage = async () => {
+    if (misreported.length > 0) throw new Refused('MISMATCH', misreported[0]);
+    return verifyReview(review);
+  };
   const layout = h.div(
     { class: 'review-layout' },
     h.div({ class: 'review-concerns' }, disagreement(misreported), concerns(review, evaluations)),
-    h.div({ class: 'review-sidebar' }, decisionCard(review, status)),
+    h.div({ class: 'review-sidebar' }, decisionCard(review, status, verifyPage)),
     h.div(
       { class: 'review-evidence' },
       summary(review, modelCard),

@@ -43,11 +43,22 @@ export const cosignAddress = (file) =>
   `#/cosign/${toBase64(file).replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '')}`;
 
 /** @param {string} text */
-export const commandLine = (text) => h.p({ class: 'command' }, h.code(text), copyButton(text));
+export const commandLine = (text) =>
+  h.p({ class: 'command' }, h.code(text.split(' ').map((part, i) => [i > 0 && ' ', h.span(part)])), copyButton(text));
 
 /** @param {Message[]} rules The `failed_rules` of a response. */
-export const ruleList = (rules) =>
+const ruleList = (rules) =>
   h.ul(rules.map(({ name, text }) => h.li(said(sentenceOf(text)), ' ', h.span({ class: 'note' }, `(${name})`))));
+
+/** @param {Message} expected The result of a dry run. */
+export const foreseenDenial = ({ failed_rules: rules = [], why }) =>
+  callout(
+    'warning',
+    'The ledger would deny this',
+    ruleList(rules),
+    why ? h.p(said(sentenceOf(why))) : null,
+    h.p('Nothing was signed or recorded.'),
+  );
 
 /**
  * Ends the decision if the request that it answers has expired.
@@ -83,7 +94,7 @@ export async function confirmAndSign(steps, pending, owners, key, { expires, oth
   const kind = pending.event.chosen === 'approval_granted' ? 'primary' : 'primary danger';
   /** @type {import('./steps.js').Choice[]} */
   const choices = [{ text: 'Sign with passkey', id: 'sign', kind }];
-  if (others) choices.unshift({ text: 'I am somebody else', id: 'other-person', kind: '' });
+  if (others) choices.unshift({ text: 'Not you?', id: 'other-person', kind: '' });
   for (let problem = null; ;) {
     if ((await steps.ask(problem ? 'unsigned' : 'confirm', [problem, shown], choices)) !== 'sign') return false;
     await requireUnexpired(steps, expires);

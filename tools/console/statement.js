@@ -67,7 +67,7 @@ const rowsOf = (message, prefix = '') =>
     if (name === 'chosen') return [];
     const values = Array.isArray(found) ? found : [found];
     return values.flatMap((value, i) => {
-      const label = `${prefix}${name.replaceAll('_', ' ')}${values.length > 1 ? ` ${i + 1}` : ''}`;
+      const label = `${prefix}${name.replace(/^claimed_time_ms$/, 'claimed time').replaceAll('_', ' ')}${values.length > 1 ? ` ${i + 1}` : ''}`;
       const nested = value.constructor === Object;
       if (nested && Object.keys(value).length > 0) return rowsOf(value, `${label}: `);
       return [h.dt(label), h.dd(nested ? '(empty)' : valueOf(name, value))];

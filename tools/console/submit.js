@@ -13,7 +13,6 @@ import { receiptOf, schemaNow, trustNow } from './receipts.js';
  */
 
 const TIMEOUT_MS = 30000;
-const READ_ONLY = 'this console is read-only; ask its operator to start it with a trust file and without --read-only';
 
 /**
  * Posts to a route of the HTTP API. It never throws: the status is 0 if there was no usable response. The body of a
@@ -34,17 +33,17 @@ export async function post(route, request) {
     if (status === 401) return { status, body: { detail: 'your session has ended; reload the page to sign in again' } };
     if (!response.headers.get('Content-Type')?.includes('json') && !response.ok)
       return { status, body: { detail: `the console or its proxy answered with the status ${status}` } };
-    const body = { ...(await response.json()) };
-    return { status, body: status === 404 && (await isReadOnly()) ? { detail: READ_ONLY } : body };
+    return { status, body: { ...(await response.json()) } };
   } catch {
     return { status: 0, body: { detail: 'the console is not responding' } };
   }
 }
 
-async function isReadOnly() {
-  const { paths } = await (await fetch('v1/openapi.json')).json();
-  return !paths['/v1/batches'];
-}
+/** Returns whether the console lacks the routes that record events. If that is unknown, it returns false. */
+export const isReadOnly = () =>
+  fetch('v1/openapi.json')
+    .then(async (response) => !(await response.json()).paths['/v1/batches'])
+    .catch(() => false);
 
 /**
  * Verifies that a receipt holds exactly this event.
@@ -81,6 +80,7 @@ export async function submit(pending) {
   });
   const outcome = body.outcomes?.[0];
   if (!outcome) {
+    if (status === 404) return { state: 'refused', why: 'this console is read-only' };
     const refused = status >= 400 && status < 500 && status !== 408;
     return { state: refused ? 'refused' : 'unknown', why: body.detail ?? 'the response has no receipt' };
   }
