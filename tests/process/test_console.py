@@ -18,7 +18,7 @@ from runner.browser import Browser
 from runner.console import console
 from support import SOURCE, Cluster, check, good, model, run
 
-PEOPLE = "admin:admin admin2:admin author:author evaluator:evaluator approver:approver deployer:deployer"
+PEOPLE = "admin:admin admin2:admin author:author evaluator:evaluator approver:approver deployer:deployer auditor:auditor"
 PORT = 7700
 
 
@@ -319,6 +319,20 @@ def order_of_sections(reader: Reader, cluster: Cluster) -> None:
     check(reader.texts("#stopped .badge.danger.solid") == ["Must not run"] * 3, "what must not run is not red")
 
 
+def erased_name(reader: Reader, cluster: Cluster) -> None:
+    """An erasure is a deadline until it is carried out. The name then disappears, even if the store is restored."""
+    tally, subject = recorder(cluster), "--subject=principal/author"
+    tally("author", "erase", "request", subject, "--ground=no-purpose", "--due=30d")
+    reader.open("", "Erasure is due: The <b>Author (author)", "tally erase execute " + subject)
+    shutil.copytree(cluster.path("documents"), cluster.path("backup"))
+    tally("author", "erase", "execute", subject, "--method=destroyed", "--with=%s,%s" % (cluster.key("approver"), cluster.key("auditor")))
+    shutil.rmtree(cluster.path("documents"))
+    os.rename(cluster.path("backup"), cluster.path("documents"))
+    reader.reload()
+    text = reader.texts("main")[0]
+    check("author requested" in text and "Erasure" not in text and "<b>Author" not in text, "after the erasure: " + text)
+
+
 def later_visit(browser: Browser, cluster: Cluster) -> None:
     """The ledger has grown. Then the browser remembers another tree than the ledger had."""
     check(cluster.append("author", model("later")).status == 0, "append")
@@ -399,6 +413,7 @@ def main() -> None:
             rolled_back(reader, cluster)
             everything_serving(reader, cluster)
             order_of_sections(reader, cluster)
+            erased_name(reader, cluster)
             later_visit(browser, cluster)
             asked = {url for url in browser.requests if not url.startswith(("http://%s/" % address, "blob:"))}
             check(not asked, "the pages ask elsewhere: %s" % asked)
