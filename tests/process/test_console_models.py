@@ -155,7 +155,7 @@ def history(pages):
     (denied,) = listed("outcome=denied")
     check(denied.startswith("author tried to approve version 5 for production. The ledger denied it"), denied)
     check(len(listed("person=tester")) == 4, "the tester has four records")
-    pages.open("model/scorer/history")
+    pages.open("model/scorer/history/kind=incidents")
     pages.browser.ask("""{ const form = document.querySelector('.filters'); form.elements.text.value = '50% A/b';
                            form.requestSubmit(); }""")
     pages.browser.wait("location.hash.endsWith('/text=50%25%20A%2Fb')")
