@@ -159,7 +159,9 @@ def search_page(browser, ledger, url):
 
 def pack_button(browser, ledger):
     browser.call("Page.setDownloadBehavior", behavior="allow", downloadPath=str(ledger.folder))
-    browser.ask("import('./pack.js').then((pack) => pack.packButton('model/credit-scorer/version/5').click())")
+    browser.ask("location.hash = '#/review/credit-scorer/5/production'")
+    shows(browser, "Download evidence pack")
+    press(browser, "Download evidence pack")
     shows(browser, "The download has started")
     saved = ledger.folder / "evidence-credit-scorer-5.zip"
     until(saved.exists, "the pack is saved")

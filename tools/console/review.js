@@ -8,6 +8,7 @@ import { listedFiles } from './manifest.js';
 import { purposeOf } from './markdown.js';
 import { evaluationSection, limitText, metricName } from './metrics.js';
 import { personLink, subjectAddress, subjectLink } from './names.js';
+import { packButton } from './pack.js';
 import { trustNow } from './receipts.js';
 import { rowMark } from './records.js';
 import { changesOf } from './review-changes.js';
@@ -50,6 +51,7 @@ function header(review) {
       open && asked.payload.expires_ms && ['. The request expires on ', moment(asked.payload.expires_ms)],
       ['. ', rowMark(asked)],
     ],
+    actions: packButton(version),
   });
 }
 
