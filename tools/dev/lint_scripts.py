@@ -92,13 +92,14 @@ def lint_javascript(files: list[Path]) -> str:
     folder = installed(["package.json", "eslint.config.js"], install)
     programs = folder / "node_modules/.bin"
     findings = ""
-    for path in files:
-        eslint: Command = [programs / "eslint", "--config", folder / "eslint.config.js", path.name]
+    for parent in sorted({path.parent for path in files}):
+        names = [path.name for path in files if path.parent == parent]
         options = "--allowJs --checkJs --noEmit --strict --target es2022 --module es2022".split()
-        findings += findings_of(eslint, path.parent)
-        types = findings_of([programs / "tsc", *options, path.name], path.parent)
-        # tsc also reports on the older modules that this one imports.
-        findings += re.sub(rf"(?m)^(?!{re.escape(path.name)}\()\S+\.js\(\d+,\d+\): .*\n(?: .*\n)*", "", types)
+        findings += findings_of([programs / "eslint", "--config", folder / "eslint.config.js", *names], parent)
+        types = findings_of([programs / "tsc", *options, *names], parent)
+        # tsc also reports on the older modules that these import.
+        checked = "|".join(map(re.escape, names))
+        findings += re.sub(rf"(?m)^(?!(?:{checked})\()\S+\.js\(\d+,\d+\): .*\n(?: .*\n)*", "", types)
     return findings
 
 
