@@ -320,6 +320,25 @@ def lies(browser):
         check(count(browser, "[data-action]") == 0, f"the buttons remain after the lie: {message}")
 
 
+def never_ready(browser):
+    """The request has all of its approvals but misses thresholds, so no page may say that only promotion remains."""
+    (request,) = browser.ask("fetch('api/pending').then((response) => response.json())")["requests"]
+    check(request["ready"] and any(request["policy_lacks"]), f"the request is in another state: {request}")
+    for page, text in (
+        ("", "Unmet requirement"),
+        ("model/scorer", "Requirements not met"),
+        ("model/scorer/version/2", "Requirements not met"),
+        ("review/scorer/2/production", "The policy still needs"),
+    ):
+        browser.ask(f"location.hash = '#/{page}'")
+        browser.wait("document.body.dataset.page === location.hash")
+        browser.ask("document.getElementById('versions')?.scrollIntoView()")  # rows load when they are in view
+        shows(browser, "main", text)
+        shown = browser.ask("document.querySelector('main').innerText")
+        for claim in "Ready to promote", "can be promoted", "Waiting for promotion", "needs nothing more":
+            check(claim not in shown, f"the page '{page}' says '{claim}'")
+
+
 def closed_requests(browser, story):
     browser.ask("import('./identity.js').then(({ remember }) => remember('approver'))")
     visit(browser, "scorer/1/production")
@@ -421,6 +440,7 @@ def main():
                 browser.call("Page.navigate", url=f"http://{address}/#/review/scorer/2/production")
                 shows(browser, "#review-status", "unverified")
                 browser.ask("document.getElementById('use-local').click()")
+                never_ready(browser)
                 shows(browser, "#review-status", "complete")
                 content(browser)
                 hostile_text(browser)

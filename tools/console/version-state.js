@@ -16,7 +16,7 @@ import { moment, placeName, word } from './words.js';
  * @property {any} answer The output of `tally check --json`.
  * @property {any[]} places The rows of `tally status` in which the version is serving there.
  * @property {Setbacks} setbacks
- * @property {{approvals_missing: number, stuck: string}} [request]
+ * @property {{approvals_missing: number, unmet: boolean, stuck: string}} [request]
  * @property {{by: string, cause: string}} [rejection]
  */
 
@@ -68,6 +68,8 @@ function requestLine({ request, version, environment }) {
   const href = reviewAddress({ version, environment });
   if (request.stuck) return h.div({ class: 'note' }, 'A request cannot be completed: ', prose(request.stuck));
   const count = request.approvals_missing;
+  if (count === 0 && request.unmet)
+    return h.a({ class: 'waiting', href }, badge('warning', 'Requirements not met'), ' Review');
   const text = count === 0 ? 'Waiting for promotion' : `Waiting for ${count} ${count === 1 ? 'approval' : 'approvals'}`;
   return h.a({ class: 'waiting', href }, badge('info', text, { icon: 'clock' }), ' Review');
 }

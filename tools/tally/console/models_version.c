@@ -46,6 +46,13 @@ static enum tally_err add_answer(const struct models_source *source, const char 
     return json_object_set_new(states, environment, state) == 0 ? TALLY_OK : TALLY_E_NO_MEMORY;
 }
 
+static bool has_unmet_demand(const struct tally_approval *item)
+{
+    for (size_t i = 0; i < item->demands_count; i++)
+        if (item->demands[i].lacks[0] != '\0') return true;
+    return false;
+}
+
 static enum tally_err add_requests(const struct models_source *source, const char *version,
                                    json_t *states)
 {
@@ -66,8 +73,9 @@ static enum tally_err add_requests(const struct models_source *source, const cha
             (item->stuck[0] != '\0' && json_object_get(state, "request") != NULL))
             continue;
         (void)json_object_set_new(state, "request",
-                                  json_pack("{s:i, s:s}", "approvals_missing",
-                                            (int)item->votes_missing, "stuck", item->stuck));
+                                  json_pack("{s:i, s:b, s:s}", "approvals_missing",
+                                            (int)item->votes_missing, "unmet",
+                                            has_unmet_demand(item), "stuck", item->stuck));
     }
     cluster.calls->free_result(result);
     return TALLY_OK;
