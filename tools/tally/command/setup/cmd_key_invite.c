@@ -160,8 +160,8 @@ static enum tally_err run_show(struct cli *cli)
 
 static const struct cli_option show_options[] = {CLI_JSON};
 static const struct cli_exit show_exits[] = {
-    {TALLY_E_NOT_FOUND, "the file does not exist"},
     {TALLY_E_MALFORMED, "the file is not a public key file, or is damaged"},
+    {TALLY_E_NOT_FOUND, "the file does not exist"},
 };
 const struct cli_command command_key_show = {
     .name = "key show",
