@@ -3,20 +3,23 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
+#include <signal.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/limits.h"
+#include "base/os/child.h"
 #include "base/os/clock.h"
 #include "base/os/file.h"
 #include "base/os/scratch.h"
-#include "log/audit.h"
 #include "report/evidence/pack_archive.h"
 
-enum { KEPT_MAX = 4, KEPT_MS = 5 * 60 * 1000, ID_SIZE = 17, ERROR_SIZE = 1024, WORDS_MAX = 16 };
+enum { KEPT_MAX = 4, KEPT_MS = 5 * 60 * 1000, ID_SIZE = 17, ERROR_SIZE = 1024, WORDS_MAX = 20 };
+enum { PATH_SIZE = DISK_PATH_MAX + 16 };
 
 static const char prefix[] = "/api/pack/";
 
@@ -25,7 +28,7 @@ struct job {
     const struct cli *cli;
     char id[ID_SIZE], subject[LIMIT_SUBJECT_SIZE + 1];
     size_t slot;
-    _Atomic uint64_t done, total; /* in records */
+    _Atomic int progress; /* the descriptor of --progress-file, or -1 */
     bool finished;
     enum tally_err err;
     char error[ERROR_SIZE];
@@ -40,51 +43,65 @@ static size_t newest;
 
 /* ---- the job's thread -------------------------------------------------------------------- */
 
-static void note_progress(void *context, uint64_t done, uint64_t total)
+/* Returns the result of a process that has ended, and sets the job's error text. */
+static enum tally_err outcome(struct job *job, const struct child_result *result)
 {
-    struct job *job = context;
-
-    job->total = total;
-    job->done = done;
+    if (WIFEXITED(result->status)) {
+        (void)snprintf(job->error, sizeof job->error, "%.*s", (int)result->err.size,
+                       (const char *)result->err.data);
+        return (enum tally_err)WEXITSTATUS(result->status);
+    }
+    (void)snprintf(job->error, sizeof job->error,
+                   "the audit for the evidence pack was ended by signal %d; if it ran out of "
+                   "memory, ask the console's operator to raise its memory limit, or to run "
+                   "'tally report pack'\n",
+                   WTERMSIG(result->status));
+    return TALLY_E_IO;
 }
 
-/* Runs `tally report pack`, with one worker so that the other pages stay responsive. */
-static enum tally_err write_folder(struct job *job, const char *folder)
+/* Runs `tally report pack`, with one worker so that the other pages stay responsive. It has its
+ * own process, because an audit that exceeds a memory limit is killed. */
+static enum tally_err write_folder(struct job *job, const char *folder, const char *progress,
+                                   struct tally_diag *diag)
 {
     const char *ca = cli_text(job->cli, "ca"), *documents = cli_text(job->cli, "documents");
-    const char *words[WORDS_MAX] = {"tally", "report", "pack", "--jobs=1"};
+    const char *words[WORDS_MAX] = {"/proc/self/exe", "report", "pack", "--jobs=1"};
     const char *const options[][2] = {
         {"--subject", job->subject},
         {"--out", folder},
+        {"--progress-file", progress},
         {"--from-log", cli_text(job->cli, "cluster")},
         {"--trust", cli_text(job->cli, "trust")},
         {"--ca", ca},
         {documents == NULL ? "--without" : "--documents", documents ? documents : "documents"}};
-    FILE *out = fopen("/dev/null", "we");
-    FILE *errors = fmemopen(job->error, sizeof job->error - 1, "w");
-    int count = 4, status = TALLY_E_NO_MEMORY;
+    struct child_result result;
+    int count = 4;
 
+    (void)signal(SIGCHLD, SIG_DFL); /* the exit status is lost if it is ignored */
     for (size_t i = 0; i < CLI_COUNT(options); i++) {
         if (options[i][1] == NULL) continue;
         words[count++] = options[i][0];
         words[count++] = options[i][1];
     }
-    audit_observe(note_progress, job);
-    if (out != NULL && errors != NULL) status = cli_main(count, words, out, errors);
-    if (out != NULL) (void)fclose(out);
-    if (errors != NULL) (void)fclose(errors);
-    return (enum tally_err)status;
+    const enum tally_err err = child_run(words, (struct bytes){0}, UINT64_MAX, &result);
+    if (err == TALLY_OK) return outcome(job, &result);
+    tally_diag_set(diag, "cannot run 'tally report pack': %s",
+                   err == TALLY_E_IO ? strerror(errno) : tally_err_text(err));
+    return err;
 }
 
 static enum tally_err prepare(struct job *job)
 {
-    char folder[DISK_PATH_MAX];
+    char folder[DISK_PATH_MAX], pack[PATH_SIZE], progress[PATH_SIZE];
     struct tally_diag diag = {""};
     enum tally_err err = scratch_folder(folder, &diag);
 
     if (err == TALLY_OK) {
-        err = write_folder(job, folder);
-        if (err == TALLY_OK) err = pack_archive_write(folder, &job->fd, &job->size, &diag);
+        (void)snprintf(pack, sizeof pack, "%s/pack", folder);
+        (void)snprintf(progress, sizeof progress, "%s/progress", folder);
+        job->progress = open(progress, O_RDONLY | O_CREAT | O_CLOEXEC, 0600);
+        err = write_folder(job, pack, progress, &diag);
+        if (err == TALLY_OK) err = pack_archive_write(pack, &job->fd, &job->size, &diag);
         scratch_remove(folder);
     }
     if (diag.text[0] != '\0' || job->error[0] == '\0')
@@ -96,6 +113,7 @@ static enum tally_err prepare(struct job *job)
 static void job_free(struct job *job)
 {
     if (job->fd >= 0) (void)close(job->fd);
+    if (job->progress >= 0) (void)close(job->progress);
     (void)pthread_cond_destroy(&job->replaced);
     free(job);
 }
@@ -132,6 +150,7 @@ static struct job *launch(const struct cli *cli, const char *subject)
     if (job == NULL) return NULL;
     job->cli = cli;
     job->fd = -1;
+    job->progress = -1;
     job->slot = (newest + 1) % KEPT_MAX;
     (void)snprintf(job->id, sizeof job->id, "%016llx",
                    (unsigned long long)file_unique_number());
@@ -170,13 +189,14 @@ static struct http_response start(const struct cli *cli, const char *subject)
 
 static struct http_response state(const struct job *job)
 {
-    char text[160];
+    char text[192], line[64] = "", *rest = NULL;
 
+    if (pread(job->progress, line, sizeof line - 1, 0) < 0) line[0] = '\0';
+    const unsigned long long done = strtoull(line, &rest, 10), total = strtoull(rest, NULL, 10);
     (void)snprintf(text, sizeof text,
                    "{\"ready\": %s, \"done\": %llu, \"total\": %llu, \"size\": %zu, "
                    "\"documents\": %s}\n",
-                   job->finished ? "true" : "false", (unsigned long long)job->done,
-                   (unsigned long long)job->total, job->finished ? job->size : 0,
+                   job->finished ? "true" : "false", done, total, job->finished ? job->size : 0,
                    cli_text(job->cli, "documents") != NULL ? "true" : "false");
     return json_response(text);
 }

@@ -1,7 +1,7 @@
 /* downloads - The console's routes that prepare and serve evidence packs as zip files.
  *
- * A pack needs an audit of the whole log, so one thread prepares one pack at a time, and no
- * request waits for it:
+ * A pack needs an audit of the whole log, so a child process prepares one pack at a time, and
+ * no request waits for it:
  *
  *   /api/pack/start?subject=VERSION  {"id": ID}, or status 409 while another pack is prepared
  *   /api/pack/state?id=ID            {"ready", "done", "total", "size", "documents"}, or the

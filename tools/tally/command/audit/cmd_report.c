@@ -1,6 +1,10 @@
 /* `tally report KIND`: produces audit reports, each by replaying the whole log. */
+#include <errno.h>
+#include <fcntl.h>
 #include <jansson.h>
+#include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/assert.h"
 #include "cli/out.h"
@@ -98,7 +102,7 @@ static const struct report_kind *kind_of(const struct cli *cli)
     UNREACHABLE("every command has its kind");
 }
 
-static enum tally_err run(struct cli *cli)
+static enum tally_err produce(struct cli *cli)
 {
     struct source source = {0};
     struct report report;
@@ -114,6 +118,30 @@ static enum tally_err run(struct cli *cli)
     if (err == TALLY_OK) err = ask(cli, &report, &source);
     source_close(&source);
     report_close(&report);
+    return err;
+}
+
+/* The line never becomes shorter, so it is overwritten in place. A failure costs only the
+ * progress. */
+static void write_progress(void *context, uint64_t done, uint64_t total)
+{
+    const int *fd = context;
+
+    if (lseek(*fd, 0, SEEK_SET) == 0)
+        (void)dprintf(*fd, "%llu %llu\n", (unsigned long long)done, (unsigned long long)total);
+}
+
+static enum tally_err run(struct cli *cli)
+{
+    const char *path = kind_of(cli) == &report_pack ? cli_text(cli, "progress-file") : NULL;
+
+    if (path == NULL) return produce(cli);
+    int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0666);
+    if (fd < 0) return cli_failf(cli, TALLY_E_IO, "cannot write %s: %s", path, strerror(errno));
+    audit_observe(write_progress, &fd);
+    const enum tally_err err = produce(cli);
+    audit_observe(NULL, NULL);
+    (void)close(fd);
     return err;
 }
 
@@ -223,6 +251,11 @@ static const struct cli_option pack_options[] = {
      .argument = "WHAT",
      .text = "leave out all 'documents', or the 'personal' ones: names, reasons, comments, "
              "other salted documents and those of the data class personal"},
+    {.name = "progress-file",
+     .type = CLI_TEXT,
+     .argument = "FILE",
+     .text =
+         "keep one line in this file with the numbers of audited records and of all records"},
     COMMON_OPTIONS};
 
 static const struct cli_exit exits[] = {
