@@ -1,15 +1,14 @@
 // The page of a model: its purpose and owner, and tabs for its versions, its incidents and its history.
 import { compareForm } from './compare.js';
-import { documentOf, loadDocument, showDocument } from './documents.js';
 import { filteredHistory } from './history.js';
 import { lineage } from './lineage.js';
-import { purposeOf } from './markdown.js';
 import { servingList, tierText, titleOf } from './models.js';
 import { personLink, subjectLink } from './names.js';
 import { deferred, once, pagedTable } from './paging.js';
+import { findPurpose, purposeView } from './purpose.js';
 import { rowMark } from './records.js';
 import * as registry from './registry.js';
-import { valueWord, versionLink } from './sentences.js';
+import { valueWord } from './sentences.js';
 import { openIncidents, setbackCards } from './setbacks.js';
 import { badge, card, fields, h, pageHeader, tabs } from './ui.js';
 import { versionPage } from './version.js';
@@ -27,29 +26,7 @@ import { moment } from './words.js';
  */
 
 const PAGE = 20;
-const CARD_PARSED = 1 << 14; // characters
 const DRAWN = 8; // versions in the lineage drawing
-
-/**
- * The model's newest annotation of the kind `purpose`, or else a quotation from the card of its newest version.
- * @param {string} subject @param {Row} [version]
- */
-async function purpose(subject, version) {
-  const { rows } = await registry.recordPage({ subject, type: 'annotation.added', kind: 'purpose', limit: 10 });
-  const stated = rows.find((row) => row.allowed);
-  const named = stated ? documentOf(stated, 'purpose') : documentOf(version, 'model_card');
-  if (!named) return h.span({ class: 'quiet' }, 'Not stated.');
-  const loaded = await loadDocument(named);
-  if (stated)
-    return [
-      h.div({ class: 'purpose' }, showDocument(named, loaded)),
-      h.div({ class: 'note' }, 'Stated by ', personLink(stated.actor), ' ', rowMark(stated)),
-    ];
-  if (loaded.text === undefined) return showDocument(named, loaded);
-  const quoted = purposeOf(loaded.text.slice(0, CARD_PARSED));
-  if (!quoted) return h.span({ class: 'quiet' }, 'Not stated.');
-  return [quoted, h.div({ class: 'note' }, 'From the model card of ', versionLink(version.subject))];
-}
 
 /** @param {Context} context */
 function versionTable({ subject, environments, serving, setbacks }) {
@@ -90,7 +67,7 @@ function versionsTab(context) {
 /** @param {Context} context @param {NonNullable<Awaited<ReturnType<typeof registry.readModel>>>} model */
 function summary({ subject, newest, serving, setbacks }, { created, owner, tier, archived }) {
   const about = fields([
-    ['Purpose', deferred(() => purpose(subject, newest[0]))],
+    ['Purpose', deferred(async () => purposeView(await findPurpose(subject), newest[0]))],
     ['Owner', [personLink(owner.payload.owner), ' ', owner !== created && rowMark(owner)]],
     ['Risk tier', [tierText(tier), ' ', tier !== created && rowMark(tier)]],
     ['Created', [moment(created.time), ' ', rowMark(created)]],

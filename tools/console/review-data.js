@@ -4,6 +4,7 @@ import { askJson, forwards, rowOf } from './api.js';
 import { Refused } from './bytes.js';
 import { resultsOf } from './evaluations.js';
 import { me } from './identity.js';
+import { findPurpose } from './purpose.js';
 import { checkComplete, checkRow } from './receipts.js';
 
 /** @typedef {import('./evaluations.js').Row} Row */
@@ -16,7 +17,8 @@ import { checkComplete, checkRow } from './receipts.js';
  * @property {Row[]} history Every record about the version, including denied ones.
  * @property {Row[]} rows The allowed ones.
  * @property {Row[]} evidence `rows`, and the results that the version shares with other versions.
- * @property {Row[]} modelRows The allowed records that create, update or annotate the model.
+ * @property {Row[]} modelRows The allowed records that create or update the model.
+ * @property {Promise<import('./purpose.js').Purpose>} purpose The page does not wait for it.
  * @property {Row[]} rejections Of other versions of the model.
  * @property {'open' | 'ready' | 'approved' | 'rejected' | 'withdrawn' | 'expired' | 'stuck' | 'none'} state
  * @property {Row} registered
@@ -134,12 +136,14 @@ async function otherOf({ model, version, environment, open, asked, ended }) {
 export async function readReview(name, number, environment) {
   if (![name, number, environment].every((part) => SEGMENT.test(part))) return null;
   const [model, version] = [`model/${name}`, `model/${name}/version/${number}`];
-  const ofModel = ['approval.rejected', 'model.created', 'model.updated', 'annotation.added'];
+  const ofModel = ['approval.rejected', 'model.created', 'model.updated'];
   const [first, rejected, ...others] = await Promise.all([
     read(version),
     ...ofModel.map((type) => allowedRecords(model, type)),
   ]);
   if (!first.some((row) => row.allowed && row.type === 'version.registered')) return null;
+  const purpose = findPurpose(model);
+  purpose.catch(() => {}); // its readers report a failure
   // This query follows the records, so that its answer covers every request among them.
   const pending = await askJson('review', { version, environment, principal: me() });
   // An event can be recorded between the two queries.
@@ -163,6 +167,7 @@ export async function readReview(name, number, environment) {
       .flat()
       .filter((row) => row.subject === model)
       .sort((a, b) => b.index - a.index),
+    purpose,
     rejections: rejected.filter((row) => row.subject !== version),
     change: causes.find((row) => row.type === 'change.requested'),
     votes: votesOf(rows, request),
@@ -204,16 +209,18 @@ async function checkHistory(subject, history) {
  * Rejects with Refused if the ledger contradicts the page, and with another error if a proof is not available.
  * @param {Review} review @returns {Promise<{records: number, outdated: boolean}>}
  */
-export async function verifyReview({ version, history, evidence, modelRows, other, change }) {
+export async function verifyReview({ version, history, evidence, modelRows, purpose, other, change }) {
+  const page = location.hash;
+  const { stated } = await purpose;
   const rows = [
     ...new Set([...history, ...evidence]),
     ...modelRows,
     ...resultsOf(other?.rows ?? [], 'evaluation.recorded'),
-    ...(change ? [change] : []),
+    ...[stated, change].filter(Boolean),
   ];
   /** @type {any[]} */
   const errors = [];
-  const [queue, page] = [[...rows], location.hash];
+  const queue = [...rows];
   async function work() {
     while (queue.length > 0 && location.hash === page)
       await checkRow(queue.shift()).catch((error) => errors.push(error));

@@ -5,10 +5,10 @@ import { later } from './dom.js';
 import { evaluationsOf, isUnmet, resultsOf } from './evaluations.js';
 import { inert } from './inert.js';
 import { listedFiles } from './manifest.js';
-import { purposeOf } from './markdown.js';
 import { evaluationSection, limitText, metricName } from './metrics.js';
 import { personLink, subjectAddress, subjectLink } from './names.js';
 import { packButton } from './pack.js';
+import { purposeView } from './purpose.js';
 import { trustNow } from './receipts.js';
 import { rowMark } from './records.js';
 import { changesOf } from './review-changes.js';
@@ -28,8 +28,7 @@ import { ago, moment, warningList, word } from './words.js';
 const numberOf = (version) => version.split('/')[3];
 
 /** The newest value of a field of the model. @param {Review} review @param {string} field */
-const modelField = ({ modelRows }, field) =>
-  modelRows.find((row) => row.type.startsWith('model.') && row.payload[field])?.payload[field];
+const modelField = ({ modelRows }, field) => modelRows.find((row) => row.payload[field])?.payload[field];
 
 /** @param {Review} review */
 function header(review) {
@@ -86,26 +85,16 @@ function concerns({ open, answer, registered }, evaluations) {
   ];
 }
 
-/** The model's newest note of the kind `purpose`, or else a paragraph of the model card. @param {Review} review @param {Card} modelCard */
-async function purpose({ modelRows }, modelCard) {
-  const noted = modelRows.map((row) => documentOf(row, 'purpose')).find(Boolean);
-  if (noted) return showDocument(noted, await loadDocument(noted));
-  const quoted = purposeOf((await modelCard)?.text?.slice(0, 1 << 14) ?? '');
-  return quoted
-    ? h.p(quoted, ' ', h.span({ class: 'note' }, '(from the model card)'))
-    : h.p({ class: 'quiet' }, 'Not stated.');
-}
-
-/** @param {Review} review @param {Card} modelCard */
-function summary(review, modelCard) {
-  const { model, asked, change } = review;
+/** @param {Review} review */
+function summary(review) {
+  const { model, asked, change, purpose, registered } = review;
   const [name, owner] = [modelField(review, 'name'), modelField(review, 'owner')];
   return card(
     { id: 'summary' },
     h.h2({ class: 'visually-hidden' }, 'Summary'),
     fields([
       ['Model', [name ? h.b(h.bdi(inert(name))) : subjectLink(model), owner && [', owned by ', personLink(owner)]]],
-      ['Purpose', later(purpose(review, modelCard))],
+      ['Purpose', later(purpose.then((found) => purposeView(found, registered)))],
       [
         'Reason',
         asked && (documentView(documentOf(asked, 'reason')) ?? h.p({ class: 'quiet' }, 'The request gives no reason.')),
@@ -339,7 +328,7 @@ export async function reviewPage(model = '', number = '', environment = '') {
     h.div({ class: 'review-sidebar' }, decisionCard(review, status, verifyPage)),
     h.div(
       { class: 'review-evidence' },
-      summary(review, modelCard),
+      summary(review),
       contents(),
       results(review, evaluations),
       card(
