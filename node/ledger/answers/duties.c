@@ -10,7 +10,7 @@
 
 enum {
     DUTIES_MAX = 256, /* in one answer */
-    PART = 256,       /* list or scan entries read at a time */
+    PART = 256,       /* list entries read at a time */
 };
 
 struct duties {
@@ -74,24 +74,7 @@ static enum tally_err add_emergencies(struct duties *duties, const char *person)
 
 /* ---- erasures, which are listed for everyone ---- */
 
-/* Erasure requests. Their keys (duty.h) are 'u', the request hash and the byte 1. */
-struct scan {
-    struct tally_hash requests[PART];
-    uint32_t count;
-};
-
-static bool look_at(void *context, struct bytes key, struct bytes value)
-{
-    struct scan *scan = context;
-
-    (void)value;
-    if (key.size == 1 + sizeof scan->requests->bytes + 1)
-        memcpy(scan->requests[scan->count++].bytes, key.data + 1, 32);
-    return scan->count < PART;
-}
-
-/* Check whether any commitment of `target` is not erased yet. Unless `erasure` is NULL, only
- * the commitments that it names count. */
+/* Check whether any commitment of `target` that the erasure names is not erased yet. */
 static enum tally_err is_left(const struct duties *duties, const struct tally_hash *target,
                               const struct event_erasure *erasure, bool *ret_left)
 {
@@ -100,53 +83,44 @@ static enum tally_err is_left(const struct duties *duties, const struct tally_ha
     const enum tally_err err = commitments_get(duties->entries, target, &items, &count);
 
     *ret_left = false;
-    for (uint32_t i = 0; err == TALLY_OK && i < count && !*ret_left; i++) {
-        *ret_left = !items[i].erased && erasure == NULL;
-        for (uint32_t k = 0; erasure != NULL && k < erasure->commitments_count; k++)
+    for (uint32_t i = 0; err == TALLY_OK && i < count && !*ret_left; i++)
+        for (uint32_t k = 0; k < erasure->commitments_count; k++)
             if (!items[i].erased && hash_equal(&items[i].hash, &erasure->commitments[k]))
                 *ret_left = true;
-    }
     return err;
 }
 
-/* The event is read only when it may be due. */
-static enum tally_err add_erasure(struct duties *duties, const struct tally_hash *request)
+/* A denied request has no target. An event that is in the log twice counts once. */
+static enum tally_err add_erasure(struct duties *duties, uint64_t index)
 {
+    struct tally_diag *diag = duties->entries->diag;
     struct tally_hash target;
     struct event event;
-    uint64_t index = 0;
+    uint64_t counted = 0;
     bool left = false;
-    enum tally_err err = erasure_get(duties->entries, request, &target);
+    enum tally_err err = ledger_read_event(duties->store, index, duties->scratch, &event, diag);
 
-    if (err == TALLY_OK) err = is_left(duties, &target, NULL, &left);
+    if (err == TALLY_OK) err = erasure_get(duties->entries, &event.hash, &target);
+    if (err != TALLY_OK || hash_is_zero(&target)) return err;
+    err = is_left(duties, &target, &event.erasure, &left);
     if (err != TALLY_OK || !left) return err;
-    err = ledger_read_event_index(duties->store, request, &index, duties->entries->diag);
-    if (err == TALLY_OK)
-        err = ledger_read_event(duties->store, index, duties->scratch, &event,
-                                duties->entries->diag);
-    if (err == TALLY_OK) err = is_left(duties, &target, &event.erasure, &left);
-    return err == TALLY_OK && left ? add(duties, &event, event.erasure.due_ms) : err;
+    err = ledger_read_event_index(duties->store, &event.hash, &counted, diag);
+    return err == TALLY_OK && counted == index ? add(duties, &event, event.erasure.due_ms)
+                                               : err;
 }
 
 static enum tally_err add_erasures(struct duties *duties)
 {
-    struct scan *scan = arena_alloc(duties->entries->arena, sizeof *scan);
-    struct entry_key first, from;
+    uint64_t indexes[PART], from = 0;
+    uint32_t count = PART;
     enum tally_err err = TALLY_OK;
 
-    if (scan == NULL) return TALLY_E_NO_MEMORY;
-    entry_key_make('u', "", 0, &first);
-    from = first;
-    do {
-        scan->count = 0;
-        err = store_scan(duties->store, STORE_STATE, codec_bytes(&first), codec_bytes(&from),
-                         look_at, scan, duties->entries->diag);
-        for (uint32_t i = 0; i < scan->count && err == TALLY_OK && duties->count < DUTIES_MAX;
-             i++)
-            err = add_erasure(duties, &scan->requests[i]);
-        if (scan->count == PART)
-            entry_key_numbered('u', scan->requests[PART - 1].bytes, 32, 2, 1, &from);
-    } while (err == TALLY_OK && scan->count == PART && duties->count < DUTIES_MAX);
+    while (err == TALLY_OK && count == PART && duties->count < DUTIES_MAX) {
+        err = ledger_read_list(duties->store, "", EVENT_ERASURE_REQUESTED, from, UINT64_MAX,
+                               PART, indexes, &count, &from, duties->entries->diag);
+        for (uint32_t i = 0; i < count && err == TALLY_OK && duties->count < DUTIES_MAX; i++)
+            err = add_erasure(duties, indexes[i]);
+    }
     return err;
 }
 
