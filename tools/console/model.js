@@ -41,7 +41,7 @@ function versionTable({ subject, environments, serving, setbacks }) {
     ];
   };
   return pagedTable(['Version', ...environments, 'Base model', 'Registered by'], cells, {
-    load: (to) => registry.recordPage({ subject, type: 'version.registered', limit: PAGE }, to),
+    load: (to) => registry.versionsPage(subject, PAGE, to),
     keep: (row) => row.allowed,
     size: PAGE,
     more: 'Show earlier versions',

@@ -46,13 +46,20 @@ export async function allRecords(query) {
 }
 
 /**
+ * One page of a model's registrations. The narrower subject excludes the records about the model itself from the search.
+ * @param {string} model @param {number} limit @param {number} [to]
+ */
+export const versionsPage = (model, limit, to) =>
+  recordPage({ subject: `${model}/version`, type: 'version.registered', limit }, to);
+
+/**
  * The newest registrations of a model's versions: at least `count`, unless it has fewer.
  * @param {string} subject @param {number} count @returns {Promise<Row[]>}
  */
 export async function newestVersions(subject, count) {
   const found = [];
   for (let to; to !== 0 && found.length < count;) {
-    const { rows, next } = await recordPage({ subject, type: 'version.registered', limit: count }, to);
+    const { rows, next } = await versionsPage(subject, count, to);
     found.push(...rows.filter((row) => row.allowed));
     to = next;
   }

@@ -81,27 +81,6 @@ static enum tally_err bisect(struct list *list, uint64_t from, uint64_t *ret_pos
     return TALLY_OK;
 }
 
-/* Indexes of the type from `from` on, below `to`, at most `limit`. */
-static enum tally_err collect(struct list *list, uint32_t type, uint64_t from, uint64_t to,
-                              uint32_t limit, uint64_t *ret_indexes, uint32_t *ret_count,
-                              struct tally_diag *diag)
-{
-    uint64_t position = 0;
-    enum tally_err err = bisect(list, from, &position, diag);
-
-    *ret_count = 0;
-    for (; err == TALLY_OK && position < list->subject_state->count; position++) {
-        struct list_entry entry;
-
-        err = entry_at(list, position, &entry, diag);
-        if (err != TALLY_OK || entry.index >= to) return err;
-        if (type != 0 && entry.type != type) continue;
-        ret_indexes[(*ret_count)++] = entry.index;
-        if (*ret_count == limit) return TALLY_OK;
-    }
-    return err;
-}
-
 static enum tally_err find_subject_state(struct store *store, const char *subject,
                                          uint32_t type, bool *ret_found,
                                          struct subject_state *ret_subject_state,
@@ -120,6 +99,52 @@ static enum tally_err find_subject_state(struct store *store, const char *subjec
     }
     err = subject_state_get(&entries, &key, ret_found, ret_subject_state);
     arena_close(arena);
+    return err;
+}
+
+/* Find the first position from the record `from` on that can have this type, according to the
+ * type's own list. */
+static enum tally_err skip(struct list *list, uint32_t type, uint64_t from,
+                           uint64_t *ret_position, struct tally_diag *diag)
+{
+    struct subject_state of_type;
+    struct list typed = {.store = list->store, .subject_state = &of_type, .chunk = UINT64_MAX};
+    struct list_entry next = {.index = UINT64_MAX};
+    uint64_t at = 0;
+    bool found = false;
+    enum tally_err err = find_subject_state(list->store, "", type, &found, &of_type, diag);
+
+    if (err == TALLY_OK && found) err = bisect(&typed, from, &at, diag);
+    if (err == TALLY_OK && found && at < of_type.count) err = entry_at(&typed, at, &next, diag);
+    return err == TALLY_OK ? bisect(list, next.index, ret_position, diag) : err;
+}
+
+/* Indexes of the type from `from` on, below `to`, at most `limit`. After `patience` entries of
+ * other types it skips ahead. A short skip doubles `patience`, so that skipping costs little
+ * where the type is frequent in other subjects. */
+static enum tally_err collect(struct list *list, uint32_t type, uint64_t from, uint64_t to,
+                              uint32_t limit, uint64_t *ret_indexes, uint32_t *ret_count,
+                              struct tally_diag *diag)
+{
+    enum { SKIP_WORTHWHILE = 32 * LIST_CHUNK }; /* a skip reads about as many chunks */
+    uint64_t position = 0, others = 0, patience = 4;
+    enum tally_err err = bisect(list, from, &position, diag);
+
+    *ret_count = 0;
+    while (err == TALLY_OK && position < list->subject_state->count && *ret_count < limit) {
+        const uint64_t before = position++;
+        struct list_entry entry;
+
+        err = entry_at(list, before, &entry, diag);
+        if (err != TALLY_OK || entry.index >= to) return err;
+        if (type == 0 || entry.type == type) {
+            ret_indexes[(*ret_count)++] = entry.index;
+        } else if (++others == patience) {
+            err = skip(list, type, entry.index + 1, &position, diag);
+            if (position - before < SKIP_WORTHWHILE) patience *= 2;
+            others = 0;
+        }
+    }
     return err;
 }
 

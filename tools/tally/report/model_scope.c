@@ -49,7 +49,10 @@ static enum tally_err read_roots(const struct reading *reading, const char *mode
 {
     const struct model_scope *scope = reading->scope;
     struct history history;
-    enum tally_err err = history_read(reading->cluster, model, EVENT_VERSION_REGISTERED,
+    char versions[LIMIT_SUBJECT_SIZE + sizeof "/version"];
+
+    (void)snprintf(versions, sizeof versions, "%s/version", model);
+    enum tally_err err = history_read(reading->cluster, versions, EVENT_VERSION_REGISTERED,
                                       reading->arena, &history, reading->diag);
 
     for (uint32_t i = 0; err == TALLY_OK && i < history.count; i++) {
