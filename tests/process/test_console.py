@@ -53,6 +53,24 @@ def make_ledger(cluster: Cluster) -> None:
     cluster.wait()
 
 
+def caching(address: str) -> None:
+    """Browsers revalidate the console's files, and store nothing of the ledger."""
+    connection = http.client.HTTPConnection(address, timeout=20)
+
+    def get(path, etag='"other"'):
+        connection.request("GET", path, headers={"If-None-Match": etag})
+        response = connection.getresponse()
+        return response.status, response.headers, response.read()
+
+    status, headers, body = get("/ui.js")
+    check(status == 200 and body and headers.get_all("Cache-Control") == ["private, no-cache"], str(headers))
+    check(get("/ui.js", headers["ETag"])[::2] == (304, b""), "an unchanged file is sent again")
+    check(get("/dom.js", headers["ETag"])[0] == 200, "two files have one ETag")
+    check(get("/api/ledger")[1].get_all("Cache-Control") == ["no-store"], "a browser may store the ledger's data")
+    check(b'<link rel="modulepreload" href="dom.js">' in get("/")[2], "an indirect import is not preloaded")
+    connection.close()
+
+
 def strangers(address: str) -> None:
     """Pages of elsewhere get nothing, and nobody can change anything."""
     def ask(method: str, path: str, **headers: str) -> int:
@@ -399,6 +417,7 @@ def main() -> None:
         make_ledger(cluster)
         with console(address, "http://%s/" % address, "--documents=" + documents), Browser() as browser:
             strangers(address)
+            caching(address)
             browser.look(1200, 900)
             browser.call("Page.navigate", url="http://%s/" % address)
             reader = Reader(browser, address, pictures)

@@ -62,9 +62,9 @@ export function forgetSize() {
 
 // Records from the newest on, a part at a time: {rows, from}, where `from` is how far back one has looked. `text`: only
 // those that have it somewhere. A ledger has an index for subjects and types, so parts of those may grow.
-export async function* backwards({ text = '', ...filter } = {}) {
+export async function* backwards({ text = '', ...filter } = {}, firstPart = 10000) {
   const indexed = Boolean(filter.subject || filter.type);
-  let part = indexed ? 10000 : 500;
+  let part = indexed ? firstPart : 500;
   for (let to = await ledgerSize(); to > 0; part *= indexed ? 8 : 1) {
     const start = Math.max(0, to - part);
     const rows = [];
@@ -82,7 +82,7 @@ export async function* backwards({ text = '', ...filter } = {}) {
 // All of it, for lists that are short by nature.
 export async function every(filter) {
   const all = [];
-  for await (const { rows } of backwards(filter)) all.push(...rows);
+  for await (const { rows } of backwards(filter, Infinity)) all.push(...rows);
   return all;
 }
 

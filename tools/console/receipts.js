@@ -39,8 +39,11 @@ export async function useTrust(chosen) {
 
 export async function startReceipts() {
   const schema = async (name) => (await fetch(name)).text();
-  types = readSchema(await schema('event.proto'), await schema('ledger.proto'));
-  await useTrust(localStorage.getItem(KEPT)).catch(() => useTrust(null));
+  const [texts] = await Promise.all([
+    Promise.all(['event.proto', 'ledger.proto'].map(schema)),
+    useTrust(localStorage.getItem(KEPT)).catch(() => useTrust(null)),
+  ]);
+  types = readSchema(...texts);
 }
 
 export const hasExpired = () => Boolean(trust?.expires) && trust.expires <= Date.now() / 1000;

@@ -9,6 +9,7 @@
 struct page {
     const char *name; /* style.css */
     const char *type; /* text/css */
+    const char *etag; /* a hash of the text, in quotes */
     struct bytes text;
 };
 

@@ -13,8 +13,7 @@
 #include "http/allocated.h"
 #include "http/url.h"
 
-/* Only the server's own files may run or load, and other sites may not embed or read responses.
- * Responses are not cached. */
+/* Only the server's own files may run or load, and other sites may not embed or read responses. */
 static const struct http_field security_headers[] = {
     {"Content-Security-Policy",
      "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; "
@@ -23,7 +22,6 @@ static const struct http_field security_headers[] = {
     {"Cross-Origin-Opener-Policy", "same-origin"},
     {"X-Content-Type-Options", "nosniff"},
     {"Referrer-Policy", "no-referrer"},
-    {"Cache-Control", "no-store"},
 };
 
 /* ---- requests ------------------------------------------------------------------------ */
@@ -240,10 +238,12 @@ void http_send_response(struct evhttp_request *to, struct http_response *respons
         (void)evhttp_add_header(headers, name, value);
         name = value + strlen(value) + 1;
     }
+    if (evhttp_find_header(headers, "Cache-Control") == NULL)
+        (void)evhttp_add_header(headers, "Cache-Control", "no-store");
     (void)evhttp_add_header(headers, "Content-Type",
                             response->type == NULL ? "text/plain" : response->type);
     (void)snprintf(length, sizeof length, "%zu", response->size);
-    (void)evhttp_add_header(headers, "Content-Length", length);
+    if (response->status != 304) (void)evhttp_add_header(headers, "Content-Length", length);
     if (last) (void)evhttp_add_header(headers, "Connection", "close");
     if (evhttp_request_get_command(to) == EVHTTP_REQ_HEAD)
         (void)evbuffer_drain(body, response->size);

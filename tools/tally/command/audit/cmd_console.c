@@ -24,6 +24,20 @@ struct console {
     struct console_readers *readers; /* NULL: anyone who can connect has access */
 };
 
+/* A browser may keep a file, but asks before each use whether it has changed. */
+static struct http_response serve_page(const struct page *page,
+                                       const struct http_request *request)
+{
+    const char *kept = http_header(request, "If-None-Match");
+    struct http_response answer = kept != NULL && strstr(kept, page->etag) != NULL
+                                      ? http_response_copy(304, page->type, bytes_of("", 0))
+                                      : http_response_copy(200, page->type, page->text);
+
+    http_response_header(&answer, "ETag", page->etag);
+    http_response_header(&answer, "Cache-Control", "private, no-cache");
+    return answer;
+}
+
 /* Serves a static page or refuses access. Returns false if the request is for neither. */
 static bool screen(void *context, struct http_request *request,
                    struct http_response *ret_answer)
@@ -50,7 +64,7 @@ static bool screen(void *context, struct http_request *request,
     if (console->readers != NULL &&
         !console_readers_admit(console->readers, request, ret_answer))
         return true;
-    if (page != NULL) *ret_answer = http_response_copy(200, page->type, page->text);
+    if (page != NULL) *ret_answer = serve_page(page, request);
     return page != NULL;
 }
 
