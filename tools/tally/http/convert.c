@@ -13,7 +13,8 @@
 #include "http/allocated.h"
 #include "http/url.h"
 
-/* Only the server's own files may run or load, and other sites may not embed or read responses. */
+/* Only the server's own files may run or load, and other sites may not embed or read its
+ * responses. */
 static const struct http_field security_headers[] = {
     {"Content-Security-Policy",
      "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; "
