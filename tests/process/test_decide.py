@@ -27,6 +27,10 @@ from support import check, good, run, until
 HOST = f"127.{random.randint(20, 219)}.{random.randint(2, 251)}.9"
 URL = "http://localhost:7700/"
 MARKUP = "<img src=x onerror=alert(1)> <b>gap</b> of 4 %\nnaïve"
+LIFETIME = """
+  - {id: 2901, require: lifetime, events: [stage.transitioned], environments: [production],
+     clauses: [{valid_for: 200d}]}
+"""
 
 
 def tally(line, *more, status=0):
@@ -95,6 +99,7 @@ def the_whole_day(person, device):
     person.step("who", "no trust file yet", "officer", "validator")
     person.click("[data-principal=officer] button")
     person.step("confirm", "You, officer, approve scorer 1 for production.", root, "MEANING_APPROVE")
+    person.sees("dialog", "lifetime", "The policy requires the approval to expire after 200d, counted from")
     signed_hash = person.browser.ask("document.querySelector('.statement > .note code').textContent")
     check(person.count("prompts") == 0, "a prompt came before the event was shown")
     person.click("#sign")
@@ -113,6 +118,13 @@ def the_whole_day(person, device):
     words = ["tally", "verify", "yes.tlog-proof", "--environment=production", "v1"]
     proven = subprocess.run(words, env=offline, capture_output=True, text=True, check=False)
     check(proven.returncode == 0 and "officer" in proven.stdout, proven)
+
+    tally("report pack --subject=scorer/1 --out=pack --from-log=" + os.environ["TALLY_CLUSTER"])
+    proven = subprocess.run(["tally", "verify", "pack"], env=offline, capture_output=True, text=True, check=False)
+    page = Path("pack/evidence.html").read_text(encoding="utf-8")
+    check(proven.returncode == 0 and "by passkey (user verified" in page, proven)
+    refused = run("tally", "cluster", "transfer", "n1", "--key=officer.pub")
+    check(refused.status != 0 and "officer.pub" in refused.text, f"a transfer with a passkey: {refused.text}")
 
 
 def the_encoding_is_that_of_the_command_line(person):
@@ -331,6 +343,8 @@ def quarantine_and_revoke(person):
     person.step("confirm", "You, officer, revoke scorer 1 permanently")
     person.click("#sign")
     person.step("pass-on", "still needs the signature of validator")
+    person.save("[data-action=save-comment]", "comment.txt")
+    person.save("[data-action=save-salt]", "comment.txt.salt")
     link = person.browser.ask("document.getElementById('cosign-link').value")
     check(events("version.revoked", 1) == [], "one signature was enough to revoke")
     person.browser.ask("localStorage.clear()")
@@ -340,6 +354,10 @@ def quarantine_and_revoke(person):
     person.sees("main", "cosign", "officer proposes to revoke scorer 1", MARKUP, "Sign as validator")
     cosign(person, "allowed")
     check(reason_of("v1") == "revoked", "the revocation has no effect")
+    commitment = events("version.revoked", 1)[0]["event"]["commitments"][0]["hash"]
+    check(tally("documents get", commitment).out == MARKUP, "the comment did not travel in the link")
+    tally("documents add --documents=other-store comment.txt")
+    check(tally("documents get --documents=other-store", commitment).out == MARKUP, "the saved comment differs")
     person.visit(link.split("#/")[1], ".statement")
     person.sees("main", "recorded", "This event is already recorded")
 
@@ -417,6 +435,8 @@ def main():
         tally(
             "incident open --key=alice --incident=i1 --severity=high --kind=harm --report=policy.yaml --ack=committed"
         )
+        Path("lifetime.yaml").write_text(Path("policy.yaml").read_text(encoding="utf-8") + LIFETIME, encoding="utf-8")
+        tally("policy publish --key=alice --with=bob --policy=sandbox --file=lifetime.yaml --ack=committed")
         the_whole_day(person, device)
         request_version(2)
         the_encoding_is_that_of_the_command_line(person)

@@ -229,6 +229,9 @@ def main():
             follower = "n1" if leader(cluster) != "n1" else "n2"
             refused = cluster.tally("cluster", "transfer", follower, "--key=" + cluster.key("author"), "--timeout=5")
             check(refused.status not in (0, 10), "an author hands leadership on: %s" % refused.text)
+            good("tally", "keygen", "--name=admin", "--type=p256", "--out=" + cluster.path("p256"))
+            refused = cluster.tally("cluster", "transfer", follower, "--key=" + cluster.path("p256"))
+            check(refused.status != 0 and "a P-256 key or a passkey" in refused.text, refused.text)
             early = pathlib.Path(cluster.path("early.tlog-proof"))
             check(cluster.tally("prove", "--index=0", "--out=%s" % early).status == 0, "an early receipt")
             cluster.local("kill", "--node=n3")

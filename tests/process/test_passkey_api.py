@@ -92,6 +92,42 @@ def pending_file(ledger, passkey):
     check(sorted(one["key_type"] for one in signers) == ["p256", "passkey-ed25519"], signers)
 
 
+def comments(ledger, passkey):
+    """A console stores only what an allowed event names, and does not restore what was erased."""
+    def stored():
+        return [path.read_bytes() for path in Path("store").rglob("*") if path.is_file() and not path.suffix]
+
+    def draft():
+        options = {"version": "a/1", "environment": "production", "reason": "Why."}
+        body = {"command": "request", "options": options, "actor": "author"}
+        found = ledger.client.ask("/v1/drafts", body | {"signers": [{"public_key": passkey.key.hex()}]}).json()
+        return found["event"], {"salt": found["salts"][0]["salt"], "content": base64.b64encode(b"Why.").decode()}
+
+    def post(event, document, status, **change):
+        signature = passkey.signature(ledger.message(event)) | change
+        body = {"events": [event], "signatures": [signature], "documents": [document]}
+        return ledger.client.ask("/v1/batches", body, status).json()
+
+    ledger.tally(*"environment register --environment=production --kind=production".split(), "--key=keys/admin", ledger.trust)
+    event, document = draft()
+    check(not stored(), "a draft stored its comment")
+    for other in {"content": "AAAA"}, {"salt": "00" * 32}:
+        check("no event of the batch" in post(event, document | other, 400)["detail"], other)
+    post(event, document, 400, signature=passkey.signature(b"other")["signature"])
+    denied, its_document = draft()
+    denied = base64.b64encode(base64.b64decode(denied).replace(b"model/a/", b"model/z/")).decode()
+    post(denied, its_document, 422)
+    check(not stored(), "a refused or denied batch stored its comment")
+    target = post(event, document, 200)["outcomes"][0]["event_hash"]
+    check(stored() == [b"Why."], "the store lacks the comment of an allowed event")
+
+    erase = "--subject=model/a/version/1", "--key=keys/author", ledger.trust, "--documents=store"
+    ledger.tally("erase", "request", *erase, "--target=" + target, "--ground=consent-withdrawn", "--due=30d")
+    ledger.tally("erase", "execute", *erase, "--method=destroyed")
+    post(event, document, 200)
+    check(not stored(), "a repeated batch restored an erased comment")
+
+
 def audit(ledger):
     good(Path(SOURCE, "cluster/sample-adapter"), "adapter")
     check(ledger.cluster.append("author", base("b")).status == 0, "the base")
@@ -119,6 +155,9 @@ def main():
             record_and_show(ledger, passkeys[1], "b", USER_PRESENT | USER_VERIFIED)
             pending_file(ledger, passkeys[1])
         audit(ledger)
+        Path("store").mkdir()
+        with serve("--documents=store", *options, command="console") as address:
+            comments(Ledger(cluster, Client(address)), passkeys[0])
 
 
 main()

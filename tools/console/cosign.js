@@ -5,7 +5,7 @@ import { loadDocument } from './documents.js';
 import { keyCode } from './enrol.js';
 import { passkeysOf } from './identity.js';
 import { person, subjectLink } from './names.js';
-import { FILE_SIZE_MAX, missingSigners, readPending, writePending } from './pending.js';
+import { commitmentOf, FILE_SIZE_MAX, missingSigners, readPending, writePending } from './pending.js';
 import { provenSigners, provenVersion } from './proven.js';
 import { keyId } from './pubkey.js';
 import { receiptOf, schemaNow, trustNow } from './receipts.js';
@@ -53,10 +53,15 @@ function fileChooser() {
 
 /**
  * Returns the event's comment, or undefined if it has none or the console cannot show it.
- * @param {Message} event
+ * @param {Pending} pending
  */
-async function commentOf(event) {
+async function commentOf({ event, comment }) {
   const commitment = event.commitments?.find((/** @type {Message} */ one) => one.kind === 'comment');
+  if (comment) {
+    if (!equal(await commitmentOf(comment), commitment?.hash ?? []))
+      refuse('MISMATCH', 'the comment in the link is incomplete, or is not the one that the first signer wrote');
+    return new TextDecoder().decode(comment.content);
+  }
   if (!commitment?.hash) return undefined;
   const row = /** @type {any} */ ({ subject: event.subject });
   const { state, text } = await loadDocument({ row, role: 'comment', hash: hex(commitment.hash), salted: true });
@@ -122,7 +127,7 @@ async function nextSteps(pending, owners, details) {
           if (obstacle) await steps.end('foreseen', obstacle);
           await confirmAndSign(steps, pending, owners, key, details);
           // The address then holds the new signature too, so that reloading the page does not lose it.
-          history.replaceState(null, '', cosignAddress(writePending(schemaNow(), pending)));
+          history.replaceState(null, '', cosignAddress(writePending(schemaNow(), pending), pending.comment));
           await finish(steps, pending, owners, key);
         });
       return h.p(
@@ -135,18 +140,30 @@ async function nextSteps(pending, owners, details) {
   );
 }
 
-/** @param {string} text The file in base64url. */
-async function eventView(text) {
+/** @param {string} text A part of the link, in base64url. */
+function bytesOf(text) {
   const padded = text
     .replaceAll('-', '+')
     .replaceAll('_', '/')
     .padEnd(Math.ceil(text.length / 4) * 4, '=');
-  const file = fromBase64(padded);
-  if (!file) throw new Error('the link is incomplete; check that you copied all of it');
-  const pending = await readPending(schemaNow(), trustNow().ledger, file);
+  const bytes = fromBase64(padded);
+  if (!bytes) throw new Error('the link is incomplete; check that you copied all of it');
+  return bytes;
+}
+
+/**
+ * @param {string} text The file in base64url.
+ * @param {string} [attached] The comment's salt and content in base64url.
+ */
+async function eventView(text, attached) {
+  const pending = await readPending(schemaNow(), trustNow().ledger, bytesOf(text));
+  if (attached) {
+    const bytes = bytesOf(attached);
+    pending.comment = { salt: bytes.subarray(0, 32), content: bytes.subarray(32) };
+  }
   const [owners, comment, obstacle] = await Promise.all([
     provenSigners(pending.event),
-    commentOf(pending.event),
+    commentOf(pending),
     obstacleOf(pending),
   ]);
   const unseen = (pending.event.commitments?.length ?? 0) > (comment === undefined ? 0 : 1);
@@ -178,8 +195,11 @@ async function eventView(text) {
   ];
 }
 
-/** @param {string} [text] The file in base64url. */
-export async function cosignPage(text) {
+/**
+ * @param {string} [text] The file in base64url.
+ * @param {string} [attached] See eventView().
+ */
+export async function cosignPage(text, attached) {
   const subtitle = 'Some decisions, such as a revocation, take effect only when several people have signed them.';
   const header = pageHeader(TITLE, { subtitle });
   const page = (/** @type {unknown[]} */ ...content) => [header, h.div({ class: 'cosign' }, content)];
@@ -189,7 +209,7 @@ export async function cosignPage(text) {
     return page(await trustOffer(), h.p({ id: 'accept-trust' }, button('Continue', accept, 'primary')));
   }
   try {
-    return page(await eventView(text));
+    return page(await eventView(text, attached));
   } catch (error) {
     const why = h.p(sentenceOf(/** @type {Error} */ (error).message));
     return page(h.div({ role: 'alert' }, callout('danger', 'This file or link cannot be signed', why)), fileChooser());

@@ -1,7 +1,7 @@
 // The decisions that a person can make in the browser. Each builds its event from proven records. The console's draft
 // of the same event contributes only the expected decision and the salt of the comment, and is never signed.
-import { encode, equal, fromBase64, hex, refuse, tagged, unhex } from './bytes.js';
-import { buildEvent, newEventId, openEvent } from './pending.js';
+import { encode, equal, fromBase64, hex, refuse, unhex } from './bytes.js';
+import { buildEvent, commitmentOf, newEventId, openEvent } from './pending.js';
 import { contradicted, provenEvent, provenRequest, provenVersion } from './proven.js';
 import { schemaNow, trustNow } from './receipts.js';
 import { post } from './submit.js';
@@ -102,16 +102,7 @@ export async function finding(command, subject, cause, incident) {
 export const causeWord = (value) => word(value.replace(/^[A-Z]+_CAUSE_/, ''));
 
 /**
- * Returns the commitment to a document.
- * @param {string} salt In hex.
- * @param {Bytes} content
- * @returns {Promise<Bytes>}
- */
-const commitmentOf = (salt, content) =>
-  tagged('tally/commitment/v1', unhex(salt, 32) ?? refuse('MALFORMED', 'the comment has no valid salt'), content);
-
-/**
- * Builds the event, and asks for a dry run, which also stores the comment. Throws an Error with the console's reason
+ * Builds the event, and asks for a dry run. Throws an Error with the console's reason
  * if there is no draft, and a Refused if the draft is not the same event.
  * @param {Intent} intent
  * @param {Key[]} keys The actor's key, and then those of the co-signers.
@@ -131,7 +122,8 @@ export async function prepare(intent, keys, comment) {
     event_id: hex(id),
   });
   if (status !== 200) throw new Error([body.detail, ...(body.notes ?? [])].join('; '));
-  const salt = body.salts?.[0]?.salt ?? '';
+  const salt = () => unhex(body.salts?.[0]?.salt ?? '', 32) ?? refuse('MALFORMED', 'the comment has no valid salt');
+  const attached = comment ? { salt: salt(), content: encode(comment) } : undefined;
   const fields = {
     ...intent.fields,
     event_id: id,
@@ -140,11 +132,12 @@ export async function prepare(intent, keys, comment) {
       key_id: key.keyId,
       meaning: i === 0 ? intent.meaning : 'MEANING_APPROVE',
     })),
-    commitments: comment ? [{ kind: 'comment', hash: await commitmentOf(salt, encode(comment)) }] : [],
+    commitments: attached ? [{ kind: 'comment', hash: await commitmentOf(attached) }] : [],
   };
   const draft = await openEvent(types, ledger, fromBase64(body.event) ?? new Uint8Array());
   const same = await buildEvent(types, ledger, { ...fields, claimed_time_ms: draft.event.claimed_time_ms });
   if (!equal(same.bytes, draft.bytes))
     refuse('MISMATCH', "the console's draft is not the event that your browser built from the signed records");
-  return { pending: await buildEvent(types, ledger, { ...fields, claimed_time_ms: now }), expected: body.expected };
+  const pending = await buildEvent(types, ledger, { ...fields, claimed_time_ms: now });
+  return { pending: { ...pending, comment: attached }, expected: body.expected };
 }

@@ -1,7 +1,7 @@
 // An event with the signatures that it has so far, and the .pending file that carries it (docs/reference/formats.md,
 // "Pending files"). `event` and `hash` always come from `bytes`, so a page that shows `event` shows what is signed.
 // This module does not use the page or the network. Its functions throw a Refused for bad input.
-import { encode, equal, hex, join, number, refuse } from './bytes.js';
+import { encode, equal, hex, join, number, refuse, tagged } from './bytes.js';
 import { writeMessage } from './encoder.js';
 import { keyId, keyType, verifySigner } from './pubkey.js';
 import { leafHash, signedMessage } from './receipt.js';
@@ -10,6 +10,7 @@ import { readMessage } from './schema.js';
 /** @typedef {import('./encoder.js').Bytes} Bytes */
 /** @typedef {import('./encoder.js').Message} Message */
 /** @typedef {import('./encoder.js').Types} Types */
+/** @typedef {{salt: Bytes, content: Bytes}} Comment */
 /** @typedef {{key_id: Bytes, meaning: string}} RequiredSigner */
 /**
  * @typedef {object} Pending
@@ -17,12 +18,20 @@ import { readMessage } from './schema.js';
  * @property {Message} event
  * @property {Bytes} hash
  * @property {Map<string, Message>} signatures Verified BatchSigner messages, by key id in hex.
+ * @property {Comment} [comment] The comment that the event commits to, which the console stores only once the event
+ *   is allowed. A .pending file does not contain it.
  */
 
 const MAGIC = encode('tally-pending v1\n');
 const EVENT_SIZE_MAX = 49152;
 const SIGNERS_MAX = 8;
 export const FILE_SIZE_MAX = 65536;
+
+/**
+ * @param {Comment} comment
+ * @returns {Promise<Bytes>}
+ */
+export const commitmentOf = ({ salt, content }) => tagged('tally/commitment/v1', salt, content);
 
 /**
  * Returns a UUID of version 7.

@@ -1,6 +1,6 @@
 // The last steps of every decision: confirming the decoded event, signing it, and submitting it or passing it on.
 import { askJson } from './api.js';
-import { equal, hex, toBase64 } from './bytes.js';
+import { equal, hex, join, toBase64 } from './bytes.js';
 import { copyButton, save } from './dom.js';
 import { person } from './names.js';
 import { assert } from './passkey.js';
@@ -30,17 +30,34 @@ const saveButton = (action, text, name, content) =>
   h.button({ type: 'button', 'data-action': action, onclick: () => save(name, content) }, text);
 
 /** @param {Pending} pending */
-const savePending = (pending) =>
-  saveButton(
-    'save-pending',
-    'Save the .pending file',
-    `${fileName(pending)}.pending`,
-    writePending(schemaNow(), pending),
-  );
+function savePending(pending) {
+  const [name, { comment }] = [fileName(pending), pending];
+  return [
+    h.p(saveButton('save-pending', 'Save the .pending file', `${name}.pending`, writePending(schemaNow(), pending))),
+    comment &&
+      h.details(
+        { open: true },
+        h.summary('The .pending file does not contain the comment'),
+        h.p('If you use that file, send these two with it. Once the event is recorded, this command stores them:'),
+        commandLine(`tally documents add ${name}.txt`),
+        h.div(
+          { class: 'row' },
+          saveButton('save-comment', 'Save the comment', `${name}.txt`, comment.content),
+          saveButton('save-salt', 'Save its salt', `${name}.txt.salt`, `${hex(comment.salt)}\n`),
+        ),
+      ),
+  ];
+}
 
-/** @param {Uint8Array} file A .pending file. */
-export const cosignAddress = (file) =>
-  `#/cosign/${toBase64(file).replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '')}`;
+/** @param {Uint8Array} bytes */
+const base64url = (bytes) => toBase64(bytes).replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '');
+
+/**
+ * @param {Uint8Array} file A .pending file.
+ * @param {import('./pending.js').Comment} [comment]
+ */
+export const cosignAddress = (file, comment) =>
+  `#/cosign/${base64url(file)}${comment ? `/${base64url(join(comment.salt, comment.content))}` : ''}`;
 
 /** @param {string} text */
 export const commandLine = (text) =>
@@ -177,7 +194,7 @@ async function send(steps, pending) {
         'Sending it again needs no new signature, and never records it twice. You can also save it, and open the file ',
         'later on the co-signing page.',
       ),
-      h.p(savePending(pending)),
+      savePending(pending),
     );
     steps.insist();
     const choices = [{ text: 'Send again', id: 'send-again' }];
@@ -191,7 +208,7 @@ async function send(steps, pending) {
  */
 function passOn(pending, owners) {
   const names = missingSigners(pending).map(({ key_id: id }) => owners.get(hex(id))?.principal);
-  const link = new URL(cosignAddress(writePending(schemaNow(), pending)), location.href).href;
+  const link = new URL(cosignAddress(writePending(schemaNow(), pending), pending.comment), location.href).href;
   return [
     callout(
       'warning',
@@ -206,7 +223,7 @@ function passOn(pending, owners) {
       h.input({ id: 'cosign-link', readonly: true, value: link, 'aria-label': 'Link for the next signer' }),
       copyButton(link),
     ),
-    h.p(savePending(pending)),
+    savePending(pending),
   ];
 }
 

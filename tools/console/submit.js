@@ -77,6 +77,7 @@ export async function submit(pending) {
       authenticator_data: signer.authenticator_data && toBase64(signer.authenticator_data),
       client_data: signer.client_data && toBase64(signer.client_data),
     })),
+    documents: pending.comment && [{ salt: hex(pending.comment.salt), content: toBase64(pending.comment.content) }],
   });
   const outcome = body.outcomes?.[0];
   if (!outcome) {

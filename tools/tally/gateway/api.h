@@ -19,6 +19,8 @@ enum { API_CLIENTS_MAX = 128, API_TIMEOUT_S = 10 };
 struct api {
     struct cli *cli; /* the server's command line, for its options and its log */
     bool read_only;  /* routes that write do not exist */
+    /* Drafts store nothing, so that a caller without a key cannot write to the store. */
+    bool signed_documents_only;
     uint32_t timeout_ms;
     const struct documents *documents; /* NULL: there is no store */
     struct uploads *uploads;           /* NULL: uploads are refused */

@@ -3,6 +3,7 @@
 #include <jansson.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/text/inert.h"
 #include "client/workflow/out_values.h"
@@ -88,18 +89,30 @@ enum tally_err write_draft_ask(struct write_draft *draft)
                                      &draft->dry_run, draft->diag);
 }
 
-enum tally_err write_draft_store(struct write_draft *draft)
+enum tally_err write_draft_check_store(struct write_draft *draft)
 {
     const char *kind = NULL;
 
-    if (draft->store == NULL && workflow_staged_at(&draft->run, 0, &kind) != NULL) {
+    if (workflow_staged_at(&draft->run, 0, &kind) == NULL) return TALLY_OK;
+    if (draft->store == NULL) {
         tally_diag_set(draft->diag,
                        "the %s belongs in a document store, but the gateway has none; start it "
                        "with --documents=DIR",
                        kind);
         return TALLY_E_INVALID;
     }
-    return workflow_store_staged(&draft->run);
+    if (access(draft->store->path, W_OK) == 0) return TALLY_OK;
+    tally_diag_set(draft->diag,
+                   "the server cannot store the %s; give it write access to its --documents",
+                   kind);
+    return TALLY_E_INVALID;
+}
+
+enum tally_err write_draft_store(struct write_draft *draft)
+{
+    const enum tally_err err = draft->store == NULL ? write_draft_check_store(draft) : TALLY_OK;
+
+    return err == TALLY_OK ? workflow_store_staged(&draft->run) : err;
 }
 
 json_t *write_draft_salts(const struct write_draft *draft)

@@ -30,6 +30,9 @@ TALLY_NODISCARD enum tally_err write_draft_make(struct write_draft *draft,
                                                 const struct write_request *request);
 /* Sets draft->dry_run. Errors: those of tally_client_ask(). */
 TALLY_NODISCARD enum tally_err write_draft_ask(struct write_draft *draft);
+/* Checks that the documents that the event commits to could be stored. Errors: TALLY_E_INVALID
+ * (there is no store, or it is not writable). */
+TALLY_NODISCARD enum tally_err write_draft_check_store(struct write_draft *draft);
 /* Stores the documents that the event commits to. Errors: TALLY_E_INVALID (there is no store),
  * TALLY_E_IO. */
 TALLY_NODISCARD enum tally_err write_draft_store(struct write_draft *draft);

@@ -420,3 +420,21 @@ enum tally_err write_request_batch(json_t *body, struct arena *arena, struct byt
     *ret_batch = batch_encode(events, count, signers, signers_count, arena);
     return ret_batch->data == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
+
+enum tally_err write_request_document(const json_t *object, struct arena *arena,
+                                      struct document *ret_document, struct tally_diag *diag)
+{
+    const struct bytes content = from_base64(text_in(object, "content"), arena);
+    uint8_t *data = arena_zalloc(arena, content.size + 1, 1), salt[DOCUMENT_SALT_SIZE] = {0};
+    struct document document = {0};
+
+    if (content.data == NULL || data == NULL) return TALLY_E_NO_MEMORY;
+    (void)hex_in(object, "salt", salt, sizeof salt);
+    const enum tally_err err = document_of(content, salt, &document, diag);
+
+    memcpy(data, content.data, content.size);
+    *ret_document = document;
+    ret_document->data = data;
+    document_free(&document);
+    return err;
+}

@@ -7,6 +7,7 @@
 #ifndef GATEWAY_WRITE_REQUEST_H
 #define GATEWAY_WRITE_REQUEST_H
 
+#include "client/documents/document.h"
 #include "client/workflow/remote.h"
 
 enum { WRITE_NAME_SIZE = 48 };
@@ -45,5 +46,11 @@ TALLY_NODISCARD enum tally_err write_request_event(struct json_t *body, struct a
 TALLY_NODISCARD enum tally_err write_request_batch(struct json_t *body, struct arena *arena,
                                                    struct bytes *ret_batch,
                                                    struct tally_diag *diag);
+/* Decodes an element of the `documents` of a batch. Its data is in the arena, so it must not be
+ * freed. Further errors: TALLY_E_TOO_LARGE. */
+TALLY_NODISCARD enum tally_err write_request_document(const struct json_t *object,
+                                                      struct arena *arena,
+                                                      struct document *ret_document,
+                                                      struct tally_diag *diag);
 
 #endif

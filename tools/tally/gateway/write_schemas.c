@@ -198,11 +198,20 @@ static const struct api_field signature_fields[] = {
 static const struct api_schema signature_schema = {
     "BatchSignature", "One signature of a batch.", API_FIELDS(signature_fields)};
 
+static const struct api_field attached_fields[] = {
+    {"salt", API_HASH, .text = "The salt of the commitment."},
+    {"content", API_BASE64, .text = "The content of the document."},
+};
+static const struct api_schema attached_schema = {
+    "BatchDocument", "A document that an event commits to.", API_FIELDS(attached_fields)};
+
 static const struct api_field batch_fields[] = {
     {"events", API_BASE64, .text = "Encoded events that require the same signers.",
      .list = true, .min = 1, .max = WRITE_BATCH_EVENTS_MAX},
     {"signatures", API_OBJECT, .text = "One signature by each required signer.", .list = true,
      .min = 1, .max = LIMIT_EVENT_SIGNERS, .schema = &signature_schema},
+    {"documents", API_OBJECT, .text = "Documents to store once their event is allowed.",
+     .optional = true, .list = true, .max = WRITE_BATCH_EVENTS_MAX, .schema = &attached_schema},
 };
 const struct api_schema batch_request_schema = {"BatchRequest", "A signed batch.",
                                                 API_FIELDS(batch_fields)};

@@ -7,8 +7,11 @@
 #include "base/alloc.h"
 #include "client/service/service_post.h"
 #include "client/workflow/out_values.h"
+#include "crypto/hash.h"
 #include "explain/denial.h"
 #include "formats/record/batch.h"
+#include "gateway/erased.h"
+#include "gateway/write_request.h"
 
 enum { QUEUED_EVENTS_MAX = 4096 };
 
@@ -19,11 +22,79 @@ struct sending {
     struct event event;         /* of a command */
     const struct event *events; /* `event`, or those of a batch */
     uint32_t count, ended;
+    struct document *documents; /* that came with a batch */
+    size_t documents_count;
     json_t *members;    /* of the response */
     json_t *outcomes;   /* the array in `members`, or NULL for a command */
     json_t *denial;     /* the failed rules of the first denied event, or NULL */
     enum tally_err err; /* of the first event that has no receipt */
 };
+
+/* ---- documents ----------------------------------------------------------------------- */
+
+static bool commits_to(const struct event *event, const struct document *document)
+{
+    for (uint32_t i = 0; i < event->commitments_count; i++)
+        if (hash_equal(&event->commitments[i].hash, &document->id.hash)) return true;
+    return false;
+}
+
+/* Anybody can repeat a recorded batch, so a document that was erased since is left out. */
+static enum tally_err take_document(struct call *call, const json_t *object,
+                                    struct sending *sending)
+{
+    struct document *document = &sending->documents[sending->documents_count];
+    struct tally_client *client = NULL;
+    bool named = false, erased = false;
+    enum tally_err err = write_request_document(object, call->arena, document, &call->diag);
+
+    if (err != TALLY_OK) return err;
+    for (uint32_t i = 0; i < sending->count && !named; i++)
+        named = commits_to(&sending->events[i], document);
+    if (!named)
+        return call_fail(call, TALLY_E_INVALID,
+                         "no event of the batch commits to one of its 'documents'; check the "
+                         "salt and the content");
+    err = call_client(call, &client);
+    if (err == TALLY_OK)
+        err = erased_find(call->api->erased, client, &document->id, &erased, &call->diag);
+    if (err == TALLY_OK && !erased) sending->documents_count++;
+    return err;
+}
+
+static enum tally_err take_documents(struct call *call, struct sending *sending)
+{
+    const json_t *list = json_object_get(call->body, "documents");
+    enum tally_err err = TALLY_OK;
+
+    if (json_array_size(list) == 0) return TALLY_OK;
+    if (call->api->documents == NULL)
+        return call_fail(call, TALLY_E_INVALID,
+                         "the batch has documents, but the server has no store; start it with "
+                         "--documents=DIR");
+    sending->documents =
+        arena_zalloc(call->arena, json_array_size(list), sizeof *sending->documents);
+    if (sending->documents == NULL) return TALLY_E_NO_MEMORY;
+    for (size_t i = 0; i < json_array_size(list) && err == TALLY_OK; i++)
+        err = take_document(call, json_array_get(list, i), sending);
+    return err;
+}
+
+/* Stores the documents of the event that was just allowed. */
+static void store_documents(struct sending *sending)
+{
+    struct tally_diag diag = {""};
+
+    for (size_t i = 0; i < sending->documents_count; i++)
+        if (commits_to(&sending->events[sending->ended], &sending->documents[i]) &&
+            documents_put(sending->call->api->documents, &sending->documents[i], &diag) !=
+                TALLY_OK &&
+            sending->err == TALLY_OK)
+            sending->err = call_fail(sending->call, TALLY_E_TIMEOUT,
+                                     "the event is recorded, but its document is not stored, "
+                                     "so send the same request again: %s",
+                                     diag.text);
+}
 
 /* ---- responses ----------------------------------------------------------------------- */
 
@@ -107,6 +178,7 @@ static void on_recorded(void *context, const struct tally_recorded *recorded)
 {
     struct sending *sending = context;
 
+    if (recorded->err == TALLY_OK) store_documents(sending);
     if (recorded->err == TALLY_OK || recorded->err == TALLY_E_DENIED) {
         add_outcome(sending, recorded);
     } else if (sending->err == TALLY_OK) {
@@ -166,10 +238,11 @@ enum tally_err writer_send_batch(struct call *call, struct bytes batch)
                                                         &decoded, &call->diag);
 
     if (err != TALLY_OK) return err;
-    *sending = (struct sending){.call = call_defer(call),
-                                .events = decoded.events,
-                                .count = decoded.events_count,
-                                .outcomes = json_array()};
+    *sending = (struct sending){.events = decoded.events, .count = decoded.events_count};
+    err = take_documents(call, sending);
+    if (err != TALLY_OK) return err;
+    sending->call = call_defer(call);
+    sending->outcomes = json_array();
     sending->members = json_pack("{s:o}", "outcomes", sending->outcomes);
     ALLOCATED(sending->members != NULL);
     err = tally_service_post_batch(

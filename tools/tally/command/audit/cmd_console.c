@@ -160,6 +160,7 @@ static void open_writer(struct cli *cli, struct api *api)
         writer_open(api, NULL, NULL, &diag) != TALLY_OK)
         cli_note(cli, "the console is read-only: %s", diag.text);
     api->read_only = api->writer == NULL;
+    api->signed_documents_only = true;
 }
 
 static enum tally_err run(struct cli *cli)
