@@ -242,8 +242,8 @@ def hostile_text(browser):
 
 def documents(browser, story):
     shows(browser, "[data-state=binary]", "not text (8 bytes)")
-    shows(browser, "[data-state=large]", "too large to show (1.0 MiB)")
-    shows(browser, "[data-state=text]", "only the beginning of 98 KiB", ">>>>")
+    shows(browser, "[data-state=large]", "too large to show (1.0 MB)")
+    shows(browser, "[data-state=text]", "only the beginning of 100.0 kB", ">>>>")
     browser.ask(
         "URL.createObjectURL = (blob) => { window.saved = blob; return '#'; };"
         "HTMLAnchorElement.prototype.click = () => {};"

@@ -4,7 +4,9 @@ import { decode, hex, sha256, tagged, unhex } from './bytes.js';
 import { later, save } from './dom.js';
 import { inert } from './inert.js';
 import { markdown } from './markdown.js';
+import { sizeText } from './progress.js';
 import { button, callout, h } from './ui.js';
+import { word } from './words.js';
 
 /** @typedef {import('./evaluations.js').Row} Row */
 /** @typedef {{row: Row, role: string, hash: string, salted: boolean}} Named A document that a record names. */
@@ -103,14 +105,6 @@ async function fetchVerified(named, sizeMax) {
 export const loadDocument = (named, sizeMax = FETCHED_MAX) =>
   fetchVerified(named, sizeMax).catch((error) => ({ state: 'failed', error: error.message }));
 
-/** @param {number} size */
-const sizeText = (size) =>
-  size < 1024
-    ? `${size} bytes`
-    : size < 1 << 20
-      ? `${Math.round(size / 1024)} KiB`
-      : `${(size / (1 << 20)).toFixed(1)} MiB`;
-
 /** The name never has an extension with which a browser would run the file. @param {Named} named @param {Loaded} loaded */
 function fileName({ role, hash }, { state, bytes }) {
   const start = String.fromCharCode(...(bytes?.subarray(0, 5) ?? []));
@@ -171,3 +165,9 @@ export function foldedDocument(named, title) {
   details.addEventListener('toggle', () => details.append(documentView(named)), { once: true });
   return details;
 }
+
+/** The documents of a record other than its comment, each folded. @param {Row} row */
+export const reportsOf = (row) =>
+  documentsOf(row)
+    .filter(({ role }) => role !== 'comment')
+    .map((named) => foldedDocument(named, `Show the ${word(named.role)}`));

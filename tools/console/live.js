@@ -3,6 +3,7 @@ import { deadlinesOf } from './attention.js';
 import { h } from './dom.js';
 import { readServing, servingCard } from './serving.js';
 import { callout, pageHeader } from './ui.js';
+import { counted } from './words.js';
 
 // What needs attention. Only the overview, which reads more, can say that all is clear.
 function summary(status) {
@@ -20,7 +21,7 @@ function summary(status) {
       ),
     );
   const concerns = [
-    deadlines > 0 && `${deadlines} ${deadlines === 1 ? 'deadline needs' : 'deadlines need'} attention`,
+    deadlines > 0 && `${counted(deadlines, 'deadline needs', 'deadlines need')} attention`,
     warned > 0 && `${warned} of ${serving.length} serving models ${warned === 1 ? 'has' : 'have'} warnings`,
   ].filter(Boolean);
   if (concerns.length > 0)

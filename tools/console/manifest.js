@@ -26,7 +26,7 @@ const files = pattern(FILES);
 const top = pattern(TOP);
 
 // Is it no part of the model?
-export function isLeftover(path, size) {
+function isLeftover(path, size) {
   const names = path.split('/');
   return (
     names.some((_, i) => i < names.length - 1 && folders.test(names.slice(0, i + 1).join('/'))) ||

@@ -60,7 +60,7 @@ function difference({ value, value_in_use: before, threshold }) {
  * One row for each value. A value with several thresholds lists them all.
  * @param {Metric[]} metrics @param {Labels} labels
  */
-export function metricTable(metrics, { own, other }) {
+function metricTable(metrics, { own, other }) {
   /** @type {Map<string, Metric[]>} */
   const byValue = new Map();
   for (const metric of metrics) {

@@ -8,7 +8,7 @@ import { modelOf, newestVersions, readModel, readServing, readSetbacks, recordPa
 import { versionLink } from './sentences.js';
 import { badge, capitalised, card, h, pageHeader } from './ui.js';
 import { placeText, versionBadge } from './version-state.js';
-import { ago, word } from './words.js';
+import { ago, counted, word } from './words.js';
 
 /** @typedef {import('./registry.js').Row} Row */
 
@@ -62,7 +62,7 @@ function cells(created, serving) {
     }),
     deferred(async () => {
       const open = (await setbacks()).incidents.filter(({ closed }) => !closed).length;
-      const text = open === 1 ? '1 open incident' : `${open} open incidents`;
+      const text = counted(open, 'open incident');
       return h.div(
         { class: 'state' },
         await servingList(subject, await serving, setbacks, 2),

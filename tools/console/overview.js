@@ -10,14 +10,11 @@ import { rowMark } from './records.js';
 import { lazy, servedName, servedPlace, servingRecord, warningsOf } from './serving.js';
 import { reasonLabel, stateBadge } from './state.js';
 import { badge, button, callout, capitalised, card, fields, h, pageHeader } from './ui.js';
-import { ago, moment, word } from './words.js';
+import { ago, counted, moment, word } from './words.js';
 
 /** @typedef {import('./attention.js').Json} Json */
 
 const SHOWN = 10; // entries of a section before "Show all"; what must not run is always listed in full
-
-/** @param {number} count @param {string} one @param {string} [many] */
-const counted = (count, one, many = `${one}s`) => `${count} ${count === 1 ? one : many}`;
 
 const reload = () => dispatchEvent(new Event('hashchange'));
 

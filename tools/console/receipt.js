@@ -12,7 +12,7 @@ export const leafHash = (bytes) => sha256(Uint8Array.of(0), bytes);
 export const nodeHash = (left, right) => sha256(Uint8Array.of(1), left, right);
 
 // Where a path leads from a leaf: the root, or null when its length is wrong (RFC 9162, 2.1.3.2).
-export async function pathRoot(leaf, index, size, path) {
+async function pathRoot(leaf, index, size, path) {
   let hash = leaf;
   let node = BigInt(index);
   let last = BigInt(size) - 1n;

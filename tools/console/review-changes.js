@@ -5,14 +5,12 @@ import { personLink, subjectLink, subjectName } from './names.js';
 import { rowMark } from './records.js';
 import { allowedRecords, referred } from './review-data.js';
 import { badge, callout, capitalised, dataTable, fields, h } from './ui.js';
-import { hash, moment, word } from './words.js';
+import { artifactOf } from './version-facts.js';
+import { counted, hash, moment, word } from './words.js';
 
 /** @typedef {import('./evaluations.js').Row} Row */
 /** @typedef {import('./review-data.js').Review} Review */
 /** @typedef {{kind: string, subject: string, row?: Row}} Input `row` is its registration. */
-
-/** @param {Row} registered */
-const artifactOf = (registered) => registered.event.artifacts.find((/** @type {any} */ { role }) => role === 'adapter');
 
 /** Data sets are named by the registration, and by the run that produced the version. @param {Row} registered */
 async function inputsOf(registered) {
@@ -142,7 +140,7 @@ export async function changesOf({ registered, other, open }) {
       [
         'Artifact ',
         hash(root),
-        files && ` with ${files} ${files === 1 ? 'file' : 'files'}`,
+        files && ` with ${counted(files, 'file')}`,
         ', registered by ',
         personLink(registered.actor),
       ],

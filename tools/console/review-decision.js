@@ -6,7 +6,7 @@ import { personLink } from './names.js';
 import { rowMark } from './records.js';
 import { stateBadge } from './state.js';
 import { badge, capitalised, card, h, icon } from './ui.js';
-import { ago, moment, said, word } from './words.js';
+import { ago, counted, moment, said, word } from './words.js';
 
 /** @typedef {import('./review-data.js').Review} Review */
 /** @typedef {import('./ui.js').Tone} Tone */
@@ -67,7 +67,7 @@ const requirement = (text) => phrase(text.replace(' (signature meaning: approve)
 function unmetItem({ text, lacks }) {
   const [, found, wanted] = (/^\d+ approvals? /.test(text) && /^(\d+) of (\d+) found$/.exec(lacks)) || [];
   const missing = Number(wanted) - Number(found);
-  const title = missing > 0 ? h.b(`${missing} more ${missing === 1 ? 'approval' : 'approvals'}`) : phrase(lacks);
+  const title = missing > 0 ? h.b(counted(missing, 'more approval')) : phrase(lacks);
   return item('warning', title, h.div({ class: 'note' }, requirement(text)));
 }
 

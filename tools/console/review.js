@@ -1,6 +1,6 @@
 // The review page, #/review/MODEL/VERSION/ENVIRONMENT: everything that an approver needs to decide on a request.
 import { Refused, hex, sha256 } from './bytes.js';
-import { documentOf, documentView, documentsOf, foldedDocument, loadDocument, showDocument } from './documents.js';
+import { documentOf, documentView, loadDocument, reportsOf, showDocument } from './documents.js';
 import { later } from './dom.js';
 import { evaluationsOf, isUnmet, resultsOf } from './evaluations.js';
 import { inert } from './inert.js';
@@ -11,21 +11,19 @@ import { packButton } from './pack.js';
 import { purposeView } from './purpose.js';
 import { trustNow } from './receipts.js';
 import { rowMark } from './records.js';
+import { numberOf } from './registry.js';
 import { changesOf } from './review-changes.js';
 import { contradictions, readReview, verifyReview } from './review-data.js';
 import { decisionCard, requestBadge } from './review-decision.js';
 import { timeline } from './review-timeline.js';
 import { reportFailure } from './trust.js';
 import { badge, button, callout, capitalised, card, fields, h, pageHeader } from './ui.js';
-import { ago, moment, warningList, word } from './words.js';
+import { ago, counted, moment, warningList, word } from './words.js';
 
 /** @typedef {import('./review-data.js').Review} Review */
 /** @typedef {import('./evaluations.js').Evaluation} Evaluation */
 /** @typedef {import('./evaluations.js').Row} Row */
 /** @typedef {Promise<import('./documents.js').Loaded> | undefined} Card The model card, if the version has one. */
-
-/** @param {string} version */
-const numberOf = (version) => version.split('/')[3];
 
 /** The newest value of a field of the model. @param {Review} review @param {string} field */
 const modelField = ({ modelRows }, field) => modelRows.find((row) => row.payload[field])?.payload[field];
@@ -75,7 +73,7 @@ function concerns({ open, answer, registered }, evaluations) {
     unmet.length > 0 &&
       callout(
         'danger',
-        `This version misses ${unmet.length} ${unmet.length === 1 ? 'threshold' : 'thresholds'}`,
+        `This version misses ${counted(unmet.length, 'threshold')}`,
         h.ul(unmet.map(miss)),
       ),
     failed.length > 0 &&
@@ -141,12 +139,6 @@ function contents() {
     Object.entries(sections).map(([text, id]) => button(text, () => go(id), 'link')),
   );
 }
-
-/** @param {Row} row */
-const reportsOf = (row) =>
-  documentsOf(row)
-    .filter(({ role }) => role !== 'comment')
-    .map((named) => foldedDocument(named, `Show the ${word(named.role)}`));
 
 /** @param {Review} review @param {Evaluation[]} evaluations */
 function results({ version, other, open, environment }, evaluations) {

@@ -4,6 +4,7 @@
 //    "Approved". Green requires a yes without any warning, including warnings of a type that is unknown here.
 // 2. A version that may not run is always red, and never grey.
 import { badge } from './ui.js';
+import { counted } from './words.js';
 
 /**
  * The output of `tally check --json`, or a row of `tally status --json`.
@@ -64,7 +65,7 @@ export function versionState(answer, { serving = false, rolledBack = false } = {
   }
   if (named.length > 0) return { tone: 'warning', label: ['Approved', ...named.slice(0, 2)].join(' \u00b7 ') };
   if (types.length > 0)
-    return { tone: 'warning', label: `Approved \u00b7 ${types.length} ${types.length === 1 ? 'warning' : 'warnings'}` };
+    return { tone: 'warning', label: `Approved \u00b7 ${counted(types.length, 'warning')}` };
   return { tone: 'success', label: 'Approved' };
 }
 

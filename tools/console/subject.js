@@ -9,7 +9,7 @@ import { readServing } from './serving.js';
 import { subjectSummary } from './subject-summary.js';
 import { reportFailure } from './trust.js';
 import { callout, capitalised, card } from './ui.js';
-import { moment } from './words.js';
+import { counted, moment } from './words.js';
 
 const STORY_MAX = 5000; // records that are fetched to see whether they are all
 
@@ -20,7 +20,7 @@ async function tellComplete(place, subject, rows) {
     const { records, time } = await checkComplete(subject, own);
     place.replaceChildren(
       h.span({ class: 'mark proven' }, 'complete'),
-      ` The ledger had ${records} ${records === 1 ? 'record' : 'records'} about this subject at `,
+      ` The ledger had ${counted(records, 'record')} about this subject at `,
       moment(time),
       ', and all of them are listed here.',
     );

@@ -5,7 +5,7 @@
 import { Refused } from './bytes.js';
 import { LOCAL, checkGrown, hasExpired, localTrust, trustNow, useTrust, watchMarks } from './receipts.js';
 import { button, callout, h } from './ui.js';
-import { ago, moment } from './words.js';
+import { ago, counted, moment } from './words.js';
 
 // Consoles under different paths of one host share the browser's storage.
 const FAILURE = `tally.failure${location.pathname.replace(/\/[^/]*$/, '')}`;
@@ -64,7 +64,7 @@ watchMarks((/** @type {{proven: number, bad: number}} */ { proven, bad }) => {
     marks.textContent = `${bad} of ${proven + bad} records failed verification.`;
     reportFailure('A record had an invalid receipt, or differed from what the page showed.');
   } else {
-    marks.textContent = proven === 0 ? '' : `${proven} ${proven === 1 ? 'record' : 'records'} verified.`;
+    marks.textContent = proven === 0 ? '' : `${counted(proven, 'record')} verified.`;
   }
 });
 

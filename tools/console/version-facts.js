@@ -6,7 +6,7 @@ import { sizeText } from './progress.js';
 import { rowMark } from './records.js';
 import { allRecords } from './registry.js';
 import { badge, h } from './ui.js';
-import { decimal, moment, word } from './words.js';
+import { counted, decimal, moment, word } from './words.js';
 
 /** @typedef {import('./registry.js').Row} Row */
 /**
@@ -74,7 +74,7 @@ export function factsOf({ facts, registered }) {
     textFact('Rank', config.rank && String(config.rank)),
     textFact('Alpha', config.alpha && decimal(config.alpha)),
     textFact('Target modules', config.target_modules?.join(', ') ?? config.target_pattern),
-    textFact('Size', `${sizeText(size)} in ${count} ${count === 1 ? 'file' : 'files'}`),
+    textFact('Size', `${sizeText(size)} in ${counted(count, 'file')}`),
     { label: 'Loading', key: pickle ? 'pickle' : '', view: pickle && badge('warning', 'Can execute code') },
   ];
 }

@@ -6,7 +6,7 @@ import { person, prose } from './names.js';
 import { warningsOf } from './serving.js';
 import { stateBadge } from './state.js';
 import { badge, h } from './ui.js';
-import { moment, placeName, word } from './words.js';
+import { counted, moment, placeName, word } from './words.js';
 
 /** @typedef {import('./registry.js').Setbacks} Setbacks */
 /**
@@ -70,7 +70,7 @@ function requestLine({ request, version, environment }) {
   const count = request.approvals_missing;
   if (count === 0 && request.unmet)
     return h.a({ class: 'waiting', href }, badge('warning', 'Requirements not met'), ' Review');
-  const text = count === 0 ? 'Waiting for promotion' : `Waiting for ${count} ${count === 1 ? 'approval' : 'approvals'}`;
+  const text = count === 0 ? 'Waiting for promotion' : `Waiting for ${counted(count, 'approval')}`;
   return h.a({ class: 'waiting', href }, badge('info', text, { icon: 'clock' }), ' Review');
 }
 

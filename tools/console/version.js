@@ -2,7 +2,7 @@
 import { statusButtons, withdrawButton } from './actions.js';
 import { askJson } from './api.js';
 import { compareForm } from './compare.js';
-import { documentOf, documentsOf, foldedDocument } from './documents.js';
+import { documentOf, foldedDocument, reportsOf } from './documents.js';
 import { evaluationsOf, resultsOf } from './evaluations.js';
 import { historyAddress, historyList } from './history.js';
 import { me } from './identity.js';
@@ -56,12 +56,6 @@ function stateCard(states) {
       : h.p({ class: 'quiet' }, 'The ledger has no environment.'),
   );
 }
-
-/** @param {import('./registry.js').Row} row */
-const reportsOf = (row) =>
-  documentsOf(row)
-    .filter(({ role }) => role !== 'comment')
-    .map((named) => foldedDocument(named, `Show the ${valueWord(named.role)}`));
 
 /** @param {Version} version */
 function evidenceCard({ rows, subject }) {

@@ -24,6 +24,9 @@ export function ago(time) {
   return h.time({ datetime: date, title: date }, text);
 }
 
+// "1 record", "2 records".
+export const counted = (count, one, many = `${one}s`) => `${count} ${count === 1 ? one : many}`;
+
 // "principal/ada" as "ada"; the root keys have no name.
 export const person = (subject) => (subject ? subject.replace('principal/', '') : 'the root keys');
 
