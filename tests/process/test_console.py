@@ -124,8 +124,7 @@ class Reader:
         self.browser.ask("delete document.body.dataset.page; location.hash === '#/%s' ? dispatchEvent(new Event('hashchange')) "
                          ": location.hash = '#/%s'" % (page, page))
         self.browser.wait("document.body.dataset.page === '#/%s' && !document.querySelector('[aria-busy]')" % page)
-        for text in texts:
-            self.browser.wait("document.body?.innerText.includes(%s)" % json.dumps(text))
+        self.browser.shows(*texts)
         if self.pictures:
             self.browser.wait("!document.querySelector('main').innerText.includes('\\u2026\\n')")
             for name, width, dark in ("wide", 1200, False), ("dark", 1200, True), ("phone", 390, False):
@@ -151,7 +150,7 @@ def read_pages(reader: Reader) -> None:
     browser = reader.browser
     browser.wait("document.querySelector('main .mark.said') && document.getElementById('use-local')")
     check(reader.marks("proven") == 0, "a record is verified without a trust file")
-    browser.ask("document.getElementById('use-local').click()")
+    browser.click("#use-local")
     browser.wait("document.querySelectorAll('#requests .mark.proven').length === 1 && !document.querySelector('.mark.checking')")
     check(reader.marks("bad") + reader.marks("said") == 0, "the request is not verified")
     browser.wait("[...document.getElementById('who').options].some((option) => option.value === 'approver')")
@@ -178,8 +177,7 @@ def drop_folder(reader: Reader, folder: str) -> None:
     """The folder of a version, hashed by the browser, with a file that other programs left there."""
     pathlib.Path(folder, ".DS_Store").write_text("left")
     reader.open("search")
-    node = reader.browser.call("Runtime.evaluate", expression="document.getElementById('folder')")["result"]["objectId"]
-    reader.browser.call("DOM.setFileInputFiles", files=[folder], objectId=node)
+    reader.browser.choose("folder", folder)
     reader.browser.wait("/May run\\s+approved as scorer 1/.test(document.body?.innerText)")
 
 
@@ -351,15 +349,16 @@ def erased_name(reader: Reader, cluster: Cluster) -> None:
     check("author requested" in text and "Erasure" not in text and "<b>Author" not in text, "after the erasure: " + text)
 
 
-def later_visit(browser: Browser, cluster: Cluster) -> None:
+def later_visit(reader: Reader, cluster: Cluster) -> None:
     """The ledger has grown. Then the browser remembers another tree than the ledger had."""
     check(cluster.append("author", model("later")).status == 0, "append")
     cluster.wait()
-    browser.call("Page.reload")
+    browser = reader.browser
+    reader.reload()
     browser.wait("document.body?.innerText.includes('No record has been changed or removed')")
     browser.ask("const seen = JSON.parse(localStorage['tally.seen']); seen.root = [...seen.root].reverse().join(''); "
                 "localStorage['tally.seen'] = JSON.stringify(seen)")
-    browser.call("Page.reload")
+    reader.reload()
     browser.wait("document.body?.innerText.includes('The history of this ledger was changed')")
 
 
@@ -393,8 +392,7 @@ def keep_verifier(browser: Browser, cluster: Cluster) -> None:
         browser.call("Page.navigate", url="file://" + page)
         browser.wait("document.body?.dataset.ready")
         for name, files in ("files", [file, cluster.env["TALLY_TRUST"]]), ("folder", [cluster.path("v1")]):
-            node = browser.call("Runtime.evaluate", expression="document.getElementById('%s')" % name)["result"]["objectId"]
-            browser.call("DOM.setFileInputFiles", files=files, objectId=node)
+            browser.choose(name, *files)
         browser.wait("document.querySelector('.verdict.%s')" % verdict)
         if verdict == "good":
             browser.wait("document.body?.innerText.includes('The folder matches the record')")
@@ -433,7 +431,7 @@ def main() -> None:
             everything_serving(reader, cluster)
             order_of_sections(reader, cluster)
             erased_name(reader, cluster)
-            later_visit(browser, cluster)
+            later_visit(reader, cluster)
             asked = {url for url in browser.requests if not url.startswith(("http://%s/" % address, "blob:"))}
             check(not asked, "the pages ask elsewhere: %s" % asked)
             keep_verifier(browser, cluster)

@@ -133,17 +133,9 @@ def refused_packs(ledger, url):
     check(not [name for name in zipfile.ZipFile(io.BytesIO(content)).namelist() if "documents" in name], "documents")
 
 
-def choose(browser, field, *paths):
-    node = browser.call("Runtime.evaluate", expression=f"document.getElementById('{field}')")["result"]["objectId"]
-    browser.call("DOM.setFileInputFiles", files=[str(path) for path in paths], objectId=node)
-
-
-def shows(browser, text):
-    browser.wait(f"document.body?.innerText.includes({json.dumps(text)})", 60)
-
-
 def press(browser, text):
-    browser.ask(f"[...document.querySelectorAll('button')].find((b) => b.textContent === {json.dumps(text)}).click()")
+    buttons = "[...document.querySelectorAll('button')]"
+    browser.wait(f"{buttons}.some((one) => one.textContent === {json.dumps(text)} && (one.click(), true))")
 
 
 def hash_in_parts(browser, module):
@@ -155,38 +147,38 @@ def cancel_hashing(browser, ledger):
     """The sparse file is far too large to be finished in such small parts."""
     with ledger.write("huge/weights.bin", "").open("r+b") as file:
         file.truncate(50 * 10**9)
-    choose(browser, "folder", ledger.folder / "huge")
-    shows(browser, " of 50.0 GB")
+    browser.choose("folder", ledger.folder / "huge")
+    browser.shows(" of 50.0 GB")
     press(browser, "Cancel")
-    shows(browser, "Hashing was cancelled")
+    browser.shows("Hashing was cancelled")
 
 
 def search_page(browser, ledger, url):
     browser.call("Page.navigate", url=url + "#/search")
-    browser.wait("document.getElementById('folder')", 60)
+    browser.wait("document.getElementById('folder')")
     hash_in_parts(browser, "'./filehash.js'")
     cancel_hashing(browser, ledger)
     (ledger.folder / "sizes").mkdir()
     for size in (0, 100, 101, 119, 120, 128, 4098, 4099, 4100, 2 * 4099, 30000):
         (ledger.folder / f"sizes/{size}.txt").write_bytes(random.Random(size).randbytes(size))
-    choose(browser, "folder", ledger.folder / "sizes")
-    shows(browser, "Not registered")
+    browser.choose("folder", ledger.folder / "sizes")
+    browser.shows("Not registered")
     root = ledger.tally("adapter root", "sizes").split()[1]
     check(browser.ask("location.hash") == "#/search/" + root, "the page finds another root than tally")
-    choose(browser, "file", ledger.folder / "artifacts/support-assistant-2/adapter_model.safetensors")
-    shows(browser, "These weights are part of a registered version")
-    choose(browser, "folder", ledger.folder / "artifacts/support-assistant-2")
-    shows(browser, "this artifact is in quarantine")
+    browser.choose("file", ledger.folder / "artifacts/support-assistant-2/adapter_model.safetensors")
+    browser.shows("These weights are part of a registered version")
+    browser.choose("folder", ledger.folder / "artifacts/support-assistant-2")
+    browser.shows("this artifact is in quarantine")
     browser.ask("location.hash = '#/search/model risk'")
-    shows(browser, "Person or service")
+    browser.shows("Person or service")
 
 
 def pack_button(browser, ledger):
     browser.call("Page.setDownloadBehavior", behavior="allow", downloadPath=str(ledger.folder))
     browser.ask("location.hash = '#/review/credit-scorer/5/production'")
-    shows(browser, "Download evidence pack")
+    browser.shows("Download evidence pack")
     press(browser, "Download evidence pack")
-    shows(browser, "The download has started")
+    browser.shows("The download has started")
     saved = ledger.folder / "evidence-credit-scorer-5.zip"
     until(saved.exists, "the pack is saved")
     good("tally", "verify", f"--trust={ledger.trust}", saved)
@@ -196,14 +188,14 @@ def offline_verifier(browser, ledger):
     ledger.tally("console", save_verifier="verifier.html")
     registered = ledger.tally("log", "--json", subject="model/credit-scorer/version/2", type="version.registered")
     browser.call("Page.navigate", url=(ledger.folder / "verifier.html").as_uri())
-    browser.wait("document.body?.dataset.ready", 60)
+    browser.wait("document.body?.dataset.ready")
     hash_in_parts(browser, "addresses['filehash.js']")
     receipt = ledger.folder / f"extracted/receipts/{json.loads(registered)['index']}.tlog-proof"
-    choose(browser, "files", receipt, ledger.trust)
+    browser.choose("files", receipt, ledger.trust)
     cancel_hashing(browser, ledger)
     for number, verdict in (2, "matches"), (3, "does not match"):
-        choose(browser, "folder", ledger.folder / f"artifacts/credit-scorer-{number}")
-        shows(browser, f"The folder {verdict} the record")
+        browser.choose("folder", ledger.folder / f"artifacts/credit-scorer-{number}")
+        browser.shows(f"The folder {verdict} the record")
 
 
 def own_passkey(browser, ledger, url, demo):

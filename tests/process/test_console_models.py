@@ -104,15 +104,11 @@ class Pages:
 
     def settle(self, *texts):
         self.browser.wait("!document.querySelector('[aria-busy], main .loading, main .mark.checking')")
-        for text in texts:
-            self.browser.wait(f"document.querySelector('main').innerText.includes({json.dumps(text)})")
+        self.browser.shows(*texts, within="main")
         check(not self.texts("main img, main script, main .mark.bad"), "markup became an element, or a mark is red")
 
     def texts(self, selector):
         return self.browser.ask(f"[...document.querySelectorAll({json.dumps(selector)})].map((one) => one.textContent)")
-
-    def click(self, selector):
-        self.browser.ask(f"document.querySelector({json.dumps(selector)}).click()")
 
     def state(self, number):
         return f"#versions tr:has(th a[href$='/version/{number}']) .state"
@@ -137,7 +133,7 @@ def versions(pages):
     check(pages.texts(pages.state(5) + " a[href='#/review/scorer/5/production']"), "no link to the review")
     check("large (base)" in pages.texts(".lineage text"), "the drawing lacks the base")
     check(len(pages.texts("#versions tbody tr")) == 20, "the first page has another length")
-    pages.click("#versions .paged button")
+    pages.browser.click("#versions .paged button")
     pages.settle()
     check(len(set(pages.texts("#versions tbody th"))) == OLD_VERSIONS + 6, "a version is missing")
     pages.open("model/scorer/incidents", "Incident slow", "from version 3 to version 2", HTML.format("50% a/b"))
@@ -223,8 +219,7 @@ def main():
                 queries(url)
                 browser.look(1200, 4000)  # everything is in view, and therefore loads
                 browser.call("Page.navigate", url=url + "#/models")
-                browser.wait("document.getElementById('use-local')")
-                browser.ask("document.getElementById('use-local').click()")
+                browser.click("#use-local")
                 browser.wait("document.querySelector('main .mark.proven')")
                 for part in versions, history, comparison, version_page:
                     part(Pages(browser))

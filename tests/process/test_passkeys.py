@@ -54,9 +54,7 @@ class Page:
         self.browser, self.pictures = browser, pictures
 
     def load(self, url):
-        self.browser.call("Page.navigate", url="about:blank")
-        self.browser.wait("location.href === 'about:blank'")
-        self.browser.call("Page.navigate", url=url)
+        self.browser.load(url)
         self.browser.wait("document.body?.dataset.ready || document.body?.dataset.page !== undefined")
 
     def open(self, route):
@@ -65,24 +63,11 @@ class Page:
             dispatchEvent(new Event('hashchange'))""")
         self.browser.wait(f"document.body.dataset.page === '#/{route}' && !document.querySelector('[aria-busy]')")
 
-    def click(self, selector):
-        self.browser.wait(f"document.querySelector({json.dumps(selector + ':not(:disabled)')})")
-        self.browser.ask(f"document.querySelector({json.dumps(selector)}).click()")
-
     def rebuild(self, selector):
         """Clicks a control after which the console builds the page again."""
         self.browser.ask("delete document.body.dataset.page")
-        self.click(selector)
+        self.browser.click(selector)
         self.browser.wait("document.body.dataset.page && !document.querySelector('[aria-busy], dialog')")
-
-    def shows(self, *texts):
-        for text in texts:
-            self.browser.wait(f"document.body.innerText.includes({json.dumps(text)})")
-
-    def choose(self, element, *paths):
-        node = self.browser.call("Runtime.evaluate", expression=f"document.getElementById('{element}')")
-        files = [os.path.abspath(path) for path in paths]
-        self.browser.call("DOM.setFileInputFiles", files=files, objectId=node["result"]["objectId"])
 
     def saved(self, action):
         """The text of the file that a JavaScript statement makes the page save."""
@@ -108,9 +93,9 @@ def enrol(path, principal="officer", **more):
 def first_passkey(page, device, address):
     browser = page.browser
     page.load(f"http://{address}:7700/#/enrol/officer")
-    page.shows("Passkeys do not work at an IP address")
+    page.browser.shows("Passkeys do not work at an IP address")
     page.load(URL + "#/enrol/Officer")
-    page.shows("This invitation is incomplete")
+    page.browser.shows("This invitation is incomplete")
 
     # A console that names another ledger gets a file that this ledger's administrator cannot enrol.
     with browser.spoilt("api/record", lambda body: re.sub(rb'("leaf_hash":\s*")\w{8}', rb"\g<1>00000000", body)):
@@ -120,21 +105,21 @@ def first_passkey(page, device, address):
     page.open("enrol/officer")
     page.picture("invitation")
     device.call("setResponseOverrideBits", isBadUV=True)
-    page.click("#create")
-    page.shows("its test failed", "did not verify its user")
+    page.browser.click("#create")
+    page.browser.shows("its test failed", "did not verify its user")
     page.picture("failed")
     device.call("setResponseOverrideBits")
     credentials = len(device.call("getCredentials")["credentials"])
-    page.click("#create")
-    page.shows("Your passkey is created")
+    page.browser.click("#create")
+    page.browser.shows("Your passkey is created")
     check(len(device.call("getCredentials")["credentials"]) == credentials, "the second attempt made another passkey")
     page.picture("created")
 
     page.load(URL + "#/passkeys")  # the file outlasts the tab
-    page.shows("waiting to be enrolled")
+    page.browser.shows("waiting to be enrolled")
     text = page.saved("document.querySelector('#waiting button').click()")
     pathlib.Path("first.pub").write_text(text.replace("\n", "\r\n"))  # as a mail program may leave it
-    page.shows(shown("first.pub")["code"])
+    page.browser.shows(shown("first.pub")["code"])
     check(shown("first.pub")["type"] == "passkey-es256" and shown("first.pub")["backup_eligible"], "the key's kind")
 
     check("created for the principal officer" in enrol("first.pub", "author", status=INVALID).text, "another person")
@@ -151,8 +136,8 @@ def approve(page, version):
     page.open("passkeys")
     page.browser.ask("""Promise.all([import('./actions.js'), fetch('api/pending').then((found) => found.json())]).then(
         ([{voteButtons}, {requests}]) => document.getElementById('main').append(voteButtons(requests[0])))""")
-    page.click("[data-action=approve]")
-    page.click("#sign")
+    page.browser.click("[data-action=approve]")
+    page.browser.click("#sign")
     page.browser.wait("document.querySelector('dialog[data-step=allowed]')")
     path = pathlib.Path(f"approval-{version}.tlog-proof")
     path.write_text(page.saved("document.querySelector('[data-action=save-receipt]').click()"))
@@ -173,11 +158,11 @@ def consent(page, path, old):
     words = "key", "enrol", "--principal=officer", "--public-key=" + path, "--out=" + out
     check("co-signing page" in administer(*words, consent=old, status=SIGNERS).text, "where the person signs")
     page.open("cosign")
-    page.choose("pending-file", out + ".pending")
-    page.shows(shown(path)["code"])
+    page.browser.choose("pending-file", out + ".pending")
+    page.browser.shows(shown(path)["code"])
     page.picture("consent")
-    page.click("[data-action=cosign]")
-    page.click("#sign")
+    page.browser.click("[data-action=cosign]")
+    page.browser.click("#sign")
     page.browser.wait("document.querySelector('dialog[data-step=allowed]')")
     page.rebuild("#close-dialog")
     administer(*words, consent=old)  # the administrator's command now finds the record
@@ -186,8 +171,8 @@ def consent(page, path, old):
 
 def second_passkey(page, laptop):
     page.open("enrol/officer")
-    page.click("#create")
-    page.shows("already holds one of your passkeys")
+    page.browser.click("#create")
+    page.browser.shows("already holds one of your passkeys")
     spare = passkeys.Authenticator(page.browser, "usb")
     only([laptop, spare], spare)
     passkeys.create(page.browser, URL, "officer", "second.pub", passkeys.EDDSA)
@@ -212,7 +197,7 @@ def lose(page, laptop, spare):
 
     administer("key", "revoke", "--principal=officer", "--public-key=" + shown("first.pub")["key_id"])
     page.open("passkeys")
-    page.shows("Revoked", "In use here")
+    page.browser.shows("Revoked", "In use here")
     pathlib.Path("spare.pub").write_text(page.saved("document.querySelector('#keys tbody button').click()"))
     phone = passkeys.Authenticator(browser)
     only([spare, phone], phone)
@@ -220,7 +205,7 @@ def lose(page, laptop, spare):
     only([spare, phone], spare)
     consent(page, "third.pub", "spare.pub")
     page.open("passkeys")
-    page.shows(shown("third.pub")["code"])
+    page.browser.shows(shown("third.pub")["code"])
     browser.wait("document.querySelectorAll('#keys .mark.proven').length === 3")
     page.picture("passkeys")
     only([spare, phone], phone)
@@ -236,7 +221,7 @@ def without_passkey(page):
     passkeys.create(page.browser, URL, "evaluator", "rotated.pub")
     tally("evaluator", "key", "rotate", "--principal=evaluator", "--public-key=rotated.pub")
     page.open("passkeys")
-    page.shows(shown("rotated.pub")["code"], "In use here")
+    page.browser.shows(shown("rotated.pub")["code"], "In use here")
 
 
 def hostile_page(page, device):
@@ -282,12 +267,12 @@ def all_agree(page, cluster, receipts):
         check([signer["key_type"] for signer in verified["signers"]] == [kind], f"the signers of {receipt}")
         texts[receipt] = f"a passkey ({algorithm}) at http://localhost:7700", "verified the user (UV)", flag
         page.open(f"record/{verified['index']}")
-        page.shows(*texts[receipt])
+        page.browser.shows(*texts[receipt])
     page.picture("record")
     page.load(f"file://{os.path.abspath('verifier.html')}")
     for receipt in receipts:
-        page.choose("files", receipt, cluster.env["TALLY_TRUST"])
-        page.shows("Verified.", *texts[receipt])
+        page.browser.choose("files", receipt, cluster.env["TALLY_TRUST"])
+        page.browser.shows("Verified.", *texts[receipt])
 
 
 def main():

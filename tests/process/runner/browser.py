@@ -19,6 +19,10 @@ OPTIONS = ["--headless=new", "--no-sandbox", "--disable-gpu", "--disable-dev-shm
            "--hide-scrollbars", "--remote-debugging-pipe"]
 
 
+class ProtocolError(RuntimeError):
+    """The browser refused a call, for example because the page was being replaced."""
+
+
 class Browser:
     """One page of a browser; use it in a `with`."""
 
@@ -101,7 +105,11 @@ class Browser:
         if self.spoil is None:
             self.send("Fetch.continueRequest", {"requestId": request})
             return
-        found = self.call("Fetch.getResponseBody", requestId=request)
+        try:
+            found = self.call("Fetch.getResponseBody", requestId=request)
+        except ProtocolError:  # the page has cancelled the request, or was left
+            self.send("Fetch.continueRequest", {"requestId": request})
+            return
         body = self.spoil(base64.b64decode(found["body"]) if found["base64Encoded"] else found["body"].encode())
         self.send("Fetch.fulfillRequest", {"requestId": request, "responseCode": 200, "body": base64.b64encode(body).decode()})
 
@@ -114,7 +122,7 @@ class Browser:
             self.receive(1)
         reply = self.replies.pop(number)
         if "error" in reply:
-            raise RuntimeError("%s: %s" % (method, reply["error"]))
+            raise ProtocolError("%s: %s" % (method, reply["error"]))
         result: Message = reply["result"]
         return result
 
@@ -125,14 +133,38 @@ class Browser:
             raise RuntimeError("%s: %s" % (expression, json.dumps(found["exceptionDetails"])[:800]))
         return found["result"].get("value")
 
-    def wait(self, expression: str, seconds: float = 30) -> None:
-        """Ask again until it is true."""
+    def wait(self, expression: str, seconds: float = 60) -> None:
+        """Ask again until it is true. While a page is being replaced or has no body yet, nothing is true."""
         end = time.monotonic() + seconds
         while time.monotonic() < end:
-            if self.ask("Boolean(%s)" % expression):
-                return
+            with contextlib.suppress(ProtocolError):
+                if self.ask("Boolean(document.body && (%s))" % expression):
+                    return
             self.receive(0.05)
         raise RuntimeError("not within %d s: %s\n%s" % (seconds, expression, self.ask("document.body.innerText")[:3000]))
+
+    def load(self, url: str) -> None:
+        """Open an address in a new document, even if only its fragment differs."""
+        self.call("Page.navigate", url="about:blank")
+        self.wait("location.href === 'about:blank'")
+        self.call("Page.navigate", url=url)
+        self.wait("location.href !== 'about:blank'")
+
+    def click(self, selector: str) -> None:
+        """Click an element once it is enabled. One script finds and clicks it, so the page cannot replace it in between."""
+        self.wait("[document.querySelector(%s)].some((one) => one && !one.disabled && (one.click(), true))" % json.dumps(selector))
+
+    def choose(self, element: str, *paths: str | os.PathLike[str]) -> None:
+        """Give files or a folder to the file input with this id, once it exists."""
+        find = "document.getElementById(%s)" % json.dumps(element)
+        self.wait(find)
+        node = self.call("Runtime.evaluate", expression=find)["result"]["objectId"]
+        self.call("DOM.setFileInputFiles", files=[os.path.abspath(path) for path in paths], objectId=node)
+
+    def shows(self, *texts: str, within: str = "body") -> None:
+        """Wait until an element shows these texts."""
+        for text in texts:
+            self.wait("document.querySelector(%s)?.innerText.includes(%s)" % (json.dumps(within), json.dumps(text)))
 
     @contextlib.contextmanager
     def spoilt(self, part: str, change: Callable[[bytes], bytes]) -> Iterator[None]:

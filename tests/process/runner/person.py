@@ -3,7 +3,7 @@
 import json
 from pathlib import Path
 
-from support import check, until
+from support import until
 
 # Counts the user's clicks and the passkey prompts, and keeps what the page posts to /v1/batches and offers to save.
 OBSERVER = """
@@ -37,8 +37,7 @@ class Person:
 
     def load(self, url, selector):
         """Follow a link from elsewhere, which also resets the counts."""
-        self.browser.call("Page.navigate", url="about:blank")
-        self.browser.call("Page.navigate", url=url)
+        self.browser.load(url)
         self.wait(selector)
 
     def visit(self, page, selector):
@@ -62,15 +61,17 @@ class Person:
         find = f"document.querySelector({json.dumps(selector)})"
 
         def hit():
-            x, y = self.browser.ask(f"""(() => {{
+            place = self.browser.ask(f"""(() => {{
                 const target = {find};
+                if (!target) return null;
                 target.scrollIntoView({{block: 'center'}});
                 window.aim = {{target, hit: false}};
                 const box = target.getBoundingClientRect();
                 return [box.x + box.width / 2, box.y + box.height / 2];
             }})()""")
-            self.press(x, y, 1)
-            return self.browser.ask("aim.hit") and (x, y)
+            if place:
+                self.press(*place, 1)
+            return place and self.browser.ask("aim.hit") and place
 
         self.wait(selector)
         place = until(hit, f"a click on {selector}")
@@ -83,6 +84,7 @@ class Person:
             self.browser.call("Input.dispatchMouseEvent", type=kind, x=x, y=y, button="left", clickCount=count)
 
     def type(self, selector, text):
+        self.wait(selector)
         self.browser.ask(
             f"for (const method of ['focus', 'select']) document.querySelector({json.dumps(selector)})[method]()"
         )
@@ -100,9 +102,7 @@ class Person:
         self.sees("dialog", name, *texts)
 
     def sees(self, selector, name, *texts):
-        shown = self.browser.ask(f"document.querySelector({json.dumps(selector)}).innerText")
-        for text in texts:
-            check(text in shown, f"{name} does not say {text!r}:\n{shown}")
+        self.browser.shows(*texts, within=selector)
         if self.pictures:
             number = len(list(Path(self.pictures).glob("*-wide.png")))
             for look, width, dark in ("phone", 390, True), ("wide", 1200, False):
@@ -122,8 +122,5 @@ class Person:
 
     def open_file(self, path):
         self.visit("cosign", "#pending-file")
-        element = self.browser.call("Runtime.evaluate", expression="document.getElementById('pending-file')")
-        self.browser.call(
-            "DOM.setFileInputFiles", files=[str(Path(path).resolve())], objectId=element["result"]["objectId"]
-        )
+        self.browser.choose("pending-file", path)
         self.wait(".statement, .cosign [role=alert] .callout")
