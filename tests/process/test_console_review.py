@@ -439,7 +439,7 @@ def main():
                 browser.look(1200, 900)
                 browser.call("Page.navigate", url=f"http://{address}/#/review/scorer/2/production")
                 shows(browser, "#review-status", "unverified")
-                browser.ask("document.getElementById('use-local').click()")
+                browser.click("#use-local")
                 never_ready(browser)
                 shows(browser, "#review-status", "complete")
                 content(browser)

@@ -108,7 +108,8 @@ def comments(ledger, passkey):
         body = {"events": [event], "signatures": [signature], "documents": [document]}
         return ledger.client.ask("/v1/batches", body, status).json()
 
-    ledger.tally(*"environment register --environment=production --kind=production".split(), "--key=keys/admin", ledger.trust)
+    production = "--environment=production", "--kind=production"
+    ledger.tally("environment", "register", *production, "--key=keys/admin", ledger.trust)
     event, document = draft()
     check(not stored(), "a draft stored its comment")
     for other in {"content": "AAAA"}, {"salt": "00" * 32}:

@@ -135,7 +135,8 @@ def approve(page, version):
     tally("author", "request", f"--version=scorer/{version}", "--environment=production")
     page.open("passkeys")
     page.browser.ask("""Promise.all([import('./actions.js'), fetch('api/pending').then((found) => found.json())]).then(
-        ([{voteButtons}, {requests}]) => document.getElementById('main').append(voteButtons(requests[0])))""")
+        ([{voteButtons}, {requests}]) => document.getElementById('main').append(
+            voteButtons(requests[0], async () => ({outdated: false}))))""")
     page.browser.click("[data-action=approve]")
     page.browser.click("#sign")
     page.browser.wait("document.querySelector('dialog[data-step=allowed]')")

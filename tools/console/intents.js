@@ -122,8 +122,9 @@ export async function prepare(intent, keys, comment) {
     event_id: hex(id),
   });
   if (status !== 200) throw new Error([body.detail, ...(body.notes ?? [])].join('; '));
-  const salt = () => unhex(body.salts?.[0]?.salt ?? '', 32) ?? refuse('MALFORMED', 'the comment has no valid salt');
-  const attached = comment ? { salt: salt(), content: encode(comment) } : undefined;
+  const salt = unhex(body.salts?.[0]?.salt ?? '', 32);
+  if (comment && !salt) refuse('MALFORMED', 'the comment has no valid salt');
+  const attached = comment && salt ? { salt, content: encode(comment) } : undefined;
   const fields = {
     ...intent.fields,
     event_id: id,

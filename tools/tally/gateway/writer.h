@@ -34,7 +34,8 @@ void writer_close(struct writer *writer);
 TALLY_NODISCARD enum tally_err writer_send_event(struct call *call, struct bytes event,
                                                  struct json_t *members);
 /* Verifies and sends an encoded Batch that is in the call's arena. Each of the `documents` in
- * the call's body is stored once an event that commits to it is allowed, unless it was erased. */
+ * the call's body is stored once an event that commits to it is allowed, unless it was
+ * erased. */
 TALLY_NODISCARD enum tally_err writer_send_batch(struct call *call, struct bytes batch);
 
 /* Sets a problem with status 422 and the members of the object `members`, which is released.
