@@ -12,8 +12,8 @@ import { chooseSigner } from './signer.js';
 import { commandLine, confirmAndSign, finish, foreseenDenial, requireUnexpired } from './signing.js';
 import { runSteps } from './steps.js';
 import { isReadOnly } from './submit.js';
-import { button, callout, h } from './ui.js';
-import { moment } from './words.js';
+import { button, callout, capitalised, h } from './ui.js';
+import { moment, policyText, said, shortfalls } from './words.js';
 
 /** @typedef {import('./encoder.js').Message} Message */
 /** @typedef {import('./steps.js').Steps} Steps */
@@ -150,15 +150,18 @@ const approve = (request, comment, verifyPage) =>
   decide(`Approve ${titleOf(request)}`, commandOf('approve', request.options), async () => {
     const [intent, { outdated }] = await Promise.all([approval(request), verifyPage()]);
     const limits = (request.policy_asks ?? []).filter((/** @type {string} */ text) => text.startsWith(LIFETIME));
+    const unmet = shortfalls(request).map((text) => h.li(said(capitalised(policyText(text)))));
     const notes = [
+      unmet.length > 0 &&
+        callout('warning', 'Even with your approval, this version cannot be promoted yet', h.ul(unmet)),
       outdated &&
         callout(
           'warning',
           'This version has new records',
           h.p('They were added after this page was loaded. To read them first, cancel and reload the page.'),
         ),
-      limits.map((/** @type {string} */ text) => h.p(`The policy requires ${text}, counted from the promotion.`)),
-      intent.expires && h.p('The request expires at ', moment(Number(intent.expires)), ' UTC.'),
+      limits.map((/** @type {string} */ text) => h.p(`The policy requires ${policyText(text)}, counted from the promotion.`)),
+      intent.expires && h.p('The request expires on ', moment(Number(intent.expires)), ' UTC.'),
     ];
     return { intent, comment, notes };
   });
@@ -189,11 +192,11 @@ export function withdrawButton(request, vote = request.approvals?.find(isMine)) 
   const comment = commentBox('reason');
   const withdraw = () =>
     decide(`Withdraw your approval of ${titleOf(request)}`, commandOf('withdraw', request.options), async (steps) => {
-      await fillIn(steps, labelled('Why do you withdraw it? (optional)', comment));
-      const notes = h.p(`The withdrawn event is the approval for ${request.environment} by ${person(vote.by)}.`);
+      await fillIn(steps, labelled('Reason (optional)', comment));
+      const notes = h.p(`It is the approval for ${request.environment} by ${person(vote.by)}.`);
       return { intent: await withdrawal(request, vote), comment: comment.value, notes };
     });
-  return h.button({ type: 'button', 'data-action': 'withdraw', onclick: withdraw }, 'Withdraw my approval');
+  return h.button({ type: 'button', 'data-action': 'withdraw', onclick: withdraw }, 'Withdraw my approval\u2026');
 }
 
 /** @param {Message} vote */
@@ -260,10 +263,11 @@ function report(command, subject) {
     const chosen = secondSigners(keys);
     await fillIn(
       steps,
-      revokes &&
-        h.p(
-          'A revocation is permanent, and takes effect only when a second person has signed. To stop the version now, quarantine it first.',
-        ),
+      h.p(
+        revokes
+          ? 'A revocation is permanent, and takes effect only when a second person has signed. Until then, only a quarantine stops the version.'
+          : 'A quarantine takes effect as soon as you sign, and lasts until an approver releases it.',
+      ),
       labelled('Cause', cause),
       revokes && labelled('Second signer', chosen),
       labelled('Incident id (optional)', incident),

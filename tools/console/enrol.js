@@ -85,7 +85,7 @@ export const nextSteps = ({ principal, id, text }, hasPasskey) => [
             h.b('Wait until your administrator has enrolled the passkey.'),
             ' It is then active under ',
             h.a({ href: '#/passkeys' }, 'My passkeys'),
-            '. If you have had a key before, that key or the root keys must consent.',
+            '. If you already have a key, your administrator will ask you to confirm the new one with it.',
           ),
     ),
   ),

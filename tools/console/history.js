@@ -20,7 +20,7 @@ const KINDS = [
   ['versions', 'Versions and training', 'version.registered,run.started,run.completed,run.failed'],
   [
     'evidence',
-    'Evaluations and assessments',
+    'Evidence',
     'evaluation.recorded,evaluation.retracted,risk.assessed,attestation.attached,attestation.retracted',
   ],
   [

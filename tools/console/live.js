@@ -51,7 +51,7 @@ export async function livePage() {
     policy && newer(policy),
     h.p(
       { class: 'note' },
-      "The current state is an unverified response from the ledger's leader node. The receipts prove the records " +
+      "The current state is shown as the ledger reports it, and is not verified. The receipts prove the records " +
         'that led to it.',
     ),
   ];

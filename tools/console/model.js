@@ -10,10 +10,10 @@ import { rowMark } from './records.js';
 import * as registry from './registry.js';
 import { valueWord } from './sentences.js';
 import { openIncidents, setbackCards } from './setbacks.js';
-import { badge, card, fields, h, pageHeader, tabs } from './ui.js';
+import { badge, card, fields, h, pageHeader, riskBadge, tabs } from './ui.js';
 import { versionPage } from './version.js';
 import { readStates, stateView } from './version-state.js';
-import { moment } from './words.js';
+import { moment, word } from './words.js';
 
 /** @typedef {import('./registry.js').Row} Row */
 /**
@@ -108,7 +108,7 @@ export async function modelPage(name, tab = '', ...rest) {
   return [
     pageHeader(title, {
       breadcrumbs,
-      badges: [badge('info', `${tierText(model.tier)} risk`), model.archived && badge('neutral', 'Archived')],
+      badges: [riskBadge(word(model.tier.payload.risk_tier)), model.archived && badge('neutral', 'Archived')],
       subtitle: title !== name && name,
     }),
     tabs(

@@ -9,8 +9,8 @@ import { mark } from './receipts.js';
 import { rowMark } from './records.js';
 import { lazy, servedName, servedPlace, servingRecord, warningsOf } from './serving.js';
 import { reasonLabel, stateBadge } from './state.js';
-import { badge, button, callout, capitalised, card, fields, h, pageHeader } from './ui.js';
-import { ago, counted, moment, word } from './words.js';
+import { badge, button, callout, capitalised, card, fields, h, pageHeader, riskBadge } from './ui.js';
+import { ago, counted, moment, shortfalls, word } from './words.js';
 
 /** @typedef {import('./attention.js').Json} Json */
 
@@ -127,15 +127,13 @@ function requestItem(request, mine) {
   const title = `${subjectName(request.version)} for ${request.environment}`;
   const href = reviewAddress(request);
   // The missing votes have a line of their own.
-  const lacks = request.policy_lacks.filter(
-    (/** @type {string} */ text, /** @type {number} */ i) => text && !/^\d+ approvals? /.test(request.policy_asks[i]),
-  );
+  const lacks = shortfalls(request);
   const votes = request.approvals_missing;
   const warnings = request.warnings.map((/** @type {Json} */ one) => word(one.type));
   return item(
     [
       h.h3(h.a({ href }, title)),
-      request.tier && badge(request.tier === 'high' ? 'warning' : 'neutral', `${capitalised(request.tier)} risk`),
+      request.tier && riskBadge(request.tier),
       [...new Set(warnings)].map((text) => badge('warning', capitalised(text))),
     ],
     [
@@ -331,7 +329,7 @@ export async function overviewPage() {
     section({ id: 'suspended', title: 'Suspended delegations' }, found.suspended, suspendedItem),
     h.p(
       { class: 'note' },
-      "The marks verify single records. The current state, and whether a list is complete, are unverified responses from the ledger's leader node.",
+      "Your browser has checked each record that is marked as verified. It cannot check the current state or whether a list is complete, which are shown as the ledger reports them.",
     ),
   ];
 }

@@ -6,7 +6,7 @@ import { personLink } from './names.js';
 import { rowMark } from './records.js';
 import { stateBadge } from './state.js';
 import { badge, capitalised, card, h, icon } from './ui.js';
-import { ago, counted, moment, said, word } from './words.js';
+import { ago, counted, moment, policyText, said, word } from './words.js';
 
 /** @typedef {import('./review-data.js').Review} Review */
 /** @typedef {import('./ui.js').Tone} Tone */
@@ -60,14 +60,14 @@ function approvals({ votes }) {
   return votes.length > 0 && [h.h3('Approvals'), h.ul({ class: 'checklist votes' }, votes.map(line))];
 }
 
-/** Nearly every policy asks for the meaning `approve`, so that detail is left out. @param {string} text */
-const requirement = (text) => phrase(text.replace(' (signature meaning: approve)', ''));
+/** @param {string} text */
+const requirement = (text) => phrase(policyText(text));
 
 /** @param {{text: string, lacks: string}} unmet */
 function unmetItem({ text, lacks }) {
   const [, found, wanted] = (/^\d+ approvals? /.test(text) && /^(\d+) of (\d+) found$/.exec(lacks)) || [];
   const missing = Number(wanted) - Number(found);
-  const title = missing > 0 ? h.b(counted(missing, 'more approval')) : phrase(lacks);
+  const title = missing > 0 ? h.b(counted(missing, 'more approval')) : requirement(lacks);
   return item('warning', title, h.div({ class: 'note' }, requirement(text)));
 }
 

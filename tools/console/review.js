@@ -17,7 +17,7 @@ import { contradictions, readReview, verifyReview } from './review-data.js';
 import { decisionCard, requestBadge } from './review-decision.js';
 import { timeline } from './review-timeline.js';
 import { reportFailure } from './trust.js';
-import { badge, button, callout, capitalised, card, fields, h, pageHeader } from './ui.js';
+import { badge, button, callout, capitalised, card, fields, h, pageHeader, riskBadge } from './ui.js';
 import { ago, counted, moment, warningList, word } from './words.js';
 
 /** @typedef {import('./review-data.js').Review} Review */
@@ -41,7 +41,7 @@ function header(review) {
     ],
     badges: [
       requestBadge(review),
-      tier && badge(tier === 'low' || tier === 'medium' ? 'neutral' : 'warning', `${tier} risk`),
+      tier && riskBadge(tier),
     ],
     subtitle: asked && [
       [personLink(asked.actor), open?.renewal ? ' requested a renewal ' : ' requested approval ', ago(asked.time)],
@@ -181,7 +181,7 @@ function assessments({ evidence: rows }) {
     const signature = verdict.replace('ATTESTATION_VERDICT_', '');
     const finding = tier
       ? [
-          badge('neutral', `${word(tier)} risk`),
+          riskBadge(word(tier)),
           substantial === 'ANSWER_YES' && badge('warning', 'Substantial modification'),
         ]
       : badge(

@@ -11,8 +11,8 @@ import { rememberSigner } from './signer.js';
 import { actOf, statement } from './statement.js';
 import { sentenceOf } from './steps.js';
 import { submit } from './submit.js';
-import { callout, h } from './ui.js';
-import { moment, said } from './words.js';
+import { callout, capitalised, h } from './ui.js';
+import { moment, policyText, said } from './words.js';
 
 /** @typedef {import('./encoder.js').Message} Message */
 /** @typedef {import('./pending.js').Pending} Pending */
@@ -136,9 +136,10 @@ async function stillNeeded({ subject, chosen, approval_granted: vote }) {
   /** @type {Message[]} */
   const requests = (await askJson('pending').catch(() => null))?.requests ?? [];
   const own = requests.filter((one) => one.version === subject && (!vote || one.environment === vote.environment));
+  const phrase = (/** @type {string} */ text) => said(capitalised(policyText(text)));
   return own.map(({ environment, policy_asks: asks = [], policy_lacks: lacks = [] }) => {
     const unmet = asks.flatMap((/** @type {string} */ text, /** @type {number} */ i) =>
-      lacks[i] ? h.li(said(text), ': ', h.b(said(lacks[i]))) : [],
+      lacks[i] ? h.li(phrase(text), ':', h.div(h.b(phrase(lacks[i])))) : [],
     );
     return unmet.length > 0
       ? [h.h3(`What the policy still needs for ${environment}`), h.ul(unmet)]

@@ -11,22 +11,25 @@ import { word } from './words.js';
 /** @typedef {import('./pending.js').Pending} Pending */
 /** @typedef {Map<string, {principal: string}>} Owners The result of provenSigners(). */
 
+/** The cause as a noun. @param {string} cause */
+const grounds = (cause) => `on grounds of ${cause === 'END_CAUSE_REPLACED' ? 'replacement' : causeWord(cause)}`;
+
 /** @type {Record<string, (name: string, payload: Message) => string>} */
 const ACTS = {
   approval_granted: (name, { environment }) => `approve ${name} for ${environment}`,
-  approval_rejected: (name, { cause = '' }) => `reject the request for ${name} on grounds of ${causeWord(cause)}`,
+  approval_rejected: (name, { cause = '' }) => `reject the request for ${name} ${grounds(cause)}`,
   approval_withdrawn: (name) => `withdraw an approval or a request for ${name}`,
   key_enrolled: (name) => `enrol a new key for ${name}`,
-  version_quarantined: (name, { cause = '' }) => `quarantine ${name} on grounds of ${causeWord(cause)}`,
-  version_revoked: (name, { cause = '' }) => `revoke ${name} permanently on grounds of ${causeWord(cause)}`,
+  version_quarantined: (name, { cause = '' }) => `quarantine ${name} ${grounds(cause)}`,
+  version_revoked: (name, { cause = '' }) => `revoke ${name} permanently ${grounds(cause)}`,
 };
 
 /** @type {Record<string, string>} */
 const EFFECTS = {
   approval_granted:
-    'Your approval applies only to the artifact below. You can withdraw it until the version is promoted.',
+    'Your approval applies only to the files that are registered for this version. You can withdraw it until the version is promoted.',
   approval_rejected: 'A rejection closes the request. The requester can make a new one.',
-  approval_withdrawn: 'What is withdrawn no longer counts, but stays in the history.',
+  approval_withdrawn: 'The withdrawn event no longer counts, but stays in the history.',
   version_quarantined: 'The artifact may not run, under any name, until an approver releases it.',
   version_revoked: 'The artifact may not run again, under any name, and the version cannot be restored.',
 };
@@ -83,7 +86,7 @@ const signerList = ({ event, signatures }, owners) =>
     { class: 'signers' },
     event.required_signers.map((/** @type {Message} */ { key_id: key, meaning }) =>
       h.li(
-        signatures.has(hex(key)) ? badge('success', 'signed') : badge('neutral', 'not signed yet', { icon: 'clock' }),
+        signatures.has(hex(key)) ? badge('success', 'Signed') : badge('neutral', 'Not signed yet', { icon: 'clock' }),
         ' ',
         owners.has(hex(key)) ? person(owners.get(hex(key))?.principal) : 'a key that belongs to no principal',
         h.span({ class: 'note' }, `, with the meaning "${word(meaning)}"`),

@@ -42,6 +42,10 @@ export const icon = (name) =>
 export const badge = (tone, text, options = {}) =>
   h.span({ class: `badge ${tone} ${options.variant ?? ''}`.trim() }, icon(options.icon ?? tone), h.span(text));
 
+/** @param {string} tier A risk tier in lower case, such as "high". */
+export const riskBadge = (tier) =>
+  badge(tier === 'low' || tier === 'medium' ? 'neutral' : 'warning', `${capitalised(tier)} risk`);
+
 /**
  * A message that stands out from the page. The caller sets role="alert" if it appears after the page has loaded.
  * @param {Tone} tone

@@ -81,6 +81,7 @@ function requestLine({ request, version, environment }) {
 export function stateView(state, { detailed = false } = {}) {
   const { answer, version, places, rejection, setbacks } = state;
   const rejected = rejection && answer.reason === 'not_approved' && places.length === 0;
+  const repeatsBadge = answer.why === `not approved for this environment as ${version}`;
   return h.div(
     { class: 'state', 'data-environment': state.environment },
     rejected ? badge('danger', 'Rejected') : versionBadge(answer, version, setbacks, places.length > 0),
@@ -89,7 +90,7 @@ export function stateView(state, { detailed = false } = {}) {
     answer.approved &&
       h.div({ class: 'note' }, answer.valid_until ? ['until ', moment(answer.valid_until)] : 'with no end date'),
     rejection && h.div({ class: 'note' }, `Rejected by ${person(rejection.by)} because of ${word(rejection.cause)}`),
-    !answer.approved && (detailed || places.length > 0) && h.div({ class: 'note' }, prose(answer.why)),
+    !answer.approved && !repeatsBadge && (detailed || places.length > 0) && h.div({ class: 'note' }, prose(answer.why)),
     detailed && warningsOf(answer),
   );
 }

@@ -50,7 +50,7 @@ const withdrawal = ({ request, version, environment }) =>
 function stateCard(states) {
   const rows = states.map((state) => [state.environment, [stateView(state, { detailed: true }), withdrawal(state)]]);
   return card(
-    { title: 'State', id: 'states', aside: h.span({ class: 'note' }, 'As reported by the leader node') },
+    { title: 'State', id: 'states', aside: h.span({ class: 'note' }, 'As reported by the ledger') },
     rows.length > 0
       ? dataTable(['Environment', 'State'], rows)
       : h.p({ class: 'quiet' }, 'The ledger has no environment.'),

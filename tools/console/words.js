@@ -68,6 +68,25 @@ export const said = (text) =>
     .split(/([0-9a-f]{64})/)
     .map((part, i) => (i % 2 ? h.a({ class: 'plain', href: `#/search/${part}` }, hash(part)) : part));
 
+/**
+ * A requirement of the policy or its shortfall, with versions by name and days spelled out. Nearly every policy asks
+ * for the meaning `approve`, so that detail is left out.
+ * @param {string} text
+ */
+export const policyText = (text) =>
+  text
+    .replace(' (signature meaning: approve)', '')
+    .replace(/\bmodel\/([^/ ]+)\/version\//g, '$1 ')
+    .replace(/(?<= )(\d+)d(?=$|[ ,])/g, (_, days) => `${days} ${days === '1' ? 'day' : 'days'}`);
+
+/**
+ * The shortfalls of a request other than missing approvals, which no vote can remedy.
+ * @param {Record<string, any>} request An element of the `requests` of `tally pending --json`.
+ * @returns {string[]}
+ */
+export const shortfalls = ({ policy_asks: asks = [], policy_lacks: lacks = [] }) =>
+  lacks.filter((/** @type {string} */ text, /** @type {number} */ i) => text && !/^\d+ approvals? /.test(asks[i]));
+
 // Typed warnings as a list; false if there is none.
 export function warningList(warnings) {
   const line = ({ type, text, index }) =>
