@@ -39,8 +39,7 @@ static size_t find_split(struct bytes all)
     return 0;
 }
 
-/* `line` without its newline. */
-static bool parse_line(struct bytes line, struct note_line *ret_line)
+bool note_line_parse(struct bytes line, struct note_line *ret_line)
 {
     uint8_t head[3] = {0};
     uint8_t last[3] = {0};
@@ -94,8 +93,8 @@ enum tally_err note_parse(const void *data, size_t size, struct note *ret_note,
                            LIMIT_NOTE_SIGNATURES);
             return TALLY_E_TOO_LARGE;
         }
-        if (!parse_line(bytes_of(all.data + at, line_size),
-                        &ret_note->lines[ret_note->lines_count])) {
+        if (!note_line_parse(bytes_of(all.data + at, line_size),
+                             &ret_note->lines[ret_note->lines_count])) {
             tally_diag_set(diag,
                            "signature line %u of the signed note is not of the form `<dash> "
                            "<name> <base64>`",
@@ -167,4 +166,21 @@ void note_put_line(struct bytes_writer *writer, const struct vkey *vkey, const v
     bytes_put(writer, " ", 1);
     bytes_put(writer, base64, BASE64_TEXT_SIZE(inner.at));
     bytes_put(writer, "\n", 1);
+}
+
+void note_put_cosigned(struct bytes_writer *writer, const struct note *note,
+                       const struct vkey *vkey, const void *signature, size_t size)
+{
+    note_put_text(writer, note->text);
+    for (uint32_t i = 0; i < note->lines_count; i++) {
+        const struct note_line *line = &note->lines[i];
+
+        if (note_line_by(line, vkey)) continue;
+        bytes_put(writer, dash, DASH_SIZE);
+        bytes_put(writer, line->name.data, line->name.size);
+        bytes_put(writer, " ", 1);
+        bytes_put(writer, line->base64.data, line->base64.size);
+        bytes_put(writer, "\n", 1);
+    }
+    note_put_line(writer, vkey, signature, size);
 }

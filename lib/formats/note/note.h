@@ -36,6 +36,10 @@ struct note {
 TALLY_NODISCARD enum tally_err note_parse(const void *data, size_t size, struct note *ret_note,
                                           struct tally_diag *diag);
 
+/* Check the form of one signature line, given without its newline. The result borrows from
+ * it. */
+bool note_line_parse(struct bytes line, struct note_line *ret_line);
+
 /* Does the line have this key's name and id? The signature is not verified. */
 bool note_line_by(const struct note_line *line, const struct vkey *vkey);
 
@@ -57,5 +61,9 @@ void note_put_text(struct bytes_writer *writer, struct bytes text);
  * most 72: an Ed25519 signature or a cosignature. */
 void note_put_line(struct bytes_writer *writer, const struct vkey *vkey, const void *signature,
                    size_t size);
+/* Write a parsed note again, with that line last and in place of any earlier line by the
+ * key. */
+void note_put_cosigned(struct bytes_writer *writer, const struct note *note,
+                       const struct vkey *vkey, const void *signature, size_t size);
 
 #endif
