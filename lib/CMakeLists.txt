@@ -38,7 +38,7 @@ add_library(tally_objects OBJECT ${sources})
 target_include_directories(tally_objects PUBLIC ${CMAKE_CURRENT_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR}/include)
 target_include_directories(tally_objects SYSTEM PUBLIC ${generated})
 target_link_libraries(tally_objects PUBLIC tally_flags PkgConfig::SODIUM PkgConfig::SSL PkgConfig::CRYPTO
-  PkgConfig::JANSSON PkgConfig::PROTOBUF_C PkgConfig::ZLIB PkgConfig::ZSTD nng::nng Threads::Threads)
+  PkgConfig::JANSSON PkgConfig::PROTOBUF_C PkgConfig::ZLIB PkgConfig::ZSTD PkgConfig::EVENT nng::nng Threads::Threads)
 add_dependencies(tally_objects tally_proto)
 
 # For node, tools and tests: the same objects, and the others.
@@ -53,7 +53,7 @@ set(library_objects $<TARGET_OBJECTS:tally_objects> $<TARGET_OBJECTS:tally_proto
 
 add_library(tally_shared SHARED ${library_objects})
 target_link_libraries(tally_shared PRIVATE PkgConfig::SODIUM PkgConfig::SSL PkgConfig::CRYPTO PkgConfig::JANSSON
-  PkgConfig::PROTOBUF_C PkgConfig::ZLIB PkgConfig::ZSTD nng::nng Threads::Threads)
+  PkgConfig::PROTOBUF_C PkgConfig::ZLIB PkgConfig::ZSTD PkgConfig::EVENT nng::nng Threads::Threads)
 target_link_options(tally_shared PRIVATE -Wl,--version-script=${CMAKE_CURRENT_SOURCE_DIR}/libtally.map)
 set_target_properties(tally_shared PROPERTIES OUTPUT_NAME tally VERSION ${PROJECT_VERSION}
   SOVERSION ${PROJECT_VERSION_MAJOR} LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/lib

@@ -51,7 +51,7 @@ MAY = {
     "tools/tally/explain": LIB | {"cli", "log", "ledger"},
     "tools/tally/submit": LIB | {"cli", "log", "explain"},
     "tools/tally/report": LIB | {"cli", "log", "explain", "ledger"},
-    "tools/tally/http": {"base", "crypto"},
+    "tools/tally/http": {"base", "crypto", "wire"},
     "tools/tally/delivery": LIB | {"cli", "http"},
     "tools/tally/notify": LIB | {"cli", "http", "log", "explain", "report", "delivery", "ledger"},
     "tools/tally/gateway": LIB | {"cli", "http", "log", "explain", "submit", "report"},
@@ -67,10 +67,10 @@ PURE = {"node/raft": {"stdbool.h", "stddef.h", "stdint.h", "stdlib.h", "string.h
 
 # Third-party header (its first path component, or the whole name) -> files that may include it.
 THIRD = {
-    "openssl": r"lib/crypto/(hash|digest|pem|p256|pubkey|certificate)\.c|lib/crypto/issuer\.c|node/net/reader\w+\.[ch]|lib/wire/tls/\w+\.[ch]|tools/tally/http/\w+\.c",  # also what others hash and sign with
+    "openssl": r"lib/crypto/(hash|digest|pem|p256|pubkey|certificate)\.c|lib/crypto/issuer\.c|node/net/reader\w+\.[ch]|lib/wire/(tls|http)/\w+\.[ch]|tools/tally/http/\w+\.c",  # also what others hash and sign with
     "sodium.h": r"lib/crypto/\w+\.c|node/fastpath/known_keys\.c",
     "nng": r"lib/wire/\w+\.[ch]",
-    "event2": r"tools/tally/http/\w+\.c|tests/bench/bench_gateway\.c",
+    "event2": r"(lib/wire|tools/tally)/http/\w+\.c|tests/bench/bench_gateway\.c",
     "microhttpd.h": r"node/net/page_net\.c",
     "rocksdb": r"node/store/store_rocksdb\w*\.[ch]",
     "jansson.h": r"(lib/(artifact|formats/event|formats/record|client/workflow)/[\w/]+|tools/tally/\w+/[\w/]+|tools/tally/main|node/main|node/run/memory)\.c",

@@ -6,9 +6,9 @@
 #include <string.h>
 
 #include "console/link.h"
-#include "http/url.h"
 #include "support/check_main.h"
 #include "support/command/cli_run.h"
+#include "wire/http/url.h"
 
 #define HOST "console.example"
 #define SIGNATURE                                                                              \

@@ -6,7 +6,7 @@
 #include "base/bytes.h"
 #include "crypto/keyfile.h"
 #include "crypto/pubkey.h"
-#include "http/url.h"
+#include "wire/http/url.h"
 
 enum { MESSAGE_SIZE = 16 + HTTP_HOST_SIZE + LINK_TEXT_SIZE };
 

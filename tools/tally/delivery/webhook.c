@@ -11,8 +11,8 @@
 #include "base/text/text.h"
 #include "crypto/secret.h"
 #include "delivery/target.h"
-#include "http/client.h"
-#include "http/url.h"
+#include "wire/http/client.h"
+#include "wire/http/url.h"
 
 #define SECRET_PREFIX "whsec_"
 #define SPACE         " \t\r\n"

@@ -11,7 +11,7 @@
 
 #include "base/arena.h"
 #include "http/allocated.h"
-#include "http/url.h"
+#include "wire/http/url.h"
 
 /* Only the server's own files may run or load, and other sites may not embed or read its
  * responses. */

@@ -9,20 +9,9 @@
 #include <stdint.h>
 
 #include "base/bytes.h"
+#include "wire/http/fields.h"
 
-enum {
-    HTTP_HEAD_SIZE = 16 * 1024, /* a request's URL and headers */
-    HTTP_URL_SIZE = 2048,       /* its path and query, with a NUL */
-    HTTP_EXTRA_SIZE = 1024,     /* the headers that a handler adds to a response */
-};
-
-struct http_field {
-    const char *name, *value;
-};
-struct http_fields {
-    const struct http_field *items;
-    size_t count;
-};
+enum { HTTP_EXTRA_SIZE = 1024 }; /* the headers that a handler adds to a response */
 
 /* The server owns a request, which is valid during a callback. No text contains a NUL, but any
  * text may be invalid UTF-8. */

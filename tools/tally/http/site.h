@@ -12,7 +12,7 @@
 
 #include "http/server.h"
 #include "http/tls.h"
-#include "http/url.h"
+#include "wire/http/url.h"
 
 enum { HTTP_SECRET_MIN = 16, HTTP_SECRET_MAX = 256 };
 

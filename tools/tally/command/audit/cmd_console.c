@@ -11,8 +11,8 @@
 #include "gateway/writer.h"
 #include "http/options.h"
 #include "http/server.h"
-#include "http/url.h"
 #include "log/cluster.h"
+#include "wire/http/url.h"
 
 enum { BODY_MAX = 256 * 1024 }; /* enough for the largest event, or comment, as JSON */
 

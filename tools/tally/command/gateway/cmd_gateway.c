@@ -12,7 +12,7 @@
 #include "gateway/uploads.h"
 #include "gateway/writer.h"
 #include "http/options.h"
-#include "http/url.h"
+#include "wire/http/url.h"
 
 enum { MIB = 1024 * 1024, WORKERS = 64, CONNECTIONS = 256, DOCUMENT_MIB = 16 };
 

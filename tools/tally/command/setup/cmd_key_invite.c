@@ -7,7 +7,7 @@
 #include "command/commands.h"
 #include "crypto/keyfile.h"
 #include "crypto/public_file.h"
-#include "http/url.h"
+#include "wire/http/url.h"
 
 /* ---- key invite ---------------------------------------------------------------------- */
 

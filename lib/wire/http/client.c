@@ -1,4 +1,4 @@
-#include "http/client.h"
+#include "wire/http/client.h"
 
 #include <event2/buffer.h>
 #include <event2/bufferevent.h>
@@ -14,10 +14,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/alloc.h"
 #include "base/os/clock.h"
 #include "base/text/decimal.h"
-#include "http/allocated.h"
-#include "http/url.h"
+#include "wire/http/url.h"
 
 /* The state of one call. */
 struct exchange {
@@ -34,6 +34,12 @@ struct exchange {
     bool connected;          /* the server may have received the request */
     size_t received;         /* in bytes */
 };
+
+static void *allocated(void *pointer)
+{
+    ALLOCATED(pointer != NULL);
+    return pointer;
+}
 
 static const char too_large[] = "the reply is too large";
 

@@ -1,4 +1,4 @@
-#include "http/url.h"
+#include "wire/http/url.h"
 
 #include <arpa/inet.h>
 #include <ctype.h>

@@ -4,7 +4,7 @@
 
 #include <stdbool.h>
 
-#include "http/message.h"
+#include "wire/http/fields.h"
 
 #define HTTP_ALPHANUMERIC "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789"
 

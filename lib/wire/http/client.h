@@ -6,9 +6,11 @@
 #ifndef HTTP_CLIENT_H
 #define HTTP_CLIENT_H
 
+#include <stdint.h>
 #include <tally/err.h>
 
-#include "http/message.h"
+#include "base/bytes.h"
+#include "wire/http/fields.h"
 
 enum { HTTP_CALL_MS = 10 * 1000, HTTP_REPLY_SIZE = 1024 * 1024 };
 
