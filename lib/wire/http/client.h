@@ -1,8 +1,8 @@
 /* client - A blocking HTTP/1.1 and HTTPS client on libevent's evhttp.
  *
- * Each call uses a new connection. The client verifies the server's certificate and name,
- * follows no redirects and ignores proxy variables. Thread-safe. It makes the process ignore
- * SIGPIPE. */
+ * The client verifies the server's certificate and name, follows no redirects and ignores
+ * proxy variables. It raises no SIGPIPE. Thread-safe, but a connection belongs to one thread at
+ * a time. */
 #ifndef HTTP_CLIENT_H
 #define HTTP_CLIENT_H
 
@@ -14,6 +14,9 @@
 
 enum { HTTP_CALL_MS = 10 * 1000, HTTP_REPLY_SIZE = 1024 * 1024 };
 
+/* A connection that stays open between calls. */
+struct http_connection;
+
 struct http_call {
     const char *method;         /* "GET", "POST" or "PUT" */
     const char *url;            /* see http_url_parse() */
@@ -23,12 +26,17 @@ struct http_call {
     uint32_t timeout_ms; /* for the whole call, but the system's resolver is not interrupted;
                             0: HTTP_CALL_MS */
     size_t body_max;     /* of the reply, in bytes; 0: HTTP_REPLY_SIZE */
+    /* NULL: the call has its own connection. Otherwise a GET uses *kept, which starts as NULL,
+     * if it is open to the same origin, and leaves its connection there. All calls that share
+     * it must have the same `ca_file`. */
+    struct http_connection **kept;
 };
 struct http_reply {
     unsigned status;
     char *body; /* followed by a NUL; the caller frees it */
     size_t size;
     uint32_t retry_after_s; /* the Retry-After header if it is a number, otherwise 0 */
+    char type[64];          /* the Content-Type header, truncated; "" if there is none */
 };
 
 /* Send a request. A reply with any status is a success. Errors: TALLY_E_INVALID (the method,
@@ -37,5 +45,7 @@ struct http_reply {
  * only the host and port, because the rest of a URL can be a secret. */
 TALLY_NODISCARD enum tally_err http_call(const struct http_call *call,
                                          struct http_reply *ret_reply, struct tally_diag *diag);
+/* Close a kept connection. NULL is accepted. */
+void http_connection_close(struct http_connection *connection);
 
 #endif

@@ -80,3 +80,8 @@ bool http_url_parse_base(const char *text, struct http_url *ret_url)
     if (path[size - 1] != '/') memcpy(path + size, "/", sizeof "/");
     return true;
 }
+
+bool http_url_same_origin(const struct http_url *one, const struct http_url *other)
+{
+    return one->tls == other->tls && strcmp(one->authority, other->authority) == 0;
+}

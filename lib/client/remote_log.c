@@ -1,0 +1,324 @@
+#include "client/remote_log.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "base/os/disk.h"
+#include "base/os/file.h"
+#include "wire/http/url.h"
+
+#define BEARER "Bearer "
+
+enum {
+    TOKEN_SIZE_MAX = 4096,
+    TOKEN_FILE_SIZE_MAX = 64 * 1024,
+    ERROR_BODY_SIZE = 64 * 1024, /* an error page may be larger than the requested file */
+    BASE_SIZE = sizeof "https://" + HTTP_AUTHORITY_SIZE + HTTP_HOST_SIZE,
+};
+
+struct remote_log {
+    char base[BASE_SIZE]; /* ends with a slash */
+    char ca_file[DISK_PATH_MAX];
+    char authorization[sizeof BEARER + TOKEN_SIZE_MAX]; /* the header's value, or "" */
+    uint32_t timeout_ms;
+    unsigned status; /* of the last reply, or 0 */
+    struct http_connection *connection;
+};
+
+/* ---- opening ------------------------------------------------------------------------- */
+
+bool remote_log_is_url(const char *text)
+{
+    return strncasecmp(text, "https://", 8) == 0 || strncasecmp(text, "http://", 7) == 0;
+}
+
+/* Returns false if the line is neither "TOKEN" nor "URL TOKEN". */
+static bool take_token(struct remote_log *log, const struct http_url *url, char *line)
+{
+    char *rest = NULL;
+    const char *token = strtok_r(line, " \t\r", &rest);
+    struct http_url origin = *url;
+
+    if (token == NULL) return true;
+    if (remote_log_is_url(token)) {
+        if (!http_url_parse(token, &origin)) return false;
+        token = strtok_r(NULL, " \t\r", &rest);
+    }
+    if (token == NULL || strlen(token) > TOKEN_SIZE_MAX ||
+        strtok_r(NULL, " \t\r", &rest) != NULL)
+        return false;
+    if (log->authorization[0] == '\0' && http_url_same_origin(&origin, url))
+        (void)snprintf(log->authorization, sizeof log->authorization, BEARER "%s", token);
+    return true;
+}
+
+static enum tally_err read_token(struct remote_log *log, const struct http_url *url,
+                                 struct tally_diag *diag)
+{
+    const char *path = getenv("TALLY_LOG_TOKEN_FILE");
+    struct tally_diag why = {"each line must be a token, or a URL and a token"};
+    uint8_t *data = NULL;
+    size_t size = 0;
+    char *rest = NULL;
+
+    if (path == NULL || path[0] == '\0') return TALLY_OK;
+    const enum tally_err err = file_read_private(path, TOKEN_FILE_SIZE_MAX, &data, &size, &why);
+    bool valid = err == TALLY_OK;
+    for (char *line = valid ? strtok_r((char *)data, "\n", &rest) : NULL; valid && line != NULL;
+         line = strtok_r(NULL, "\n", &rest))
+        valid = take_token(log, url, line);
+    if (data != NULL) explicit_bzero(data, size);
+    free(data);
+    if (valid) return TALLY_OK;
+    /* The variable may hold the token itself by mistake, so it is not repeated. */
+    tally_diag_set(diag, "cannot use TALLY_LOG_TOKEN_FILE: %s",
+                   err == TALLY_E_NOT_FOUND ? "there is no such file" : why.text);
+    return TALLY_E_INVALID;
+}
+
+enum tally_err remote_log_open(const char *url, uint32_t timeout_ms,
+                               struct remote_log **ret_log, struct tally_diag *diag)
+{
+    const char *ca_file = getenv("TALLY_LOG_CA");
+    struct http_url parsed;
+
+    if (!http_url_parse_base(url, &parsed)) {
+        tally_diag_set(diag,
+                       "the log's URL is not valid; use the form https://HOST[:PORT][/PATH], "
+                       "without a user name or a query");
+        return TALLY_E_INVALID;
+    }
+    if (!parsed.tls && !http_host_is_loopback(parsed.host)) {
+        tally_diag_set(diag,
+                       "http:// is allowed only for a log on this machine; use https://%.120s",
+                       parsed.authority);
+        return TALLY_E_INVALID;
+    }
+    struct remote_log *log = calloc(1, sizeof *log);
+    if (log == NULL) return TALLY_E_NO_MEMORY;
+    log->timeout_ms = timeout_ms;
+    (void)snprintf(log->base, sizeof log->base, "%s://%s%.*s", parsed.tls ? "https" : "http",
+                   parsed.authority, HTTP_HOST_SIZE, parsed.target);
+    (void)snprintf(log->ca_file, sizeof log->ca_file, "%s", ca_file == NULL ? "" : ca_file);
+    const enum tally_err err = read_token(log, &parsed, diag);
+    if (err == TALLY_OK)
+        *ret_log = log;
+    else
+        remote_log_close(log);
+    return err;
+}
+
+struct remote_log *remote_log_copy(const struct remote_log *log)
+{
+    struct remote_log *copy = malloc(sizeof *copy);
+
+    if (copy == NULL) return NULL;
+    *copy = *log;
+    copy->connection = NULL;
+    return copy;
+}
+
+void remote_log_close(struct remote_log *log)
+{
+    if (log == NULL) return;
+    http_connection_close(log->connection);
+    explicit_bzero(log->authorization, sizeof log->authorization);
+    free(log);
+}
+
+void remote_log_set_timeout(struct remote_log *log, uint32_t timeout_ms)
+{
+    log->timeout_ms = timeout_ms;
+}
+
+/* ---- requests ------------------------------------------------------------------------ */
+
+static enum tally_err refused(const struct remote_log *log, const char *path,
+                              struct tally_diag *diag)
+{
+    const unsigned status = log->status;
+    const char *meaning = "";
+    enum tally_err err = TALLY_E_IO;
+
+    if (status == 404 || status == 410) {
+        err = TALLY_E_NOT_FOUND;
+        meaning = ": the server does not have this file";
+    } else if (status == 401 || status == 403) {
+        err = TALLY_E_ACCESS;
+        meaning = log->authorization[0] == '\0'
+                      ? "; set TALLY_LOG_TOKEN_FILE to a file with a token for this server"
+                      : ": the server refused the token in TALLY_LOG_TOKEN_FILE";
+    } else if (status == 429 || status / 100 == 5) {
+        err = TALLY_E_BUSY;
+        meaning = ": the server is not ready; try again later";
+    } else if (status / 100 == 3) {
+        meaning = ": redirects are not followed; give the log's final URL";
+    }
+    tally_diag_set(diag, "%.100s%.*s returned HTTP status %u%s", log->base,
+                   (int)strcspn(path, "?"), path, status, meaning);
+    return err;
+}
+
+static enum tally_err unusable(const struct remote_log *log, const char *path, const char *why,
+                               struct tally_diag *diag)
+{
+    tally_diag_set(diag, "the reply from %.100s%.*s is unusable: %s", log->base,
+                   (int)strcspn(path, "?"), path, why);
+    return TALLY_E_IO;
+}
+
+enum tally_err remote_log_get(struct remote_log *log, const char *path, size_t size_max,
+                              struct http_reply *ret_reply, struct tally_diag *diag)
+{
+    char url[BASE_SIZE + HTTP_URL_SIZE];
+    const struct http_field headers[] = {{"Accept-Encoding", "identity"},
+                                         {"User-Agent", "tally"},
+                                         {"Authorization", log->authorization}};
+    const struct http_call call = {
+        .method = "GET",
+        .url = url,
+        .headers = {headers, log->authorization[0] == '\0' ? 2 : 3},
+        .ca_file = log->ca_file[0] == '\0' ? NULL : log->ca_file,
+        .timeout_ms = log->timeout_ms,
+        .body_max = size_max > ERROR_BODY_SIZE ? size_max : ERROR_BODY_SIZE,
+        .kept = &log->connection,
+    };
+    struct http_reply reply = {0};
+
+    (void)snprintf(url, sizeof url, "%s%s", log->base, path);
+    const enum tally_err err = http_call(&call, &reply, diag);
+    log->status = reply.status;
+    if (err != TALLY_OK) return err;
+    if (reply.status == 200 && reply.size <= size_max) {
+        *ret_reply = reply;
+        return TALLY_OK;
+    }
+    free(reply.body);
+    return reply.status == 200 ? unusable(log, path, "it is too large", diag)
+                               : refused(log, path, diag);
+}
+
+/* Object stores answer 403 for a missing file unless the client may list the bucket. */
+static bool was_missing(const struct remote_log *log)
+{
+    return log->status == 404 || log->status == 410 || log->status == 403;
+}
+
+static enum tally_err get_into(struct remote_log *log, const char *path, size_t size_max,
+                               struct arena *arena, struct bytes *ret_body,
+                               struct tally_diag *diag)
+{
+    struct http_reply reply = {0};
+    const enum tally_err err = remote_log_get(log, path, size_max, &reply, diag);
+
+    if (err != TALLY_OK) return err;
+    *ret_body = arena_copy(arena, bytes_of(reply.body, reply.size));
+    free(reply.body);
+    return ret_body->data == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+}
+
+enum tally_err remote_log_note(struct remote_log *log, enum remote_note which,
+                               struct arena *arena, struct export_checkpoint *ret_checkpoint,
+                               struct tally_diag *diag)
+{
+    const char *path = which == REMOTE_LATEST ? "latest" : "checkpoint";
+    struct tally_diag why = {""};
+    struct bytes note = {0};
+    enum tally_err err = get_into(log, path, LIMIT_NOTE_SIZE, arena, &note, diag);
+
+    if (which == REMOTE_LATEST && was_missing(log)) {
+        path = "checkpoint";
+        err = get_into(log, path, LIMIT_NOTE_SIZE, arena, &note, diag);
+    }
+    if (err != TALLY_OK) return err;
+    return export_checkpoint_parse(note, ret_checkpoint, &why) == TALLY_OK
+               ? TALLY_OK
+               : unusable(log, path, why.text, diag);
+}
+
+enum tally_err remote_log_links(struct remote_log *log, struct arena *arena,
+                                struct links *ret_links, struct tally_diag *diag)
+{
+    struct links *links = ret_links;
+    char path[TILES_PATH_SIZE];
+
+    *links = (struct links){.list = arena_alloc(arena, LINKS_MAX * sizeof *links->list)};
+    if (links->list == NULL) return TALLY_E_NO_MEMORY;
+    for (size_t size = 0; links->count < LINKS_MAX && size < LINKS_SIZE_MAX;
+         size += links->list[links->count++].size) {
+        (void)snprintf(path, sizeof path, "chain/%u.tlog-proof", (unsigned)links->count + 1);
+        const enum tally_err err =
+            get_into(log, path, LIMIT_PROOF_FILE_SIZE, arena, &links->list[links->count], diag);
+        if (err != TALLY_OK) return was_missing(log) ? TALLY_OK : err;
+    }
+    return TALLY_OK;
+}
+
+/* ---- tiles --------------------------------------------------------------------------- */
+
+struct fetched {
+    char path[TILES_PATH_SIZE];
+    uint32_t width;
+    struct http_reply reply;
+};
+
+/* A log may delete a partial tile once the full one exists. If both are missing, the error
+ * names the partial one. */
+static enum tally_err get_tile(struct remote_log *log, int level, uint64_t index,
+                               uint32_t width, struct fetched *ret_tile,
+                               struct tally_diag *diag)
+{
+    const size_t size_max = level == TILES_BUNDLE ? TILES_BUNDLE_SIZE_MAX : TILES_TILE_SIZE_MAX;
+    struct tally_diag why = {""};
+
+    ret_tile->width = width;
+    tiles_path(level, index, width, ret_tile->path);
+    const enum tally_err err =
+        remote_log_get(log, ret_tile->path, size_max, &ret_tile->reply, diag);
+    if (width == TILES_WIDTH || !was_missing(log)) return err;
+    ret_tile->width = TILES_WIDTH;
+    tiles_path(level, index, TILES_WIDTH, ret_tile->path);
+    const enum tally_err full =
+        remote_log_get(log, ret_tile->path, size_max, &ret_tile->reply, &why);
+    if (was_missing(log)) return err;
+    if (full != TALLY_OK && diag != NULL) *diag = why;
+    return full;
+}
+
+enum tally_err remote_log_tile(void *context, uint32_t level, uint64_t index, uint32_t width,
+                               struct tally_hash *ret_hashes, struct tally_diag *diag)
+{
+    struct fetched tile = {0};
+    enum tally_err err = get_tile(context, (int)level, index, width, &tile, diag);
+
+    if (err != TALLY_OK) return err;
+    if (tile.reply.body != NULL && tile.reply.size == (size_t)tile.width * TALLY_HASH_BYTES)
+        memcpy(ret_hashes, tile.reply.body, (size_t)width * TALLY_HASH_BYTES);
+    else
+        err = unusable(context, tile.path, "its size does not match the tile's width", diag);
+    free(tile.reply.body);
+    return err;
+}
+
+enum tally_err remote_log_bundle(struct remote_log *log, uint64_t index, uint32_t width,
+                                 uint8_t **ret_data, size_t *ret_size, struct bytes *ret_leaves,
+                                 struct tally_diag *diag)
+{
+    struct bytes leaves[TILES_WIDTH];
+    struct tally_diag why = {""};
+    struct fetched tile = {0};
+    const enum tally_err err = get_tile(log, TILES_BUNDLE, index, width, &tile, diag);
+
+    if (err != TALLY_OK) return err;
+    if (tiles_bundle_split(bytes_of(tile.reply.body, tile.reply.size), tile.width, leaves,
+                           &why) != TALLY_OK) {
+        free(tile.reply.body);
+        return unusable(log, tile.path, why.text, diag);
+    }
+    memcpy(ret_leaves, leaves, width * sizeof *leaves);
+    *ret_data = (uint8_t *)tile.reply.body;
+    *ret_size = (size_t)(leaves[width - 1].data - *ret_data) + leaves[width - 1].size;
+    return TALLY_OK;
+}

@@ -1,0 +1,79 @@
+/* remote_log - A client of the C2SP tlog-tiles read API, which `tally tiles` serves.
+ *
+ * It also reads a static copy of a log. It checks the form of what it receives, but no hash or
+ * signature. A remote log keeps one connection, and belongs to one thread at a time.
+ *
+ * No error is evidence against the log, because the network or the server may have caused it.
+ * All functions that fetch have these errors, and the diag names the URL:
+ *   TALLY_E_NOT_FOUND  status 404 or 410
+ *   TALLY_E_ACCESS     status 401 or 403
+ *   TALLY_E_BUSY       status 429 or 5xx
+ *   TALLY_E_TIMEOUT    no complete reply in time
+ *   TALLY_E_IO         no connection, an untrusted certificate, any other status (including
+ *                      redirects), or a body that is oversized or malformed
+ *   TALLY_E_INVALID    the CA file cannot be used
+ *   TALLY_E_NO_MEMORY */
+#ifndef CLIENT_REMOTE_LOG_H
+#define CLIENT_REMOTE_LOG_H
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <tally/err.h>
+
+#include "client/members.h"
+#include "formats/merkle/tile_tree.h"
+#include "formats/note/export_checkpoint.h"
+#include "wire/http/client.h"
+
+struct remote_log;
+
+enum remote_note {
+    REMOTE_CHECKPOINT, /* /checkpoint, which satisfies the server's whole trust file */
+    REMOTE_LATEST,     /* /latest, the members' newest note; /checkpoint if there is none */
+};
+
+/* Returns whether `text` begins with http:// or https://. */
+bool remote_log_is_url(const char *text);
+
+/* Prepares to read the log at `url`, without connecting. `timeout_ms` applies to each request;
+ * 0 means HTTP_CALL_MS. Two environment variables apply:
+ *   TALLY_LOG_CA          a PEM file that replaces the system's certificate authorities
+ *   TALLY_LOG_TOKEN_FILE  a private file with a bearer token, or with lines "URL TOKEN", of
+ *                         which only a line with the origin of `url` is used
+ * Errors: TALLY_E_INVALID (the URL, which may be http:// only on loopback, or the token file),
+ * TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err remote_log_open(const char *url, uint32_t timeout_ms,
+                                               struct remote_log **ret_log,
+                                               struct tally_diag *diag);
+/* Creates a second client of the same log, for another thread. Returns NULL without memory. */
+struct remote_log *remote_log_copy(const struct remote_log *log);
+/* NULL is accepted. */
+void remote_log_close(struct remote_log *log);
+/* Changes the timeout of later requests. */
+void remote_log_set_timeout(struct remote_log *log, uint32_t timeout_ms);
+
+/* Fetches a path such as "status?root=...". Only status 200 is a success; free() the body. */
+TALLY_NODISCARD enum tally_err remote_log_get(struct remote_log *log, const char *path,
+                                              size_t size_max, struct http_reply *ret_reply,
+                                              struct tally_diag *diag);
+/* Fetches a note into the arena, and parses it. */
+TALLY_NODISCARD enum tally_err remote_log_note(struct remote_log *log, enum remote_note which,
+                                               struct arena *arena,
+                                               struct export_checkpoint *ret_checkpoint,
+                                               struct tally_diag *diag);
+/* Fetches the first `width` hashes of a tile, from the full tile if the partial one is missing.
+ * It is the `read` function of a struct tile_tree whose context is a struct remote_log. */
+TALLY_NODISCARD tile_read remote_log_tile;
+/* Likewise for the first `width` leaves of a bundle. They point into *ret_data, which has the
+ * format of a bundle of that width and *ret_size bytes; free() it. */
+TALLY_NODISCARD enum tally_err remote_log_bundle(struct remote_log *log, uint64_t index,
+                                                 uint32_t width, uint8_t **ret_data,
+                                                 size_t *ret_size, struct bytes *ret_leaves,
+                                                 struct tally_diag *diag);
+/* Fetches the unverified proofs of the membership changes into the arena, up to the first that
+ * is missing. After an error, *ret_links holds those that arrived. */
+TALLY_NODISCARD enum tally_err remote_log_links(struct remote_log *log, struct arena *arena,
+                                                struct links *ret_links,
+                                                struct tally_diag *diag);
+
+#endif

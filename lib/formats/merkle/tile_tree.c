@@ -1,0 +1,30 @@
+#include "formats/merkle/tile_tree.h"
+
+static enum tally_err read_node(void *context, uint32_t level, uint64_t index,
+                                struct tally_hash *ret_hash)
+{
+    struct tile_tree *tree = context;
+
+    if (level >= MERKLE_LEVELS || index >= tree->size >> level) return TALLY_E_INVALID;
+    const uint32_t tile_level = level / TILES_HEIGHT, height = level % TILES_HEIGHT;
+    const uint64_t first = index << height; /* among the hashes of the tile's level */
+    const uint64_t tile = first / TILES_WIDTH;
+    const uint32_t width = tiles_width((int)tile_level, tile, tree->size);
+    struct tile_cached *cached = &tree->cache[tile_level];
+
+    if (cached->index != tile || cached->width != width) {
+        cached->width = 0;
+        const enum tally_err err =
+            tree->read(tree->context, tile_level, tile, width, cached->hashes, tree->diag);
+        if (err != TALLY_OK) return err;
+        cached->index = tile;
+        cached->width = width;
+    }
+    merkle_root(&cached->hashes[first % TILES_WIDTH], (size_t)1 << height, ret_hash);
+    return TALLY_OK;
+}
+
+struct merkle_reader tile_tree_reader(struct tile_tree *tree)
+{
+    return (struct merkle_reader){.ctx = tree, .read = read_node};
+}
