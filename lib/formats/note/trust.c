@@ -84,6 +84,28 @@ bool trust_satisfied(const struct trust *trust, uint32_t witnesses)
     return satisfied[trust->quorum];
 }
 
+uint32_t trust_outsiders(const struct trust *trust)
+{
+    uint32_t outsiders = 0;
+
+    for (uint32_t i = 0; i < trust->witnesses_count; i++)
+        if (!trust_is_member(trust, &trust->witnesses[i].key)) outsiders |= UINT32_C(1) << i;
+    return outsiders;
+}
+
+bool trust_members_satisfied(const struct trust *trust, uint32_t witnesses)
+{
+    const uint32_t outsiders = trust_outsiders(trust);
+
+    return trust_satisfied(trust, trust_satisfied(trust, outsiders) ? witnesses
+                                                                    : witnesses | outsiders);
+}
+
+bool trust_needs_outsiders(const struct trust *trust)
+{
+    return !trust_satisfied(trust, ~trust_outsiders(trust));
+}
+
 /* Sum of the `count` smallest of `costs`, which is sorted in place. */
 static uint32_t sum_smallest(uint32_t *costs, uint32_t costs_count, uint32_t count)
 {
@@ -102,19 +124,19 @@ static uint32_t sum_smallest(uint32_t *costs, uint32_t costs_count, uint32_t cou
 }
 
 /* Each name is a member at most once, so groups form a forest and can be weighed one by
- * one. shared[m] is the smallest number of witnesses common to two sets that both satisfy m;
+ * one. shared[m] is the smallest number of `counted` witnesses common to two sets that both satisfy m;
  * satisfying m in one of the sets only costs nothing. Two sets that each reach k of n
- * members must reach at least 2k - n members in common, and the cheapest will do. */
-uint32_t trust_overlap(const struct trust *trust)
+ * members must reach at least 2k - n members in common, and the cheapest will do. If `one_set`, the two sets are the same, and all k members are common. */
+static uint32_t least_shared(const struct trust *trust, uint32_t counted, bool one_set)
 {
     uint32_t shared[TRUST_GROUP + TRUST_GROUPS_MAX] = {0};
 
     if (trust->quorum == TRUST_NOBODY) return 0;
-    for (uint32_t i = 0; i < trust->witnesses_count; i++) shared[i] = 1;
+    for (uint32_t i = 0; i < trust->witnesses_count; i++) shared[i] = counted >> i & 1;
     for (uint32_t g = 0; g < trust->groups_count; g++) {
         const struct trust_group *group = &trust->groups[g];
         const uint32_t n = group->members_count;
-        const uint32_t twice = 2u * group->threshold;
+        const uint32_t twice = group->threshold + (one_set ? n : group->threshold);
         uint32_t costs[sizeof group->members] = {0};
 
         for (uint32_t i = 0; i < n; i++) costs[i] = shared[group->members[i]];
@@ -123,9 +145,19 @@ uint32_t trust_overlap(const struct trust *trust)
     return shared[trust->quorum];
 }
 
+uint32_t trust_overlap(const struct trust *trust)
+{
+    return least_shared(trust, UINT32_MAX, false);
+}
+
+uint32_t trust_outsiders_needed(const struct trust *trust)
+{
+    return least_shared(trust, trust_outsiders(trust), true);
+}
+
 uint32_t trust_tolerates(const struct trust *trust)
 {
-    const uint32_t overlap = trust_overlap(trust);
+    const uint32_t overlap = least_shared(trust, ~trust_outsiders(trust), false);
 
     return overlap == 0 ? 0 : overlap - 1;
 }
@@ -220,13 +252,20 @@ static uint32_t count_unknown_members(const struct trust *trust, const struct no
     return count;
 }
 
+static bool lacks_only_outsiders(const struct trust *trust, uint32_t witnesses)
+{
+    return !trust_satisfied(trust, witnesses) && trust_members_satisfied(trust, witnesses);
+}
+
 static enum tally_err no_quorum(const struct trust *trust, const struct note *note,
                                 const struct trust_checkpoint *found, struct tally_diag *diag)
 {
     const int cosigned = __builtin_popcount(found->witnesses);
     const uint32_t strangers = count_unknown_members(trust, note);
 
-    if (strangers == 0)
+    if (lacks_only_outsiders(trust, found->witnesses))
+        tally_diag_set(diag, TRUST_UNWITNESSED);
+    else if (strangers == 0)
         tally_diag_set(
             diag, "no quorum: only %d of the trust file's %u witnesses cosigned the checkpoint",
             cosigned, (unsigned)trust->witnesses_count);
@@ -275,12 +314,28 @@ enum tally_err trust_check_later(const struct trust *trust, const void *note, si
 
     if (err == TALLY_OK && trust->quorum == TRUST_NOBODY && found.log == TRUST_LOGS_MAX)
         err = TALLY_E_QUORUM; /* without witnesses, a log key must sign */
-    if (err == TALLY_E_QUORUM)
+    if (err == TALLY_E_QUORUM && !lacks_only_outsiders(trust, found.witnesses))
         tally_diag_set(
             diag,
             "too few keys in the trust file signed the checkpoint: %d of its %u witnesses%s",
             __builtin_popcount(found.witnesses), (unsigned)trust->witnesses_count,
             found.log == TRUST_LOGS_MAX ? ", and none of its log keys" : "");
     if (err == TALLY_OK || err == TALLY_E_QUORUM) *ret_found = found;
+    return err;
+}
+
+enum tally_err trust_check_members(const struct trust *trust, struct bytes note, bool later,
+                                   struct trust_checkpoint *ret_found, struct tally_diag *diag)
+{
+    struct tally_diag why = {""};
+    const enum tally_err err =
+        later ? trust_check_later(trust, note.data, note.size, ret_found, &why)
+              : trust_check_checkpoint(trust, note.data, note.size, ret_found, &why);
+
+    if (err == TALLY_E_QUORUM && lacks_only_outsiders(trust, ret_found->witnesses)) {
+        ret_found->unwitnessed = true;
+        return TALLY_OK;
+    }
+    if (err != TALLY_OK) tally_diag_set(diag, "%s", why.text);
     return err;
 }

@@ -5,8 +5,11 @@
  * keys, the last verified checkpoint and an expiry. docs/reference/formats.md defines the
  * format. All log keys belong to one log and have its origin as their name.
  *
- * The parser ignores URLs, other comments, and log keys of unknown types. A struct trust is
- * large (about 35 KiB) and contains no pointers. Nothing allocates; thread-safe. */
+ * A witness whose key is not a member's is an outside witness, or outsider. Nodes never have its
+ * cosignatures, so notes from nodes are judged with trust_check_members().
+ *
+ * The parser ignores other comments, and log keys of unknown types. A struct trust is
+ * large (about 45 KiB) and contains no pointers. Nothing allocates; thread-safe. */
 #ifndef NOTE_TRUST_H
 #define NOTE_TRUST_H
 
@@ -24,9 +27,16 @@ enum {
     TRUST_LOGS_MAX = 32,
     TRUST_WITNESSES_MAX = 32, /* a set of witnesses is a uint32_t, bit = index */
     TRUST_GROUPS_MAX = 32,
-    TRUST_GROUP = 32,   /* member numbers from here on are groups */
-    TRUST_NOBODY = 255, /* as quorum: `quorum none` */
+    TRUST_GROUP = 32,        /* member numbers from here on are groups */
+    TRUST_NOBODY = 255,      /* as quorum: `quorum none` */
+    TRUST_URL_MAX = 255,     /* bytes; the parser ignores a longer URL */
+    TRUST_SUBMITTED_MAX = 6, /* outsiders with a URL; verifiers may stop at 16 signatures */
 };
+
+/* The diagnosis of a checkpoint that lacks only the cosignatures of outsiders. */
+#define TRUST_UNWITNESSED                                                                      \
+    "not yet witnessed: the members signed the checkpoint, but the trust file also requires "  \
+    "outside witnesses; 'tally prove --refresh' adds their cosignatures to a receipt"
 
 struct trust_log {
     struct vkey key; /* VKEY_ED25519 */
@@ -35,7 +45,8 @@ struct trust_log {
 
 struct trust_witness {
     char name[LIMIT_KEY_NAME_SIZE + 1]; /* in this file only; not the key's name */
-    struct vkey key; /* VKEY_COSIGNATURE; a key of another type never counts */
+    struct vkey key;             /* VKEY_COSIGNATURE; a key of another type never counts */
+    char url[TRUST_URL_MAX + 1]; /* its tlog-witness prefix, not validated; or "" */
     uint32_t line;
 };
 
@@ -58,6 +69,7 @@ struct trust_tls {
 struct trust {
     uint32_t logs_count; /* at least 1; all with the same key name */
     struct trust_log logs[TRUST_LOGS_MAX];
+    char log_url[TRUST_URL_MAX + 1]; /* the first URL of a `log` line, not validated; or "" */
     uint32_t witnesses_count;
     struct trust_witness witnesses[TRUST_WITNESSES_MAX];
     uint32_t groups_count;
@@ -87,6 +99,7 @@ struct trust_checkpoint {
                                               TRUST_LOGS_MAX: trust_check_later() */
     uint32_t witnesses;                    /* set of the witnesses that cosigned it */
     uint64_t times_s[TRUST_WITNESSES_MAX]; /* the cosignature time of each witness in the set */
+    bool unwitnessed; /* trust_check_members() accepted it, but the whole file does not */
 };
 
 /* Parse a trust file. All faults of the file are looked for; the diag lists them as
@@ -154,11 +167,21 @@ const char *trust_origin(const struct trust *trust);
 /* Does this set of witnesses satisfy the quorum? */
 bool trust_satisfied(const struct trust *trust, uint32_t witnesses);
 
+/* Return the set of the outside witnesses. */
+uint32_t trust_outsiders(const struct trust *trust);
+/* Does this set satisfy the quorum once all outsiders are added to it? Outsiders are not added
+ * if they alone would satisfy the quorum, because then no member would have to sign. */
+bool trust_members_satisfied(const struct trust *trust, uint32_t witnesses);
+/* Is the quorum out of reach for the members alone, even if all of them cosign? */
+bool trust_needs_outsiders(const struct trust *trust);
+/* Return the smallest number of outsiders in any set that satisfies the quorum. */
+uint32_t trust_outsiders_needed(const struct trust *trust);
+
 /* The smallest number of witnesses that any two satisfying sets have in common. */
 uint32_t trust_overlap(const struct trust *trust);
 /* Return the number f of compromised node keys for which any two quorums still share an honest
- * witness: trust_overlap() - 1, and at least 0. For k of n witnesses, that requires k >=
- * floor((n + f) / 2) + 1. */
+ * member, even if every outsider signs anything; at least 0. For k of n members, that requires
+ * k >= floor((n + f) / 2) + 1. */
 uint32_t trust_tolerates(const struct trust *trust);
 /* Return the smallest f for which that formula gives the threshold of the group of all voters,
  * or 0 if there is no such group. */
@@ -185,5 +208,12 @@ TALLY_NODISCARD enum tally_err trust_check_later(const struct trust *trust, cons
                                                  size_t note_size,
                                                  struct trust_checkpoint *ret_found,
                                                  struct tally_diag *diag);
+/* As trust_check_checkpoint(), or trust_check_later() if `later`, but with the quorum of
+ * trust_members_satisfied(). It is for notes that outsiders have not seen yet. If
+ * ret_found->unwitnessed is set, the caller must not report the note as fully verified. */
+TALLY_NODISCARD enum tally_err trust_check_members(const struct trust *trust, struct bytes note,
+                                                   bool later,
+                                                   struct trust_checkpoint *ret_found,
+                                                   struct tally_diag *diag);
 
 #endif

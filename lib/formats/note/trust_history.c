@@ -144,8 +144,8 @@ void trust_history_put_recovery(struct bytes_writer *writer, struct trust_end fr
 static bool accepts(struct bytes policy, struct bytes note, struct trust_former *candidate)
 {
     return trust_parse(policy.data, policy.size, &candidate->trust, NULL) == TALLY_OK &&
-           trust_check_later(&candidate->trust, note.data, note.size, &candidate->found,
-                             NULL) == TALLY_OK;
+           trust_check_members(&candidate->trust, note, true, &candidate->found, NULL) ==
+               TALLY_OK;
 }
 
 enum tally_err trust_history_find(struct bytes history, struct bytes note,

@@ -59,10 +59,9 @@ struct shown {
 static struct shown show(struct bytes word)
 {
     struct shown shown = {""};
-    const size_t capacity = sizeof shown.text - 1;
+    const size_t most = sizeof shown.text - 1;
 
-    if (word.size > 0)
-        memcpy(shown.text, word.data, word.size < capacity ? word.size : capacity);
+    if (word.size > 0) memcpy(shown.text, word.data, word.size < most ? word.size : most);
     return shown;
 }
 
@@ -282,12 +281,14 @@ static bool parse_key(struct parser *parser, struct bytes word, enum vkey_type t
     return false;
 }
 
-/* Word number `position` is an optional URL for other programs, and must be the last word. */
-static bool parse_url(struct parser *parser, uint32_t position)
+/* Word number `position` is an optional URL, and must be the last word. */
+static bool parse_url(struct parser *parser, uint32_t position, char *url)
 {
-    if (parser->words_count <= position + 1) return true;
-    fault(parser, "unexpected text after the URL");
-    return false;
+    if (parser->words_count > position && parser->words[position].size <= TRUST_URL_MAX &&
+        url[0] == '\0')
+        copy_word(parser->words[position], url, TRUST_URL_MAX + 1);
+    if (parser->words_count > position + 1) fault(parser, "unexpected text after the URL");
+    return parser->words_count <= position + 1;
 }
 
 /* The same public key, or another one that signature lines could not tell apart. */
@@ -311,7 +312,8 @@ static void parse_log(struct parser *parser)
         fault(parser, "expected `log <vkey> [<url>]`");
         return;
     }
-    if (!parse_key(parser, parser->words[1], VKEY_ED25519, &log->key) || !parse_url(parser, 2))
+    if (!parse_key(parser, parser->words[1], VKEY_ED25519, &log->key) ||
+        !parse_url(parser, 2, trust->log_url))
         return;
     for (uint32_t i = 0; i < trust->logs_count; i++) {
         if (strcmp(trust->logs[i].key.name, log->key.name) != 0)
@@ -341,7 +343,7 @@ static void parse_witness(struct parser *parser)
     }
     if (!new_name(parser, parser->words[1]) ||
         !parse_key(parser, parser->words[2], VKEY_COSIGNATURE, &witness->key) ||
-        !parse_url(parser, 3))
+        !parse_url(parser, 3, witness->url))
         return;
     for (uint32_t i = 0; i < trust->witnesses_count; i++) {
         if (!keys_clash(&trust->witnesses[i].key, &witness->key)) continue;

@@ -22,12 +22,15 @@ static void put_hash_hex(struct bytes_writer *writer, const struct tally_hash *h
     bytes_put_text(writer, hex);
 }
 
-static void put_key(struct bytes_writer *writer, const struct vkey *key)
+/* Write the end of a `log` or `witness` line. `url` may be "". */
+static void put_key(struct bytes_writer *writer, const struct vkey *key, const char *url)
 {
     char text[VKEY_TEXT_MAX];
 
     vkey_format(key, text);
     bytes_put_text(writer, text);
+    if (url[0] != '\0') bytes_put_text(writer, " ");
+    bytes_put_text(writer, url);
     bytes_put_text(writer, "\n");
 }
 
@@ -93,13 +96,13 @@ void trust_put(struct bytes_writer *writer, const struct trust *trust)
     put_comments(writer, trust);
     for (uint32_t i = 0; i < trust->logs_count; i++) {
         bytes_put_text(writer, "log ");
-        put_key(writer, &trust->logs[i].key);
+        put_key(writer, &trust->logs[i].key, i == 0 ? trust->log_url : "");
     }
     for (uint32_t i = 0; i < trust->witnesses_count; i++) {
         bytes_put_text(writer, "witness ");
         bytes_put_text(writer, trust->witnesses[i].name);
         bytes_put_text(writer, " ");
-        put_key(writer, &trust->witnesses[i].key);
+        put_key(writer, &trust->witnesses[i].key, trust->witnesses[i].url);
     }
     for (uint32_t g = 0; g < trust->groups_count; g++) {
         const struct trust_group *group = &trust->groups[g];
@@ -140,7 +143,7 @@ static enum tally_err put_member_key(struct bytes_writer *writer, const char *na
     struct vkey key;
     const enum tally_err err = vkey_make(name, type, public_key, &key);
 
-    if (err == TALLY_OK) put_key(writer, &key);
+    if (err == TALLY_OK) put_key(writer, &key, "");
     return err;
 }
 
@@ -271,7 +274,7 @@ static void put_new_logs(const struct updating *updating)
 
         if (has_log(updating->old, key)) continue;
         bytes_put_text(updating->writer, "log ");
-        put_key(updating->writer, key);
+        put_key(updating->writer, key, updating->old->log_url);
     }
 }
 
@@ -284,7 +287,7 @@ static void put_new_voters(const struct updating *updating)
         bytes_put_text(updating->writer, "witness ");
         bytes_put_text(updating->writer, voter_name(updating, i));
         bytes_put_text(updating->writer, " ");
-        put_key(updating->writer, key);
+        put_key(updating->writer, key, "");
     }
 }
 

@@ -296,6 +296,9 @@ static enum tally_err tell_checkpoint(struct checked *checked)
     receipt->size = found->checkpoint.size;
     memcpy(receipt->root, found->checkpoint.root.bytes, TALLY_HASH_BYTES);
     receipt->tolerated = trust_tolerates(trust);
+    receipt->outsiders_count =
+        (uint32_t)__builtin_popcount(found->witnesses & trust_outsiders(trust));
+    receipt->unwitnessed = found->unwitnessed;
     receipt->expires_s = now->expires_s;
     receipt->cosigners = checked->cosigners;
     for (uint32_t i = 0; i < trust->witnesses_count; i++) {
@@ -386,6 +389,11 @@ void receipt_judge_close(struct receipt_judge *judge)
     if (judge == NULL) return;
     trust_chain_close(judge->chain);
     free(judge);
+}
+
+void receipt_judge_assume_outsiders(struct receipt_judge *judge, bool assume)
+{
+    trust_chain_assume_outsiders(judge->chain, assume);
 }
 
 uint32_t receipt_judge_cosigners(const struct receipt_judge *judge)

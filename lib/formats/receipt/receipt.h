@@ -58,6 +58,9 @@ TALLY_NODISCARD enum tally_err receipt_judge_open(struct bytes trust,
                                                   struct receipt_judge **ret_judge,
                                                   struct tally_diag *diag);
 void receipt_judge_close(struct receipt_judge *judge); /* NULL is accepted */
+/* Choose whether the judge accepts receipts that lack only outside witnesses, as those from
+ * nodes do. A new judge does not. Such a receipt has `unwitnessed` set. */
+void receipt_judge_assume_outsiders(struct receipt_judge *judge, bool assume);
 /* As tally_receipt_verify(), with the judge's trust file. The result borrows from the judge. */
 TALLY_NODISCARD enum tally_err receipt_judge(struct receipt_judge *judge, struct bytes proof,
                                              const uint8_t *manifest_root,

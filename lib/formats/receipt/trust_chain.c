@@ -19,6 +19,7 @@ struct trust_chain {
     struct trust_end recovery;     /* the newest, or zeros */
     uint32_t stolen_keys;          /* compromised keys that the original file allows for */
     bool followed;                 /* at least one link */
+    bool assume_outsiders;
     struct tally_diag trouble;
 
     struct buffer *note;           /* the last verified checkpoint, or NULL */
@@ -165,23 +166,6 @@ static enum tally_err advance(struct trust_chain *chain, struct trust *next,
     return TALLY_OK;
 }
 
-/* External witnesses sign checkpoints, but not membership changes, so a link needs only the
- * members' part of the quorum. That part must not be empty. */
-static enum tally_err check_signers(const struct trust *trust, struct bytes note,
-                                    struct tally_diag *diag)
-{
-    struct trust_checkpoint found = {.witnesses = 0};
-    const enum tally_err err = trust_check_later(trust, note.data, note.size, &found, diag);
-    uint32_t external = 0;
-
-    for (uint32_t i = 0; i < trust->witnesses_count; i++)
-        if (!trust_is_member(trust, &trust->witnesses[i].key)) external |= UINT32_C(1) << i;
-    return err == TALLY_E_QUORUM && !trust_satisfied(trust, external) &&
-                   trust_satisfied(trust, found.witnesses | external)
-               ? TALLY_OK
-               : err;
-}
-
 /* Each of these functions returns TALLY_E_NOT_FOUND for a link that is not newer. */
 static enum tally_err follow_config(struct trust_chain *chain, const struct config_proof *proof,
                                     struct trust *next, struct arena *arena,
@@ -192,7 +176,9 @@ static enum tally_err follow_config(struct trust_chain *chain, const struct conf
 
     /* Without a version, the file could not tell a later Config from an earlier one. */
     if (version == 0 || proof->config.version <= version) return TALLY_E_NOT_FOUND;
-    enum tally_err err = check_signers(&chain->trust, proof->note, diag);
+    /* Outside witnesses sign checkpoints, but not membership changes. */
+    struct trust_checkpoint found;
+    enum tally_err err = trust_check_members(&chain->trust, proof->note, true, &found, diag);
     if (err == TALLY_OK) err = trust_file_describe(&chain->trust, &proof->config, next, diag);
     return err == TALLY_OK ? advance(chain, next, end, false, arena, diag) : err;
 }
@@ -253,24 +239,42 @@ bool trust_chain_follow(struct trust_chain *chain, struct bytes link)
 
 /* ---- checkpoints ---- */
 
+/* The current quorum's outsiders must also have cosigned a checkpoint of former members.
+ * Otherwise the operator could sign another past with the keys of former members. */
+static bool outsiders_cosigned(const struct trust *now, struct bytes note)
+{
+    struct trust_checkpoint found = {.witnesses = 0};
+
+    if (!trust_needs_outsiders(now)) return true;
+    const enum tally_err err = trust_check_later(now, note.data, note.size, &found, NULL);
+    return (err == TALLY_OK || err == TALLY_E_QUORUM) &&
+           trust_satisfied(now, found.witnesses | ~trust_outsiders(now));
+}
+
 static enum tally_err check_signed(struct trust_chain *chain, struct tally_diag *diag)
 {
     const struct bytes note = buffer_bytes(chain->note);
+    struct trust_checkpoint *former = &chain->former.found;
     /* A member that has just joined may not hold the ledger's log key yet. */
     const enum tally_err err =
-        chain->followed
-            ? trust_check_later(&chain->trust, note.data, note.size, &chain->found, diag)
-            : trust_check_checkpoint(&chain->trust, note.data, note.size, &chain->found, diag);
+        trust_check_members(&chain->trust, note, chain->followed, &chain->found, diag);
 
     chain->by_former = false;
     if (err != TALLY_E_QUORUM && err != TALLY_E_SIGNATURE) return err;
-    const enum tally_err former =
+    const enum tally_err searched =
         trust_history_find(buffer_bytes(chain->history), note, &chain->former);
 
-    chain->by_former = former == TALLY_OK;
-    if (former != TALLY_E_NOT_FOUND) return former;
+    chain->by_former = searched == TALLY_OK;
+    if (chain->by_former && !outsiders_cosigned(&chain->trust, note))
+        former->unwitnessed = true;
+    if (searched != TALLY_E_NOT_FOUND) return searched;
     if (chain->trouble.text[0] != '\0') tally_diag_set(diag, "%s", chain->trouble.text);
     return err;
+}
+
+void trust_chain_assume_outsiders(struct trust_chain *chain, bool assume)
+{
+    chain->assume_outsiders = assume;
 }
 
 /* Without a consistency proof, only checkpoints of equal size can be compared. A lost
@@ -303,6 +307,11 @@ enum tally_err trust_chain_check(struct trust_chain *chain, struct bytes note,
         chain->note = buffer_copy(note);
         err = chain->note == NULL ? TALLY_E_NO_MEMORY : check_signed(chain, diag);
         if (err == TALLY_OK) err = check_saved(chain, diag);
+    }
+    if (err == TALLY_OK && !chain->assume_outsiders &&
+        (chain->by_former ? chain->former.found.unwitnessed : chain->found.unwitnessed)) {
+        tally_diag_set(diag, TRUST_UNWITNESSED);
+        err = TALLY_E_QUORUM;
     }
     if (err != TALLY_OK)
         forget_note(chain);

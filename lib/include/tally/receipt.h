@@ -116,6 +116,11 @@ struct tally_receipt {
     uint8_t manifest_root[32];
     /* The public keys of the `signers`, in the same order. */
     const struct tally_receipt_key *signer_keys;
+    /* How many of the `cosigners` are outside witnesses, and not members of the ledger. */
+    uint32_t outsiders_count;
+    /* The members signed the checkpoint, but the outside witnesses that the trust file requires
+     * have not. tally_receipt_verify() never sets this, because it rejects such a receipt. */
+    bool unwitnessed;
 };
 
 /* Verifies a receipt against a trust file. TALLY_OK means that the record is proven; the caller

@@ -40,6 +40,17 @@ START_TEST(satisfied)
 }
 END_TEST
 
+/* Start a trust file with `count` witnesses, of which the set `outsiders` are not members. */
+static void make_witnesses(uint32_t count, uint32_t outsiders)
+{
+    trust = (struct trust){.logs_count = 1, .witnesses_count = count};
+    trust.logs[0].key = (struct vkey){.name = "log", .type = VKEY_ED25519};
+    for (uint32_t i = 0; i < count; i++)
+        trust.witnesses[i].key = outsiders >> i & 1
+                                     ? (struct vkey){.name = "logs/w", .type = VKEY_COSIGNATURE}
+                                     : (struct vkey){.name = "log/n", .type = VKEY_COSIGNATURE};
+}
+
 /* k >= floor((n + f) / 2) + 1 is what formats and genesis use for f stolen keys. */
 START_TEST(tolerates_as_the_formula_says)
 {
@@ -47,8 +58,7 @@ START_TEST(tolerates_as_the_formula_says)
         for (uint8_t k = 1; k <= n; k++) {
             uint32_t f = 0;
 
-            memset(&trust, 0, sizeof trust);
-            trust.witnesses_count = n;
+            make_witnesses(n, 0);
             trust.groups_count = 1;
             trust.groups[0].threshold = k;
             trust.groups[0].members_count = n;
@@ -67,7 +77,7 @@ static uint32_t random_below(uint64_t *state, uint32_t below)
     return (uint32_t)(*state >> 33) % below;
 }
 
-static uint32_t brute_overlap(void)
+static uint32_t brute_overlap(uint32_t counted)
 {
     const uint32_t sets = 1u << trust.witnesses_count;
     uint32_t least = 32;
@@ -75,12 +85,34 @@ static uint32_t brute_overlap(void)
     for (uint32_t a = 0; a < sets; a++) {
         if (!trust_satisfied(&trust, a)) continue;
         for (uint32_t b = a; b < sets; b++) {
-            const uint32_t common = (uint32_t)__builtin_popcount(a & b);
+            const uint32_t common = (uint32_t)__builtin_popcount(a & b & counted);
 
             if (common < least && trust_satisfied(&trust, b)) least = common;
         }
     }
     return least;
+}
+
+static void check_outsiders(uint32_t outsiders)
+{
+    const uint32_t members = brute_overlap(~outsiders);
+    uint32_t needed = 32;
+
+    ck_assert_uint_eq(trust_outsiders(&trust), outsiders);
+    ck_assert_uint_eq(trust_tolerates(&trust), members == 0 ? 0 : members - 1);
+    for (uint32_t set = 0; set < 1u << trust.witnesses_count; set++) {
+        const uint32_t count = (uint32_t)__builtin_popcount(set & outsiders);
+        const bool whole = trust_satisfied(&trust, set),
+                   assumed = trust_members_satisfied(&trust, set);
+
+        if (whole && count < needed) needed = count;
+        /* The assumption never accepts a set without members, and never rejects more. */
+        if (assumed != whole &&
+            (!assumed || (set & ~outsiders) == 0 || !trust_satisfied(&trust, set | outsiders)))
+            ck_abort_msg("set %u, outsiders %u", (unsigned)set, (unsigned)outsiders);
+    }
+    ck_assert_uint_eq(trust_outsiders_needed(&trust), needed);
+    ck_assert(trust_needs_outsiders(&trust) == (needed > 0));
 }
 
 /* Random forests of groups over 7 witnesses, against all pairs of sets. */
@@ -92,14 +124,11 @@ START_TEST(overlap_equals_brute_force)
         uint8_t loose[TRUST_GROUP + TRUST_GROUPS_MAX]; /* not yet in a group */
         uint32_t loose_count = 0;
 
-        memset(&trust, 0, sizeof trust);
-        trust.logs_count = 1;
-        trust.logs[0].key.type = VKEY_ED25519;
-        trust.witnesses_count = 7;
-        for (uint8_t i = 0; i < 7; i++) {
-            trust.witnesses[i].key.type = VKEY_COSIGNATURE;
-            loose[loose_count++] = i;
-        }
+        const uint32_t some = random_below(&state, 128),
+                       outsiders = some & random_below(&state, 128);
+
+        make_witnesses(7, outsiders);
+        for (uint8_t i = 0; i < 7; i++) loose[loose_count++] = i;
         for (uint32_t g = 0; g < 4 && loose_count > 1; g++) {
             struct trust_group *group = &trust.groups[g];
             const uint32_t count = 1 + random_below(&state, loose_count);
@@ -116,7 +145,8 @@ START_TEST(overlap_equals_brute_force)
         }
         trust.quorum = loose[loose_count - 1];
         ck_assert(trust_valid(&trust));
-        ck_assert_uint_eq(trust_overlap(&trust), brute_overlap());
+        ck_assert_uint_eq(trust_overlap(&trust), brute_overlap(UINT32_MAX));
+        check_outsiders(outsiders);
     }
 }
 END_TEST

@@ -46,6 +46,7 @@ static const struct cli_command *const rest[] = {
     &command_documents_purge,
     &command_trust,
     &command_trust_update,
+    &command_trust_witness,
     &command_reader_init,
     &command_reader_issue,
     &command_reader_revoke,

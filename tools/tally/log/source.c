@@ -31,6 +31,7 @@ enum tally_err source_load_trust(struct cli *cli, const char *path, struct sourc
     err = trust_chain_open(text, &source->chain, &diag);
     if (err != TALLY_OK) return cli_failf(cli, err, "%s: %s", path, diag.text);
     source->trust = trust_chain_now(source->chain);
+    trust_chain_assume_outsiders(source->chain, true);
     return TALLY_OK;
 }
 
@@ -47,14 +48,13 @@ static enum tally_err check_signed(struct source *source, struct tally_diag *dia
     if (source->asked == SOURCE_EARLIER) {
         const enum tally_err err = trust_chain_check(source->chain, note, &by, diag);
 
-        return err == TALLY_OK
-                   ? trust_chain_covers(source->chain, by.found->checkpoint.size - 1, 0, diag)
-                   : err;
+        if (err != TALLY_OK) return err;
+        source->found.unwitnessed = by.found->unwitnessed;
+        return trust_chain_covers(source->chain, by.found->checkpoint.size - 1, 0, diag);
     }
-    return source->asked == SOURCE_TRUSTED && !source->followed
-               ? trust_check_checkpoint(source->trust, note.data, note.size, &source->found,
-                                        diag)
-               : trust_check_later(source->trust, note.data, note.size, &source->found, diag);
+    return trust_check_members(source->trust, note,
+                               source->asked != SOURCE_TRUSTED || source->followed,
+                               &source->found, diag);
 }
 
 enum tally_err source_check_members(struct source *source, struct tally_diag *diag)

@@ -31,7 +31,7 @@
      .text = "trust file that the checkpoint must satisfy",                                    \
      .variable = "TALLY_TRUST"}
 
-/* How strictly the checkpoint is checked against the trust file. */
+/* How strictly the checkpoint is checked against the trust file. Outside witnesses are assumed present (trust_check_members()). */
 enum source_trust {
     SOURCE_TRUSTED, /* it must pass trust_check_checkpoint() */
     SOURCE_LATER,   /* it must pass trust_check_later() */
@@ -49,12 +49,13 @@ struct source {
     struct arena *arena;  /* holds the checkpoint */
     struct arena *opened; /* after source_refresh(): the first arena, with the trust file */
     struct export_checkpoint checkpoint;
-    uint64_t next;                 /* the end of the previous page */
-    struct source_ahead *ahead;    /* pages being prefetched from the nodes */
-    struct trust_chain *chain;     /* NULL without a trust file */
-    const struct trust *trust;     /* its newest members, or NULL */
-    bool followed;                 /* they are newer than the file's */
-    struct trust_checkpoint found; /* with a trust file: who signed */
+    uint64_t next;              /* the end of the previous page */
+    struct source_ahead *ahead; /* pages being prefetched from the nodes */
+    struct trust_chain *chain;  /* NULL without a trust file */
+    const struct trust *trust;  /* its newest members, or NULL */
+    bool followed;              /* they are newer than the file's */
+    struct trust_checkpoint
+        found; /* with a trust file: who signed, and whether it is `unwitnessed` */
 };
 
 /* Leaves first .. first + count - 1. They point into `data`. */

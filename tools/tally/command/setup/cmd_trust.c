@@ -286,8 +286,7 @@ static enum tally_err rewrite(struct cli *cli, const struct source *source,
         former_members_write(&renewal->past, text, source->arena, &update.history, &diag);
     if (err == TALLY_OK) err = trust_update(&update, &writer, &diag);
     if (err == TALLY_OK) err = trust_parse(buffer, writer.at, trust, &diag);
-    if (err == TALLY_OK)
-        err = trust_check_checkpoint(trust, note.data, note.size, &found, &diag);
+    if (err == TALLY_OK) err = trust_check_members(trust, note, false, &found, &diag);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     *ret_text = bytes_of(buffer, writer.at);
     return TALLY_OK;

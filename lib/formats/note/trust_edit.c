@@ -1,0 +1,268 @@
+#include "formats/note/trust_edit.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/text/lines.h"
+
+enum { NAME_SIZE = 32 };
+
+struct editing {
+    const struct trust *old;
+    const struct trust_edit *edit;
+    bool regroups;    /* the quorum's lines are written again */
+    uint8_t members;  /* the part of the old quorum that has no outsiders */
+    uint32_t dropped; /* the set of old witnesses whose lines are left out */
+    /* The old groups that the new quorum replaces, or NULL. */
+    const struct trust_group *both, *outside;
+    const struct trust_witness *outsiders[TRUST_WITNESSES_MAX + 1]; /* in the new file */
+    uint32_t outsiders_count, need;
+};
+
+/* ---- planning ---- */
+
+/* Return the set of witnesses that a witness or a group includes at any depth. */
+static uint32_t included(const struct trust *trust, uint8_t member)
+{
+    uint32_t sets[TRUST_GROUP + TRUST_GROUPS_MAX] = {0};
+
+    for (uint32_t i = 0; i < trust->witnesses_count; i++) sets[i] = UINT32_C(1) << i;
+    for (uint32_t g = 0; g < trust->groups_count; g++)
+        for (uint32_t i = 0; i < trust->groups[g].members_count; i++)
+            sets[TRUST_GROUP + g] |= sets[trust->groups[g].members[i]];
+    return sets[member];
+}
+
+/* Split the quorum into its members' part and its outside part. Returns false if it has neither
+ * the recommended form nor only members. */
+static bool split_quorum(struct editing *editing)
+{
+    const struct trust *old = editing->old;
+    const uint32_t outsiders = trust_outsiders(old);
+
+    editing->members = old->quorum;
+    if (old->quorum == TRUST_NOBODY) return false;
+    if ((included(old, old->quorum) & outsiders) == 0) return true;
+    if (old->quorum < TRUST_GROUP) return false;
+    const struct trust_group *both = &old->groups[old->quorum - TRUST_GROUP];
+
+    if (both->members_count != 2 || both->threshold != 2) return false;
+    const bool swapped = (included(old, both->members[0]) & outsiders) != 0;
+    const uint8_t outside = both->members[swapped ? 0 : 1];
+
+    editing->both = both;
+    editing->members = both->members[swapped ? 1 : 0];
+    if ((included(old, editing->members) & outsiders) != 0 ||
+        included(old, outside) != outsiders)
+        return false;
+    if (outside < TRUST_GROUP) return true;
+    editing->outside = &old->groups[outside - TRUST_GROUP];
+    for (uint32_t i = 0; i < editing->outside->members_count; i++)
+        if (editing->outside->members[i] >= TRUST_GROUP) return false;
+    return true;
+}
+
+static enum tally_err choose_outsiders(struct editing *editing, struct tally_diag *diag)
+{
+    const struct trust *old = editing->old;
+    const struct trust_edit *edit = editing->edit;
+    bool removed = false;
+    uint32_t urls = 0;
+
+    for (uint32_t i = 0; i < old->witnesses_count; i++) {
+        const struct trust_witness *witness = &old->witnesses[i];
+
+        if (trust_is_member(old, &witness->key)) continue;
+        const bool named = edit->remove != NULL && strcmp(witness->name, edit->remove) == 0;
+
+        removed = removed || named;
+        if (named ||
+            (edit->add != NULL && memcmp(witness->key.public_key, edit->add->key.public_key,
+                                         SIGN_PUBLIC_BYTES) == 0))
+            editing->dropped |= UINT32_C(1) << i;
+        else
+            editing->outsiders[editing->outsiders_count++] = witness;
+    }
+    if (edit->remove != NULL && !removed) {
+        tally_diag_set(diag, "the trust file has no outside witness named '%.80s'",
+                       edit->remove);
+        return TALLY_E_NOT_FOUND;
+    }
+    if (edit->add == NULL) return TALLY_OK;
+    if (trust_is_member(old, &edit->add->key)) {
+        tally_diag_set(diag, "the key's name begins with the log's origin, which marks a "
+                             "member; an outside witness needs a name of its own");
+        return TALLY_E_INVALID;
+    }
+    editing->outsiders[editing->outsiders_count++] = edit->add;
+    for (uint32_t i = 0; i < editing->outsiders_count; i++)
+        urls += editing->outsiders[i]->url[0] != '\0' ? 1 : 0;
+    if (urls <= TRUST_SUBMITTED_MAX) return TALLY_OK;
+    tally_diag_set(
+        diag, "a trust file may have at most %d outside witnesses with a URL; remove one first",
+        TRUST_SUBMITTED_MAX);
+    return TALLY_E_INVALID;
+}
+
+static enum tally_err choose_need(struct editing *editing, struct tally_diag *diag)
+{
+    const uint32_t before = (uint32_t)__builtin_popcount(trust_outsiders(editing->old));
+    const uint32_t needed = trust_outsiders_needed(editing->old),
+                   now = editing->outsiders_count;
+
+    if (editing->edit->has_need)
+        editing->need = editing->edit->need;
+    else if (now > 0)
+        editing->need = before == 0 || needed == before / 2 + 1 ? now / 2 + 1 : needed;
+    if (editing->need <= now) return TALLY_OK;
+    tally_diag_set(diag,
+                   "the quorum would need %u outside witnesses, but the file would have %u; "
+                   "choose a number with --need",
+                   (unsigned)editing->need, (unsigned)now);
+    return TALLY_E_INVALID;
+}
+
+/* ---- writing ---- */
+
+static void put_words(struct bytes_writer *writer, const char *first, const char *second)
+{
+    bytes_put_text(writer, first);
+    bytes_put_text(writer, second);
+}
+
+static void put_key(struct bytes_writer *writer, const struct vkey *key, const char *url)
+{
+    char text[VKEY_TEXT_MAX];
+
+    vkey_format(key, text);
+    put_words(writer, " ", text);
+    if (url[0] != '\0') put_words(writer, " ", url);
+}
+
+static bool name_taken(const struct editing *editing, const char *name)
+{
+    const struct trust *old = editing->old;
+
+    for (uint32_t i = 0; i < old->witnesses_count; i++)
+        if (strcmp(old->witnesses[i].name, name) == 0) return true;
+    for (const struct trust_group *group = old->groups; group < old->groups + old->groups_count;
+         group++)
+        if (group != editing->both && group != editing->outside &&
+            strcmp(group->name, name) == 0)
+            return true;
+    return editing->edit->add != NULL && strcmp(editing->edit->add->name, name) == 0;
+}
+
+static void choose_name(const struct editing *editing, const char *wanted,
+                        char ret_name[NAME_SIZE])
+{
+    (void)snprintf(ret_name, NAME_SIZE, "%s", wanted);
+    for (unsigned n = 2; name_taken(editing, ret_name); n++)
+        (void)snprintf(ret_name, NAME_SIZE, "%s-%u", wanted, n);
+}
+
+/* Write the new witness and the quorum, which follow all the names that they use. */
+static void put_quorum(const struct editing *editing, struct bytes_writer *writer)
+{
+    const struct trust *old = editing->old;
+    const struct trust_witness *add = editing->edit->add;
+    const char *members = editing->members < TRUST_GROUP
+                              ? old->witnesses[editing->members].name
+                              : old->groups[editing->members - TRUST_GROUP].name;
+    char outside[NAME_SIZE], both[NAME_SIZE], need[NAME_SIZE];
+
+    if (add != NULL) {
+        put_words(writer, "witness ", add->name);
+        put_key(writer, &add->key, add->url);
+        bytes_put_text(writer, "\n");
+    }
+    if (editing->need > 0) {
+        choose_name(editing, "outside", outside);
+        choose_name(editing, "both", both);
+        (void)snprintf(need, sizeof need, " %u", (unsigned)editing->need);
+        put_words(writer, "group ", outside);
+        bytes_put_text(writer, need);
+        for (uint32_t i = 0; i < editing->outsiders_count; i++)
+            put_words(writer, " ", editing->outsiders[i]->name);
+        put_words(writer, "\ngroup ", both);
+        put_words(writer, " all ", members);
+        put_words(writer, " ", outside);
+        bytes_put_text(writer, "\n");
+    }
+    put_words(writer, "quorum ", editing->need > 0 ? both : members);
+    bytes_put_text(writer, "\n");
+}
+
+static bool is_replaced(const struct editing *editing, uint32_t number, struct bytes line)
+{
+    static const char quorum[] = "quorum";
+
+    for (uint32_t i = 0; i < editing->old->witnesses_count; i++)
+        if (editing->old->witnesses[i].line == number) return (editing->dropped >> i & 1) != 0;
+    while (line.size > 0 && (line.data[0] == ' ' || line.data[0] == '\t'))
+        line = bytes_of(line.data + 1, line.size - 1);
+    return (editing->both != NULL && editing->both->line == number) ||
+           (editing->outside != NULL && editing->outside->line == number) ||
+           (line.size >= sizeof quorum && memcmp(line.data, quorum, sizeof quorum - 1) == 0);
+}
+
+/* Return the comment at the end of a `log` line, with the space before it. */
+static struct bytes comment_of(struct bytes line)
+{
+    for (size_t at = 0; at + 1 < line.size; at++)
+        if ((line.data[at] == ' ' || line.data[at] == '\t') && line.data[at + 1] == '#')
+            return bytes_of(line.data + at, line.size - at);
+    return bytes_of(line.data, 0);
+}
+
+static void put_line(const struct editing *editing, uint32_t number, struct bytes line,
+                     struct bytes_writer *writer)
+{
+    const struct trust *old = editing->old;
+
+    for (uint32_t i = 0; i < old->logs_count && editing->edit->log_url != NULL; i++) {
+        if (old->logs[i].line != number) continue;
+        bytes_put_text(writer, "log");
+        put_key(writer, &old->logs[i].key, editing->edit->log_url);
+        line = comment_of(line);
+    }
+    bytes_put(writer, line.data, line.size);
+    bytes_put_text(writer, "\n");
+}
+
+static enum tally_err plan(struct editing *editing, struct tally_diag *diag)
+{
+    const enum tally_err err = choose_outsiders(editing, diag);
+
+    if (err != TALLY_OK) return err;
+    if (split_quorum(editing)) return choose_need(editing, diag);
+    tally_diag_set(diag, "the trust file's quorum has a custom form, which this command would "
+                         "change; edit its `witness`, `group` and `quorum` lines by hand");
+    return TALLY_E_INVALID;
+}
+
+enum tally_err trust_edit(struct bytes text, const struct trust *old,
+                          const struct trust_edit *edit, struct bytes_writer *writer,
+                          struct tally_diag *diag)
+{
+    struct editing editing = {.old = old,
+                              .edit = edit,
+                              .regroups =
+                                  edit->add != NULL || edit->remove != NULL || edit->has_need};
+    const enum tally_err err = editing.regroups ? plan(&editing, diag) : TALLY_OK;
+    struct bytes line;
+
+    if (err != TALLY_OK) return err;
+    for (uint32_t number = 1; text.size > 0; number++) {
+        if (!lines_take(&text, &line)) { /* the last line lacks its newline */
+            line = text;
+            text.size = 0;
+        }
+        if (!editing.regroups || !is_replaced(&editing, number, line))
+            put_line(&editing, number, line, writer);
+    }
+    if (editing.regroups) put_quorum(&editing, writer);
+    if (!writer->bad) return TALLY_OK;
+    tally_diag_set(diag, "the changed trust file would be too large");
+    return TALLY_E_TOO_LARGE;
+}

@@ -1,0 +1,37 @@
+/* trust_edit - Changes the outside witnesses and the log's URL in the text of a trust file.
+ *
+ * The result has the recommended quorum, which requires both the members' quorum and a number of
+ * the outside witnesses. All other lines are kept. Thread-safe. */
+#ifndef NOTE_TRUST_EDIT_H
+#define NOTE_TRUST_EDIT_H
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <tally/err.h>
+
+#include "base/bytes.h"
+#include "formats/note/trust.h"
+
+/* The changes. Names and URLs must be single words; the caller validates the URLs. */
+struct trust_edit {
+    const char *remove; /* the name of an outside witness, or NULL */
+    /* A witness to add after that, or NULL. It replaces an outside witness with the same key. */
+    const struct trust_witness *add;
+    const char *log_url; /* NULL keeps the URL, and "" removes it */
+    /* How many outside witnesses the quorum requires. Without `has_need`, it is a majority of
+     * them, unless the file required another number. */
+    bool has_need;
+    uint32_t need;
+};
+
+/* Write the changed file. `old` is the parsed form of `text`. The caller must parse the result,
+ * which fails if a name or a key is now defined twice.
+ *   TALLY_E_NOT_FOUND  the file has no outside witness named `remove`
+ *   TALLY_E_INVALID    the key is a member's, a limit or `need` is exceeded, or the quorum has a
+ *                      custom form that must be edited by hand
+ *   TALLY_E_TOO_LARGE  the writer is full */
+TALLY_NODISCARD enum tally_err trust_edit(struct bytes text, const struct trust *old,
+                                          const struct trust_edit *edit,
+                                          struct bytes_writer *writer, struct tally_diag *diag);
+
+#endif

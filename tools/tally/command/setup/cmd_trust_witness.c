@@ -1,0 +1,274 @@
+/* The command 'tally trust witness', which edits a trust file's outside witnesses. */
+#include <jansson.h>
+#include <string.h>
+
+#include "base/os/disk.h"
+#include "base/os/file.h"
+#include "cli/out.h"
+#include "command/commands.h"
+#include "formats/note/trust_edit.h"
+#include "formats/receipt/trust_chain.h"
+#include "wire/http/url.h"
+
+enum { WORDS_MAX = 4 }; /* witness NAME KEY URL */
+
+static enum tally_err check_url(struct cli *cli, const char *text)
+{
+    struct http_url url;
+
+    if (strlen(text) <= TRUST_URL_MAX && http_url_parse_base(text, &url)) return TALLY_OK;
+    return cli_failf(cli, TALLY_E_INVALID,
+                     "a URL must begin with https:// or http://, have no user name, query or "
+                     "fragment, and be at most %d bytes long",
+                     TRUST_URL_MAX);
+}
+
+static enum tally_err check_log_url(struct cli *cli, const char *text)
+{
+    struct http_url url;
+
+    if (http_url_parse_base(text, &url) && !url.tls && !http_host_is_loopback(url.host))
+        return cli_failf(
+            cli, TALLY_E_INVALID,
+            "--log-url: clients read a log over http:// only on loopback; use https://");
+    return check_url(cli, text);
+}
+
+/* Reads --add, which is a key or a whole `witness` line, and --name and --url. */
+static enum tally_err read_witness(struct cli *cli, struct arena *arena,
+                                   struct trust_witness *ret_witness)
+{
+    const char *given = cli_text(cli, "add"), *name = cli_text(cli, "name"),
+               *url = cli_text(cli, "url");
+    char *copy = arena_zalloc(arena, strlen(given) + 1, 1), *rest = NULL;
+    const char *words[WORDS_MAX + 1] = {NULL};
+    struct tally_diag diag = {""};
+    size_t count = 0;
+
+    if (copy == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
+    memcpy(copy, given, strlen(given) + 1);
+    while (count <= WORDS_MAX &&
+           (words[count] = strtok_r(count == 0 ? copy : NULL, " \t\r\n", &rest)) != NULL)
+        count++;
+    if (count != 1 && (count < 3 || count > WORDS_MAX || strcmp(words[0], "witness") != 0))
+        return cli_failf(
+            cli, TALLY_E_INVALID,
+            "--add: expected a witness's public key, or its line 'witness NAME KEY [URL]'");
+    const char *key = words[count == 1 ? 0 : 2];
+
+    if (vkey_parse_any(key, strlen(key), &ret_witness->key, &diag) != TALLY_OK)
+        return cli_failf(cli, TALLY_E_INVALID, "--add: %s", diag.text);
+    if (ret_witness->key.type != VKEY_COSIGNATURE)
+        return cli_failf(cli, TALLY_E_INVALID,
+                         "--add: the key has type 0x%02x; ask the witness's operator for its "
+                         "Ed25519 cosignature key (type 0x04)",
+                         (unsigned)ret_witness->key.type);
+    if (name == NULL) name = count == 1 ? ret_witness->key.name : words[1];
+    if (url == NULL) url = words[3];
+    if (strlen(name) > LIMIT_KEY_NAME_SIZE || name[0] == '#' ||
+        strpbrk(name, " \t\r\n") != NULL)
+        return cli_failf(cli, TALLY_E_INVALID,
+                         "a witness's name must be one word of at most %d bytes that does not "
+                         "begin with '#'; choose one with --name",
+                         LIMIT_KEY_NAME_SIZE);
+    (void)snprintf(ret_witness->name, sizeof ret_witness->name, "%s", name);
+    if (url == NULL) return TALLY_OK;
+    (void)snprintf(ret_witness->url, sizeof ret_witness->url, "%s", url);
+    return check_url(cli, url);
+}
+
+static enum tally_err read_edit(struct cli *cli, struct arena *arena,
+                                struct trust_witness *witness, struct trust_edit *ret_edit)
+{
+    const char *log_url = cli_text(cli, "log-url");
+    enum tally_err err = TALLY_OK;
+
+    *ret_edit = (struct trust_edit){.remove = cli_text(cli, "remove"),
+                                    .add = cli_text(cli, "add") != NULL ? witness : NULL,
+                                    .log_url = log_url,
+                                    .has_need = cli_text(cli, "need") != NULL,
+                                    .need = (uint32_t)cli_number(cli, "need", 0)};
+    if (log_url != NULL && strcmp(log_url, "none") == 0)
+        ret_edit->log_url = "";
+    else if (log_url != NULL)
+        err = check_log_url(cli, log_url);
+    if (err == TALLY_OK && ret_edit->add != NULL) return read_witness(cli, arena, witness);
+    if (err == TALLY_OK && (cli_text(cli, "name") != NULL || cli_text(cli, "url") != NULL))
+        return cli_failf(
+            cli, TALLY_E_INVALID,
+            "--name and --url describe the witness of --add; the log's URL is --log-url");
+    return err;
+}
+
+static enum tally_err print_json(struct cli *cli, const struct trust *trust, const char *path)
+{
+    json_t *list = json_array();
+
+    for (uint32_t i = 0; i < trust->witnesses_count; i++) {
+        const struct trust_witness *witness = &trust->witnesses[i];
+
+        if (trust_is_member(trust, &witness->key)) continue;
+        (void)json_array_append_new(list,
+                                    json_pack("{s:s, s:s, s:s?}", "name", witness->name,
+                                              "key_name", witness->key.name, "url",
+                                              witness->url[0] == '\0' ? NULL : witness->url));
+    }
+    return out_json(cli,
+                    json_pack("{s:s, s:s?, s:o, s:i, s:i}", "trust", path, "log_url",
+                              trust->log_url[0] == '\0' ? NULL : trust->log_url, "witnesses",
+                              list, "witnesses_needed", (int)trust_outsiders_needed(trust),
+                              "tolerates", (int)trust_tolerates(trust)));
+}
+
+static enum tally_err print(struct cli *cli, const struct trust *trust, const char *path)
+{
+    if (trust_outsiders(trust) != 0 && trust->logs_count > 1)
+        cli_note(cli, "the file lists one log key for each member, but a witness accepts only "
+                      "one key; run 'tally trust update'");
+    if (trust_needs_outsiders(trust) && trust->log_url[0] == '\0')
+        cli_note(cli, "the file has no log URL, so clients cannot fetch the outside "
+                      "cosignatures; set the address of 'tally tiles' with --log-url");
+    if (cli_flag(cli, "json")) return print_json(cli, trust, path);
+    out_line(cli, "trust", "%s", path);
+    out_line(cli, "log", "%s", trust->log_url[0] == '\0' ? "no URL" : trust->log_url);
+    for (uint32_t i = 0; i < trust->witnesses_count; i++) {
+        const struct trust_witness *witness = &trust->witnesses[i];
+
+        if (!trust_is_member(trust, &witness->key))
+            out_line(cli, "witness", "%s %s", witness->name,
+                     witness->url[0] == '\0' ? "(no URL, so no checkpoint is submitted to it)"
+                                             : witness->url);
+    }
+    out_line(cli, "requires", "%u of %d outside witnesses",
+             (unsigned)trust_outsiders_needed(trust),
+             __builtin_popcount(trust_outsiders(trust)));
+    return TALLY_OK;
+}
+
+/* Replaces *chain with the changed file, and writes that. */
+static enum tally_err change(struct cli *cli, const struct trust_edit *edit, struct bytes text,
+                             struct arena *arena, struct trust_chain **chain)
+{
+    uint8_t *space = arena_alloc(arena, LIMIT_TRUST_FILE_SIZE);
+    struct tally_diag diag = {""};
+
+    if (space == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
+    struct bytes_writer writer = bytes_writer(space, LIMIT_TRUST_FILE_SIZE);
+    enum tally_err err = trust_edit(text, trust_chain_now(*chain), edit, &writer, &diag);
+
+    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
+    text = bytes_of(space, writer.at);
+    trust_chain_close(*chain);
+    *chain = NULL;
+    if (trust_chain_open(text, chain, &diag) != TALLY_OK)
+        return cli_failf(cli, TALLY_E_INVALID,
+                         "nothing was changed, because the result would be an invalid %s",
+                         diag.text);
+    err = cli_text(cli, "out") == NULL ? file_write(cli_text(cli, "trust"), text, 0644, &diag)
+                                       : file_create(cli_text(cli, "out"), text, 0644, &diag);
+    return err == TALLY_OK ? TALLY_OK : cli_fail(cli, err, &diag);
+}
+
+static enum tally_err work(struct cli *cli, struct arena *arena, struct trust_chain **chain)
+{
+    const char *path = cli_text(cli, "trust"), *out = cli_text(cli, "out");
+    struct trust_witness witness = {.line = 0};
+    struct tally_diag diag = {""};
+    struct trust_edit edit;
+    struct bytes text = {0};
+    enum tally_err err = read_edit(cli, arena, &witness, &edit);
+
+    if (err != TALLY_OK) return err;
+    err = disk_read_trust(path, LIMIT_TRUST_FILE_SIZE, arena, &text, &diag);
+    if (err == TALLY_OK) err = trust_chain_open(text, chain, &diag);
+    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
+    if (edit.add != NULL || edit.remove != NULL || edit.log_url != NULL || edit.has_need ||
+        out != NULL)
+        err = change(cli, &edit, text, arena, chain);
+    return err == TALLY_OK ? print(cli, trust_chain_now(*chain), out == NULL ? path : out)
+                           : err;
+}
+
+static enum tally_err run(struct cli *cli)
+{
+    struct trust_chain *chain = NULL;
+    struct arena *arena = NULL;
+
+    if (arena_open(0, &arena) != TALLY_OK) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
+    const enum tally_err err = work(cli, arena, &chain);
+
+    trust_chain_close(chain);
+    arena_close(arena);
+    return err;
+}
+
+static const struct cli_option options[] = {
+    {.name = "trust",
+     .type = CLI_TEXT,
+     .required = true,
+     .argument = "FILE",
+     .text = "trust file to show or change",
+     .variable = "TALLY_TRUST"},
+    {.name = "add",
+     .type = CLI_TEXT,
+     .argument = "KEY",
+     .text = "add the witness with this public key, or with this whole line 'witness NAME KEY "
+             "[URL]'"},
+    {.name = "name",
+     .type = CLI_TEXT,
+     .argument = "NAME",
+     .text = "name of the added witness in the file (default: the name of its key)"},
+    {.name = "url",
+     .type = CLI_TEXT,
+     .argument = "URL",
+     .text = "URL at which the added witness accepts checkpoints"},
+    {.name = "remove",
+     .type = CLI_TEXT,
+     .argument = "NAME",
+     .text = "remove this outside witness"},
+    {.name = "need",
+     .type = CLI_NUMBER,
+     .max = TRUST_WITNESSES_MAX,
+     .argument = "K",
+     .text = "number of outside witnesses that must cosign (default: a majority, unless the "
+             "file has another number)"},
+    {.name = "log-url",
+     .type = CLI_TEXT,
+     .argument = "URL",
+     .text = "URL at which clients read the log, or 'none'"},
+    {.name = "out",
+     .type = CLI_TEXT,
+     .argument = "FILE",
+     .text = "write the result to this new file and leave the original unchanged"},
+    CLI_JSON,
+};
+static const struct cli_exit exits[] = {
+    {TALLY_E_INVALID,
+     "a key, name, URL or number is invalid, or the quorum must be edited by hand"},
+    {TALLY_E_NOT_FOUND, "the file, or the witness to remove, does not exist"},
+    {TALLY_E_CONFLICT, "the output file already exists"},
+};
+const struct cli_command command_trust_witness = {
+    .name = "trust witness",
+    .arguments = "",
+    .options = options,
+    .options_count = CLI_COUNT(options),
+    .summary = "add, remove or list the outside witnesses of a trust file",
+    .description = "Changes the outside witnesses and the log's URL in a trust file, and "
+                   "prints the result. "
+                   "The new quorum requires the members, as before, and also --need of the "
+                   "outside witnesses. "
+                   "With --need=0, witnesses are asked to cosign but are not required, which "
+                   "lets you try a new one. "
+                   "At most 6 outside witnesses may have a URL. Adding a key again changes its "
+                   "name and URL.\n\n"
+                   "Give the new file to the tile server first, and then to the clients. "
+                   "Receipts that lack the required cosignatures "
+                   "no longer verify with it until 'tally prove --refresh' renews them.",
+    .examples = "tally trust witness --trust=acme.trust --add=\"$(cat auditor.line)\" "
+                "--url=https://witness.example --log-url=https://log.acme.example\n"
+                "tally trust witness --trust=acme.trust --remove=auditor",
+    .exits = exits,
+    .exits_count = CLI_COUNT(exits),
+    .run = run,
+};
