@@ -45,4 +45,4 @@ def adapter(parent):
 
 def registrations(cluster, subject):
     """The number of records about a version."""
-    return len(cluster.tally("log", "--json", "--subject=" + subject).out.splitlines())
+    return len(cluster.tally("log", "--fresh", "--json", "--subject=" + subject).out.splitlines())

@@ -41,7 +41,7 @@ def tally(line, *more, status=0):
 
 def events(kind, version):
     """The records of this type about a version of the model scorer."""
-    lines = tally(f"log --json --type={kind} --subject=model/scorer/version/{version}").out.splitlines()
+    lines = tally(f"log --fresh --json --type={kind} --subject=model/scorer/version/{version}").out.splitlines()
     return [json.loads(line)["event"] for line in lines]
 
 
@@ -99,7 +99,7 @@ def the_whole_day(person, device):
     person.step("who", "no trust file yet", "officer", "validator")
     person.click("[data-principal=officer] button")
     person.step("confirm", "You, officer, approve scorer 1 for production.", root, "MEANING_APPROVE")
-    person.sees("dialog", "lifetime", "The policy requires the approval to expire after 200d, counted from")
+    person.sees("dialog", "lifetime", "The policy requires the approval to expire after 200 days, counted from")
     signed_hash = person.browser.ask("document.querySelector('.statement > .note code').textContent")
     check(person.count("prompts") == 0, "a prompt came before the event was shown")
     person.click("#sign")
@@ -161,7 +161,7 @@ def the_encoding_is_that_of_the_command_line(person):
 
     # The genesis and the evaluations have the wire types that decisions lack: fixed64, negative numbers and lists.
     indexes = [0] + [
-        json.loads(line)["index"] for line in tally("log --json --type=evaluation.recorded").out.splitlines()
+        json.loads(line)["index"] for line in tally("log --fresh --json --type=evaluation.recorded").out.splitlines()
     ]
     same = person.browser.ask(f"""(async () => {{
         const {{writeMessage}} = await import('./encoder.js');
@@ -185,7 +185,7 @@ def edit_json(change):
 
 def a_lying_console_gets_no_signature(person):
     shown, other = root_of("v2"), root_of("v1")
-    registration = tally("get --subject=model/scorer/version/1 --json").json()["event_hash"]
+    registration = tally("get --fresh --subject=model/scorer/version/1 --json").json()["event_hash"]
 
     def in_draft(old, new):
         def change(draft):

@@ -232,7 +232,7 @@ def policy(cluster):
     check(allowed.status == 0, "an author annotates: " + allowed.text)
     denied = cluster.append("evaluator", note)
     check(denied.status == DENIED and "policy" in denied.text, "an evaluator annotates: exit %d %s" % (denied.status, denied.text))
-    record = cluster.tally("get", "--json", "--index=%d" % allowed.json()["index"]).json()
+    record = cluster.tally("get", "--fresh", "--json", "--index=%d" % allowed.json()["index"]).json()
     decision = record["event"]["decision"]
     check(decision["policy_version"] == 1 and decision["policy_digest"] == digest, "the decision names %s" % decision)
 

@@ -64,7 +64,7 @@ def reads_agree_with_the_commands(full):
     records, at = [], 0
     while (page := full.ask(f"/v1/records?from={at}&limit=23").json())["next"] != at:
         records, at = records + page["records"], page["next"]
-    lines = tally(f"log --json --to={at}").out.splitlines()
+    lines = tally(f"log --fresh --json --to={at}").out.splitlines()
     check(records == [json.loads(line) for line in lines], "the pages differ from the log")
     Path("receipt").write_bytes(full.ask("/v1/receipts/3").body)
     tally("verify receipt")

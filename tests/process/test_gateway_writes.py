@@ -86,7 +86,7 @@ class Gateway:
 
 
 def event_at(index):
-    return tally(f"get --index={index} --json").json()["event"]["event"]
+    return tally(f"get --fresh --index={index} --json").json()["event"]["event"]
 
 
 def set_up(key):
@@ -281,7 +281,7 @@ def kills_leave_one_record(gateway, cluster):
             stop.append(True)
         for writer in writers:
             writer.result()
-    lines = tally("log --json --type=annotation.added --subject=model/m").out.splitlines()
+    lines = tally("log --fresh --json --type=annotation.added --subject=model/m").out.splitlines()
     found = [(one["event"]["event"]["event_id"], one["index"]) for one in map(json.loads, lines)]
     check(sorted(found) == sorted(indexes.items()), "the records are not exactly the requests")
 

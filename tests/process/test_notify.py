@@ -308,7 +308,7 @@ def deliveries():
         until(lambda: announced() == DEADLINES, "every kind of deadline")
     tally("revoke --key=bob --with=carol --version=scorer/1 --cause=safety")
     start(down)
-    log = [json.loads(line) for line in tally("log --json").out.splitlines()]
+    log = [json.loads(line) for line in tally("log --fresh --json").out.splitlines()]
     events = [int(record.get("index", 0)) for record in log if "event" in record]
     with notifier("notify.yaml"):
         until(lambda: len(verified("/down")) >= len(events), "all records")

@@ -253,7 +253,7 @@ def hostile_page(page, device):
         refused("changed " + name, "")
     found = attempt("rotation")
     check("passkey_forbidden" in json.dumps(found["body"]), f"a rotation by a passkey: {found}")
-    check(not good("tally", "log", "--type=version.quarantined").out, "a refused event was recorded")
+    check(not good("tally", "log", "--fresh", "--type=version.quarantined").out, "a refused event was recorded")
     check(attempt("unchanged")["status"] == 200, "the unchanged event was refused too")
     browser.complaints[:] = [text for text in browser.complaints if "/v1/batches" not in text]
 
