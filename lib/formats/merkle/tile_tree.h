@@ -1,7 +1,7 @@
 /* tile_tree - Reads the nodes of a Merkle tree from its tiles, for the proofs of merkle.h.
  *
  * The tiles are not authenticated, so verify each proof against a signed root. A tree caches
- * one tile of each level (64 KiB), and belongs to one thread at a time. */
+ * one full and one partial tile of each level (128 KiB), and belongs to one thread at a time. */
 #ifndef MERKLE_TILE_TREE_H
 #define MERKLE_TILE_TREE_H
 
@@ -22,12 +22,18 @@ struct tile_tree {
         uint64_t index;
         uint32_t width; /* 0: empty */
         struct tally_hash hashes[TILES_WIDTH];
-    } cache[TILES_LEVELS];
+    } cache[TILES_LEVELS][2];
 };
 
 /* Returns the reader for merkle_prove_inclusion(), merkle_prove_consistency() and
  * merkle_root_at(), at any size up to the tree's. Its errors are those of `read`, and
  * TALLY_E_INVALID for a node beyond the tree. */
 struct merkle_reader tile_tree_reader(struct tile_tree *tree);
+/* Proves that `hashes` are the leaf hashes of the level 0 tile `index` in the tree with this
+ * root. It does not read that tile. Errors: TALLY_E_PROOF, and those of the reader. After an
+ * error the cache is empty. */
+TALLY_NODISCARD enum tally_err tile_tree_check(struct tile_tree *tree,
+                                               const struct tally_hash *root, uint64_t index,
+                                               const struct tally_hash *hashes);
 
 #endif

@@ -50,6 +50,7 @@ static enum tally_err fault(struct audit *audit, enum tally_err err, bool has_in
     if (result->err != TALLY_OK && (!has_index || (result->has_index && result->index < index)))
         return err;
     result->err = err;
+    result->unread = false;
     result->has_index = has_index;
     result->index = index;
     result->diag = *diag;
@@ -247,6 +248,11 @@ static enum tally_err replay_window(struct audit *audit, const struct audit_wind
             observer.observe(observer.context, audit->builder.size, until != 0 ? until : size);
     }
     if (err != TALLY_OK || enough(audit)) return err;
+    if (window->err != TALLY_OK && audit->options->source->remote != NULL) {
+        audit->result->unread = true;
+        audit->result->diag = window->diag;
+        return audit->result->err = window->err;
+    }
     if (window->err != TALLY_OK)
         return fault_at(audit, window->err, window->end, &window->diag);
     /* The items of a batch are kept for two windows, which is enough for any valid batch. */

@@ -69,6 +69,7 @@ struct audit_result {
 
     /* The first fault, or TALLY_OK. */
     enum tally_err err;
+    bool unread;    /* `err` is no fault of the log: an HTTP server did not deliver a page */
     bool has_index; /* the fault concerns the record at `index` */
     uint64_t index;
     struct tally_diag diag; /* the expected content, or the file concerned */

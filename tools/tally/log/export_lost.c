@@ -37,7 +37,9 @@ bool export_is_lost(const struct source *source, const char *directory, uint64_t
     struct tally_client *client = NULL; /* prefetch threads may be using the source's client */
     struct history history = {.count = 0};
 
-    if (cluster_calls->open(&source->nodes, &client, NULL) != TALLY_OK) return false;
+    if (source->remote != NULL ||
+        cluster_calls->open(&source->nodes, &client, NULL) != TALLY_OK)
+        return false;
     const enum tally_err err = history_read(cluster_of(client), NULL, EVENT_LEDGER_RECOVERED,
                                             source->arena, &history, NULL);
     cluster_calls->close(client);

@@ -9,12 +9,14 @@
 #include "base/os/disk.h"
 #include "formats/note/tlogproof.h"
 #include "log/cluster.h"
+#include "log/source_remote.h"
 #include "wire/wire.h"
 
 enum {
     SOURCE_AHEAD = 4,   /* pages to prefetch */
     WAIT_MS = 2000,     /* how long a node may wait for records it has not applied */
     ASK_AGAIN_MS = 100, /* polling interval while waiting for a checkpoint */
+    BUSY_MS = 500,      /* the same for an HTTP server */
     VOTERS_MS = 1000,   /* how long a node may wait for all voters to cosign */
 };
 
@@ -62,12 +64,18 @@ enum tally_err source_check_members(struct source *source, struct tally_diag *di
     enum tally_err err = check_signed(source, diag);
 
     if (err != TALLY_E_QUORUM && err != TALLY_E_SIGNATURE) return err;
-    const struct links links = source_links(source);
+    struct tally_diag why = {""};
+    struct links links = {0};
+    const enum tally_err unread = source_read_links(source, &links, &why);
 
     for (uint32_t i = 0; i < links.count && err != TALLY_OK; i++) {
         if (!trust_chain_follow(source->chain, links.list[i])) continue;
         source->followed = true;
         err = check_signed(source, diag);
+    }
+    if (err != TALLY_OK && unread != TALLY_OK) {
+        tally_diag_set(diag, "%s", why.text);
+        return unread;
     }
     return source->asked == SOURCE_ANY && err == TALLY_E_QUORUM ? TALLY_OK : err;
 }
@@ -155,8 +163,15 @@ static enum tally_err ask_checkpoint(struct source *source, struct tally_diag *d
 {
     const struct tally_status_result *status = NULL;
     struct bytes note = {0};
-    enum tally_err err = tally_client_status(source->client, &status, diag);
 
+    if (source->remote != NULL)
+        return remote_log_note(source->remote,
+                               source->latest || source->asked == SOURCE_LATER ||
+                                       source->asked == SOURCE_ANY
+                                   ? REMOTE_LATEST
+                                   : REMOTE_CHECKPOINT,
+                               source->arena, &source->checkpoint, diag);
+    const enum tally_err err = tally_client_status(source->client, &status, diag);
     if (err != TALLY_OK) return err;
     if (source->asked != SOURCE_TRUSTED) note = ask_all_voters(source, status);
     if (note.data == NULL)
@@ -174,7 +189,8 @@ static enum tally_err ask_checkpoint(struct source *source, struct tally_diag *d
 /* A page that is prefetched while an earlier page is processed. */
 struct source_ahead {
     struct source *source;
-    struct tally_client *client; /* NULL until first needed */
+    struct tally_client *client;  /* NULL until first needed */
+    struct source_remote *remote; /* likewise, in its place */
     pthread_t thread;
     bool asked; /* the thread is running, or its page is ready */
     struct source_page page;
@@ -227,9 +243,33 @@ enum tally_err source_open_nodes(struct cli *cli, const char *urls, struct sourc
     return err == TALLY_OK ? TALLY_OK : cluster_fail(cli, err, &diag);
 }
 
+enum tally_err source_open_url(struct cli *cli, const char *url, struct source *ret_source)
+{
+    struct source *source = ret_source;
+    const struct timespec pause = {.tv_nsec = BUSY_MS * 1000000L};
+    struct tally_diag diag = {""};
+
+    if (!remote_log_is_url(url)) return source_open_nodes(cli, url, source);
+    source->timeout_ms = cli_number(cli, "timeout", CLUSTER_TIMEOUT_S) * 1000;
+    const uint64_t deadline_ms = clock_monotonic_ms() + source->timeout_ms;
+    enum tally_err err = begin(cli, source);
+    if (err != TALLY_OK) return err;
+    source->ahead = calloc(SOURCE_AHEAD, sizeof *source->ahead);
+    if (source->ahead == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
+    err = remote_log_open(url, (uint32_t)source->timeout_ms, &source->remote, &diag);
+    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
+    for (;;) {
+        err = ask_checkpoint(source, &diag);
+        if (err == TALLY_OK) err = check_trust(source, &diag);
+        if (err != TALLY_E_BUSY || clock_monotonic_ms() >= deadline_ms) break;
+        (void)nanosleep(&pause, NULL);
+    }
+    return err == TALLY_OK ? TALLY_OK : cli_fail(cli, err, &diag);
+}
+
 enum tally_err source_open(struct cli *cli, const char *from, struct source *ret_source)
 {
-    return strstr(from, "://") != NULL ? source_open_nodes(cli, from, ret_source)
+    return strstr(from, "://") != NULL ? source_open_url(cli, from, ret_source)
                                        : source_open_directory(cli, from, ret_source);
 }
 
@@ -267,18 +307,32 @@ enum tally_err source_refresh(struct source *source, struct tally_diag *diag)
     return err == TALLY_OK ? check_trust(source, diag) : err;
 }
 
+enum tally_err source_read_links(struct source *source, struct links *ret_links,
+                                 struct tally_diag *diag)
+{
+    if (source->remote != NULL)
+        return remote_log_links(source->remote, source->arena, ret_links, diag);
+    ahead_end(source); /* a prefetch thread may be using the client */
+    *ret_links = source->directory != NULL ? export_chain_read(source->directory, source->arena)
+                                           : members_fetch(source->client, source->arena);
+    return TALLY_OK;
+}
+
 struct links source_links(struct source *source)
 {
-    if (source->directory != NULL) return export_chain_read(source->directory, source->arena);
-    ahead_end(source); /* a prefetch thread may be using the client */
-    return members_fetch(source->client, source->arena);
+    struct links links = {0};
+
+    return source_read_links(source, &links, NULL) == TALLY_OK ? links : (struct links){0};
 }
 
 void source_close(struct source *source)
 {
     ahead_end(source);
-    for (size_t i = 0; i < SOURCE_AHEAD && source->ahead != NULL; i++)
+    for (size_t i = 0; i < SOURCE_AHEAD && source->ahead != NULL; i++) {
         tally_client_close(source->ahead[i].client);
+        source_remote_close(source->ahead[i].remote);
+    }
+    remote_log_close(source->remote);
     free(source->ahead);
     arena_close(source->arena);
     arena_close(source->opened);
@@ -374,11 +428,31 @@ static enum tally_err page_of_nodes(const struct source *source, struct tally_cl
     return tiles_bundle_split(bytes_of(page->data, page->size), count, page->leaves, diag);
 }
 
+/* Gives the slot its client, unless it has one. */
+static bool ahead_connect(struct source *source, struct source_ahead *ahead)
+{
+    ahead->source = source;
+    if (ahead->client != NULL || ahead->remote != NULL) return true;
+    if (source->remote == NULL)
+        return tally_client_open(&source->nodes, &ahead->client, NULL) == TALLY_OK;
+    ahead->remote = source_remote_open(source->remote);
+    return ahead->remote != NULL;
+}
+
+static enum tally_err page_of_slot(const struct source_ahead *ahead, struct source_page *page,
+                                   struct tally_diag *diag)
+{
+    return ahead->remote != NULL
+               ? source_remote_page(ahead->remote, &ahead->source->checkpoint.checkpoint, page,
+                                    diag)
+               : page_of_nodes(ahead->source, ahead->client, page, diag);
+}
+
 static void *ask(void *context)
 {
     struct source_ahead *ahead = context;
 
-    ahead->err = page_of_nodes(ahead->source, ahead->client, &ahead->page, &ahead->diag);
+    ahead->err = page_of_slot(ahead, &ahead->page, &ahead->diag);
     return NULL;
 }
 
@@ -388,10 +462,7 @@ static void ahead_begin(struct source *source, uint64_t first)
     struct source_ahead *ahead = ahead_of(source, first);
 
     if (ahead->asked || first >= source->checkpoint.checkpoint.size) return;
-    if (ahead->client == NULL &&
-        tally_client_open(&source->nodes, &ahead->client, NULL) != TALLY_OK)
-        return;
-    ahead->source = source;
+    if (!ahead_connect(source, ahead)) return;
     ahead->page = (struct source_page){.first = first};
     ahead->asked = pthread_create(&ahead->thread, NULL, ask, ahead) == 0;
 }
@@ -411,7 +482,8 @@ static enum tally_err page_asked(struct source *source, struct source_page *page
         if (err != TALLY_OK && diag != NULL) *diag = ahead->diag;
     } else {
         ahead_end(source);
-        err = page_of_nodes(source, source->client, page, diag);
+        err = ahead_connect(source, source->ahead) ? page_of_slot(source->ahead, page, diag)
+                                                   : TALLY_E_NO_MEMORY;
     }
     if (err != TALLY_OK) return err;
     source->next = page->first + page->count;
@@ -438,5 +510,3 @@ void source_page_free(struct source_page *page)
     page->data = NULL;
     page->count = 0;
 }
-
-/* ---- progress ------------------------------------------------------------------------ */

@@ -1,4 +1,4 @@
-/* source - Reads a log from its first record, either from an export directory or from nodes.
+/* source - Reads a log from its first record, from an export directory, nodes or an HTTP server.
  *
  * A source provides the checkpoint, and then the leaves that it covers, page by page. It checks
  * only their format, except that it verifies the checkpoint if there is a trust file. It is not
@@ -13,6 +13,7 @@
 
 #include "base/arena.h"
 #include "cli/cli.h"
+#include "client/remote_log.h"
 #include "formats/receipt/trust_chain.h"
 #include "log/export_dir.h"
 
@@ -22,7 +23,8 @@
      .type = CLI_TEXT,                                                                         \
      .required = true,                                                                         \
      .argument = "DIR|URL",                                                                    \
-     .text = "directory written by 'tally export', or client URLs of nodes",                   \
+     .text = "directory written by 'tally export', https:// URL of a log, or client URLs of "  \
+             "nodes",                                                                          \
      .variable = "TALLY_CLUSTER"}
 #define SOURCE_TRUST                                                                           \
     {.name = "trust",                                                                          \
@@ -42,15 +44,17 @@ enum source_trust {
 struct source {
     enum source_trust asked;           /* set by the caller; opening sets the other fields */
     bool fresh;                        /* likewise; see tally_client_options */
-    const char *directory;             /* NULL when reading from nodes */
-    struct tally_client *client;       /* the first client of `ahead`; NULL for a directory */
+    bool latest;                       /* likewise; over HTTP, prefer /latest to /checkpoint */
+    const char *directory;             /* NULL unless reading from a directory */
+    struct remote_log *remote;         /* NULL unless reading over HTTP; no prefetch uses it */
+    struct tally_client *client;       /* the first client of `ahead`; NULL without nodes */
     struct tally_client_options nodes; /* for new clients; points into the command line */
     uint64_t timeout_ms;
     struct arena *arena;  /* holds the checkpoint */
     struct arena *opened; /* after source_refresh(): the first arena, with the trust file */
     struct export_checkpoint checkpoint;
     uint64_t next;              /* the end of the previous page */
-    struct source_ahead *ahead; /* pages being prefetched from the nodes */
+    struct source_ahead *ahead; /* pages being prefetched */
     struct trust_chain *chain;  /* NULL without a trust file */
     const struct trust *trust;  /* its newest members, or NULL */
     bool followed;              /* they are newer than the file's */
@@ -69,7 +73,7 @@ struct source_page {
     size_t size; /* bytes in `data`, for a page from nodes */
 };
 
-/* Each open function requires a struct that is zeroed except for `asked` and `fresh`.
+/* Each open function requires a struct that is zeroed except for `asked`, `fresh` and `latest`.
  *
  * Opens an export directory. Errors, reported through cli_fail: those of
  * export_checkpoint_read() and of the trust check. */
@@ -82,11 +86,15 @@ TALLY_NODISCARD enum tally_err source_open_directory(struct cli *cli, const char
  * of the trust check. */
 TALLY_NODISCARD enum tally_err source_open_nodes(struct cli *cli, const char *urls,
                                                  struct source *ret_source);
-/* Replaces the checkpoint of a source of nodes with their newest one, which may be smaller if
- * the node is behind. After an error no page may be read until a refresh succeeds. The errors
- * are those of source_open_nodes(), but are not printed. */
+/* Opens nodes as source_open_nodes() does, or the log at an http:// or https:// URL. For the
+ * latter it waits only while the server is busy, and has the errors of client/remote_log.h. */
+TALLY_NODISCARD enum tally_err source_open_url(struct cli *cli, const char *url,
+                                               struct source *ret_source);
+/* Replaces the checkpoint of a source that has a URL with the newest one, which may be smaller if
+ * the server is behind. After an error no page may be read until a refresh succeeds. The errors
+ * are those of source_open_url(), but are not printed. */
 TALLY_NODISCARD enum tally_err source_refresh(struct source *source, struct tally_diag *diag);
-/* Opens the value of --from-log: nodes if it is a URL, otherwise a directory. */
+/* Opens the value of --from-log: a URL or a directory. */
 TALLY_NODISCARD enum tally_err source_open(struct cli *cli, const char *from,
                                            struct source *ret_source);
 /* Loads a trust file into an open source that has none. The checkpoint is not verified. Errors,
@@ -99,14 +107,18 @@ TALLY_NODISCARD enum tally_err source_check_members(struct source *source,
                                                     struct tally_diag *diag);
 /* Returns the unverified proofs of the membership changes. They live as long as the source. */
 struct links source_links(struct source *source);
+/* As source_links(), but fails with an error of client/remote_log.h if an HTTP server may have
+ * more proofs than it delivered. */
+TALLY_NODISCARD enum tally_err source_read_links(struct source *source, struct links *ret_links,
+                                                 struct tally_diag *diag);
 /* Closes the source. It accepts a zeroed struct, and a source that failed to open. */
 void source_close(struct source *source);
 
 /* Reads the page from record `first` up to the next multiple of 256 or the end of the log. For
- * a directory, `first` must be a multiple of 256. Sequential reads from nodes prefetch later
+ * a directory, `first` must be a multiple of 256. Sequential reads from a URL prefetch later
  * pages, and the prefetch threads may use the source's client until source_close(). Free the
  * page even after an error. Errors: TALLY_E_NOT_FOUND, TALLY_E_MALFORMED (the diag names the
- * file), TALLY_E_IO, TALLY_E_NO_MEMORY, TALLY_E_TIMEOUT and other client errors. */
+ * file), TALLY_E_IO, TALLY_E_NO_MEMORY, TALLY_E_TIMEOUT and other client errors. Over HTTP, they are those of log/source_remote.h. */
 TALLY_NODISCARD enum tally_err source_page(struct source *source, uint64_t first,
                                            struct source_page *ret_page,
                                            struct tally_diag *diag);

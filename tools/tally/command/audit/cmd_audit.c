@@ -179,6 +179,7 @@ static enum tally_err audit(struct cli *cli, struct source *source, struct seen 
                           reconcile_open_export(cli->arguments[0], &store);
     enum tally_err err = audit_run(&options, &result);
     if (err != TALLY_OK && result.err == TALLY_OK) return cli_fail(cli, err, NULL);
+    if (result.unread) return cli_fail(cli, err, &result.diag);
     if (err == TALLY_OK && seen->has_documents) {
         inventory_finish(&seen->inventory);
         err = reconcile_check(cli, &seen->inventory, &store, &seen->comparison);
