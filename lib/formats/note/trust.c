@@ -123,10 +123,11 @@ static uint32_t sum_smallest(uint32_t *costs, uint32_t costs_count, uint32_t cou
     return sum;
 }
 
-/* Each name is a member at most once, so groups form a forest and can be weighed one by
- * one. shared[m] is the smallest number of `counted` witnesses common to two sets that both satisfy m;
- * satisfying m in one of the sets only costs nothing. Two sets that each reach k of n
- * members must reach at least 2k - n members in common, and the cheapest will do. If `one_set`, the two sets are the same, and all k members are common. */
+/* Each name is a member at most once, so groups form a forest and can be weighed one by one.
+ * shared[m] is the smallest number of `counted` witnesses common to two sets that both satisfy
+ * m; satisfying m in one of the sets only costs nothing. Two sets that each reach k of n
+ * members must reach at least 2k - n members in common, and the cheapest will do. If `one_set`,
+ * the two sets are the same, and all k members are common. */
 static uint32_t least_shared(const struct trust *trust, uint32_t counted, bool one_set)
 {
     uint32_t shared[TRUST_GROUP + TRUST_GROUPS_MAX] = {0};

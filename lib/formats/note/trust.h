@@ -5,8 +5,8 @@
  * keys, the last verified checkpoint and an expiry. docs/reference/formats.md defines the
  * format. All log keys belong to one log and have its origin as their name.
  *
- * A witness whose key is not a member's is an outside witness, or outsider. Nodes never have its
- * cosignatures, so notes from nodes are judged with trust_check_members().
+ * A witness whose key is not a member's is an outside witness, or outsider. Nodes never have
+ * its cosignatures, so notes from nodes are judged with trust_check_members().
  *
  * The parser ignores other comments, and log keys of unknown types. A struct trust is
  * large (about 45 KiB) and contains no pointers. Nothing allocates; thread-safe. */

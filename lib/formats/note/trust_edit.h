@@ -1,7 +1,7 @@
 /* trust_edit - Changes the outside witnesses and the log's URL in the text of a trust file.
  *
- * The result has the recommended quorum, which requires both the members' quorum and a number of
- * the outside witnesses. All other lines are kept. Thread-safe. */
+ * The result has the recommended quorum, which requires both the members' quorum and a number
+ * of the outside witnesses. All other lines are kept. Thread-safe. */
 #ifndef NOTE_TRUST_EDIT_H
 #define NOTE_TRUST_EDIT_H
 
@@ -15,7 +15,8 @@
 /* The changes. Names and URLs must be single words; the caller validates the URLs. */
 struct trust_edit {
     const char *remove; /* the name of an outside witness, or NULL */
-    /* A witness to add after that, or NULL. It replaces an outside witness with the same key. */
+    /* A witness to add after that, or NULL. It replaces an outside witness with the same
+     * key. */
     const struct trust_witness *add;
     const char *log_url; /* NULL keeps the URL, and "" removes it */
     /* How many outside witnesses the quorum requires. Without `has_need`, it is a majority of

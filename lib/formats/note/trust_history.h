@@ -44,9 +44,9 @@ struct trust_former {
     struct trust_end end;
     bool recovered; /* a recovery ended it, so records from `end` on were lost */
 };
-/* Find the newest former policy that accepts the checkpoint, as trust_check_members() does. `history` is what
- * trust_history_read() or the functions above wrote. Errors: TALLY_E_NOT_FOUND,
- * TALLY_E_NO_MEMORY. */
+/* Find the newest former policy that accepts the checkpoint, as trust_check_members() does.
+ * `history` is what trust_history_read() or the functions above wrote. Errors:
+ * TALLY_E_NOT_FOUND, TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err trust_history_find(struct bytes history, struct bytes note,
                                                   struct trust_former *ret_former);
 

@@ -1,5 +1,4 @@
-/* Parses trust files. Parsing continues after an error, so that one run reports all errors with
- * their lines. */
+/* Parses trust files. Parsing continues after an error, so that one run reports all errors. */
 #include "base/assert.h"
 #include "base/text/base64.h"
 #include "base/text/decimal.h"

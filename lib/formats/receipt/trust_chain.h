@@ -38,8 +38,8 @@ uint64_t trust_chain_recovered_ms(const struct trust_chain *chain);
 bool trust_chain_follow(struct trust_chain *chain, struct bytes link);
 const char *trust_chain_trouble(const struct trust_chain *chain);
 
-/* Choose whether trust_chain_check() accepts a checkpoint that lacks only outside witnesses, and
- * marks it as `unwitnessed`. A new chain does not. */
+/* Choose whether trust_chain_check() accepts a checkpoint that lacks only outside witnesses,
+ * and marks it as `unwitnessed`. A new chain does not. */
 void trust_chain_assume_outsiders(struct trust_chain *chain, bool assume);
 
 /* A verified checkpoint, and the current or former policy that accepted it. */

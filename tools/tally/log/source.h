@@ -33,7 +33,8 @@
      .text = "trust file that the checkpoint must satisfy",                                    \
      .variable = "TALLY_TRUST"}
 
-/* How strictly the checkpoint is checked against the trust file. Outside witnesses are assumed present (trust_check_members()). */
+/* How strictly the checkpoint is checked against the trust file. Outside witnesses are assumed
+ * present (trust_check_members()). */
 enum source_trust {
     SOURCE_TRUSTED, /* it must pass trust_check_checkpoint() */
     SOURCE_LATER,   /* it must pass trust_check_later() */
