@@ -1,0 +1,88 @@
+"""Install pinned third-party programs into a cache that the scripts in this folder share.
+
+The cache is $TALLY_PEERS, or tally-peers in the user's cache folder. Each function exits with
+status 77 (skipped) if a toolchain is missing or a registry cannot deliver a package.
+"""
+
+import contextlib
+import fcntl
+import hashlib
+import os
+import shutil
+import subprocess
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+from typing import NoReturn
+
+CACHE = Path(
+    os.environ.get("TALLY_PEERS")
+    or Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "tally-peers"
+)
+
+
+def skip(reason: str) -> NoReturn:
+    """End the test as skipped."""
+    sys.stdout.write(f"skipped: {reason}\n")
+    sys.exit(77)
+
+
+def _install(*words: str | Path, cwd: Path | None = None, **env: str) -> None:
+    if shutil.which(words[0]) is None:
+        skip(f"{words[0]} is not installed")
+    done = subprocess.run(
+        words, cwd=cwd, env=os.environ | env, capture_output=True, text=True, check=False
+    )
+    if done.returncode != 0:
+        skip(f"{' '.join(map(str, words))} failed:\n{done.stderr[-2000:]}")
+
+
+@contextlib.contextmanager
+def _entry(*key: str) -> Iterator[Path]:
+    """Lock the cache's folder for `key`."""
+    folder = CACHE / hashlib.sha256("\n".join(key).encode()).hexdigest()[:16]
+    folder.mkdir(parents=True, exist_ok=True)
+    with (folder / "lock").open("w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        yield folder
+
+
+def go_program(package: str) -> Path:
+    """Return the program that `go install PATH@VERSION` builds."""
+    with _entry(package) as folder:
+        program = folder / package.split("@", maxsplit=1)[0].rsplit("/", 1)[1]
+        if not program.exists():
+            _install("go", "install", package, GOBIN=str(folder))
+        return program
+
+
+def go_module(source: Path) -> Path:
+    """Return the program of a Go module in this repository. A compile error is a failure."""
+    with _entry(*(path.read_text() for path in sorted(source.iterdir()))) as folder:
+        program = folder / source.name
+        if not program.exists():
+            _install("go", "mod", "download", cwd=source)
+            subprocess.run(["go", "build", "-o", program, "."], cwd=source, check=True)
+        return program
+
+
+def _python() -> str:
+    """Find Python 3.12 or newer, on the PATH or in pyenv."""
+    pyenv = Path(os.environ.get("PYENV_ROOT") or Path.home() / ".pyenv")
+    names = [shutil.which(f"python3{minor}") for minor in (".12", ".13", ".14", "")]
+    test = "import sys; sys.exit(sys.version_info < (3, 12))"
+    for name in filter(None, [*names, *sorted(pyenv.glob("versions/3.*/bin/python3"))]):
+        if subprocess.run([name, "-c", test], capture_output=True, check=False).returncode == 0:
+            return str(name)
+    skip("Python 3.12 or newer is not installed")
+
+
+def python_packages(*requirements: str) -> Path:
+    """Return the bin folder of a Python 3.12+ environment with these `NAME==VERSION` packages."""
+    with _entry(*requirements) as folder:
+        programs = folder / "venv" / "bin"
+        if not (folder / "complete").exists():
+            _install(_python(), "-m", "venv", "--clear", programs.parent)
+            _install(programs / "pip", "install", "--quiet", *requirements)
+            (folder / "complete").touch()
+        return programs
