@@ -115,8 +115,9 @@ enum tally_err export_dir_make(const char *directory, struct tally_diag *diag)
 
 static bool part_of_export(const char *name)
 {
-    static const char *const parts[] = {
-        ".", "..", "tile", "chain", "checkpoint", "checkpoint.new", "documents"};
+    static const char *const parts[] = {".",         "..",         "tile",
+                                        "chain",     "checkpoint", "checkpoint.new",
+                                        "documents", "latest",     "restricted"};
 
     for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++) {
         if (strcmp(name, parts[i]) == 0) return true;
@@ -174,6 +175,29 @@ enum tally_err export_file_write(const char *directory, const char *path, struct
     return err == TALLY_OK ? file_write_unsynced(whole, data, 0644, diag) : err;
 }
 
+enum tally_err export_file_write_synced(const char *directory, const char *path,
+                                        struct bytes data, struct tally_diag *diag)
+{
+    char whole[DISK_PATH_MAX];
+    enum tally_err err = join(directory, path, whole, diag);
+
+    if (err == TALLY_OK) err = make_above(directory, whole, diag);
+    return err == TALLY_OK ? file_write(whole, data, 0644, diag) : err;
+}
+
+static bool file_equals(const char *directory, const char *name, struct bytes data)
+{
+    char path[DISK_PATH_MAX];
+    uint8_t *stored = NULL;
+    size_t size = 0;
+    const bool equal = join(directory, name, path, NULL) == TALLY_OK &&
+                       file_read(path, data.size, &stored, &size, NULL) == TALLY_OK &&
+                       bytes_equal(data, bytes_of(stored, size));
+
+    free(stored);
+    return equal;
+}
+
 static void link_name(uint32_t position, char ret_name[TILES_PATH_SIZE])
 {
     (void)snprintf(ret_name, TILES_PATH_SIZE, "chain/%u.tlog-proof", (unsigned)position + 1);
@@ -187,7 +211,8 @@ enum tally_err export_chain_write(const char *directory, struct links links,
 
     for (uint32_t i = 0; i < links.count && err == TALLY_OK; i++) {
         link_name(i, name);
-        err = export_file_write(directory, name, links.list[i], diag);
+        if (!file_equals(directory, name, links.list[i]))
+            err = export_file_write_synced(directory, name, links.list[i], diag);
     }
     return err;
 }
@@ -221,14 +246,4 @@ enum tally_err export_dir_sync(const char *directory, struct tally_diag *diag)
                        strerror(errno));
     if (fd >= 0) (void)close(fd);
     return synced ? TALLY_OK : TALLY_E_IO;
-}
-
-enum tally_err export_checkpoint_write(const char *directory, struct bytes note,
-                                       struct tally_diag *diag)
-{
-    char whole[DISK_PATH_MAX];
-    enum tally_err err = join(directory, "checkpoint", whole, diag);
-
-    if (err == TALLY_OK) err = export_dir_sync(directory, diag);
-    return err == TALLY_OK ? file_write(whole, note, 0644, diag) : err;
 }

@@ -31,7 +31,7 @@ TALLY_NODISCARD enum tally_err export_bundle_read(const char *directory, uint64_
 /* Reads the proofs of the membership changes into the arena, up to the first that is
  * missing. */
 struct links export_chain_read(const char *directory, struct arena *arena);
-/* Writes them, as export_file_write() does. */
+/* Writes those that are new or have changed, as export_file_write_synced() does. */
 TALLY_NODISCARD enum tally_err export_chain_write(const char *directory, struct links links,
                                                   struct tally_diag *diag);
 
@@ -42,15 +42,16 @@ TALLY_NODISCARD enum tally_err export_dir_make(const char *directory, struct tal
 TALLY_NODISCARD enum tally_err export_dir_foreign(const char *directory, struct arena *arena,
                                                   struct bytes *ret_name,
                                                   struct tally_diag *diag);
-/* Writes a file and creates its parent directories. Until export_checkpoint_write(), a power
+/* Writes a file and creates its parent directories. Until export_dir_sync(), a power
  * failure may lose both this file and the one it replaced. Errors: TALLY_E_IO. */
 TALLY_NODISCARD enum tally_err export_file_write(const char *directory, const char *path,
                                                  struct bytes data, struct tally_diag *diag);
+/* Likewise, but replaces the file atomically and durably. */
+TALLY_NODISCARD enum tally_err export_file_write_synced(const char *directory, const char *path,
+                                                        struct bytes data,
+                                                        struct tally_diag *diag);
 /* Makes all written files durable. Errors: TALLY_E_IO, which a later call may not repeat. */
 TALLY_NODISCARD enum tally_err export_dir_sync(const char *directory, struct tally_diag *diag);
-/* Syncs the directory, then writes the checkpoint that covers its files. */
-TALLY_NODISCARD enum tally_err export_checkpoint_write(const char *directory, struct bytes note,
-                                                       struct tally_diag *diag);
 /* Loads the last tiles of a tree of `size` leaves into a builder that can extend the tree.
  * Errors: as for export_tile_read(). */
 TALLY_NODISCARD enum tally_err export_resume(const char *directory, uint64_t size,
