@@ -12,6 +12,7 @@
 #include <string.h>
 #include <sys/eventfd.h>
 #include <sys/queue.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include "base/arena.h"
@@ -276,6 +277,17 @@ static void each_second(evutil_socket_t fd, short what, void *argument)
     if (server->options.log != NULL) server->options.log(server->options.context, line);
 }
 
+/* Each connection may need a socket and a file, and the usual soft limit is 1024. */
+static void allow_files(unsigned connections)
+{
+    const rlim_t wanted = 2 * (rlim_t)connections + 1024;
+    struct rlimit files;
+
+    if (getrlimit(RLIMIT_NOFILE, &files) != 0 || files.rlim_cur >= wanted) return;
+    files.rlim_cur = wanted < files.rlim_max ? wanted : files.rlim_max;
+    (void)setrlimit(RLIMIT_NOFILE, &files);
+}
+
 static enum tally_err start(struct http_server *server, int listener)
 {
     const struct timeval second = {.tv_sec = 1};
@@ -286,6 +298,7 @@ static enum tally_err start(struct http_server *server, int listener)
     if (options->connections == 0) options->connections = HTTP_CONNECTIONS;
     if (options->request_ms == 0) options->request_ms = HTTP_REQUEST_MS;
     if (options->response_ms == 0) options->response_ms = HTTP_RESPONSE_MS;
+    allow_files(options->connections);
     (void)signal(SIGPIPE, SIG_IGN); /* a disconnecting client must not end the process */
     server->signal = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     server->base = event_base_new();

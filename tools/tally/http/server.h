@@ -28,6 +28,9 @@ struct http_server_options {
     const char *client_ca;         /* PEM file; clients may then present a certificate */
     const char *public_url;        /* --public-url */
     const char *proxy_secret_file; /* --proxy-secret-file */
+    /* Check Host and Origin only on a loopback address. It suits a server that gives nothing to
+     * a browser's cookies or network position that it would not give to any other client. */
+    bool any_site;
 
     size_t body_max;      /* in bytes; 0: requests have no body */
     unsigned workers;     /* 0: HTTP_WORKERS */

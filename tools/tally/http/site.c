@@ -1,11 +1,7 @@
 #include "http/site.h"
 
-#include <openssl/crypto.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
-
-#include "base/os/file.h"
 
 static const char *scheme_of(bool tls)
 {
@@ -24,26 +20,6 @@ static enum tally_err set_public_url(struct http_site *site, const char *text,
     (void)snprintf(site->origin, sizeof site->origin, "%s%s", scheme_of(site->public.tls),
                    site->public.authority);
     return TALLY_OK;
-}
-
-static enum tally_err read_secret(struct http_site *site, const char *path,
-                                  struct tally_diag *diag)
-{
-    uint8_t *data = NULL;
-    size_t size = 0;
-    const enum tally_err err = file_read(path, HTTP_HEAD_SIZE, &data, &size, diag);
-
-    if (err != TALLY_OK) return err;
-    while (size > 0 && (data[size - 1] == '\n' || data[size - 1] == '\r')) size--;
-    if (size >= HTTP_SECRET_MIN && size <= HTTP_SECRET_MAX) memcpy(site->secret, data, size);
-    OPENSSL_cleanse(data, size);
-    free(data);
-    if (size > 0 && strspn(site->secret, HTTP_ALPHANUMERIC "+/=-._~") == size) return TALLY_OK;
-    tally_diag_set(diag,
-                   "the proxy secret in %.80s must be one line of %d to %d letters, digits or "
-                   "+/=-._~; create it with 'openssl rand -hex 32'",
-                   path, HTTP_SECRET_MIN, HTTP_SECRET_MAX);
-    return TALLY_E_INVALID;
 }
 
 static void set_url(struct http_site *site, const char *address)
@@ -80,24 +56,15 @@ enum tally_err http_site_open(const struct http_server_options *options, struct 
         return TALLY_E_INVALID;
     }
     site->public.target[0] = '/';
+    site->any = options->any_site && !http_address_is_loopback(options->address);
     if (options->public_url != NULL) err = set_public_url(site, options->public_url, diag);
     if (err == TALLY_OK && options->proxy_secret_file != NULL)
-        err = read_secret(site, options->proxy_secret_file, diag);
+        err = http_secret_read(options->proxy_secret_file, "proxy secret", site->secret, diag);
     if (err == TALLY_OK && options->certificate != NULL)
         err = http_tls_open(options->certificate, options->key, options->client_ca, &site->tls,
                             diag);
     if (err == TALLY_OK) set_url(site, options->address);
     return err;
-}
-
-static bool has_secret(const struct http_site *site, const struct http_request *request)
-{
-    const char *given = http_header(request, "X-Tally-Proxy-Secret");
-    char padded[sizeof site->secret] = "";
-
-    if (given == NULL || strlen(given) > HTTP_SECRET_MAX) return false;
-    memcpy(padded, given, strlen(given) + 1);
-    return CRYPTO_memcmp(padded, site->secret, sizeof padded) == 0;
 }
 
 static bool is_our_host(const struct http_site *site, const char *host)
@@ -127,12 +94,12 @@ const char *http_site_admit(const struct http_site *site, struct http_request *r
     const size_t prefix = strlen(site->public.target) - 1;
 
     if (site->secret[0] != '\0') {
-        if (!has_secret(site, request))
+        if (!http_secret_equals(http_header(request, "X-Tally-Proxy-Secret"), site->secret))
             return "this server accepts requests only through its proxy; use its public URL";
         request->proxied = true;
         request->user = http_header(request, "X-Forwarded-User");
     }
-    if (!is_our_host(site, request->host))
+    if (!site->any && !is_our_host(site, request->host))
         return "the Host header does not name this server; behind a proxy, start the server "
                "with --public-url";
     request->base = site->public.target;
@@ -141,6 +108,7 @@ const char *http_site_admit(const struct http_site *site, struct http_request *r
         request->path += prefix;
     request->cross_site =
         from != NULL && strcmp(from, "same-origin") != 0 && strcmp(from, "none") != 0;
+    if (site->any) return NULL;
     if (!is_our_origin(site, request) || (request->cross_site && strlen(request->path) > 1))
         return "the request comes from a page of another site; behind a proxy, start the "
                "server with --public-url";

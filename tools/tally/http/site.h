@@ -10,17 +10,17 @@
 #ifndef HTTP_SITE_H
 #define HTTP_SITE_H
 
+#include "http/bearer.h"
 #include "http/server.h"
 #include "http/tls.h"
 #include "wire/http/url.h"
-
-enum { HTTP_SECRET_MIN = 16, HTTP_SECRET_MAX = 256 };
 
 struct http_site {
     struct http_tls *tls;                 /* NULL: HTTP */
     struct http_url public;               /* without a public URL: no host, and the path "/" */
     char origin[HTTP_AUTHORITY_SIZE + 8]; /* of the public URL, or "" */
-    char secret[HTTP_SECRET_MAX + 1];     /* padded with zeros; "": none */
+    char secret[HTTP_SECRET_SIZE];        /* padded with zeros; "": none */
+    bool any;                             /* Host and Origin are not checked */
     char url[HTTP_AUTHORITY_SIZE + 8 + HTTP_URL_SIZE]; /* see http_server_url() */
 };
 
