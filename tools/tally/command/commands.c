@@ -34,6 +34,7 @@ static const struct cli_command *const rest[] = {
     &command_notify,
     &command_gateway,
     &command_gateway_token,
+    &command_tiles,
     &command_verify,
     &command_export,
     &command_audit,

@@ -55,6 +55,6 @@ extern const struct cli_command command_help;
 extern const struct cli_command command_man;
 extern const struct cli_command command_recipe_show, command_recipe_list;
 
-extern const struct cli_command command_gateway, command_gateway_token;
+extern const struct cli_command command_gateway, command_gateway_token, command_tiles;
 
 #endif
