@@ -76,6 +76,7 @@ if(rocksdb_version VERSION_GREATER_EQUAL 11.1 AND rocksdb_version VERSION_LESS 1
     "take 11.5.1 or newer, or one before 11.1")
 endif()
 find_library(POPT popt REQUIRED)
+find_library(STATIC_sqlite3 libsqlite3.a REQUIRED)
 
 add_subdirectory(lib)
 add_subdirectory(node)

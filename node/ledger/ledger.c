@@ -208,11 +208,15 @@ enum tally_err ledger_flush(struct ledger *ledger, struct tally_diag *diag)
 
 enum tally_err ledger_write(struct ledger *ledger, struct tally_diag *diag)
 {
+    /* Compare blocks, not records: a block of retries or refused batches adds no record. */
+    return ledger->applied.block == ledger->flushed ? TALLY_OK : ledger_write_now(ledger, diag);
+}
+
+enum tally_err ledger_write_now(struct ledger *ledger, struct tally_diag *diag)
+{
     uint8_t value[CODEC_APPLIED_SIZE];
     enum tally_err err;
 
-    /* Compare blocks, not records: a block of retries or refused batches adds no record. */
-    if (ledger->applied.block == ledger->flushed) return TALLY_OK;
     codec_applied_put(&ledger->applied, value);
     err = state_set(ledger->state, STORE_META, codec_key_applied(),
                     bytes_of(value, sizeof value));
@@ -308,7 +312,8 @@ static enum tally_err open_empty(struct store *store, struct ledger **ret_ledger
 }
 
 /* Restore the state of the last flush. ledger->applied stays zero if nothing was flushed. */
-static enum tally_err restore(struct ledger *ledger, struct tally_diag *diag)
+static enum tally_err restore(struct ledger *ledger, const struct merkle_frontier *frontier,
+                              struct tally_diag *diag)
 {
     struct ledger_identity identity;
     enum tally_err err = ledger_read_applied(ledger->store, &ledger->applied, diag);
@@ -327,6 +332,11 @@ static enum tally_err restore(struct ledger *ledger, struct tally_diag *diag)
     if (err != TALLY_OK) return err;
     ledger->govern.ledger_id = identity.ledger_id;
     ledger->flushed = ledger->applied.block;
+    if (frontier != NULL) {
+        ledger->frontier = *frontier;
+        return frontier->size == ledger->applied.size ? ledger_state_tree_restore(ledger, diag)
+                                                      : TALLY_E_CORRUPT;
+    }
     err = ledger_read_frontier(ledger->store, ledger->applied.size, &ledger->frontier, diag);
     if (err == TALLY_OK)
         err = locators_resume(&ledger->locators, &ledger_govern(ledger, diag)->entries,
@@ -337,6 +347,12 @@ static enum tally_err restore(struct ledger *ledger, struct tally_diag *diag)
 enum tally_err ledger_open(struct store *store, struct ledger **ret_ledger,
                            struct tally_diag *diag)
 {
+    return ledger_open_at(store, NULL, ret_ledger, diag);
+}
+
+enum tally_err ledger_open_at(struct store *store, const struct merkle_frontier *frontier,
+                              struct ledger **ret_ledger, struct tally_diag *diag)
+{
     struct ledger *ledger = NULL;
     enum tally_err err;
 
@@ -346,7 +362,7 @@ enum tally_err ledger_open(struct store *store, struct ledger **ret_ledger,
     }
     err = store_whole(store, diag);
     if (err == TALLY_OK) err = open_empty(store, &ledger);
-    if (err == TALLY_OK) err = restore(ledger, diag);
+    if (err == TALLY_OK) err = restore(ledger, frontier, diag);
     if (err != TALLY_OK) {
         ledger_close(ledger);
         return err;

@@ -20,6 +20,10 @@
 #include "ledger/storage/locators.h"
 #include "ledger/storage/state.h"
 
+/* The version of the derived data: 1 in the first release, which does not store it; 7 in the
+ * second; 8 with the state of feature level 4. */
+enum { LEDGER_DERIVED_VERSION = 8 };
+
 /* Owned by the apply thread. */
 struct ledger {
     struct store *store;
@@ -44,6 +48,15 @@ struct ledger {
     struct ledger_mapping *mapping;   /* background load; it owns the four fields above */
     atomic_bool reading;              /* the background load is running */
 };
+
+/* Like ledger_open(), for a store without tree nodes and locators. `frontier` is that of its
+ * last flush; with NULL, it is read from the store. */
+TALLY_NODISCARD enum tally_err ledger_open_at(struct store *store,
+                                              const struct merkle_frontier *frontier,
+                                              struct ledger **ret_ledger,
+                                              struct tally_diag *diag);
+/* Like ledger_write(), but also if no block was applied since the last write. */
+TALLY_NODISCARD enum tally_err ledger_write_now(struct ledger *ledger, struct tally_diag *diag);
 
 /* Return the governance context for the next record. */
 struct govern *ledger_govern(struct ledger *ledger, struct tally_diag *diag);

@@ -4,16 +4,14 @@
 #include "ledger/ledger_internal.h"
 #include "ledger/read/read.h"
 
-/* The version of the derived data: 1 in the first release, which does not store it; 7 in the
- * second; 8 with the state of feature level 4. */
-enum { KEPT = 8, KEPT_SIZE = 4 + 8 };
+enum { KEPT_SIZE = 4 + 8 };
 
 enum tally_err renew_record_progress(struct ledger *ledger)
 {
     uint8_t value[KEPT_SIZE];
     struct bytes_writer writer = bytes_writer(value, sizeof value);
 
-    bytes_put_u32(&writer, KEPT);
+    bytes_put_u32(&writer, LEDGER_DERIVED_VERSION);
     bytes_put_u64(&writer, ledger->applied.block);
     return state_set(ledger->state, STORE_META, codec_key_kept(),
                      bytes_of(value, sizeof value));
@@ -32,7 +30,8 @@ static enum tally_err all_kept(struct store *store, bool *ret_all, struct tally_
     *ret_all = false;
     if (err != TALLY_OK) return err == TALLY_E_NOT_FOUND ? TALLY_OK : err;
     reader = bytes_reader(value.data, value.size);
-    *ret_all = bytes_get_u32(&reader) == KEPT && bytes_get_u64(&reader) == applied.block;
+    *ret_all = bytes_get_u32(&reader) == LEDGER_DERIVED_VERSION &&
+               bytes_get_u64(&reader) == applied.block;
     store_value_free(&value);
     return TALLY_OK;
 }

@@ -45,7 +45,7 @@ MAY = {
     "node/core": LIB | {"raft", "store", "ledger", "net"},  # of net, the messages
     "node/run": LIB | NODE,
     "node": LIB | NODE,
-    # Of the node only ledger/replay.h: docs/internals/decisions/audit-shares-apply.md.
+    # Of the node only ledger/replay: docs/internals/decisions/audit-shares-apply.md.
     "tools/tally/cli": LIB,
     "tools/tally/log": LIB | {"cli", "ledger"},
     "tools/tally/explain": LIB | {"cli", "log", "ledger"},

@@ -45,13 +45,25 @@ enum tally_err replay_decode_known(struct bytes leaf, const struct tally_hash *h
 
 enum tally_err replay_open(const struct replay_sink *sink, struct ledger_replay **ret_replay)
 {
-    struct ledger_replay *replay = calloc(1, sizeof *replay);
-    enum tally_err err;
+    struct store *store = NULL;
+    const enum tally_err err = store_mem_open(&store);
 
-    if (replay == NULL) return TALLY_E_NO_MEMORY;
+    return err == TALLY_OK ? replay_open_on(sink, store, ret_replay) : err;
+}
+
+enum tally_err replay_open_on(const struct replay_sink *sink, struct store *store,
+                              struct ledger_replay **ret_replay)
+{
+    struct ledger_replay *replay = calloc(1, sizeof *replay);
+
+    if (replay == NULL) {
+        store_close(store);
+        return TALLY_E_NO_MEMORY;
+    }
     replay->sink = *sink;
-    err = store_mem_open(&replay->store);
-    if (err == TALLY_OK) err = arena_open(0, &replay->arena);
+    replay->store = store;
+    const enum tally_err err = arena_open(0, &replay->arena);
+
     replay->facts = err == TALLY_OK ? malloc(sizeof *replay->facts) : NULL;
     if (replay->facts == NULL) {
         replay_close(replay);
@@ -110,7 +122,9 @@ enum tally_err replay_flush(struct ledger_replay *replay, struct tally_diag *dia
     const struct store_append sync = {.hard_state = &hard_state};
     enum tally_err err = ledger_state_tree_follow(replay->ledger, diag);
 
-    if (err == TALLY_OK) err = state_flush(replay->ledger->state, diag);
+    if (err == TALLY_OK)
+        err = replay->on_disk ? ledger_write_now(replay->ledger, diag)
+                              : state_flush(replay->ledger->state, diag);
     arena_reset(replay->ledger->results, 0);
     replay->flushed = replay->ledger->applied.size;
     return err == TALLY_OK ? store_append(replay->store, &sync, diag) : err;

@@ -14,8 +14,8 @@
  * - the payload of a truncated denied event, and therefore its type and some failed rules;
  * - retries and blocks.
  *
- * The replay uses no I/O or clock. It keeps in memory only the state that decisions need and
- * the tree's frontier. Only one thread at a time may use it. */
+ * The replay uses no clock. It keeps only the state that decisions need and the tree's
+ * frontier, in memory or in a folder (saved.h). Only one thread at a time may use it. */
 #ifndef REPLAY_REPLAY_H
 #define REPLAY_REPLAY_H
 

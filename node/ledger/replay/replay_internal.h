@@ -27,10 +27,16 @@ struct ledger_replay {
     struct replay_void_run voids;
     uint64_t term, fault;
     uint64_t flushed; /* records at the last flush */
+    uint64_t saved;   /* records at the last save */
+    bool on_disk;     /* opened with replay_open_saved() */
     enum record_kind last;
     uint8_t after_recovery; /* the enum record_kind that a recovery requires next; 0: any */
 };
 
+/* Like replay_open(), on this store. It takes ownership of the store, even after an error. */
+TALLY_NODISCARD enum tally_err replay_open_on(const struct replay_sink *sink,
+                                              struct store *store,
+                                              struct ledger_replay **ret_replay);
 /* Make pending writes visible to readers of the store, and discard their undo data. */
 TALLY_NODISCARD enum tally_err replay_flush(struct ledger_replay *replay,
                                             struct tally_diag *diag);

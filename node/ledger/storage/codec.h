@@ -13,6 +13,7 @@
  *   META     "map"                 root of the state tree, from feature level 3 on
  *   META     "map file"            state tree file: size u64, first missing note u64
  *   META     "note", number u64    changed state tree leaves: ledger/state_tree/keeper.h
+ *   META     "replay"              only in the store of a replay: ledger/replay/saved.c
  *   META     "heap", number u64    internal to the store: store/index_buffer.h
  *
  * A decoder returns false for bytes that no encoder produces, which means that the store is

@@ -10,6 +10,8 @@
 #include "cli/progress.h"
 #include "crypto/hash.h"
 #include "formats/record/genesis.h"
+#include "ledger/replay/saved.h"
+#include "log/audit_resume.h"
 #include "log/audit_window.h"
 #include "log/tiles.h"
 
@@ -24,7 +26,10 @@ struct audit {
     struct audit_window windows[WINDOWS];
     struct audit_window *now; /* the window being replayed */
     struct progress progress;
-    bool told; /* the sink's `state` callback has run */
+    bool told;         /* the sink's `state` callback has run */
+    uint64_t step_end; /* the size from which a StateRoot ends this step */
+    bool stepped;      /* that StateRoot was replayed */
+    bool verified;     /* the last audit_continue() succeeded */
 };
 
 static _Thread_local struct {
@@ -61,6 +66,19 @@ static enum tally_err fault_at(struct audit *audit, enum tally_err err, uint64_t
                                const struct tally_diag *diag)
 {
     return fault(audit, err, true, index, diag);
+}
+
+/* A failure of the state folder is not a fault of the log. */
+static enum tally_err replay_failure(struct audit *audit, enum tally_err err,
+                                     const struct tally_diag *diag)
+{
+    const bool local = err == TALLY_E_IO || err == TALLY_E_CORRUPT || err == TALLY_E_BUSY ||
+                       err == TALLY_E_NO_MEMORY;
+
+    if (audit->options->state == NULL || !local)
+        return fault_at(audit, err, replay_fault_index(audit->replay), diag);
+    if (audit->result->err == TALLY_OK) audit->result->diag = *diag;
+    return err;
 }
 
 /* ---- tiles and roots ----------------------------------------------------------------- */
@@ -204,7 +222,8 @@ static enum tally_err replay_item(struct audit *audit, const struct replay_item 
 
     if (err != TALLY_OK) return err;
     err = replay_push(audit->replay, item, &diag);
-    if (err != TALLY_OK) return fault_at(audit, err, replay_fault_index(audit->replay), &diag);
+    if (err != TALLY_OK) return replay_failure(audit, err, &diag);
+    audit->stepped = item->record.kind == RECORD_STATE && index + 1 >= audit->step_end;
     if (index == 0) err = check_ledger(audit);
     if (err != TALLY_OK) return err;
     err = tiles_add(&audit->builder, &item->hash, compare_tile, audit, &diag);
@@ -221,7 +240,7 @@ static bool enough(const struct audit *audit)
 {
     const uint64_t until = audit->options->until;
 
-    return until != 0 && replay_size(audit->replay) >= until;
+    return audit->stepped || (until != 0 && replay_size(audit->replay) >= until);
 }
 
 static enum tally_err replay_part(struct audit *audit, const struct audit_part *part)
@@ -324,6 +343,9 @@ enum tally_err audit_continue(struct audit *audit)
 
     audit->progress = progress_begin(cli->err, !cli_flag(cli, "json"), PROGRESS_RECORDS,
                                      audit->builder.size, begin_ms);
+    audit->step_end =
+        audit->options->step == 0 ? UINT64_MAX : audit->builder.size + audit->options->step;
+    audit->stepped = false;
     err = run_windows(audit);
     for (uint32_t i = 0; i < WINDOWS; i++) {
         pool_wait(audit->pool, &audit->windows[i].decode);
@@ -335,7 +357,14 @@ enum tally_err audit_continue(struct audit *audit)
     if (err == TALLY_OK && audit->result->whole) err = check_end(audit);
     progress_end(&audit->progress);
     audit->result->seconds = (double)(clock_monotonic_ms() - begin_ms) / 1000;
+    audit->verified = audit->result->err == TALLY_OK && err == TALLY_OK;
     return audit->result->err != TALLY_OK ? audit->result->err : err;
+}
+
+enum tally_err audit_save(struct audit *audit)
+{
+    ASSERT(audit->verified && audit->options->state != NULL && audit->options->until == 0);
+    return replay_save(audit->replay, &audit->result->diag);
 }
 
 /* Builds the replay callbacks that the audit's sink needs. */
@@ -372,7 +401,14 @@ enum tally_err audit_open(const struct audit_options *options, struct audit_resu
     const struct replay_sink sink = sink_of(audit);
     enum tally_err err = sign_init();
 
-    if (err == TALLY_OK) err = replay_open(&sink, &audit->replay);
+    if (err == TALLY_OK)
+        err = options->state == NULL ? replay_open(&sink, &audit->replay)
+                                     : audit_resume(options, &sink, &audit->replay,
+                                                    &audit->builder, &ret_result->diag);
+    if (err == TALLY_OK && audit->builder.size > 0) {
+        ret_result->size = ret_result->resumed = audit->builder.size;
+        ret_result->ledger_id = *replay_ledger_id(audit->replay);
+    }
     return err == TALLY_OK ? pool_open(options->threads, &audit->pool) : err;
 }
 

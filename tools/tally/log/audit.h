@@ -51,6 +51,12 @@ struct audit_options {
     uint32_t threads;
     const struct audit_sink *sink; /* optional */
     uint64_t until;                /* stop after checking record until - 1; 0: check all */
+    /* Optional. The folder from which audit_open() resumes and to which audit_save() saves. The
+     * source must be a directory, and open. Memory then does not grow with the log. */
+    const char *state;
+    /* If not 0, audit_continue() returns at the first StateRoot after this many more records,
+     * so that a long audit can be saved on the way. It is complete once `whole` is set. */
+    uint64_t step;
 };
 /* Returns the value of --jobs, or by default the number of cores. */
 uint32_t audit_threads(const struct cli *cli);
@@ -60,7 +66,8 @@ void audit_observe(void (*observe)(void *context, uint64_t done, uint64_t total)
                    void *context);
 
 struct audit_result {
-    uint64_t size; /* records that were replayed */
+    uint64_t size;    /* records that were replayed, including those of a saved state */
+    uint64_t resumed; /* records of the saved state; the sink and the counts omit them */
     uint64_t events, allowed, denied, cut, voids, configs;
     uint64_t signatures; /* event signatures that were verified */
     bool whole;          /* the audit reached the size of the checkpoint */
@@ -88,7 +95,13 @@ TALLY_NODISCARD enum tally_err audit_run(const struct audit_options *options,
                                          struct audit_result *ret_result);
 
 /* An audit in steps, for following a growing log. The options and the result must outlive it.
- * Close it even after an error. Errors: TALLY_E_NO_MEMORY. */
+ * Close it even after an error. Errors: TALLY_E_NO_MEMORY.
+ *
+ * With options->state it resumes after ret_result->resumed records. A saved state that is
+ * damaged or does not match the log is deleted with a note, and the audit starts at genesis.
+ * This and the following calls can then fail without a fault (result->err is TALLY_OK, and
+ * result->diag has the cause): TALLY_E_IO, TALLY_E_CORRUPT, TALLY_E_BUSY, TALLY_E_NO_MEMORY or
+ * TALLY_E_CONFLICT (the folder is in use). Close the audit and open it again later. */
 struct audit;
 TALLY_NODISCARD enum tally_err audit_open(const struct audit_options *options,
                                           struct audit_result *ret_result,
@@ -97,6 +110,10 @@ TALLY_NODISCARD enum tally_err audit_open(const struct audit_options *options,
  * previous one. The errors are those of audit_run(); after one, the audit can only be closed.
  */
 TALLY_NODISCARD enum tally_err audit_continue(struct audit *audit);
+/* Saves the state in options->state. Call it only directly after audit_continue() succeeded,
+ * and when the results of the sink are durable: it will not receive those records again. The
+ * cost depends on the records since the last save, so it may be called after every step. */
+TALLY_NODISCARD enum tally_err audit_save(struct audit *audit);
 /* Returns the replay, which the sink may also read. */
 struct ledger_replay *audit_replay(const struct audit *audit);
 void audit_close(struct audit *audit); /* NULL is accepted */

@@ -353,8 +353,12 @@ static enum tally_err page_of_directory(struct source *source, struct source_pag
     if (err == TALLY_OK)
         err = export_tile_read(source->directory, 0, index, width, page->tile, diag);
     if (err != TALLY_OK) return err;
+    const uint32_t skip = (uint32_t)(page->first % TILES_WIDTH);
+
     page->has_tile = true;
-    page->count = width;
+    page->count = width - skip;
+    memmove(page->leaves, page->leaves + skip, page->count * sizeof *page->leaves);
+    memmove(page->tile, page->tile + skip, page->count * sizeof *page->tile);
     return TALLY_OK;
 }
 

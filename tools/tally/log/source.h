@@ -115,11 +115,12 @@ TALLY_NODISCARD enum tally_err source_read_links(struct source *source, struct l
 /* Closes the source. It accepts a zeroed struct, and a source that failed to open. */
 void source_close(struct source *source);
 
-/* Reads the page from record `first` up to the next multiple of 256 or the end of the log. For
- * a directory, `first` must be a multiple of 256. Sequential reads from a URL prefetch later
- * pages, and the prefetch threads may use the source's client until source_close(). Free the
- * page even after an error. Errors: TALLY_E_NOT_FOUND, TALLY_E_MALFORMED (the diag names the
- * file), TALLY_E_IO, TALLY_E_NO_MEMORY, TALLY_E_TIMEOUT and other client errors. Over HTTP, they are those of log/source_remote.h. */
+/* Reads the page from record `first` up to the next multiple of 256 or the end of the log.
+ * Sequential reads from a URL prefetch later pages, and the prefetch threads may use the
+ * source's client until source_close(). Free the page even after an error. Errors:
+ * TALLY_E_NOT_FOUND, TALLY_E_MALFORMED (the diag names the file), TALLY_E_IO,
+ * TALLY_E_NO_MEMORY, TALLY_E_TIMEOUT and other client errors. Over HTTP, they are those of
+ * log/source_remote.h. */
 TALLY_NODISCARD enum tally_err source_page(struct source *source, uint64_t first,
                                            struct source_page *ret_page,
                                            struct tally_diag *diag);
