@@ -66,3 +66,17 @@ bool base64_decode(const char *text, size_t text_size, void *to)
     /* The 2 or 4 spare bits before the padding must be zero, so that the encoding is unique. */
     return (group & ((UINT32_C(1) << bits) - 1)) == 0;
 }
+
+/* In pieces of a multiple of 3 bytes, so that no piece but the last is padded. */
+void base64_put(struct bytes_writer *writer, struct bytes data)
+{
+    enum { PIECE = 768 };
+    char text[BASE64_TEXT_SIZE(PIECE)];
+
+    for (size_t at = 0; at < data.size; at += PIECE) {
+        const size_t size = data.size - at < PIECE ? data.size - at : PIECE;
+
+        base64_encode(data.data + at, size, text);
+        bytes_put(writer, text, BASE64_TEXT_SIZE(size));
+    }
+}

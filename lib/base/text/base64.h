@@ -9,11 +9,15 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "base/bytes.h"
+
 /* Characters (without a NUL) that encode `size` bytes. */
 #define BASE64_TEXT_SIZE(size) (((size_t)(size) + 2u) / 3u * 4u)
 
 /* Write BASE64_TEXT_SIZE(size) characters to `to`, without a NUL. */
 void base64_encode(const void *data, size_t size, char *to);
+/* Append those characters to a writer. */
+void base64_put(struct bytes_writer *writer, struct bytes data);
 
 /* Compute the decoded size of well-formed `text` from its length and padding. Returns 0 if the
  * length is not a multiple of 4. */

@@ -131,20 +131,6 @@ size_t tlogproof_size_max(size_t extra_size, size_t hashes_count, size_t checkpo
            DECIMAL_TEXT_MAX + 1 + hashes_count * (HASH_TEXT_SIZE + 1) + 1 + checkpoint_size;
 }
 
-/* In pieces of a multiple of 3 bytes, so that no piece but the last is padded. */
-static void put_base64(struct bytes_writer *writer, struct bytes data)
-{
-    enum { PIECE = 768 };
-    char text[BASE64_TEXT_SIZE(PIECE)];
-
-    for (size_t at = 0; at < data.size; at += PIECE) {
-        const size_t size = data.size - at < PIECE ? data.size - at : PIECE;
-
-        base64_encode(data.data + at, size, text);
-        bytes_put(writer, text, BASE64_TEXT_SIZE(size));
-    }
-}
-
 void tlogproof_put(struct bytes_writer *writer, struct bytes extra, uint64_t index,
                    const struct tally_hash *hashes, size_t hashes_count,
                    struct bytes checkpoint)
@@ -158,14 +144,14 @@ void tlogproof_put(struct bytes_writer *writer, struct bytes extra, uint64_t ind
     bytes_put(writer, "\n", 1);
     if (extra.size > 0) {
         bytes_put(writer, extra_word, WORD_SIZE);
-        put_base64(writer, extra);
+        base64_put(writer, extra);
         bytes_put(writer, "\n", 1);
     }
     bytes_put(writer, index_word, WORD_SIZE);
     bytes_put(writer, digits, decimal_format(index, digits));
     bytes_put(writer, "\n", 1);
     for (size_t i = 0; i < hashes_count; i++) {
-        put_base64(writer, bytes_of(hashes[i].bytes, sizeof hashes[i].bytes));
+        base64_put(writer, bytes_of(hashes[i].bytes, sizeof hashes[i].bytes));
         bytes_put(writer, "\n", 1);
     }
     bytes_put(writer, "\n", 1);

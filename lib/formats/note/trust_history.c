@@ -115,6 +115,18 @@ bool trust_history_has_members(struct bytes history)
     return false;
 }
 
+bool trust_history_has_recovery(struct bytes history, struct trust_end from)
+{
+    struct trust_end end;
+    struct bytes line;
+
+    while (take_line(&history, &line))
+        if (take_prefix(&line, recovery) && take_prefix(&line, "until ") &&
+            parse_end(line, &end) && end.records == from.records && end.time_ms == from.time_ms)
+            return true;
+    return false;
+}
+
 static bool same_policy(struct bytes a, struct bytes b)
 {
     struct bytes in_a, in_b;
@@ -153,6 +165,7 @@ enum tally_err trust_history_find(struct bytes history, struct bytes note,
 {
     struct trust_former *candidate = malloc(sizeof *candidate + history.size);
     enum tally_err err = TALLY_E_NOT_FOUND;
+    uint64_t recovered_ms = 0;
     struct bytes line;
 
     if (candidate == NULL) return TALLY_E_NO_MEMORY;
@@ -168,6 +181,7 @@ enum tally_err trust_history_find(struct bytes history, struct bytes note,
             put_line(&policy, "", line);
             continue;
         }
+        if (is_recovery) recovered_ms = end.time_ms;
         if (is_recovery && err == TALLY_OK && end.records <= ret_former->end.records) {
             ret_former->end.records = end.records;
             ret_former->recovered = true;
@@ -175,6 +189,7 @@ enum tally_err trust_history_find(struct bytes history, struct bytes note,
             *ret_former = *candidate;
             ret_former->end = end;
             ret_former->recovered = false;
+            ret_former->recovered_ms = recovered_ms;
             err = TALLY_OK;
         }
         policy.at = 0;

@@ -31,6 +31,9 @@ TALLY_NODISCARD enum tally_err trust_history_read(struct bytes text,
 /* Does the history describe any former members? */
 bool trust_history_has_members(struct bytes history);
 
+/* Does it list this recovery? */
+bool trust_history_has_recovery(struct bytes history, struct trust_end from);
+
 /* Record that the policy of the trust file `before` ended, unless `after` has the same one. */
 void trust_history_put_change(struct bytes_writer *writer, struct bytes before,
                               struct bytes after, struct trust_end end);
@@ -42,7 +45,8 @@ struct trust_former {
     struct trust trust;
     struct trust_checkpoint found; /* borrows from the note */
     struct trust_end end;
-    bool recovered; /* a recovery ended it, so records from `end` on were lost */
+    bool recovered;        /* a recovery ended it, so records from `end` on were lost */
+    uint64_t recovered_ms; /* time of the last recovery before the policy began, or 0 */
 };
 /* Find the newest former policy that accepts the checkpoint, as trust_check_members() does.
  * `history` is what trust_history_read() or the functions above wrote. Errors:

@@ -115,6 +115,12 @@ uint64_t trust_chain_recovered_ms(const struct trust_chain *chain)
     return chain->recovery.time_ms;
 }
 
+bool trust_chain_has_recovery(const struct trust_chain *chain, uint64_t size, uint64_t time_ms)
+{
+    return trust_history_has_recovery(buffer_bytes(chain->history),
+                                      (struct trust_end){size, time_ms});
+}
+
 const char *trust_chain_trouble(const struct trust_chain *chain)
 {
     return chain->trouble.text;
@@ -251,9 +257,9 @@ static bool outsiders_cosigned(const struct trust *now, struct bytes note)
            trust_satisfied(now, found.witnesses | ~trust_outsiders(now));
 }
 
-static enum tally_err check_signed(struct trust_chain *chain, struct tally_diag *diag)
+static enum tally_err check_signed(struct trust_chain *chain, struct bytes note,
+                                   struct tally_diag *diag)
 {
-    const struct bytes note = buffer_bytes(chain->note);
     struct trust_checkpoint *former = &chain->former.found;
     /* A member that has just joined may not hold the ledger's log key yet. */
     const enum tally_err err =
@@ -305,7 +311,8 @@ enum tally_err trust_chain_check(struct trust_chain *chain, struct bytes note,
         forget_note(chain);
         chain->found.witnesses = 0;
         chain->note = buffer_copy(note);
-        err = chain->note == NULL ? TALLY_E_NO_MEMORY : check_signed(chain, diag);
+        err = chain->note == NULL ? TALLY_E_NO_MEMORY
+                                  : check_signed(chain, buffer_bytes(chain->note), diag);
         if (err == TALLY_OK) err = check_saved(chain, diag);
     }
     if (err == TALLY_OK && !chain->assume_outsiders &&
@@ -319,6 +326,20 @@ enum tally_err trust_chain_check(struct trust_chain *chain, struct bytes note,
         *ret_signed = (struct trust_signed){&chain->former.trust, &chain->former.found};
     else
         *ret_signed = (struct trust_signed){&chain->trust, &chain->found};
+    return err;
+}
+
+enum tally_err trust_chain_signers(struct trust_chain *chain, struct bytes note,
+                                   struct trust_signed *ret_signed, uint64_t *ret_recovered_ms,
+                                   struct tally_diag *diag)
+{
+    forget_note(chain); /* trust_chain_check() must not take the result for its own */
+    const enum tally_err err = check_signed(chain, note, diag);
+
+    *ret_signed = chain->by_former
+                      ? (struct trust_signed){&chain->former.trust, &chain->former.found}
+                      : (struct trust_signed){&chain->trust, &chain->found};
+    *ret_recovered_ms = chain->by_former ? chain->former.recovered_ms : chain->recovery.time_ms;
     return err;
 }
 

@@ -31,6 +31,8 @@ void trust_chain_close(struct trust_chain *chain); /* NULL is accepted */
 const struct trust *trust_chain_now(const struct trust_chain *chain);
 /* Return the time of the newest known recovery in milliseconds since 1970, or 0. */
 uint64_t trust_chain_recovered_ms(const struct trust_chain *chain);
+/* Is a recovery known that kept `size` records at this time? */
+bool trust_chain_has_recovery(const struct trust_chain *chain, uint64_t size, uint64_t time_ms);
 
 /* Follow one link. Returns false, with nothing changed, if the link is not newer than the file
  * or cannot be followed. trust_chain_trouble() then describes the first link of this ledger
@@ -54,6 +56,14 @@ struct trust_signed {
 TALLY_NODISCARD enum tally_err trust_chain_check(struct trust_chain *chain, struct bytes note,
                                                  struct trust_signed *ret_signed,
                                                  struct tally_diag *diag);
+/* Find the current or former members that signed a checkpoint, even if it lacks outside
+ * witnesses or contradicts the file. This attributes a checkpoint, and is no reason to trust
+ * it. *ret_recovered_ms is the time of the last recovery before those members, or 0. The
+ * lifetime and the other errors are as above. */
+TALLY_NODISCARD enum tally_err trust_chain_signers(struct trust_chain *chain, struct bytes note,
+                                                   struct trust_signed *ret_signed,
+                                                   uint64_t *ret_recovered_ms,
+                                                   struct tally_diag *diag);
 /* Were the signers of the last verified checkpoint members when this record was made? Errors:
  * TALLY_E_QUORUM (they had been replaced), TALLY_E_LOST (a recovery dropped the record). */
 TALLY_NODISCARD enum tally_err trust_chain_covers(const struct trust_chain *chain,

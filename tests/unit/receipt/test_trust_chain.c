@@ -12,6 +12,7 @@
 #include "formats/record/record.h"
 #include "support/check_main.h"
 #include "support/ledger/ledger_fixture.h"
+#include "support/ledger/members_signed.h"
 #include "support/note_signed.h"
 #include "support/recovery_fixture.h"
 
@@ -36,65 +37,6 @@ static void teardown(void)
     fixture_close(&fixture);
 }
 
-static void set_config(uint64_t version, uint32_t voters, uint32_t stolen_keys)
-{
-    struct node_keys keys;
-
-    config = (struct ledger_config){.version = version,
-                                    .has_previous = version > 1,
-                                    .previous_digest = fixture_hash(version),
-                                    .authorising_index = version - 1};
-    for (uint32_t id = 1; id < 32; id++)
-        if ((voters >> id & 1) != 0)
-            fixture_member(id, &config.members[config.members_count++], &keys);
-    ck_assert_int_eq(trust_file_policy(&config, stolen_keys, config.publication, NULL),
-                     TALLY_OK);
-}
-
-/* The trust file for these voters. Its only root key is that of the fixture. */
-static struct bytes file_of(uint64_t version, uint32_t voters, uint32_t stolen_keys)
-{
-    static struct trust trust;
-    struct bytes_writer writer = bytes_writer(arena_zalloc(fixture.arena, 1, 8192), 8192);
-
-    set_config(version, voters, stolen_keys);
-    ck_assert_int_eq(trust_file_make(FIXTURE_LEDGER_NAME, &fixture.ledger_id, &config,
-                                     config.publication, &trust, NULL),
-                     TALLY_OK);
-    trust.roots_threshold = trust.roots_count = 1;
-    sign_key_id(fixture.root.public_key, &trust.roots[0]);
-    trust_put(&writer, &trust);
-    return bytes_of(writer.data, writer.at);
-}
-
-static struct bytes note_of(struct checkpoint checkpoint, uint32_t signers)
-{
-    char origin[GENESIS_ORIGIN_SIZE], name[LIMIT_KEY_NAME_SIZE + 1];
-    uint8_t text[CHECKPOINT_TEXT_MAX], cosignature[COSIGNATURE_BYTES];
-    struct bytes_writer body = bytes_writer(text, sizeof text);
-    struct bytes_writer note = bytes_writer(arena_alloc(fixture.arena, 4096), 4096);
-
-    genesis_origin(FIXTURE_LEDGER_NAME, &fixture.ledger_id, origin);
-    checkpoint.origin = bytes_of(origin, strlen(origin));
-    checkpoint_put(&body, &checkpoint);
-    note_put_text(&note, bytes_of(text, body.at));
-    for (uint32_t id = 1; id < 32; id++) {
-        struct ledger_member member;
-        struct node_keys keys;
-        struct vkey vkey;
-
-        if ((signers >> id & 1) == 0) continue;
-        fixture_member(id, &member, &keys);
-        (void)snprintf(name, sizeof name, "%s/%s", origin, keys.name);
-        ck_assert_int_eq(vkey_make(name, VKEY_COSIGNATURE, member.cosign_key, &vkey), TALLY_OK);
-        cosignature_sign(&keys.cosign, bytes_of(text, body.at), 1, cosignature);
-        note_put_line(&note, &vkey, cosignature, sizeof cosignature);
-        ck_assert_int_eq(vkey_make(origin, VKEY_ED25519, member.log_key, &vkey), TALLY_OK);
-        note_put_signed(&note, &vkey, &keys.log, bytes_of(text, body.at));
-    }
-    return bytes_of(note.data, note.at);
-}
-
 /* A proof of the record as the last one of a tree. */
 static struct bytes proof_of(const struct record *record, uint32_t signers)
 {
@@ -111,7 +53,7 @@ static struct bytes proof_of(const struct record *record, uint32_t signers)
     ck_assert_int_eq(receipt_path_root(&leaf, record->index, checkpoint.size, path,
                                        parts.path_count, &checkpoint.root),
                      TALLY_OK);
-    parts.checkpoint = note_of(checkpoint, signers);
+    parts.checkpoint = members_note(&fixture, checkpoint, signers);
     ck_assert_int_eq(receipt_format(&parts, fixture.arena, &file), TALLY_OK);
     return file;
 }
@@ -138,7 +80,7 @@ static struct bytes chained(struct bytes proof)
 
 static void change(uint64_t version, uint32_t voters, uint32_t signers)
 {
-    set_config(version, voters, 0);
+    members_config(&config, version, voters, 0);
     links[links_count++] =
         proof_of(&(struct record){.kind = RECORD_CONFIG,
                                   .index = version * SPAN,
@@ -150,7 +92,7 @@ static void change(uint64_t version, uint32_t voters, uint32_t signers)
 static void recover(uint64_t version, uint32_t voters, uint64_t size, uint64_t time,
                     const struct sign_key *root)
 {
-    set_config(version, voters, 0);
+    members_config(&config, version, voters, 0);
     links[links_count++] =
         recovery_fixture_proof(&(struct recovery_fixture){.ledger_id = fixture.ledger_id,
                                                           .size = size,
@@ -229,9 +171,10 @@ START_TEST(keys_count_only_while_they_are_members)
     }
     const struct bytes newest = chained(tick(LAST * SPAN + 1, voters[LAST]));
     for (uint64_t v = 1; v <= LAST; v++)
-        ck_assert_msg(verify(file_of(v, voters[v], 0), newest) == TALLY_OK, "%s", diag.text);
+        ck_assert_msg(verify(members_trust(&fixture, v, voters[v], 0), newest) == TALLY_OK,
+                      "%s", diag.text);
 
-    struct receipt_judge *judge = judge_of(file_of(1, voters[1], 0));
+    struct receipt_judge *judge = judge_of(members_trust(&fixture, 1, voters[1], 0));
     ck_assert_int_eq(ask(judge, newest), TALLY_OK);
     for (int i = 0; i < 60; i++) {
         /* The last record of Config `made`, and the first one. */
@@ -251,7 +194,7 @@ END_TEST
 
 START_TEST(former_members_cannot_date_a_record_later)
 {
-    struct receipt_judge *judge = judge_of(file_of(1, N1 | N2 | N3, 0));
+    struct receipt_judge *judge = judge_of(members_trust(&fixture, 1, N1 | N2 | N3, 0));
 
     change(2, N4 | N5 | N6, N1 | N2);
     ck_assert_int_eq(ask(judge, chained(tick(201, N4 | N5))), TALLY_OK);
@@ -266,15 +209,16 @@ END_TEST
 START_TEST(a_link_needs_the_quorum_of_the_file)
 {
     change(2, N4 | N5 | N6, N1 | N4 | N5 | N6);
-    ck_assert_int_ne(verify(file_of(1, N1 | N2 | N3, 0), chained(tick(201, N4 | N5))),
-                     TALLY_OK);
+    ck_assert_int_ne(
+        verify(members_trust(&fixture, 1, N1 | N2 | N3, 0), chained(tick(201, N4 | N5))),
+        TALLY_OK);
     ck_assert_ptr_nonnull(strstr(diag.text, "cannot follow the change after configuration 1"));
 }
 END_TEST
 
 START_TEST(an_old_link_does_not_lead_back)
 {
-    struct bytes file = file_of(3, N1 | N2 | N4, 0);
+    struct bytes file = members_trust(&fixture, 3, N1 | N2 | N4, 0);
     char *version = strstr((char *)(uintptr_t)file.data, "# tally config 3");
 
     change(2, N1 | N3 | N5, N1 | N2);
@@ -287,7 +231,7 @@ END_TEST
 START_TEST(a_strict_file_stays_strict)
 {
     const uint32_t five = N1 | N2 | N3 | N4 | N5, later = (five | N6) & ~(uint32_t)N1;
-    const struct bytes file = file_of(1, five, 1);
+    const struct bytes file = members_trust(&fixture, 1, five, 1);
 
     change(2, five | N6, N2 | N3 | N4 | N5);
     change(3, later, N2 | N3 | N4 | N5);
@@ -312,7 +256,7 @@ static struct bytes with_external(struct bytes file, const char *lines)
 
 START_TEST(external_witnesses_sign_checkpoints_but_not_links)
 {
-    const struct bytes plain = file_of(1, N1 | N2 | N3, 0);
+    const struct bytes plain = members_trust(&fixture, 1, N1 | N2 | N3, 0);
     struct receipt_judge *both =
         judge_of(with_external(plain, "group both all members w\nquorum both\n"));
     struct receipt_judge *alone = judge_of(with_external(plain, "quorum w\n"));
@@ -338,7 +282,7 @@ START_TEST(a_long_chain_keeps_its_newest_links)
         many[i] = bytes_of(arena_zalloc(fixture.arena, 1, 20000), _i == 0 ? 1 : 20000);
     many[count - 1] = links[0];
     ck_assert_int_eq(receipt_add_chain(proof, many, count, fixture.arena, &proof), TALLY_OK);
-    ck_assert_int_eq(verify(file_of(1, N1 | N2 | N3, 0), proof), TALLY_OK);
+    ck_assert_int_eq(verify(members_trust(&fixture, 1, N1 | N2 | N3, 0), proof), TALLY_OK);
 }
 END_TEST
 
@@ -347,7 +291,8 @@ END_TEST
 START_TEST(a_recovery_ends_the_lost_members)
 {
     /* The file is from before the snapshot, or from a Config that was lost. */
-    struct receipt_judge *judge = judge_of(file_of(_i == 0 ? 1 : 9, N1 | N2 | N3, 0));
+    struct receipt_judge *judge =
+        judge_of(members_trust(&fixture, _i == 0 ? 1 : 9, N1 | N2 | N3, 0));
 
     recover(2, N4 | N5, 150, 1000, &fixture.root);
     change(3, N4 | N5 | N6, N4 | N5);
@@ -361,7 +306,7 @@ END_TEST
 
 START_TEST(a_recovery_drops_a_change_that_was_followed)
 {
-    struct receipt_judge *judge = judge_of(file_of(1, N1 | N2 | N3, 0));
+    struct receipt_judge *judge = judge_of(members_trust(&fixture, 1, N1 | N2 | N3, 0));
 
     change(2, N1 | N4, N1 | N2);
     recover(2, N5 | N6, 150, 1000, &fixture.root);
@@ -374,7 +319,7 @@ END_TEST
 
 START_TEST(only_a_newer_recovery_by_the_root_keys_counts)
 {
-    struct receipt_judge *judge = judge_of(file_of(1, N1 | N2 | N3, 0));
+    struct receipt_judge *judge = judge_of(members_trust(&fixture, 1, N1 | N2 | N3, 0));
 
     recover(2, N4, 150, 3000, &fixture.people[FIXTURE_ADMIN]);
     ck_assert_int_ne(ask(judge, chained(tick_at(151, 3001, N4))), TALLY_OK);
@@ -392,9 +337,10 @@ START_TEST(a_damaged_history_is_refused)
                                         "quorum members\n# tally-recovery 5 5\n",
                                         "quorum members\n# tally-former until x 5\n"};
 
-    ck_assert_int_eq(receipt_judge_open(with_external(file_of(1, N1, 0), lines[_i]),
-                                        &(struct receipt_judge *){NULL}, &diag),
-                     TALLY_E_MALFORMED);
+    ck_assert_int_eq(
+        receipt_judge_open(with_external(members_trust(&fixture, 1, N1, 0), lines[_i]),
+                           &(struct receipt_judge *){NULL}, &diag),
+        TALLY_E_MALFORMED);
 }
 END_TEST
 

@@ -7,7 +7,7 @@
 #include "log/audit.h"
 #include "log/cluster.h"
 #include "log/export_dir.h"
-#include "log/export_lost.h"
+#include "log/export_fork.h"
 #include "log/exporter.h"
 #include "log/reconcile.h"
 #include "log/source.h"
@@ -96,9 +96,8 @@ static enum tally_err run(struct cli *cli)
             err = export_file_write_synced(job.directory, "checkpoint", source.checkpoint.note,
                                            &diag);
         job.written += source.checkpoint.note.size;
-        if ((err == TALLY_E_SPLIT_VIEW || err == TALLY_E_STALE) &&
-            export_is_lost(&source, job.directory, resumed(&job), &diag))
-            err = TALLY_E_LOST;
+        if ((err == TALLY_E_SPLIT_VIEW || err == TALLY_E_STALE) && job.old != NULL)
+            err = export_fork(cli, &source, job.directory, &old, err, &diag);
         err = err == TALLY_OK ? conclude(cli, &job) : cli_fail(cli, err, &diag);
     }
     source_close(&source);
@@ -115,7 +114,7 @@ static const struct cli_exit exits[] = {
     {TALLY_E_PROOF, "the node's records do not match its checkpoint"},
     {TALLY_E_SIGNATURE, "the checkpoint is not signed by a key in the trust file"},
     {TALLY_E_SPLIT_VIEW, "the node's log conflicts with the log in DIR or with the trust file; "
-                         "keep both as evidence"},
+                         "keep DIR, and its fork proof DIR/fork.tally-fork, as evidence"},
     {TALLY_E_CORRUPT, "the last files in DIR are damaged; export to an empty directory"},
     {TALLY_E_NOT_FOUND, "a file in DIR is missing, or no checkpoint has been published yet"},
     {TALLY_E_TIMEOUT, "no node responded before the timeout; run the command again to resume"},

@@ -15,6 +15,7 @@
 #include "formats/event/event_types.h"
 #include "formats/receipt/receipt.h"
 #include "formats/record/record.h"
+#include "log/fork_report.h"
 #include "report/evidence/pack.h"
 #include "report/evidence/pack_archive.h"
 
@@ -214,6 +215,26 @@ static enum tally_err check_status_proof(struct cli *cli, struct bytes trust,
     return err;
 }
 
+/* ---- fork proofs --------------------------------------------------------------------- */
+
+/* The status is never 0, so that a script cannot take a fork proof for a receipt. */
+static enum tally_err check_fork_proof(struct cli *cli, struct arena *arena, struct bytes trust,
+                                       struct bytes proof)
+{
+    const struct fork_verdict *verdict = NULL;
+    struct tally_diag diag = {""};
+    enum tally_err err = fork_proof_verify(trust, proof, arena, &verdict, &diag);
+
+    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
+    if (cli_flag(cli, "json"))
+        err = out_json(cli, fork_report_json(verdict));
+    else
+        fork_report_print(cli, verdict);
+    if (err != TALLY_OK) return err;
+    err = fork_report_conclusion(verdict, &diag);
+    return cli_failf(cli, err, "%s", diag.text);
+}
+
 /* Reads an input file. A file that is too large is reported as malformed. */
 static enum tally_err load(struct cli *cli, const char *path, size_t size_max,
                            struct arena *arena, struct bytes *ret_data)
@@ -271,6 +292,11 @@ static enum tally_err run(struct cli *cli)
         return err;
     }
     if (err == TALLY_OK) err = load(cli, file, LIMIT_PROOF_FILE_SIZE, arena, &proof);
+    if (err == TALLY_OK && !present && directory == NULL && fork_file_is(proof)) {
+        err = check_fork_proof(cli, arena, trust, proof);
+        arena_close(arena);
+        return err;
+    }
     if (err == TALLY_OK && !present && directory != NULL)
         err = folder_or_file_read(&cli->context, directory, &manifest);
     if (err == TALLY_OK)
@@ -334,11 +360,12 @@ static const struct cli_exit exits[] = {
     {TALLY_E_INVALID,
      "the receipt is valid but is not for an event; or DIR is not a valid adapter directory"},
     {TALLY_E_MALFORMED, "the trust file, the proof or the record in the proof is malformed"},
-    {TALLY_E_PROOF, "the record is not included in the checkpoint's Merkle tree"},
+    {TALLY_E_PROOF, "the record is not included in the checkpoint's Merkle tree; or a fork "
+                    "proof proves nothing"},
     {TALLY_E_SIGNATURE, "a signature on the checkpoint or the event does not verify; if the "
                         "cluster's members have changed, run 'tally trust update'"},
-    {TALLY_E_SPLIT_VIEW,
-     "the proof's checkpoint conflicts with the one stored in the trust file"},
+    {TALLY_E_SPLIT_VIEW, "the proof's checkpoint conflicts with the one stored in the trust "
+                         "file; or a fork is proven"},
     {TALLY_E_NOT_FOUND, "a file or DIR does not exist"},
     {TALLY_E_IO, "a file cannot be read"},
     {TALLY_E_QUORUM, "the proof has fewer cosignatures than the trust file requires"},
@@ -351,7 +378,8 @@ static const struct cli_exit exits[] = {
     {TALLY_E_WRONG_LEDGER, "the proof belongs to a different ledger"},
     {TALLY_E_LEVEL,
      "with --base or --strict: the proof comes from a ledger below feature level 4"},
-    {TALLY_E_LOST, "a disaster recovery lost the record; record it again, or make a new proof"},
+    {TALLY_E_LOST, "a disaster recovery lost the record; record it again, or make a new proof. "
+                   "Or a fork proof shows a recovery that the root keys authorised"},
 };
 const struct cli_command command_verify = {
     .name = "verify",
@@ -359,7 +387,7 @@ const struct cli_command command_verify = {
     .arguments_max = 2,
     .options = options,
     .options_count = CLI_COUNT(options),
-    .summary = "verify a receipt, a status proof or an evidence pack, offline",
+    .summary = "verify a receipt, a status proof, an evidence pack or a fork proof, offline",
     .description =
         "Verifies a receipt and prints the event, its actor, its time, the decision and the "
         "cosigners. Exit status 0 means that the event was recorded and allowed. The command "
@@ -373,6 +401,9 @@ const struct cli_command command_verify = {
         "file that was altered, and each document that is absent. PROOF may also be the zip "
         "file "
         "that the console offers for download.\n\n"
+        "If PROOF is a fork proof from 'tally witness run' or 'tally export', the command "
+        "names the keys that signed both histories. It exits with 5 if the fork is proven, "
+        "with 31 if an authorised recovery explains it, and with 3 otherwise.\n\n"
         "With --environment, PROOF is a status proof from 'tally check --out'. The command "
         "evaluates the rules again on the ledger state in the proof. It gives the answer and "
         "the exit status of 'tally check', as of the time of the proof.",
