@@ -101,6 +101,8 @@ static enum tally_err copy(struct tiles_follow *follow, struct source *source,
         export_is_lost(source, tile_folder_directory(follow->folder),
                        tile_folder_size(follow->folder, TILE_LATEST), diag))
         return TALLY_E_LOST;
+    if (err == TALLY_OK && follow->submitter != NULL)
+        return submitter_offer(follow->submitter, source->trust, source->checkpoint.note, diag);
     if (err == TALLY_OK && !source->found.unwitnessed)
         err = tile_folder_publish(follow->folder, source->checkpoint.note, diag);
     return err;

@@ -8,12 +8,15 @@
 #include <semaphore.h>
 
 #include "tiles/folder.h"
+#include "tiles/submit.h"
 
 struct tiles_follow {
     struct cli *cli;
     struct tile_folder *folder;
     uint64_t interval_ms;
     bool has_token; /* readers must authenticate */
+    /* If not NULL, it gets each new note and publishes `checkpoint` in place of the loop. */
+    struct submitter *submitter;
     /* Called on the loop's thread after each round that succeeded, also if nothing was new.
      * The source's note is then stored and served as `latest`. It must not block. */
     void (*on_latest)(void *context, const struct source *source);

@@ -10,14 +10,17 @@
 #include "log/cluster.h"
 #include "tiles/follow.h"
 #include "tiles/read.h"
+#include "tiles/submit_policy.h"
 
-enum { INTERVAL_MS = 10 * 1000, INTERVAL_MIN_MS = 10, INTERVAL_MAX_MS = 3600 * 1000 };
+enum { INTERVAL_MS = 10 * 1000, DURATION_MIN_MS = 10, DURATION_LIMIT_MS = 3600 * 1000 };
 
 /* The HTTP server lives until the process exits, and so does what it reads. */
 static struct service {
     struct cli *cli;
     struct tiles_site site;
     struct tiles_follow follow;
+    struct submit_options submit;
+    struct trust trust; /* as the file was at the start */
     struct http_server *server;
     char token[HTTP_SECRET_SIZE]; /* "": none */
 } the_service;
@@ -31,6 +34,7 @@ static struct http_response metrics(struct service *service)
 
     if (out == NULL) return response;
     tiles_follow_metrics(&service->follow, out);
+    submitter_metrics(service->follow.submitter, out);
     (void)fclose(out);
     return response;
 }
@@ -74,29 +78,56 @@ static void *serve(void *context)
 
 /* ---- starting ---- */
 
+/* Leaves *ms as it is if the option is absent. */
+static enum tally_err read_duration(struct cli *cli, const char *name, uint64_t *ms)
+{
+    const char *text = cli_text(cli, name);
+
+    if (text == NULL ||
+        (duration_parse(text, ms) && *ms >= DURATION_MIN_MS && *ms <= DURATION_LIMIT_MS))
+        return TALLY_OK;
+    return cli_failf(cli, TALLY_E_INVALID,
+                     "--%s=%s: the value must be a duration from 10ms to 1h, such as 10s", name,
+                     text);
+}
+
 static enum tally_err read_options(struct cli *cli, struct service *service)
 {
-    const char *interval = cli_text(cli, "interval"), *token = cli_text(cli, "token-file");
+    const char *token = cli_text(cli, "token-file");
+    struct submit_options *submit = &service->submit;
     struct source source = {.directory = NULL};
     struct tally_diag diag = {""};
-    uint64_t ms = INTERVAL_MS;
 
-    if (interval != NULL &&
-        (!duration_parse(interval, &ms) || ms < INTERVAL_MIN_MS || ms > INTERVAL_MAX_MS))
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "--interval=%s: the value must be a duration from 10ms to 1h, such "
-                         "as 10s",
-                         interval);
-    service->follow.interval_ms = ms;
+    *submit = (struct submit_options){.cli = cli,
+                                      .ca_file = cli_text(cli, "witness-ca"),
+                                      .interval_ms = INTERVAL_MS,
+                                      .timeout_ms = SUBMIT_TIMEOUT_MS,
+                                      .resubmit_ms = SUBMIT_RESUBMIT_MS};
+    enum tally_err err = read_duration(cli, "interval", &submit->interval_ms);
+    if (err == TALLY_OK) err = read_duration(cli, "witness-timeout", &submit->timeout_ms);
+    if (err == TALLY_OK) err = read_duration(cli, "resubmit", &submit->resubmit_ms);
+    if (err != TALLY_OK) return err;
+    service->follow.interval_ms = submit->interval_ms;
     service->follow.has_token = service->site.is_private = token != NULL;
-    enum tally_err err = cluster_check_ca(cli, cli_text(cli, "cluster"), &diag);
+    err = cluster_check_ca(cli, cli_text(cli, "cluster"), &diag);
     if (err == TALLY_OK && token != NULL)
         err = http_secret_read(token, "token", service->token, &diag);
     if (err == TALLY_OK) err = arena_open(0, &source.arena);
     err = err == TALLY_OK ? source_load_trust(cli, cli_text(cli, "trust"), &source)
                           : cli_fail(cli, err, &diag);
+    if (err == TALLY_OK) service->trust = *source.trust;
     source_close(&source);
     return err;
+}
+
+static enum tally_err start_submitter(struct service *service)
+{
+    struct tally_diag diag = {""};
+
+    service->submit.folder = service->site.folder;
+    const enum tally_err err =
+        submitter_open(&service->submit, &service->trust, &service->follow.submitter, &diag);
+    return err == TALLY_OK ? err : cli_fail(service->cli, err, &diag);
 }
 
 static enum tally_err listen_on(struct cli *cli, struct service *service)
@@ -135,8 +166,10 @@ enum tally_err tiles_serve(struct cli *cli, const char *directory)
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     service->site.folder = service->follow.folder = folder;
     err = tiles_follow_open(&service->follow);
+    if (err == TALLY_OK) err = start_submitter(service);
     if (err == TALLY_OK) err = listen_on(cli, service);
     if (err != TALLY_OK) {
+        submitter_close(service->follow.submitter);
         tile_folder_close(folder);
         return err;
     }

@@ -43,6 +43,19 @@ static const struct cli_option options[] = {
      .type = CLI_TEXT,
      .argument = "DURATION",
      .text = "pause between requests for new records, from 10ms to 1h (default 10s)"},
+    {.name = "witness-timeout",
+     .type = CLI_TEXT,
+     .argument = "DURATION",
+     .text = "time limit of a request to an outside witness, from 10ms to 1h (default 5s)"},
+    {.name = "resubmit",
+     .type = CLI_TEXT,
+     .argument = "DURATION",
+     .text = "pause before the witnesses are sent an unchanged checkpoint again, from 10ms to "
+             "1h (default 10m)"},
+    {.name = "witness-ca",
+     .type = CLI_TEXT,
+     .argument = "FILE",
+     .text = "PEM certificates that replace the system's authorities for https:// witnesses"},
     CLI_CA,
     CLI_TIMEOUT,
 };
@@ -68,7 +81,8 @@ const struct cli_command command_tiles = {
         "C2SP tlog-tiles format until you press Ctrl-C. /latest is the newest checkpoint of "
         "the "
         "members, and /checkpoint is the newest one that satisfies the whole trust file. The "
-        "server has no signing key.\n\n"
+        "server has no signing key. It submits each new checkpoint to the outside witnesses "
+        "that have a URL in the trust file, and collects their cosignatures.\n\n"
         "The server discloses every record, so it listens on a loopback address by default. "
         "While the nodes are down, it serves what it has. If their log does not extend the "
         "copy, it reports a conflict and stops advancing. docs/operations/open-log.md "
