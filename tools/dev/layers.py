@@ -54,7 +54,7 @@ MAY = {
     "tools/tally/http": {"base", "crypto", "wire"},
     "tools/tally/delivery": LIB | {"cli", "http"},
     "tools/tally/notify": LIB | {"cli", "http", "log", "explain", "report", "delivery", "ledger"},
-    "tools/tally/tiles": LIB | {"cli", "http", "log", "explain", "ledger"},
+    "tools/tally/tiles": LIB | {"cli", "http", "log", "explain", "delivery", "ledger"},
     "tools/tally/gateway": LIB | {"cli", "http", "log", "explain", "submit", "report"},
     "tools/tally/console": LIB | {"cli", "http", "log", "explain", "report", "gateway"},
     "tools/tally/command": LIB | TOOL,
