@@ -276,6 +276,7 @@ static enum tally_err replay(struct explain *explain, struct source *source,
 
     if (err != TALLY_OK && result.err == TALLY_OK)
         return cli_fail(explain->cli, err, &explain->diag);
+    if (result.unread) return cli_fail(explain->cli, err, &result.diag);
     if (err != TALLY_OK && result.has_index)
         return cli_failf(explain->cli, err, "the log failed verification at record %llu: %s",
                          (unsigned long long)result.index, result.diag.text);

@@ -327,9 +327,9 @@ static enum tally_err finish(struct exporter *exporter)
     if (width > 0) err = put_bundle(exporter, size / TILES_WIDTH, width);
     if (err == TALLY_OK)
         err = tiles_finish(&exporter->builder, put_tile, exporter, &exporter->diag);
-    if (err == TALLY_OK)
-        err = export_chain_write(exporter->directory, source_links(exporter->source),
-                                 &exporter->diag);
+    struct links links = {0};
+    if (err == TALLY_OK) err = source_read_links(exporter->source, &links, &exporter->diag);
+    if (err == TALLY_OK) err = export_chain_write(exporter->directory, links, &exporter->diag);
     if (err != TALLY_OK || exporter->sync_each) return err;
     return export_dir_sync(exporter->directory, &exporter->diag);
 }

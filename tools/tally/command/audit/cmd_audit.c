@@ -228,8 +228,10 @@ static const struct cli_exit exits[] = {
     {TALLY_E_SIGNATURE, "a signature on an event, the genesis or the checkpoint is invalid"},
     {TALLY_E_SPLIT_VIEW, "the log conflicts with the checkpoint saved in the trust file"},
     {TALLY_E_NOT_FOUND, "a file is missing, or no checkpoint has been published yet"},
-    {TALLY_E_TIMEOUT, "no node responded before the timeout"},
-    {TALLY_E_IO, "a file cannot be read"},
+    {TALLY_E_BUSY, "the HTTP server is overloaded or not ready"},
+    {TALLY_E_TIMEOUT, "no server responded before the timeout"},
+    {TALLY_E_IO,
+     "a file cannot be read, or an HTTP server is unreachable or sent a damaged copy"},
     {TALLY_E_CONFLICT, "two records have the same event id"},
     {TALLY_E_QUORUM, "the checkpoint has fewer cosignatures than the trust file requires"},
     {TALLY_E_MISMATCH, "a record differs from the result of replaying the log"},
@@ -258,10 +260,14 @@ const struct cli_command command_audit = {
         "content.\n\n"
         "With --trust, the checkpoint must carry the signatures that the trust file requires. "
         "Without --trust, the audit shows only that the log is self-consistent.\n\n"
+        "For an https:// log, $TALLY_LOG_CA names a PEM file that replaces the system's "
+        "certificate authorities, and $TALLY_LOG_TOKEN_FILE names a file with a bearer "
+        "token.\n\n"
         "Two kinds of record hold only part of their event. A void record (an event that was "
         "committed but failed verification) keeps the first 64 bytes, and a large denied event "
         "is stored without its payload. The audit checks the parts that remain.",
     .examples = "tally audit --from-log=acme-log --trust=acme.trust\n"
+                "tally audit --from-log=https://log.acme.example --trust=acme.trust\n"
                 "tally audit --from-log=tls+tcp://10.0.0.1:7500 --ca=nodes.pem "
                 "--trust=acme.trust --json",
     .exits = exits,

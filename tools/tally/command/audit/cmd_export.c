@@ -86,7 +86,7 @@ static enum tally_err run(struct cli *cli)
                              .reuse = true,
                              .progress = cli_flag(cli, "json") ? NULL : cli->err};
     struct tally_diag diag = {""};
-    enum tally_err err = source_open_nodes(cli, cli_text(cli, "cluster"), &source);
+    enum tally_err err = source_open_url(cli, cli_text(cli, "cluster"), &source);
 
     if (err == TALLY_OK) {
         err = prepare(&job, &old, &diag);
@@ -117,8 +117,11 @@ static const struct cli_exit exits[] = {
                          "keep DIR, and its fork proof DIR/fork.tally-fork, as evidence"},
     {TALLY_E_CORRUPT, "the last files in DIR are damaged; export to an empty directory"},
     {TALLY_E_NOT_FOUND, "a file in DIR is missing, or no checkpoint has been published yet"},
-    {TALLY_E_TIMEOUT, "no node responded before the timeout; run the command again to resume"},
-    {TALLY_E_IO, "a file cannot be written"},
+    {TALLY_E_BUSY, "the HTTP server is overloaded or not ready"},
+    {TALLY_E_TIMEOUT,
+     "no server responded before the timeout; run the command again to resume"},
+    {TALLY_E_IO,
+     "a file cannot be written, or an HTTP server is unreachable or sent a damaged copy"},
     {TALLY_E_QUORUM, "the cosignatures that the trust file requires did not arrive in time"},
     {TALLY_E_STALE, "the node's checkpoint is older than the one in DIR or in the trust file"},
     {TALLY_E_WRONG_LEDGER, "DIR contains the log of another ledger"},
@@ -140,7 +143,9 @@ const struct cli_command command_export = {
         "the events' signatures and decisions.\n\n"
         "Exporting again to the same directory downloads only the new records, and verifies "
         "that the current log extends the exported one. The checkpoint is written last. If an "
-        "export is interrupted, the same command resumes it.",
+        "export is interrupted, the same command resumes it.\n\n"
+        "--cluster may also be the https:// URL of a log, which 'tally tiles' or a witness "
+        "serves.",
     .examples = "tally export --cluster=tls+tcp://10.0.0.1:7500 --ca=nodes.pem "
                 "--trust=acme.trust acme-log\n"
                 "tally audit --from-log=acme-log --trust=acme.trust",

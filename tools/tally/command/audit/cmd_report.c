@@ -75,6 +75,7 @@ static enum tally_err ask(struct cli *cli, struct report *report, struct source 
     report->source = source;
     err = audit_run(&options, &result);
     if (err != TALLY_OK && result.err == TALLY_OK) return cli_fail(cli, err, &report->refusal);
+    if (result.unread) return cli_fail(cli, err, &result.diag);
     if (err != TALLY_OK) return refuse(cli, report, &result);
     if (report->subject != NULL && !report->found)
         return cli_failf(cli, TALLY_E_NOT_FOUND, "the log contains no event about %s",
@@ -266,8 +267,10 @@ static const struct cli_exit exits[] = {
     {TALLY_E_SPLIT_VIEW, "the log conflicts with the checkpoint saved in the trust file"},
     {TALLY_E_NOT_FOUND, "a file is missing, no checkpoint has been published, or the log has "
                         "no event about the subject"},
-    {TALLY_E_TIMEOUT, "no node responded before the timeout"},
-    {TALLY_E_IO, "a file cannot be read, or a temporary file cannot be written"},
+    {TALLY_E_BUSY, "the HTTP server is overloaded or not ready"},
+    {TALLY_E_TIMEOUT, "no server responded before the timeout"},
+    {TALLY_E_IO, "a file cannot be read or written, or an HTTP server is unreachable or sent a "
+                 "damaged copy"},
     {TALLY_E_CONFLICT, "two records have the same event id"},
     {TALLY_E_QUORUM, "the checkpoint has fewer cosignatures than the trust file requires"},
     {TALLY_E_MISMATCH, "a record differs from the result of replaying the log"},

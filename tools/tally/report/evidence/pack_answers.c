@@ -17,12 +17,14 @@ static enum tally_err choose_authorisation(struct pack_work *work,
     return err;
 }
 
-void pack_add_chain(const struct pack_work *work, struct proof_extra *extra)
+enum tally_err pack_add_chain(struct pack_work *work, struct proof_extra *extra)
 {
-    const struct links links = source_links(work->report->source);
+    struct links links = {0};
+    const enum tally_err err = source_read_links(work->report->source, &links, &work->diag);
 
     extra->chain_count = proof_extra_chain_fits(links.list, links.count);
     if (links.count > 0) extra->chain = links.list + links.count - extra->chain_count;
+    return err;
 }
 
 /* Without a proof, which a low feature level or a very large answer prevents, the page says
@@ -38,7 +40,7 @@ static enum tally_err prove_answer(struct pack_work *work, struct ledger_replay 
     enum tally_err err =
         replay_prove_answer(replay, question, work->other, &extra, &work->diag);
     if (err == TALLY_E_LEVEL || err == TALLY_E_TOO_LARGE) return TALLY_OK;
-    pack_add_chain(work, &extra);
+    if (err == TALLY_OK) err = pack_add_chain(work, &extra);
     if (err == TALLY_OK)
         err = prover_receipt(work->prover, replay_size(replay) - 1, &extra, work->other, &file,
                              &work->diag);

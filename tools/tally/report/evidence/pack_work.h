@@ -51,8 +51,10 @@ TALLY_NODISCARD enum tally_err pack_offer(struct pack_work *work,
 /* Add the waiting notes or, if they do not fit, the newest of them. Errors: as pack_choose. */
 TALLY_NODISCARD enum tally_err pack_choose_notes(struct pack_work *work);
 
-/* Add the chain of membership changes, with which a verifier follows an older trust file. */
-void pack_add_chain(const struct pack_work *work, struct proof_extra *extra);
+/* Add the chain of membership changes, with which a verifier follows an older trust file.
+ * Errors: those of source_read_links(). */
+TALLY_NODISCARD enum tally_err pack_add_chain(struct pack_work *work,
+                                              struct proof_extra *extra);
 
 /* Add the records on which the answers of `tally check` depend: for the version in every
  * environment, or for the environment. Add the records that set the feature level, on which the

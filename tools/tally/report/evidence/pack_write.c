@@ -62,7 +62,7 @@ static enum tally_err write_receipts(struct pack_work *work, const char *out)
         progress_show(&progress, i + 1, work->count);
     }
     /* All receipts have the same checkpoint, so only the newest one carries the chain. */
-    pack_add_chain(work, &work->extra);
+    if (err == TALLY_OK) err = pack_add_chain(work, &work->extra);
     if (err == TALLY_OK) err = write_receipt(work, out, size - 1, &work->extra);
     progress_end(&progress);
     return err;
