@@ -1,7 +1,8 @@
 /* tile_tree - Reads the nodes of a Merkle tree from its tiles, for the proofs of merkle.h.
  *
  * The tiles are not authenticated, so verify each proof against a signed root. A tree caches
- * one full and one partial tile of each level (128 KiB), and belongs to one thread at a time. */
+ * one full and one partial tile of each level (128 KiB), and belongs to one thread at
+ * a time. */
 #ifndef MERKLE_TILE_TREE_H
 #define MERKLE_TILE_TREE_H
 

@@ -1,4 +1,4 @@
-/* source - Reads a log from its first record, from an export directory, nodes or an HTTP server.
+/* source - Reads a log from an export directory, from nodes or from an HTTP server.
  *
  * A source provides the checkpoint, and then the leaves that it covers, page by page. It checks
  * only their format, except that it verifies the checkpoint if there is a trust file. It is not
@@ -91,7 +91,7 @@ TALLY_NODISCARD enum tally_err source_open_nodes(struct cli *cli, const char *ur
  * latter it waits only while the server is busy, and has the errors of client/remote_log.h. */
 TALLY_NODISCARD enum tally_err source_open_url(struct cli *cli, const char *url,
                                                struct source *ret_source);
-/* Replaces the checkpoint of a source that has a URL with the newest one, which may be smaller if
+/* Replaces the checkpoint of a source with a URL by the newest one, which may be smaller if
  * the server is behind. After an error no page may be read until a refresh succeeds. The errors
  * are those of source_open_url(), but are not printed. */
 TALLY_NODISCARD enum tally_err source_refresh(struct source *source, struct tally_diag *diag);
@@ -119,7 +119,8 @@ void source_close(struct source *source);
  * Sequential reads from a URL prefetch later pages, and the prefetch threads may use the
  * source's client until source_close(). Free the page even after an error. Errors:
  * TALLY_E_NOT_FOUND, TALLY_E_MALFORMED (the diag names the file), TALLY_E_IO,
- * TALLY_E_NO_MEMORY, TALLY_E_TIMEOUT and other client errors. Over HTTP, they are those of
+ * TALLY_E_NO_MEMORY, TALLY_E_TIMEOUT and other client errors. Over HTTP,
+ * they are those of
  * log/source_remote.h. */
 TALLY_NODISCARD enum tally_err source_page(struct source *source, uint64_t first,
                                            struct source_page *ret_page,
