@@ -12,10 +12,16 @@ from runner.tile_server import free_address
 from support import Cluster, check
 
 
+def published(cluster: Cluster) -> int:
+    """Return the size of the newest checkpoint."""
+    return int(max(node.get("published", 0) for node in cluster.status()["nodes"]))
+
+
 def grow(cluster: Cluster, size: int, batch: int) -> None:
     """Append small events until the published log has at least `size` records."""
     options = (f"--key={cluster.key('author')}", "--seconds=1", "--size=300", f"--batch={batch}")
-    while len(cluster.records(cluster.urls[0])) < size:
+    cluster.wait()
+    while published(cluster) < size:
         done = cluster.tally("bench", *options)
         check(done.status in {0, 10}, done.text)  # 10: nothing was committed in that second
         cluster.wait()
@@ -47,6 +53,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
         file = self.server.folder / self.path.lstrip("/")
         if file.is_file():
             self.server.answer(self, file.read_bytes())
+        elif self.server.fallback:
+            self.reply(307, Location=self.server.fallback + self.path[1:], Content_Length="0")
         else:
             self.reply(404, b"<html>" + b" " * 20000)
 
@@ -60,6 +68,7 @@ class StaticLog(http.server.ThreadingHTTPServer):
     """The server, and what it has seen since reset()."""
 
     request_queue_size = 128
+    fallback = ""  # the URL, with a final slash, to which missing files are redirected
 
     def __init__(self, folder: Path, host: str, tls: ssl.SSLContext | None) -> None:
         """Listen on a free port of a loopback address."""
