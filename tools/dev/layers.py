@@ -9,7 +9,7 @@ import sys
 LIB = {"base", "crypto", "merkle", "state_tree", "note", "artifact", "event", "record", "receipt", "wire", "client", "service", "documents", "workflow",
        "config", "policy", "state", "authority", "eligibility", "proof", "rules"}
 NODE = {"fastpath", "raft", "store", "ledger", "net", "core", "run"}
-TOOL = {"cli", "http", "log", "explain", "submit", "report", "delivery", "notify", "tiles", "gateway", "console", "command"}
+TOOL = {"cli", "http", "log", "explain", "submit", "report", "delivery", "notify", "tiles", "witness", "gateway", "console", "command"}
 
 # Folder -> the folders it may include, all of which stand above it. A file directly in a top-level folder belongs
 # to that folder.
@@ -55,6 +55,7 @@ MAY = {
     "tools/tally/delivery": LIB | {"cli", "http"},
     "tools/tally/notify": LIB | {"cli", "http", "log", "explain", "report", "delivery", "ledger"},
     "tools/tally/tiles": LIB | {"cli", "http", "log", "explain", "delivery", "ledger"},
+    "tools/tally/witness": LIB | {"cli", "http", "log", "explain", "report", "delivery", "notify", "tiles", "ledger"},
     "tools/tally/gateway": LIB | {"cli", "http", "log", "explain", "submit", "report"},
     "tools/tally/console": LIB | {"cli", "http", "log", "explain", "report", "gateway"},
     "tools/tally/command": LIB | TOOL,

@@ -54,7 +54,8 @@ static const struct cli_section sections[] = {
      "cluster move, cluster transfer, cluster upgrade, snapshot save, snapshot status, "
      "cluster recover, cluster acknowledge, bench"},
     {"Serve the HTTP API", CLI_SECTION_OTHER, "gateway, gateway token"},
-    {"Open the log to auditors", CLI_SECTION_OTHER, "tiles"},
+    {"Open the log to auditors", CLI_SECTION_OTHER,
+     "tiles, witness init, witness run, witness status"},
     {"Work with raw events", CLI_SECTION_OTHER,
      "append, sign, outbox, events, events describe, schema"},
     {"Get help", CLI_SECTION_OTHER, "help, man, version"},

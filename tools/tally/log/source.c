@@ -267,6 +267,18 @@ enum tally_err source_open_url(struct cli *cli, const char *url, struct source *
     return err == TALLY_OK ? TALLY_OK : cli_fail(cli, err, &diag);
 }
 
+enum tally_err source_open_at(const struct remote_log *log,
+                              const struct export_checkpoint *checkpoint,
+                              struct source *ret_source)
+{
+    ret_source->checkpoint = *checkpoint;
+    ret_source->ahead = calloc(SOURCE_AHEAD, sizeof *ret_source->ahead);
+    ret_source->remote = remote_log_copy(log);
+    return ret_source->ahead == NULL || ret_source->remote == NULL
+               ? TALLY_E_NO_MEMORY
+               : arena_open(0, &ret_source->arena);
+}
+
 enum tally_err source_open(struct cli *cli, const char *from, struct source *ret_source)
 {
     return strstr(from, "://") != NULL ? source_open_url(cli, from, ret_source)

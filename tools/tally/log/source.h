@@ -91,6 +91,11 @@ TALLY_NODISCARD enum tally_err source_open_nodes(struct cli *cli, const char *ur
  * latter it waits only while the server is busy, and has the errors of client/remote_log.h. */
 TALLY_NODISCARD enum tally_err source_open_url(struct cli *cli, const char *url,
                                                struct source *ret_source);
+/* Opens a log over HTTP at a checkpoint that the caller has verified, and whose note must
+ * outlive the source. Errors: TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err source_open_at(const struct remote_log *log,
+                                              const struct export_checkpoint *checkpoint,
+                                              struct source *ret_source);
 /* Replaces the checkpoint of a source with a URL by the newest one, which may be smaller if
  * the server is behind. After an error no page may be read until a refresh succeeds. The errors
  * are those of source_open_url(), but are not printed. */

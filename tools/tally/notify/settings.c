@@ -94,7 +94,7 @@ static bool is_event(const char *text)
 }
 
 /* Whole segments of a subject, starting with a known first segment. */
-static bool is_prefix(const char *text)
+bool notify_is_prefix(const char *text)
 {
     char longer[LIMIT_SUBJECT_SIZE + sizeof "/x"];
     const char *fault = NULL;
@@ -139,7 +139,7 @@ static void check_target(const struct notify_settings *settings, size_t n)
                "deadline, recovery or record");
     check_each(config, &target->events, is_event,
                "is not an event type; run 'tally events' to list the types");
-    check_each(config, &target->subjects, is_prefix,
+    check_each(config, &target->subjects, notify_is_prefix,
                "is neither a subject, such as model/scorer, nor the first segments of one");
     check_each(config, &target->waiting_for, is_principal, "is not the id of a principal");
 }
