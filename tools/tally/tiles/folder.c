@@ -20,8 +20,7 @@ const char *const tile_note_names[TILE_NOTES] = {"latest", "checkpoint"};
 
 struct tile_folder {
     char directory[DISK_PATH_MAX];
-    int fd;       /* of the directory; it holds the lock */
-    bool updated; /* an update has been attempted since the folder was opened */
+    int fd; /* of the directory; it holds the lock */
     /* A thread holds `writing` to replace a note and to delete files. It also holds `reading`
      * while it changes `notes`, and a reader holds `reading` until its file is open. A file is
      * deleted only after the change, so a reader never looks for a deleted file. */
@@ -287,12 +286,11 @@ enum tally_err tile_folder_update(struct tile_folder *folder, struct source *sou
     struct export_job job = {.directory = folder->directory,
                              .old = latest->note.data == NULL ? NULL : &latest->checkpoint,
                              .source = source,
-                             .reuse = !folder->updated,
+                             .reuse = true,
                              .repeated = true,
                              .stop = stop};
     enum tally_err err = export_extend(&job, diag);
 
-    folder->updated = true;
     if (err == TALLY_E_CORRUPT && job.reused > 0) { /* they were left by another history */
         job.reuse = false;
         err = export_extend(&job, diag);

@@ -91,15 +91,22 @@ static enum tally_err refresh(struct tiles_follow *follow, struct source *source
     return err;
 }
 
+static bool is_lost(const struct tiles_follow *follow, const struct source *source,
+                    struct tally_diag *diag)
+{
+    return export_is_lost(source, tile_folder_directory(follow->folder),
+                          tile_folder_size(follow->folder, TILE_LATEST), diag);
+}
+
 static enum tally_err copy(struct tiles_follow *follow, struct source *source,
                            struct tally_diag *diag)
 {
     enum tally_err err = check_restriction(follow, source, diag);
 
-    if (err == TALLY_OK) err = tile_folder_update(follow->folder, source, NULL, diag);
-    if ((err == TALLY_E_SPLIT_VIEW || err == TALLY_E_STALE) &&
-        export_is_lost(source, tile_folder_directory(follow->folder),
-                       tile_folder_size(follow->folder, TILE_LATEST), diag))
+    if (err != TALLY_OK) return err;
+    if (follow->conflict == TALLY_E_LOST && is_lost(follow, source, diag)) return TALLY_E_LOST;
+    err = tile_folder_update(follow->folder, source, NULL, diag);
+    if ((err == TALLY_E_SPLIT_VIEW || err == TALLY_E_STALE) && is_lost(follow, source, diag))
         return TALLY_E_LOST;
     if (err == TALLY_OK && follow->submitter != NULL)
         return submitter_offer(follow->submitter, source->trust, source->checkpoint.note, diag);
@@ -158,7 +165,12 @@ enum tally_err tiles_follow_run(struct tiles_follow *follow)
     bool failing = false;
 
     for (;;) {
-        const enum tally_err err = run_round(follow, &source);
+        struct tally_diag diag = {""};
+        enum tally_err err = run_round(follow, &source);
+
+        /* A node that refuses this server restricts readers, and has not said so otherwise. */
+        if (err == TALLY_E_ACCESS && note_restriction(follow, true, &diag) == TALLY_E_INVALID)
+            err = cli_fail(follow->cli, TALLY_E_INVALID, &diag);
         const bool slow = is_conflict(err) && follow->interval_ms < CONFLICT_WAIT_MS;
 
         if (err == TALLY_OK) {

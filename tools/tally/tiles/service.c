@@ -13,6 +13,7 @@
 #include "tiles/submit_policy.h"
 
 enum { INTERVAL_MS = 10 * 1000, DURATION_MIN_MS = 10, DURATION_LIMIT_MS = 3600 * 1000 };
+enum { BODY_MAX = 64 * 1024 }; /* no path takes a body, but a POST should get status 405 */
 
 /* The HTTP server lives until the process exits, and so does what it reads. */
 static struct service {
@@ -139,6 +140,7 @@ static enum tally_err listen_on(struct cli *cli, struct service *service)
         .key = cli_text(cli, "certificate-key"),
         .public_url = cli_text(cli, "public-url"),
         .any_site = true,
+        .body_max = BODY_MAX,
         .connections = TILES_CONNECTIONS,
         .screen = screen,
         .handle = handle,

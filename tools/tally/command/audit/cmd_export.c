@@ -1,7 +1,9 @@
 /* `tally export` and `tally snapshot save`: write the log of a running ledger to files that
  * others can verify. */
 #include <jansson.h>
+#include <unistd.h>
 
+#include "base/os/disk.h"
 #include "cli/out.h"
 #include "command/commands.h"
 #include "log/audit.h"
@@ -23,9 +25,18 @@ static enum tally_err prepare(struct export_job *job, struct export_checkpoint *
                               struct tally_diag *diag)
 {
     struct bytes foreign = {0};
+    char latest[DISK_PATH_MAX];
     enum tally_err err = export_dir_make(job->directory, diag);
 
     if (err != TALLY_OK) return err;
+    (void)snprintf(latest, sizeof latest, "%s/latest", job->directory);
+    if (access(latest, F_OK) == 0) {
+        tally_diag_set(diag,
+                       "'%s' belongs to a tile server or a witness, which keeps it up to date; "
+                       "use another directory",
+                       job->directory);
+        return TALLY_E_INVALID;
+    }
     err = export_checkpoint_read(job->directory, job->source->arena, old, diag);
     if (err == TALLY_OK) job->old = &old->checkpoint;
     if (err != TALLY_E_NOT_FOUND) return err;
