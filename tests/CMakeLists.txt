@@ -24,7 +24,7 @@ set(environment CK_DEFAULT_TIMEOUT=150 "TALLY_SHARED=${shared}" "TALLY_BIN_DIR=$
 
 # Programs that start threads; they run under the thread sanitizer too.
 set(threaded test_audit_files test_client test_client_connect test_dialer test_documents test_listener test_manifest test_state_tree test_state_tree_keeper test_peer_net test_queue
-  test_index_buffer test_memory_budget test_schedule test_service test_sidecar_state test_store_threads)
+  test_index_buffer test_memory_budget test_schedule test_service test_sidecar_state test_store_threads test_tile_folder)
 
 # tests/support is linked to all test programs, without support/program.
 file(GLOB support CONFIGURE_DEPENDS support/*.c support/ledger/*.c support/command/*.c support/net/*.c)
@@ -56,7 +56,7 @@ function(tally_program name source)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${source})
   add_executable(${name} ${source})
   target_link_libraries(${name} PRIVATE ${ARGN} tally_support)
-  file(STRINGS ${source} found REGEX "#include \"((cli|delivery|gateway|http|log|explain|submit|report|command)/|support/[a-z]+/(cli_run|log_dir|audit_rows)\\.h)")
+  file(STRINGS ${source} found REGEX "#include \"((cli|delivery|gateway|http|log|explain|submit|report|tiles|command)/|support/[a-z]+/(cli_run|log_dir|audit_rows)\\.h)")
   if(found)
     target_link_libraries(${name} PRIVATE tally_cli tally_node_ledger tally_internal ${POPT})
   endif()
