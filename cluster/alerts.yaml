@@ -83,3 +83,47 @@ groups:
         annotations:
           summary: "No snapshot has been saved in the namespace {{ $labels.namespace }} for {{ $value | humanizeDuration }}"
           do: "Read the log of the last job of the CronJob tally-snapshot. Check the ConfigMap 'trust' and the free space on the snapshot's volume."
+  # The names of these scrape jobs must begin with "tiles".
+  - name: tally-tiles
+    rules:
+      - alert: TallyTilesConflict
+        expr: tally_tiles_conflict == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "The nodes' log does not extend the log that {{ $labels.instance }} serves"
+          do: "Keep the tile server's directory as evidence, read the line CONFLICT in its log, and follow docs/operations/open-log.md."
+      - alert: TallyTilesBehind
+        expr: tally_tiles_ledger_lag_seconds > 300 or up{job=~"tiles.*"} == 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The tile server {{ $labels.instance }} is down, or cannot copy new records"
+          do: "Read its log. Check that it runs, that it reaches the nodes, and that its disk has free space."
+      - alert: TallyTilesNotWitnessed
+        expr: tally_tiles_checkpoint_records < tally_tiles_latest_records offset 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "Records at {{ $labels.instance }} have lacked the outside witnesses' cosignatures for 5 minutes"
+          do: "Find the witness in tally_tiles_witness_state, and contact its operator. Receipts and checks that require it fail until it cosigns."
+      - alert: TallyTilesWitnessRefuses
+        expr: tally_tiles_witness_alert == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "The witness {{ $labels.witness }} refuses checkpoints, or gives invalid answers"
+          do: "Read the line 'alert: witness' in the tile server's log, which has the cause and the remedy."
+  # An auditor needs only this group. The names of these scrape jobs must begin with "witness".
+  - name: tally-witness
+    rules:
+      - alert: TallyWitnessStopped
+        expr: tally_witness_stopped == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "The witness {{ $labels.instance }} has stopped cosigning"
+          do: "Run 'tally witness status' for the reason, keep the witness's directory, and follow docs/guides/witness.md."
+      - alert: TallyWitnessBehind
+        expr: tally_witness_lag_seconds > 300 or up{job=~"witness.*"} == 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The witness {{ $labels.instance }} is down, or has not audited the newest records"
+          do: "Read its log. Check that it runs, that it reaches the log's URL, and that its disk has free space."

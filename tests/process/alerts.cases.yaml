@@ -106,3 +106,28 @@ tests:
         exp_samples:
           - {labels: 'ALERTS{alertname="TallySnapshotOld", alertstate="firing", namespace="never", severity="warning"}', value: 1}
           - {labels: 'ALERTS{alertname="TallySnapshotOld", alertstate="firing", namespace="stopped", severity="warning"}', value: 1}
+
+  - name: a tile server whose checkpoint trails is healthy, until the witness stops and the log conflicts
+    interval: 1m
+    input_series:
+      - {series: 'up{job="tally", instance="n1"}', values: "1x30"}
+      - {series: 'up{job="tiles", instance="t"}', values: "1x30"}
+      - {series: 'up{job="witness", instance="w"}', values: "1x30"}
+      - {series: 'tally_tiles_latest_records{job="tiles", instance="t"}', values: "100+100x30"}
+      - {series: 'tally_tiles_checkpoint_records{job="tiles", instance="t"}', values: "90+100x10 1090x19"}
+      - {series: 'tally_tiles_conflict{job="tiles", instance="t"}', values: "0x20 1x9"}
+      - {series: 'tally_tiles_ledger_lag_seconds{job="tiles", instance="t"}', values: "5x20 60+60x9"}
+      - {series: 'tally_tiles_witness_alert{job="tiles", instance="t", witness="w"}', values: "0x10 1x19"}
+      - {series: 'tally_witness_stopped{job="witness", instance="w"}', values: "0x10 1x19"}
+      - {series: 'tally_witness_lag_seconds{job="witness", instance="w"}', values: "5x10 60+60x19"}
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 10m}
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples:
+          - {labels: '{alertname="TallyTilesConflict"}', value: 1}
+          - {labels: '{alertname="TallyTilesBehind"}', value: 1}
+          - {labels: '{alertname="TallyTilesNotWitnessed"}', value: 1}
+          - {labels: '{alertname="TallyTilesWitnessRefuses"}', value: 1}
+          - {labels: '{alertname="TallyWitnessStopped"}', value: 1}
+          - {labels: '{alertname="TallyWitnessBehind"}', value: 1}

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Goal: systemd runs a node, a console, a gateway and a notifier with few rights, and never starts a node again that must wait for a person.
+"""Goal: systemd runs a node and the other services with few rights, and never starts a node again that must wait for a person.
 Method: systemd's own tools read the units, which name the programs of this build; docs/reference/exit-codes.md says which exit statuses."""
 import pathlib
 import re
@@ -34,6 +34,8 @@ def main() -> None:
     read("tallyd.tally-console.service", "tally-console.service", "/usr/bin/tally")
     read("tally-gateway.service", "tally-gateway.service", "/usr/bin/tally")
     read("tally-notify.service", "tally-notify.service", "/usr/bin/tally")
+    read("tally-tiles.service", "tally-tiles.service", "/usr/bin/tally")
+    read("tally.tally-witness.service", "tally-witness.service", "/usr/bin/tally")
     stay = statuses(read("tallyd@.service", "tallyd@n1.service", "/usr/sbin/tallyd"), "RestartPreventExitStatus=")
     may = statuses(manual, "A supervisor may restart a node that exited with ")
     never = statuses(manual, "It must **not** restart a node that exited with ")
