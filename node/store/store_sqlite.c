@@ -175,7 +175,7 @@ static enum tally_err visit_rows(struct store *store, const char *sql, int famil
     if (code != SQLITE_OK) return finish(self, code, diag);
     make_key(family, start, &first);
     make_key(family, prefix, &end);
-    while (end.data[end.size - 1] == UINT8_MAX) end.size--;
+    while (end.size > 1 && end.data[end.size - 1] == UINT8_MAX) end.size--;
     end.data[end.size - 1]++;
     bind_key(statement, 1, &first);
     bind_key(statement, 2, &end);

@@ -30,6 +30,7 @@ struct audit {
     uint64_t step_end; /* the size from which a StateRoot ends this step */
     bool stepped;      /* that StateRoot was replayed */
     bool verified;     /* the last audit_continue() succeeded */
+    bool damaged;      /* the saved state is to be deleted */
 };
 
 static _Thread_local struct {
@@ -78,6 +79,7 @@ static enum tally_err replay_failure(struct audit *audit, enum tally_err err,
     if (audit->options->state == NULL || !local)
         return fault_at(audit, err, replay_fault_index(audit->replay), diag);
     if (audit->result->err == TALLY_OK) audit->result->diag = *diag;
+    audit->damaged = err == TALLY_E_CORRUPT;
     return err;
 }
 
@@ -421,7 +423,10 @@ void audit_close(struct audit *audit)
 {
     if (audit == NULL) return;
     pool_close(audit->pool);
-    replay_close(audit->replay);
+    if (audit->damaged)
+        replay_discard(audit->replay);
+    else
+        replay_close(audit->replay);
     for (uint32_t i = 0; i < WINDOWS; i++) audit_window_free(&audit->windows[i]);
     free(audit);
 }
