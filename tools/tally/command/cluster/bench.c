@@ -27,7 +27,8 @@ struct worker {
     const struct bench_load *load;
     struct tally_client *client;
     struct arena *arena;
-    uint64_t deadline_us, events, refused;
+    uint32_t number; /* from 0 */
+    uint64_t begin_us, deadline_us, events, refused;
     struct bench_times commit, proof;
     struct tally_diag diag; /* of the first request that failed */
     enum tally_err err;
@@ -147,12 +148,28 @@ static void request(struct worker *worker, uint64_t number)
     tally_client_result_free(result);
 }
 
+/* Waits until the client's request `number` is due. With a rate, the clients take turns on a
+ * fixed schedule, and a late client catches up. Returns false when the time is over. */
+static bool wait_for_turn(const struct worker *worker, uint64_t number)
+{
+    const struct bench_load *load = worker->load;
+    const uint64_t before =
+        ((number - 1) * load->clients + worker->number) * load->batch_events;
+    const uint64_t due_us =
+        load->rate == 0 ? 0 : worker->begin_us + before * 1000000 / load->rate;
+    const uint64_t end_us = due_us < worker->deadline_us ? due_us : worker->deadline_us;
+    uint64_t now_us = clock_monotonic_us();
+
+    for (; now_us < end_us; now_us = clock_monotonic_us())
+        (void)usleep(end_us - now_us < 100000 ? (useconds_t)(end_us - now_us) : 100000);
+    return now_us < worker->deadline_us;
+}
+
 static void *work(void *context)
 {
     struct worker *worker = context;
 
-    for (uint64_t number = 1; clock_monotonic_us() < worker->deadline_us; number++)
-        request(worker, number);
+    for (uint64_t number = 1; wait_for_turn(worker, number); number++) request(worker, number);
     return NULL;
 }
 
@@ -184,6 +201,8 @@ enum tally_err bench_run(const struct bench_load *load, struct bench_result *ret
     }
     const uint64_t begin_us = clock_monotonic_us();
     for (; err == TALLY_OK && started < load->clients; started++) {
+        workers[started].number = started;
+        workers[started].begin_us = begin_us;
         workers[started].deadline_us = begin_us + load->seconds * 1000000;
         if (pthread_create(&workers[started].thread, NULL, work, &workers[started]) != 0)
             err = cli_failf(load->cli, TALLY_E_NO_MEMORY,

@@ -246,6 +246,7 @@ static enum tally_err bench(struct cli *cli, struct user_key *key, struct arena 
         .batch_events = (uint32_t)cli_number(cli, "batch", 1),
         .proof_every = PROOF_EVERY,
         .seconds = cli_number(cli, "seconds", 10),
+        .rate = cli_number(cli, "rate", 0),
     };
 
     enum tally_err err = ask_ledger(cli, &load.ledger_id);
@@ -314,6 +315,12 @@ static const struct cli_option options[] = {
      .max = 86400,
      .argument = "S",
      .text = "duration of the benchmark (default 10)"},
+    {.name = "rate",
+     .type = CLI_NUMBER,
+     .min = 1,
+     .max = 10000000,
+     .argument = "N",
+     .text = "events per second of all clients together (default: as many as possible)"},
     {.name = "subject",
      .type = CLI_TEXT,
      .argument = "S",
