@@ -1,10 +1,11 @@
 /* bench_audit - how fast `tally audit` goes through a log, beside what its signatures cost.
  *
- * Usage: bench_audit [EVENTS [BATCH [THREADS]]]. Makes a log of EVENTS annotations of about 700
- * bytes, signed in batches of BATCH, and audits it from its export. Each batch has one
- * signature, so with BATCH = 1 the limit is Ed25519: one core's verifications per second times
- * the cores, measured in the same run on as many threads. Prints both, the stages and the
- * memory. */
+ * Usage: bench_audit [EVENTS [BATCH [THREADS [STEP]]]]. Makes a log of EVENTS annotations of
+ * about 700 bytes, signed in batches of BATCH, and audits it from its export. Each batch has
+ * one signature, so with BATCH = 1 the limit is Ed25519: one core's verifications per second
+ * times the cores, measured in the same run on as many threads. Prints both, the stages and the
+ * memory. With STEP, the state is on disk as in a witness and is saved every STEP records, and
+ * the time to resume from it is printed too. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -23,7 +24,7 @@
 #include "support/ledger/ledger_run.h"
 #include "support/ledger/log_dir.h"
 
-enum { EVENTS = 20000, CHECKS = 20000 };
+enum { EVENTS = 20000, CHECKS = 20000, CHECKPOINT = 1000 /* records */ };
 
 static double seconds_since(uint64_t begin_ms)
 {
@@ -97,15 +98,18 @@ static void make_log(struct ledger_run *run, uint32_t events_count, uint32_t bat
     ledger_run_version(run, NULL, NULL);
     ASSERT(ledger_flush(run->ledger, NULL) == TALLY_OK);
     log_dir_take(&run->fixture, run->store, log);
-    leaves = arena_zalloc(run->fixture.arena, log->count + events_count + batch_size + 1,
-                          sizeof *leaves);
+    leaves =
+        arena_zalloc(run->fixture.arena, log->count + 2 * (size_t)events_count + batch_size + 1,
+                     sizeof *leaves);
     ASSERT(leaves != NULL);
     memcpy(leaves, log->leaves, log->count * sizeof *leaves);
     log->leaves = leaves;
-    for (uint32_t done = 0; done < events_count; done += batch_size)
+    for (uint32_t done = 0; done < events_count; done += batch_size) {
         add_batch(&run->fixture, log, batch_size);
-    end.index = end.state.covers = log->count++;
-    log_dir_put(log, end.index, &end);
+        if (done + batch_size < events_count && log->count - end.index < CHECKPOINT) continue;
+        end.index = end.state.covers = log->count++;
+        log_dir_put(log, end.index, &end);
+    }
 }
 
 /* In a process of its own, so that the memory of the audit is seen. */
@@ -126,7 +130,34 @@ static void write_log(uint32_t events_count, uint32_t batch_size)
     ASSERT(child > 0 && waitpid(child, &status, 0) == child && status == 0);
 }
 
-static void audit_log(uint32_t threads, double limit)
+static enum tally_err audit_in_steps(const struct audit_options *options,
+                                     struct audit_result *ret_result)
+{
+    const uint64_t begin_ms = clock_monotonic_ms();
+    struct audit_result again;
+    struct audit *audit = NULL;
+    struct stat status;
+    enum tally_err err = audit_open(options, ret_result, &audit);
+
+    while (err == TALLY_OK && !ret_result->whole) {
+        err = audit_continue(audit);
+        if (err == TALLY_OK) err = audit_save(audit);
+    }
+    audit_close(audit);
+    if (err != TALLY_OK) return err;
+    ret_result->seconds = seconds_since(begin_ms);
+    const uint64_t restart_ms = clock_monotonic_ms();
+
+    ASSERT(audit_open(options, &again, &audit) == TALLY_OK &&
+           audit_continue(audit) == TALLY_OK);
+    ASSERT(again.resumed == ret_result->size && stat("state/entries", &status) == 0);
+    printf("resume       %8.3f s; the entries take %.0f bytes per record\n",
+           seconds_since(restart_ms), (double)status.st_size / (double)again.size);
+    audit_close(audit);
+    return TALLY_OK;
+}
+
+static void audit_log(uint32_t threads, uint64_t step, double limit)
 {
     static const char *const words[] = {"log"};
     static const struct cli_option known[] = {{.name = "trust", .type = CLI_TEXT}, CLI_JSON};
@@ -138,8 +169,13 @@ static void audit_log(uint32_t threads, double limit)
     struct rusage usage;
 
     ASSERT(source_open_directory(&cli, words[0], &source) == TALLY_OK);
-    const struct audit_options options = {.cli = &cli, .source = &source, .threads = threads};
-    const enum tally_err err = audit_run(&options, &result);
+    const struct audit_options options = {.cli = &cli,
+                                          .source = &source,
+                                          .threads = threads,
+                                          .state = step > 0 ? "state" : NULL,
+                                          .step = step};
+    const enum tally_err err =
+        step > 0 ? audit_in_steps(&options, &result) : audit_run(&options, &result);
     if (err != TALLY_OK) fprintf(stderr, "audit: %s\n", result.diag.text);
     ASSERT(err == TALLY_OK);
     source_close(&source);
@@ -164,12 +200,12 @@ int main(int argc, char **argv)
 
     if (events == 0 || batch == 0 || batch > LIMIT_BLOCK_EVENTS || threads == 0 ||
         threads > POOL_THREADS_MAX) {
-        fprintf(stderr, "usage: bench_audit [EVENTS [BATCH [THREADS]]]\n");
+        fprintf(stderr, "usage: bench_audit [EVENTS [BATCH [THREADS [STEP]]]]\n");
         return 64;
     }
     cli_run_open();
     write_log(events, batch);
-    audit_log(threads, limit_of(threads));
+    audit_log(threads, argc > 4 ? strtoul(argv[4], NULL, 10) : 0, limit_of(threads));
     cli_run_close();
     return 0;
 }
