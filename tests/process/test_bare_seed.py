@@ -15,7 +15,7 @@ from support import Cluster, check, good, run
 
 SEED = hashlib.sha256(b"a seed").hexdigest()
 HASH = re.compile(r"HASH|HEX|ROOT|SHA256")
-SERVERS = ("bench", "cluster watch", "console", "sandbox start", "sandbox stop")
+SERVERS = ("bench", "cluster watch", "console", "sandbox start", "sandbox stop", "tiles")
 
 
 def command_lines(values: dict[str, str], *, every: bool) -> Iterator[list[str]]:

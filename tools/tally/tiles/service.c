@@ -116,7 +116,7 @@ static enum tally_err read_options(struct cli *cli, struct service *service)
     if (err == TALLY_OK) err = arena_open(0, &source.arena);
     err = err == TALLY_OK ? source_load_trust(cli, cli_text(cli, "trust"), &source)
                           : cli_fail(cli, err, &diag);
-    if (err == TALLY_OK) service->trust = *source.trust;
+    if (source.trust != NULL) service->trust = *source.trust;
     source_close(&source);
     return err;
 }
