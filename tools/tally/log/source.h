@@ -111,7 +111,8 @@ TALLY_NODISCARD enum tally_err source_load_trust(struct cli *cli, const char *pa
  * signed it are reached. Errors: those of trust_check_checkpoint(). */
 TALLY_NODISCARD enum tally_err source_check_members(struct source *source,
                                                     struct tally_diag *diag);
-/* Returns the unverified proofs of the membership changes. They live as long as the source. */
+/* Returns the unverified proofs of the membership changes. They live as long as the source.
+ * The list is empty if an HTTP server does not deliver them. */
 struct links source_links(struct source *source);
 /* As source_links(), but fails with an error of client/remote_log.h if an HTTP server may have
  * more proofs than it delivered. */

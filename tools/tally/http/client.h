@@ -1,2 +1,0 @@
-/* client - Moved to libtally; include "wire/http/client.h" instead. */
-#include "wire/http/client.h"

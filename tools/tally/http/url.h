@@ -1,2 +1,0 @@
-/* url - Moved to libtally; include "wire/http/url.h" instead. */
-#include "wire/http/url.h"
