@@ -1,0 +1,11 @@
+module tally/torchwood_reader
+
+go 1.24.0
+
+require filippo.io/torchwood v0.9.0
+
+require (
+	golang.org/x/crypto v0.46.0 // indirect
+	golang.org/x/mod v0.31.0 // indirect
+	golang.org/x/sync v0.19.0 // indirect
+)
