@@ -22,19 +22,16 @@ static enum tally_err missing_tiles(const struct maker *maker, int side)
 }
 
 /* A consistency proof is the last perfect subtree of the old tree, followed by its path. */
-static enum tally_err take_consistency(struct maker *maker, const struct merkle_proof *proof)
+bool fork_prefix_of(const struct merkle_proof *proof, uint64_t size,
+                    const struct checkpoint *larger, struct tally_hash *ret_prefix)
 {
-    const uint64_t size = maker->sides[FORK_FIRST].checkpoint.size;
-    const uint64_t larger = maker->sides[FORK_SECOND].checkpoint.size;
-
-    if (proof == NULL || proof->count == 0 || (size & (size - 1)) == 0)
-        return missing_tiles(maker, FORK_SECOND);
+    if (proof->count == 0 || (size & (size - 1)) == 0 || size >= larger->size) return false;
     const int level = __builtin_ctzll(size);
 
-    maker->file.consistency = *proof;
-    fork_root_before(&proof->hashes[0], (size - 1) >> level, (larger - 1) >> level,
-                     proof->hashes + 1, proof->count - 1, &maker->file.prefix);
-    return TALLY_OK;
+    fork_root_before(&proof->hashes[0], (size - 1) >> level, (larger->size - 1) >> level,
+                     proof->hashes + 1, proof->count - 1, ret_prefix);
+    return tally_verify_consistency(size, ret_prefix, larger->size, &larger->root,
+                                    proof->hashes, proof->count) == TALLY_OK;
 }
 
 static enum tally_err prove_prefix(struct maker *maker)
@@ -45,7 +42,13 @@ static enum tally_err prove_prefix(struct maker *maker)
 
     maker->file.prefix = second->root;
     if (size == second->size) return TALLY_OK;
-    if (history->tree.read == NULL) return take_consistency(maker, history->consistency);
+    if (history->tree.read == NULL) {
+        if (history->consistency == NULL ||
+            !fork_prefix_of(history->consistency, size, second, &maker->file.prefix))
+            return missing_tiles(maker, FORK_SECOND);
+        maker->file.consistency = *history->consistency;
+        return TALLY_OK;
+    }
     const enum tally_err err = merkle_root_at(&history->tree, size, &maker->file.prefix);
 
     return err != TALLY_OK ? err

@@ -80,6 +80,11 @@ TALLY_NODISCARD enum tally_err fork_proof_make(struct bytes trust,
                                                const struct fork_verdict **ret_verdict,
                                                struct tally_diag *diag);
 
+/* Get the root that a consistency proof establishes for the first `size` leaves of the larger
+ * tree. Returns false if the proof does not verify, or if `size` is a power of two. */
+bool fork_prefix_of(const struct merkle_proof *proof, uint64_t size,
+                    const struct checkpoint *larger, struct tally_hash *ret_prefix);
+
 /* The following functions are shared by the builder and the verifier. */
 
 /* Find the membership that signed a side's note, following its links only as far as needed.

@@ -55,7 +55,7 @@ static const struct cli_section sections[] = {
      "cluster recover, cluster acknowledge, bench"},
     {"Serve the HTTP API", CLI_SECTION_OTHER, "gateway, gateway token"},
     {"Open the log to auditors", CLI_SECTION_OTHER,
-     "tiles, witness init, witness run, witness status"},
+     "tiles, witness init, witness run, witness status, witness accept"},
     {"Work with raw events", CLI_SECTION_OTHER,
      "append, sign, outbox, events, events describe, schema"},
     {"Get help", CLI_SECTION_OTHER, "help, man, version"},

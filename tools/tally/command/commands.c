@@ -38,6 +38,7 @@ static const struct cli_command *const rest[] = {
     &command_witness_init,
     &command_witness_run,
     &command_witness_status,
+    &command_witness_accept,
     &command_verify,
     &command_export,
     &command_audit,

@@ -57,6 +57,6 @@ extern const struct cli_command command_recipe_show, command_recipe_list;
 
 extern const struct cli_command command_gateway, command_gateway_token, command_tiles;
 extern const struct cli_command command_witness_init, command_witness_run,
-    command_witness_status;
+    command_witness_status, command_witness_accept;
 
 #endif

@@ -59,13 +59,18 @@ static enum tally_err read_record(void *context, uint64_t index, struct arena *a
     struct tiled *tiled = context;
     struct source_page *page = &tiled->page;
     const uint64_t bundle = index / TILES_WIDTH;
-    enum tally_err err =
-        tiled->directory == NULL
-            ? source_page(tiled->source, bundle * TILES_WIDTH, page, tiled->tree.diag)
-            : export_bundle_read(tiled->directory, bundle,
-                                 tiles_width(TILES_BUNDLE, bundle, tiled->tree.size),
-                                 &page->data, page->leaves, tiled->tree.diag);
+    const uint32_t width = tiles_width(TILES_BUNDLE, bundle, tiled->tree.size);
+    struct tally_diag *diag = tiled->tree.diag;
+    enum tally_err err;
 
+    if (tiled->directory != NULL)
+        err = export_bundle_read(tiled->directory, bundle, width, &page->data, page->leaves,
+                                 diag);
+    else if (tiled->source->remote != NULL)
+        err = remote_log_bundle(tiled->source->remote, bundle, width, &page->data, &page->size,
+                                page->leaves, diag);
+    else
+        err = source_page(tiled->source, bundle * TILES_WIDTH, page, diag);
     if (err == TALLY_OK) *ret_record = arena_copy(arena, page->leaves[index % TILES_WIDTH]);
     if (err == TALLY_OK && ret_record->data == NULL) err = TALLY_E_NO_MEMORY;
     source_page_free(page);

@@ -13,10 +13,13 @@
 #include "base/os/file.h"
 #include "base/os/own_file.h"
 #include "cli/out.h"
+#include "crypto/hash.h"
 #include "crypto/keyfile.h"
 #include "http/server.h"
 #include "log/export_dir.h"
 #include "tiles/folder.h"
+#include "witness/conflict.h"
+#include "witness/recovery.h"
 
 enum { FOLDER_PATH_MAX = DISK_PATH_MAX - 256 };
 
@@ -191,6 +194,13 @@ static enum tally_err take_key(struct auditor *auditor, struct tally_diag *diag)
                : lost_state(path, diag);
 }
 
+struct links auditor_links(const struct auditor *auditor, struct arena *arena)
+{
+    char path[DISK_PATH_MAX];
+
+    return export_chain_read(auditor_path(auditor, "members", path), arena);
+}
+
 static enum tally_err read_members(struct auditor *auditor, struct arena *arena,
                                    struct tally_diag *diag)
 {
@@ -202,7 +212,7 @@ static enum tally_err read_members(struct auditor *auditor, struct arena *arena,
     if (err == TALLY_OK) err = check_trust(text, &auditor->vkey, diag);
     if (err == TALLY_OK) err = trust_chain_open(text, &auditor->chain, diag);
     if (err != TALLY_OK) return err;
-    const struct links links = export_chain_read(auditor_path(auditor, "members", path), arena);
+    const struct links links = auditor_links(auditor, arena);
     const struct trust *trust = trust_chain_now(auditor->chain);
 
     trust_chain_assume_outsiders(auditor->chain, true);
@@ -262,6 +272,8 @@ enum tally_err auditor_open(struct cli *cli, const char *folder, bool to_sign,
     if (err == TALLY_OK) err = read_vkey(auditor, arena, diag);
     if (err == TALLY_OK && to_sign) err = take_key(auditor, diag);
     if (err == TALLY_OK) err = read_members(auditor, arena, diag);
+    if (err == TALLY_OK) err = read_stopped(auditor, arena, diag);
+    if (err == TALLY_OK && to_sign) err = auditor_recovery_resume(auditor, arena, diag);
     /* In this order, the sizes are also ordered while a witness is running. */
     if (err == TALLY_OK)
         err = read_note(auditor, "cosigned", true, arena, &auditor->cosigned, diag);
@@ -269,11 +281,11 @@ enum tally_err auditor_open(struct cli *cli, const char *folder, bool to_sign,
         err = read_note(auditor, "audited", false, arena, &auditor->audited, diag);
     if (err == TALLY_OK)
         err = read_note(auditor, "conflict", false, arena, &auditor->conflict, diag);
-    if (err == TALLY_OK) err = read_stopped(auditor, arena, diag);
     if (err == TALLY_OK && auditor->audited.size < auditor->cosigned.size)
         err = lost_state(auditor_path(auditor, "audited", path), diag);
     if (err == TALLY_OK && to_sign)
         err = tile_folder_open(auditor_path(auditor, "log", path), &auditor->copy, diag);
+    if (err == TALLY_OK && to_sign) err = auditor_conflict_resume(auditor, diag);
     auditor->latest_size = auditor->audited.size;
     arena_close(arena);
     return err;
@@ -283,7 +295,9 @@ void auditor_close(struct auditor *auditor)
 {
     auditor_note_set(&auditor->audited, NULL);
     auditor_note_set(&auditor->cosigned, NULL);
-    auditor_note_set(&auditor->unproven, NULL);
+    auditor_note_set(&auditor->accepted, NULL);
+    for (size_t i = 0; i < AUDITOR_EXPECTED_MAX; i++)
+        auditor_note_set(&auditor->expected[i].note, NULL);
     auditor_note_set(&auditor->conflict, NULL);
     tile_folder_close(auditor->copy);
     json_decref(auditor->stopped);
@@ -384,13 +398,39 @@ enum tally_err auditor_follow_link(struct auditor *auditor, struct bytes link,
     return err == TALLY_OK ? file_write(path, link, 0644, diag) : err;
 }
 
+enum tally_err auditor_forget_conflict(struct auditor *auditor,
+                                       const struct export_checkpoint *note,
+                                       struct tally_diag *diag)
+{
+    char path[DISK_PATH_MAX];
+
+    if (auditor->conflict.size != note->checkpoint.size ||
+        !hash_equal(&auditor->conflict.root, &note->checkpoint.root))
+        return TALLY_OK;
+    const enum tally_err err = disk_remove(auditor_path(auditor, "conflict", path), diag);
+
+    if (err == TALLY_OK) auditor_note_set(&auditor->conflict, NULL);
+    return err;
+}
+
 void auditor_expect(struct auditor *auditor, const struct export_checkpoint *note)
 {
+    struct auditor_expected *unused = NULL;
+
     if (note->checkpoint.size > auditor->latest_size)
         auditor->latest_size = note->checkpoint.size;
-    if (auditor->unproven.note != NULL) return;
-    auditor_note_set(&auditor->unproven, note);
-    auditor->unproven_ms = clock_monotonic_ms();
+    for (size_t i = 0; i < AUDITOR_EXPECTED_MAX; i++) {
+        const struct auditor_note *known = &auditor->expected[i].note;
+
+        if (known->note == NULL)
+            unused = &auditor->expected[i];
+        else if (known->size == note->checkpoint.size &&
+                 hash_equal(&known->root, &note->checkpoint.root))
+            return;
+    }
+    if (unused == NULL) return;
+    auditor_note_set(&unused->note, note);
+    unused->seen_ms = clock_monotonic_ms();
 }
 
 void auditor_stop(struct auditor *auditor, json_t *alert, bool for_ever)

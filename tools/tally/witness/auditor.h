@@ -8,9 +8,11 @@
  *   replay/    the saved state of the audit
  *   audited    the newest note whose records have all been verified
  *   cosigned   the newest note that the witness cosigned; empty before the first
- *   conflict   a note of the members that contradicts `audited`, if one was submitted
+ *   conflict   a note of the members that contradicts the copy, if there is one (conflict.h)
  *   stopped    the alert that says why the witness no longer signs, if there is one
- *   unproven/  notes of the members for which the log served no records
+ *   accepted   the last recovery that the witness's operator accepted (recovery.h)
+ *   recoveries/  for each recovery, its proof and the copy that has the dropped records
+ *   pending/, unproven/  notes of the members for which the log served no records (unproven.h)
  *   alerts/    the queues of alerts
  *
  * The cosigned tree is a prefix of the audited tree, which is a prefix of the copy. The copy is
@@ -44,6 +46,8 @@ struct auditor_note {
 /* Replaces a note with a copy of `from`, or with none if that is NULL. */
 void auditor_note_set(struct auditor_note *note, const struct export_checkpoint *from);
 
+enum { AUDITOR_EXPECTED_MAX = 64 }; /* notes between two polls */
+
 struct auditor {
     struct cli *cli;
     const char *folder;
@@ -53,17 +57,22 @@ struct auditor {
     struct sign_key key;
     char origin[LIMIT_KEY_NAME_SIZE + 1];
     struct tally_hash ledger_id;
-    struct http_server *server; /* NULL until it listens */
+    struct http_server *server;   /* NULL until it listens */
+    struct auditor_note accepted; /* a note after the last accepted recovery, or none */
+    uint64_t accepted_ms,
+        accepted_size; /* that recovery's time, and the records that it kept */
 
     pthread_mutex_t mutex; /* for the members below, and for the files with their names */
     pthread_cond_t wake;   /* signalled when `wanted`, `conflict` or `stopped` is set */
     struct trust_chain *chain;
     struct auditor_note audited, cosigned;
     struct auditor_note conflict; /* nothing is signed while there is one */
-    struct auditor_note unproven; /* the first note of the members beyond the copy */
-    uint64_t unproven_ms;         /* monotonic: when it was seen */
-    bool wanted;                  /* a request waits for records beyond `audited` */
-    struct json_t *stopped;       /* never changes once it is set */
+    struct auditor_expected {
+        struct auditor_note note; /* of the members, and beyond the audited tree; or none */
+        uint64_t seen_ms;         /* monotonic */
+    } expected[AUDITOR_EXPECTED_MAX];
+    bool wanted;            /* a request waits for records beyond `audited` */
+    struct json_t *stopped; /* never changes once it is set */
 
     atomic_bool halted;            /* `stopped` is set */
     _Atomic uint64_t latest_size;  /* of the largest note that the members signed */
@@ -90,6 +99,9 @@ const char *auditor_path(const struct auditor *auditor, const char *name,
                          char to[DISK_PATH_MAX]);
 void auditor_lock(struct auditor *auditor);
 void auditor_unlock(struct auditor *auditor);
+
+/* Reads the proofs of the membership changes that were followed into the arena. */
+struct links auditor_links(const struct auditor *auditor, struct arena *arena);
 
 /* Computes the root of the first `size` leaves of the tree of `anchor` from its tiles, and
  * proves it against the anchor's root, so the tiles need no trust. `read` NULL means those of
@@ -118,6 +130,10 @@ TALLY_NODISCARD enum tally_err auditor_check_note(struct auditor *auditor,
  * and they signed it. Errors: TALLY_E_IO, TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err auditor_follow_link(struct auditor *auditor, struct bytes link,
                                                    struct tally_diag *diag);
+/* Removes `conflict` if it is this note. Errors: TALLY_E_IO. */
+TALLY_NODISCARD enum tally_err auditor_forget_conflict(struct auditor *auditor,
+                                                       const struct export_checkpoint *note,
+                                                       struct tally_diag *diag);
 /* Remembers a note of the members that is larger than the audited tree. */
 void auditor_expect(struct auditor *auditor, const struct export_checkpoint *note);
 

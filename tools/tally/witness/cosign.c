@@ -8,6 +8,7 @@
 #include "crypto/hash.h"
 #include "formats/note/add_checkpoint.h"
 #include "tiles/read.h"
+#include "witness/conflict.h"
 
 enum { LINE_SIZE = LIMIT_KEY_NAME_SIZE + 128 }; /* of a signature line */
 
@@ -46,8 +47,11 @@ static struct http_response wait_for_audit(struct call *call, bool expired, uint
     bool in_office = false;
 
     if (expired) return refuse(503, "the witness has not audited this many records yet");
-    if (auditor_check_note(auditor, &call->note, &in_office, NULL) == TALLY_OK && in_office)
+    if (auditor_check_note(auditor, &call->note, &in_office, NULL) == TALLY_OK && in_office) {
+        auditor_conflict_submitted(auditor, &call->request, &call->note);
+        if (auditor->stopped != NULL) return stopped(auditor);
         auditor_expect(auditor, &call->note);
+    }
     /* New members may have signed it, so any note is a reason to ask the log. */
     auditor->wanted = true;
     (void)pthread_cond_broadcast(&auditor->wake);
@@ -72,6 +76,7 @@ static struct http_response other_root(struct call *call, bool in_office)
         if (auditor_store(auditor, "conflict", &call->note, &auditor->conflict, &call->diag) !=
             TALLY_OK)
             auditor_note_set(&auditor->conflict, &call->note);
+        auditor->wanted = true;
         (void)pthread_cond_broadcast(&auditor->wake);
     }
     return refuse(422, "the witness's copy of the log has another root hash at this size");

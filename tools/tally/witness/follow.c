@@ -11,6 +11,8 @@
 #include "delivery/plain.h"
 #include "tiles/folder.h"
 #include "witness/conflict.h"
+#include "witness/recovery.h"
+#include "witness/unproven.h"
 
 enum { POLL_MIN_MS = 20 }; /* anyone can cause a poll, so polls keep this distance */
 
@@ -40,6 +42,17 @@ static enum tally_err copy_note(struct auditor_follower *follower,
         tile_folder_note(follower->auditor->copy, TILE_LATEST, follower->arena, ret_note);
 
     return err == TALLY_E_NOT_FOUND ? TALLY_OK : err;
+}
+
+/* Gets the note that every copy must extend: the audited one or, if a recovery has dropped
+ * that, the one that the witness's operator accepted. */
+static enum tally_err anchor_note(struct auditor_follower *follower,
+                                  struct export_checkpoint *ret_note)
+{
+    const struct auditor *auditor = follower->auditor;
+
+    return borrow(follower, auditor->audited.size > 0 ? &auditor->audited : &auditor->accepted,
+                  ret_note);
 }
 
 /* Tells whether the copy begins with the tree of a note that is not larger. */
@@ -154,6 +167,8 @@ static enum tally_err poll_log(struct auditor_follower *follower, struct tally_d
     if (copy.note.data != NULL && checkpoint_equal(&note.checkpoint, &copy.checkpoint))
         return TALLY_OK;
     err = check_members(follower, &note, diag);
+    if (err == TALLY_E_QUORUM || err == TALLY_E_SIGNATURE)
+        auditor_conflict_probe(follower, &copy, &note);
     if (err != TALLY_OK) return err;
     if (note.checkpoint.size > copy.checkpoint.size)
         return extend(follower, &copy, &note, diag);
@@ -172,16 +187,19 @@ static enum tally_err audit_copy(struct auditor_follower *follower, bool *ret_mo
                                  struct tally_diag *diag)
 {
     struct auditor *auditor = follower->auditor;
-    struct export_checkpoint copy, audited;
+    struct export_checkpoint copy, anchor, audited;
     bool has = true;
     enum tally_err err = copy_note(follower, &copy);
 
+    if (err == TALLY_OK) err = anchor_note(follower, &anchor);
     if (err == TALLY_OK) err = borrow(follower, &auditor->audited, &audited);
-    if (err != TALLY_OK || copy.checkpoint.size < audited.checkpoint.size) return err;
+    if (err != TALLY_OK || copy.checkpoint.size < anchor.checkpoint.size) return err;
     /* A copy that was downloaded again may be of another history. */
-    if (audited.checkpoint.size > 0) err = copy_has(follower, &copy, &audited, &has, diag);
+    if (anchor.checkpoint.size > 0) err = copy_has(follower, &copy, &anchor, &has, diag);
     if (err != TALLY_OK) return err;
-    if (!has) return auditor_conflict(follower, &audited, &copy, diag);
+    if (!has) return auditor_conflict(follower, &anchor, &copy, diag);
+    auditor_recovery_check(follower, &audited, &copy);
+    if (auditor->halted) return TALLY_OK;
     if (copy.checkpoint.size > audited.checkpoint.size)
         err = auditor_verify(&follower->verifier, &copy, diag);
     if (err != TALLY_OK || auditor->halted) return err;
@@ -209,61 +227,28 @@ static enum tally_err republish(struct auditor *auditor, struct tally_diag *diag
 static enum tally_err check_conflict(struct auditor_follower *follower, struct tally_diag *diag)
 {
     struct export_checkpoint ours, theirs;
+    bool has = false;
     enum tally_err err = borrow(follower, &follower->auditor->conflict, &theirs);
 
     if (err != TALLY_OK || theirs.note.data == NULL) return err;
-    err = borrow(follower, &follower->auditor->audited, &ours);
-    return err == TALLY_OK ? auditor_conflict(follower, &ours, &theirs, diag) : err;
-}
+    err = copy_note(follower, &ours);
+    if (err == TALLY_OK && theirs.checkpoint.size <= ours.checkpoint.size)
+        err = copy_has(follower, &ours, &theirs, &has, diag);
+    if (err == TALLY_OK && (has || ours.note.data == NULL)) err = anchor_note(follower, &ours);
+    if (err != TALLY_OK) return err;
+    err = auditor_conflict(follower, &ours, &theirs, diag);
+    if (err == TALLY_OK) return TALLY_OK;
+    const enum tally_err kept = auditor_unproven_keep(follower, &theirs, diag);
 
-/* The alert comes before the file, which prevents a second alert. */
-static enum tally_err keep_unproven(struct auditor_follower *follower,
-                                    const struct export_checkpoint *note,
-                                    struct tally_diag *diag)
-{
-    char id[48], name[64], line[256], root[OUT_HEX_SIZE], path[DISK_PATH_MAX];
-
-    (void)snprintf(id, sizeof id, "%" PRIu64 "-%.16s", note->checkpoint.size,
-                   out_hex(note->checkpoint.root.bytes, root));
-    (void)snprintf(name, sizeof name, "unproven/%s", id);
-    if (disk_exists(auditor_path(follower->auditor, name, path))) return TALLY_OK;
-    (void)snprintf(line, sizeof line,
-                   "Unproven checkpoint: the members signed %" PRIu64
-                   " records, but the log does not serve them; the note is kept as %s",
-                   note->checkpoint.size, name);
-    json_t *alert = auditor_alert_new(
-        follower->auditor, "unproven", id, line,
-        json_pack("{s:s%}", "note", (const char *)note->note.data, note->note.size));
-    enum tally_err err = auditor_alerts_send(follower->alerts, alert, diag);
-
-    json_decref(alert);
-    if (err == TALLY_OK)
-        err = export_file_write_synced(follower->auditor->folder, name, note->note, diag);
-    return err;
+    return kept == TALLY_OK ? err : kept;
 }
 
 static enum tally_err check_unproven(struct auditor_follower *follower, struct tally_diag *diag)
 {
-    struct auditor *auditor = follower->auditor;
-    struct export_checkpoint note, copy;
-    bool has = true;
-    enum tally_err err = borrow(follower, &auditor->unproven, &note);
+    struct export_checkpoint copy;
+    const enum tally_err err = copy_note(follower, &copy);
 
-    if (err != TALLY_OK || note.note.data == NULL) return err;
-    err = copy_note(follower, &copy);
-    if (err != TALLY_OK) return err;
-    if (note.checkpoint.size <= copy.checkpoint.size)
-        err = copy_has(follower, &copy, &note, &has, diag);
-    else if (follower->polled_ms >= auditor->unproven_ms + follower->patience_ms)
-        err = keep_unproven(follower, &note, diag);
-    else
-        return TALLY_OK;
-    if (err == TALLY_OK && !has) err = auditor_conflict(follower, &copy, &note, diag);
-    if (err != TALLY_OK) return err;
-    auditor_lock(auditor);
-    auditor_note_set(&auditor->unproven, NULL);
-    auditor_unlock(auditor);
-    return TALLY_OK;
+    return err == TALLY_OK ? auditor_unproven_check(follower, &copy, diag) : err;
 }
 
 /* ---- rounds ---- */
@@ -338,8 +323,7 @@ static void pause_round(struct auditor_follower *follower)
 
     auditor_lock(auditor);
     for (;;) {
-        const bool urgent =
-            !auditor->halted && (auditor->wanted || auditor->conflict.note != NULL);
+        const bool urgent = !auditor->halted && auditor->wanted;
         const uint64_t pause_ms = urgent ? POLL_MIN_MS : follower->interval_ms;
         const uint64_t passed_ms = clock_monotonic_ms() - follower->polled_ms;
 
@@ -361,6 +345,9 @@ enum tally_err auditor_follow(struct auditor_follower *follower, struct tally_di
     follower->verifier =
         (struct auditor_verifier){.auditor = auditor, .alerts = follower->alerts};
     follower->reached_ms = clock_monotonic_ms();
+    /* An accepted recovery has replaced records that caused alerts. */
+    if (err == TALLY_OK && auditor->audited.size == 0 && auditor->accepted.note != NULL)
+        err = auditor_alerts_rewind(follower->alerts, auditor->accepted_size, diag);
     while (err == TALLY_OK) {
         bool records = false, alerts = false;
 

@@ -1,4 +1,4 @@
-/* The commands 'tally witness init', 'run' and 'status': the auditor's witness. */
+/* The commands 'tally witness init', 'run', 'status' and 'accept': the auditor's witness. */
 #include <inttypes.h>
 #include <jansson.h>
 
@@ -7,6 +7,7 @@
 #include "http/options.h"
 #include "log/audit.h"
 #include "witness/auditor.h"
+#include "witness/recovery.h"
 #include "witness/service.h"
 
 /* ---- init and status ---- */
@@ -129,6 +130,65 @@ const struct cli_command command_witness_status = {
     .exits = status_exits,
     .exits_count = CLI_COUNT(status_exits),
     .run = run_status,
+};
+
+/* ---- accept ---- */
+
+static enum tally_err run_accept(struct cli *cli)
+{
+    const char *id = cli_text(cli, "recovery");
+    struct tally_diag diag = {""};
+    struct auditor auditor;
+    enum tally_err err = auditor_open(cli, cli->arguments[0], false, &auditor, &diag);
+
+    if (err == TALLY_OK) err = auditor_recovery_accept(&auditor, id, &diag);
+    if (err != TALLY_OK) {
+        (void)cli_fail(cli, err, &diag);
+    } else if (cli_flag(cli, "json")) {
+        err = out_json(
+            cli, json_pack("{s:O}", "accepted", json_object_get(auditor.stopped, "data")));
+    } else {
+        out_line(cli, "accepted", "recovery %s", id);
+        out_line(cli, "next", "restart 'tally witness run', which then signs again");
+    }
+    auditor_close(&auditor);
+    return err;
+}
+
+static const struct cli_option accept_options[] = {
+    {.name = "recovery",
+     .type = CLI_TEXT,
+     .required = true,
+     .argument = "ID",
+     .text = "hash of the recovery's event, as in the alert and in 'tally witness status'"},
+    CLI_JSON,
+};
+static const struct cli_exit accept_exits[] = {
+    {TALLY_E_INVALID, "the witness has not stopped at the recovery with this id"},
+    {TALLY_E_CORRUPT, "the witness's state is missing or damaged"},
+    {TALLY_E_NOT_FOUND, "DIR is not the folder of a witness"},
+    {TALLY_E_IO, "DIR cannot be written"},
+};
+const struct cli_command command_witness_accept = {
+    .name = "witness accept",
+    .arguments = "DIR",
+    .arguments_min = 1,
+    .arguments_max = 1,
+    .options = accept_options,
+    .options_count = CLI_COUNT(accept_options),
+    .summary = "let a witness continue after a disaster recovery of the ledger",
+    .description =
+        "A witness stops signing when the root keys hand the ledger to new members, because "
+        "records may have been dropped. Confirm the recovery's id with the holders of the root "
+        "keys, review the dropped records, run this command, and restart the witness.\n\n"
+        "The witness keeps its old copy, with the dropped records, in DIR/recoveries. A fork "
+        "or "
+        "a fault cannot be accepted.",
+    .examples = "tally witness status witness\n"
+                "tally witness accept --recovery=ID witness",
+    .exits = accept_exits,
+    .exits_count = CLI_COUNT(accept_exits),
+    .run = run_accept,
 };
 
 /* ---- run ---- */
