@@ -171,12 +171,11 @@ static void *run_publisher(void *context)
     (void)pthread_mutex_lock(&submitter->mutex);
     while (!submitter->stopping) {
         const uint64_t now_ms = clock_monotonic_ms();
-        const uint64_t target = rounds->target.number, next = rounds->next.number;
+        const uint64_t changes = rounds->changes;
         uint64_t wake_ms = SUBMIT_NEVER;
         const struct submit_round *round = submit_rounds_step(rounds, now_ms, &wake_ms);
 
-        if (target != rounds->target.number || next != rounds->next.number)
-            (void)pthread_cond_broadcast(&submitter->changed);
+        if (changes != rounds->changes) (void)pthread_cond_broadcast(&submitter->changed);
         if (round != NULL) {
             buffer_release(unwritten);
             unwritten = cosigned_note(submitter, round);

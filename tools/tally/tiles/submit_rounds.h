@@ -3,10 +3,11 @@
  *
  * A round collects cosignatures for one note. Cosignatures of different sizes cannot be
  * combined, and a witness never goes back to a smaller size. If every witness took the newest
- * note, slow witnesses of a fast log might therefore never sign the same one. So one round, the
- * target, stays open until it has the quorum, and each witness is sent the target first. A
- * witness that has cosigned the target is sent the newest round, so a slow witness delays no
- * other.
+ * note, slow witnesses of a fast log might therefore never sign the same one. So the oldest
+ * round, the target, stays open until it or a later round has the quorum, and each witness is
+ * sent the open rounds in order. The newest round is always open too, so a slow witness delays
+ * no other. A witness that has passed the target without cosigning it keeps one later round
+ * open.
  *
  * The scheduler does no I/O and reads no clock; times are monotonic milliseconds. Sets of peers
  * are bit masks. It is not thread-safe. */
@@ -21,13 +22,13 @@
 #define SUBMIT_NEVER UINT64_MAX
 
 struct submit_round {
-    uint64_t number;     /* counted from 1; 0: there is no round yet */
+    uint64_t number;     /* unique, and not 0 */
     uint64_t size;       /* of the tree */
     struct buffer *note; /* the members' note */
     uint64_t quorums;    /* bit s is set if the members and the set s of peers are a quorum */
     uint32_t cosigned;   /* the set of peers that have an entry in `cosignatures` */
     uint8_t cosignatures[TRUST_SUBMITTED_MAX][COSIGNATURE_BYTES];
-    uint64_t opened_ms;
+    uint64_t opened_ms;  /* or when it became the target */
     uint64_t publish_ms; /* the end of the grace period; 0: there is no quorum yet */
     bool published;
     uint32_t published_set; /* the value of `cosigned` at that time */
@@ -38,16 +39,16 @@ struct submit_rounds {
     struct submit_timing timing;
     uint32_t count; /* of peers, at most TRUST_SUBMITTED_MAX */
     struct submit_peer peers[TRUST_SUBMITTED_MAX];
-    struct submit_round target;
-    struct submit_round next; /* a newer round, or number 0 */
+    uint64_t kept[TRUST_SUBMITTED_MAX]; /* the number of the round that each peer keeps open */
+    uint32_t open_count;
+    struct submit_round open[TRUST_SUBMITTED_MAX + 2]; /* in order; the first is the target */
+    uint64_t changes; /* counts the rounds that were opened or closed */
 };
 
 /* Opens a round with the `size`, `note` and `quorums` of `round`, unless its tree is no larger
  * than that of the newest round. The scheduler takes its own reference to the note. */
 void submit_rounds_offer(struct submit_rounds *rounds, const struct submit_round *round,
                          uint64_t now_ms);
-/* Returns the newest round, whose number is 0 before the first offer. */
-const struct submit_round *submit_rounds_newest(const struct submit_rounds *rounds);
 
 /* Returns the round that a peer must be sent now. Otherwise it returns NULL, and *ret_wake_ms
  * is the time to ask again if nothing else changes. */
