@@ -16,9 +16,10 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
-from peer_cache import go_program, python_packages
 from runner.tile_server import free_address
 from support import check, good, until
+
+from peer_cache import go_program, python_packages
 
 TORCHWOOD = "filippo.io/torchwood/cmd/{}@v0.9.0"
 OMNIWITNESS = "github.com/transparency-dev/witness/cmd/{}@v0.0.0-20261210140624-beb422d5c80e"

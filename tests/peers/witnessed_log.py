@@ -7,8 +7,9 @@ from pathlib import Path
 
 from runner.tile_server import TileServer, free_address, tile_server
 from runner.witness import witness_init, witness_run
-from stock_witnesses import Running
 from support import Cluster, good
+
+from stock_witnesses import Running
 
 Start = Callable[[Path, str], contextlib.AbstractContextManager[Running]]
 
