@@ -301,6 +301,10 @@ tally_program(grow ${CMAKE_CURRENT_SOURCE_DIR}/support/program/grow.c)
 # recorder: many threads that record through one service, for process/test_recorder.
 tally_program(recorder ${CMAKE_CURRENT_SOURCE_DIR}/support/program/recorder.c)
 
+# signed_logs and tally_killed: false logs and crashes, for the auditor's witness.
+tally_program(signed_logs ${CMAKE_CURRENT_SOURCE_DIR}/support/program/signed_logs.c)
+tally_program(tally_killed ${CMAKE_CURRENT_SOURCE_DIR}/support/program/tally_killed.c)
+
 # member: what released/mixed asks of members.
 tally_program(member ${CMAKE_CURRENT_SOURCE_DIR}/support/program/member.c)
 
@@ -310,7 +314,7 @@ if(TALLY_OTHER_BUILDS)
   file(CREATE_LINK ../bin/tally ${release}/commands/tally SYMBOLIC)
   tally_test(build/release other 1200 ${PROJECT_SOURCE_DIR}/tools/dev/build ${release} -DCMAKE_BUILD_TYPE=RelWithDebInfo
     -DTALLY_TESTS=ON -- tally tallyd tallyd_faults tally-signer-pkcs11 sim network_faults steady impostor record_event
-    record_command)
+    signed_logs tally_killed record_command)
   tally_test(build/threads other 1200 ${PROJECT_SOURCE_DIR}/tools/dev/build ${threads} -DCMAKE_C_COMPILER=clang
     -DCMAKE_CXX_COMPILER=clang++ -DCMAKE_BUILD_TYPE=Debug -DTALLY_SANITIZE=thread
     -- tallyd tallyd_faults sim ${threaded})

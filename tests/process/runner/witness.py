@@ -3,6 +3,7 @@
 import contextlib
 import http.client
 import json
+import os
 import subprocess
 import tempfile
 from collections.abc import Iterator, Mapping
@@ -70,13 +71,15 @@ class Witness(Log):
 
 @contextlib.contextmanager
 def witness_run(
-    folder: str | Path, *options: str, address: str = "", env: Mapping[str, str] | None = None, may_die: bool = False
+    folder: str | Path, *options: str, address: str = "", env: Mapping[str, str] | None = None, kill_at: int = 0
 ) -> Iterator[Witness]:
     """Run a witness, by default with a short interval. It is listening when it is yielded.
 
-    With `may_die`, it may instead have ended already, and its `url` is then empty.
+    With `kill_at`, it is killed at that sync. Its `url` is empty if that was before it listened.
     """
-    words = [str(Path(BIN, "tally")), "witness", "run", "--json", f"--listen={address or free_address()}", *options]
+    program = Path(BIN, "tally_killed" if kill_at else "tally")
+    env = {**(env or os.environ), "TALLY_KILL_AT_SYNC": str(kill_at)}
+    words = [str(program), "witness", "run", "--json", f"--listen={address or free_address()}", *options]
     if not any(option.startswith("--interval") for option in options):
         words.append("--interval=100ms")
     with (
@@ -88,7 +91,7 @@ def witness_run(
         witness = Witness(Path(folder), process, Path(output))
         try:
             until(lambda: witness.lines() or process.poll() is not None, "the witness listens")
-            check(witness.lines() or may_die, f"{words} did not start")
+            check(witness.lines() or kill_at, f"{words} did not start")
             for line in witness.lines()[:1]:
                 witness.url, witness.copy.url = line["url"], line["copy_url"]
             yield witness
