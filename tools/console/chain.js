@@ -18,6 +18,8 @@ import { readConfig, readSigned, satisfied } from './note.js';
  * @typedef {Policy & Extras} Trust
  */
 
+export const UNWITNESSED =
+  "The ledger's members signed this, but your trust file also requires outside witnesses, whose cosignatures are missing.";
 const OUTDATED =
   "if the ledger's members have changed or it was recovered, ask its operator for the current trust file, and use that instead";
 
@@ -88,6 +90,29 @@ function replaceVoters(old, next, tolerated) {
 const hasQuorum = ({ quorum }, { logged, signers }) => (quorum === null ? logged : satisfied(quorum, signers));
 
 /**
+ * As hasQuorum(), but external witnesses count as signers, unless they would suffice alone.
+ * @param {Policy} policy
+ * @param {{logged: boolean, signers: Set<Member> | Map<Member, number>}} signed
+ */
+function hasMembersQuorum(policy, signed) {
+  const external = new Set(policy.witnesses.filter((member) => !isVoter(policy, member)));
+  if (hasQuorum(policy, { logged: true, signers: external })) return hasQuorum(policy, signed);
+  return hasQuorum(policy, { logged: false, signers: new Set([...signed.signers.keys(), ...external]) });
+}
+
+/**
+ * Have the external witnesses that the current policy requires cosigned a checkpoint of former members?
+ * @param {Trust} trust
+ * @param {string} text
+ */
+async function externalsCosigned(trust, text) {
+  const voters = trust.witnesses.filter((member) => isVoter(trust, member));
+  if (hasQuorum(trust, { logged: true, signers: new Set(voters) })) return true;
+  const signed = await readSigned(trust, text).catch(() => null);
+  return hasQuorum(trust, { logged: true, signers: new Set([...(signed?.signers.keys() ?? []), ...voters]) });
+}
+
+/**
  * Returns the trust file after a Config, or throws a Refused if the members did not sign the change.
  * @param {Trust} trust
  * @param {any} record the Config's record, which is newer than the trust file
@@ -95,12 +120,8 @@ const hasQuorum = ({ quorum }, { logged, signers }) => (quorum === null ? logged
  * @returns {Promise<Trust>}
  */
 export async function followConfig(trust, record, signed) {
-  // External witnesses do not sign membership changes. They count as signers, unless they would suffice alone.
-  const external = new Set(trust.witnesses.filter((member) => !isVoter(trust, member)));
-  const byMembers =
-    !hasQuorum(trust, { logged: true, signers: external }) &&
-    hasQuorum(trust, { logged: false, signers: new Set([...signed.signers.keys(), ...external]) });
-  if (!hasQuorum(trust, signed) && !byMembers) refuse('QUORUM', 'too few members signed the change');
+  // External witnesses do not sign membership changes.
+  if (!hasMembersQuorum(trust, signed)) refuse('QUORUM', 'too few members signed the change');
   const next = /** @type {any} */ (await readConfig(trust.origin, record.config));
   const tolerated = trust.tolerated ?? toleratedKeys(trust);
   const ended = { policy: trust, records: BigInt(record.index) + 1n, time: BigInt(record.time_ms), recovered: false };
@@ -122,7 +143,7 @@ async function signedByCurrent(trust, text) {
   // A member that has just joined may not hold the ledger's log key yet.
   if (!signed.logged && trust.tolerated === undefined)
     refuse('SIGNATURE', `no log key in the trust file signed the checkpoint; ${OUTDATED}`);
-  if (hasQuorum(trust, signed)) return signed;
+  if (hasMembersQuorum(trust, signed)) return signed;
   const count = `only ${signed.signers.size} of the trust file's ${trust.witnesses.length} witnesses`;
   throw new Refused('QUORUM', `no quorum: ${count} cosigned the checkpoint${signed.strangers ? `; ${OUTDATED}` : ''}`);
 }
@@ -139,7 +160,7 @@ async function signedByAny(trust, text) {
     if (!(error instanceof Refused) || !['QUORUM', 'SIGNATURE'].includes(error.kind)) throw error;
     for (const former of [...trust.history].reverse()) {
       const signed = await readSigned(former.policy, text).catch(() => null);
-      if (signed && hasQuorum(former.policy, signed)) return { signed, former };
+      if (signed && hasMembersQuorum(former.policy, signed)) return { signed, former };
     }
     throw error;
   }
@@ -149,15 +170,20 @@ async function signedByAny(trust, text) {
  * Verifies a checkpoint. Pass the result to checkCovers() with the record that relies on it.
  * @param {Trust} trust
  * @param {string} text
+ * @param {boolean} [membersSuffice] Accept it without the external witnesses, and mark it as `unwitnessed`.
  */
-export async function checkCheckpoint(trust, text) {
+export async function checkCheckpoint(trust, text, membersSuffice = false) {
   const { signed, former } = await signedByAny(trust, text);
+  const unwitnessed =
+    !hasQuorum(former?.policy ?? trust, signed) || (former !== null && !(await externalsCosigned(trust, text)));
   const { origin, size, root } = /** @type {{origin: string, size: bigint, root: Uint8Array}} */ (signed);
   const lost = former?.recovered && size > former.records;
   if (!lost && trust.checkpoint?.size === size && !equal(trust.checkpoint.root, root))
     refuse('SPLIT_VIEW', `two different trees of ${size} records were signed; keep both files as evidence`);
+  if (unwitnessed && !membersSuffice)
+    refuse('QUORUM', 'not yet witnessed: the required outside witnesses have not cosigned');
   const cosigners = [...signed.signers].map(([member, time]) => ({ name: member.name, time }));
-  return { origin, size, root, cosigners, former };
+  return { origin, size, root, cosigners, former, unwitnessed };
 }
 
 /**

@@ -1,6 +1,7 @@
 // The ledger itself: its nodes, what the members signed last, what was denied, emergencies, and every record.
 import { askJson, backwards, ledgerSize, rowOf } from './api.js';
 import { Refused } from './bytes.js';
+import { UNWITNESSED } from './chain.js';
 import { h, later, save } from './dom.js';
 import { findInput, personLink, prose, subjectLink } from './names.js';
 import { showProof } from './proof.js';
@@ -136,11 +137,19 @@ function withNames(element) {
 function verified(result) {
   const denied = result.event && !result.allowed;
   return [
-    callout(
-      denied ? 'warning' : 'info',
-      denied ? 'Verified: this attempt was denied.' : 'Verified.',
-      h.p('Your browser verified the receipt. The details below come from the signed record, except for the names.'),
-    ),
+    result.checkpoint.unwitnessed
+      ? callout(
+          'warning',
+          denied ? 'Not yet witnessed: this attempt was denied.' : 'Not yet witnessed.',
+          h.p(UNWITNESSED),
+        )
+      : callout(
+          denied ? 'warning' : 'info',
+          denied ? 'Verified: this attempt was denied.' : 'Verified.',
+          h.p(
+            'Your browser verified the receipt. The details below come from the signed record, except for the names.',
+          ),
+        ),
     withNames(card('Signed record', showProof(result, { person: personLink, subject: subjectLink }))),
     result.event && decision(result.index),
     card(

@@ -132,12 +132,13 @@ async function checkSigners(record, event, eventHash, extra) {
 }
 
 // What a receipt proves: {record, leaf, checkpoint, index, extra}, and of an event {event, eventHash, allowed}, too.
-// Throws a Refused that says what is wrong.
-export async function checkReceipt(types, trust, bytes) {
+// Throws a Refused that says what is wrong. With `membersSuffice`, the caller must show `checkpoint.unwitnessed`.
+export async function checkReceipt(types, trust, bytes, membersSuffice = false) {
   const proof = readProof(bytes);
   // The extra data is needed first, for its chain, but its faults are reported second.
   const readable = await unlessRefused(() => readExtra(types, proof), null);
-  const checkpoint = await checkCheckpoint(await followChain(types, trust, readable?.chain), proof.checkpoint);
+  const followed = await followChain(types, trust, readable?.chain);
+  const checkpoint = await checkCheckpoint(followed, proof.checkpoint, membersSuffice);
   const extra = readable ?? readExtra(types, proof);
   const { record, leaf } = await includedRecord(types, proof, extra, checkpoint);
   checkCovers(checkpoint, record);

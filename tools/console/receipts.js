@@ -2,6 +2,7 @@
 // it proves with what a node said. Each mark says how that went, in words and by its shape.
 import { askText } from './api.js';
 import { Refused, encode, equal, hex, unhex } from './bytes.js';
+import { UNWITNESSED } from './chain.js';
 import { h } from './dom.js';
 import { readTrust } from './note.js';
 import { extendsTree } from './growth.js';
@@ -58,14 +59,26 @@ function checkAsked({ event, index }, found) {
     throw new Refused('STALE', 'the trust file has expired; ask the operator of the ledger for a new one');
 }
 
+// Returns the receipt with the outside witnesses' cosignatures if the console can get them, and otherwise `found`.
+async function withWitnesses(found) {
+  if (!found.checkpoint.unwitnessed) return found;
+  const response = await fetch(`v1/receipts/${found.index}?witnessed=true`).catch(() => null);
+  if (!response?.ok) return found;
+  const text = await response.text();
+  const better = await checkReceipt(types, trust, encode(text)).catch(() => null);
+  if (!better) return found;
+  if (!equal(better.leaf, found.leaf)) throw new Refused('SPLIT_VIEW', 'the witnessed log has another record');
+  return { text, ...better };
+}
+
 // A checkpoint may lack cosignatures that a strict trust file asks for: then more of them are waited for.
 async function fetchReceipt(key) {
   for (let wanted = 0; ; wanted++) {
     const text = await askText('receipt', { ...key, cosignatures: wanted || '' });
     try {
-      const found = await checkReceipt(types, trust, encode(text));
+      const found = await checkReceipt(types, trust, encode(text), true);
       checkAsked(key, found);
-      return { text, ...found };
+      return await withWitnesses({ text, ...found });
     } catch (error) {
       if (error.kind !== 'QUORUM' || wanted >= trust.witnesses.length) throw error;
     }
@@ -88,14 +101,14 @@ export function receiptOf(key) {
 // missing. `rows`: from the oldest on.
 export async function checkComplete(subject, rows) {
   const proof = await askText('story', { subject });
-  const { records, chain, time } = await checkStory(types, trust, encode(proof), subject);
+  const { records, chain, time, unwitnessed } = await checkStory(types, trust, encode(proof), subject);
   const told = rows.slice(0, records); // newer ones may have come since
   if (told.length < records || !equal(await chainOf(told.map((row) => unhex(row.leaf, 32))), chain))
     throw new Refused(
       'PROOF',
       `the ledger has ${records} records about this subject, but some are missing from this list`,
     );
-  return { records, time };
+  return { records, time, unwitnessed };
 }
 
 // ---- what the browser saw before ----
@@ -109,7 +122,7 @@ export async function checkGrown() {
   const text = await askText('growth', { since: seen?.size });
   const start = text.indexOf('c2sp.org/');
   const path = text.slice(0, start).split('\n').filter(Boolean);
-  const { checkpoint } = await checkReceipt(types, trust, encode(text.slice(start)));
+  const { checkpoint } = await checkReceipt(types, trust, encode(text.slice(start)), true);
   const older = seen && { size: seen.size, root: unhex(seen.root, 32) };
   if (
     older &&
@@ -236,6 +249,7 @@ export function mark(key, said = {}) {
       const result = await receiptOf(key);
       const wrong = difference(result, said);
       if (wrong !== null) throw new Refused('MISMATCH', wrong);
+      if (result.checkpoint.unwitnessed) return set('said', 'not yet witnessed', UNWITNESSED);
       set(
         'proven',
         'verified',

@@ -193,13 +193,11 @@ export function contradictions({ open, asked, votes }) {
 /** A proof can cover a record that was added after the page was read. @param {string} subject @param {Row[]} history */
 async function checkHistory(subject, history) {
   try {
-    await checkComplete(subject, [...history].reverse());
-    return false;
+    return { ...(await checkComplete(subject, [...history].reverse())), outdated: false };
   } catch (error) {
     if (!(error instanceof Refused)) throw error;
     const newer = (await forwards({ subject, from: history[0].index + 1 })).filter((row) => row.subject === subject);
-    await checkComplete(subject, [...[...history].reverse(), ...newer]);
-    return true;
+    return { ...(await checkComplete(subject, [...[...history].reverse(), ...newer])), outdated: true };
   }
 }
 
@@ -207,7 +205,7 @@ async function checkHistory(subject, history) {
  * Verifies each record of the version, that none is omitted, and the results that it is compared with. A mark verifies
  * its record only once it is scrolled into view, which a reader may not do before deciding.
  * Rejects with Refused if the ledger contradicts the page, and with another error if a proof is not available.
- * @param {Review} review @returns {Promise<{records: number, outdated: boolean}>}
+ * @param {Review} review @returns {Promise<{records: number, outdated?: boolean, unwitnessed?: boolean}>}
  */
 export async function verifyReview({ version, history, evidence, modelRows, purpose, other, change }) {
   const page = location.hash;
@@ -225,11 +223,11 @@ export async function verifyReview({ version, history, evidence, modelRows, purp
     while (queue.length > 0 && location.hash === page)
       await checkRow(queue.shift()).catch((error) => errors.push(error));
   }
-  const [outdated] = await Promise.all([
-    checkHistory(version, history).catch((error) => errors.push(error)),
+  const [story] = await Promise.all([
+    checkHistory(version, history).catch((error) => void errors.push(error)),
     ...Array.from({ length: PARALLEL_RECEIPTS }, work),
   ]);
   if (queue.length > 0) errors.push(new Error('the page was left before it was verified'));
   if (errors.length > 0) throw errors.find((error) => error instanceof Refused && error.kind !== 'STALE') ?? errors[0];
-  return { records: rows.length, outdated: outdated === true };
+  return { records: rows.length, outdated: story?.outdated, unwitnessed: story?.unwitnessed };
 }

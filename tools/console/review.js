@@ -39,10 +39,7 @@ function header(review) {
       [name, subjectAddress(model)],
       [`Version ${numberOf(version)}`, subjectAddress(version)],
     ],
-    badges: [
-      requestBadge(review),
-      tier && riskBadge(tier),
-    ],
+    badges: [requestBadge(review), tier && riskBadge(tier)],
     subtitle: asked && [
       [personLink(asked.actor), open?.renewal ? ' requested a renewal ' : ' requested approval ', ago(asked.time)],
       open && asked.payload.expires_ms && ['. The request expires on ', moment(asked.payload.expires_ms)],
@@ -71,11 +68,7 @@ function concerns({ open, answer, registered }, evaluations) {
   }
   return [
     unmet.length > 0 &&
-      callout(
-        'danger',
-        `This version misses ${counted(unmet.length, 'threshold')}`,
-        h.ul(unmet.map(miss)),
-      ),
+      callout('danger', `This version misses ${counted(unmet.length, 'threshold')}`, h.ul(unmet.map(miss))),
     failed.length > 0 &&
       callout('danger', `This version failed ${failed.map(({ row }) => row.payload.suite).join(', ')}`),
     registered.payload.pickle && callout('danger', 'This artifact has a file that can execute code when it is loaded'),
@@ -180,10 +173,7 @@ function assessments({ evidence: rows }) {
     const { tier, kind = '', verdict = '', substantial_modification: substantial } = row.payload;
     const signature = verdict.replace('ATTESTATION_VERDICT_', '');
     const finding = tier
-      ? [
-          riskBadge(word(tier)),
-          substantial === 'ANSWER_YES' && badge('warning', 'Substantial modification'),
-        ]
+      ? [riskBadge(word(tier)), substantial === 'ANSWER_YES' && badge('warning', 'Substantial modification')]
       : badge(
           signature === 'FAILED' ? 'danger' : 'neutral',
           signature === 'UNSIGNED' ? 'Unsigned' : `Signature: ${signature.replace('_', ' ').toLowerCase()}`,
@@ -259,10 +249,16 @@ async function verify({ review, faults, misreported }, page, status) {
     if (faults.length > 0) throw new Refused('MISMATCH', faults[0]);
     if (!trustNow()) return tell('said', 'unverified', 'Choose a trust file to verify this page.');
     tell('checking', 'verifying', '');
-    const { records, outdated } = await verifyReview(review);
+    const { records, outdated, unwitnessed } = await verifyReview(review);
     if (misreported.length > 0)
       return tell('bad', 'verification failed', 'The reported metrics differ from the records.');
     if (outdated) return tell('said', 'outdated', 'The version has new records. Reload the page.');
+    if (unwitnessed)
+      return tell(
+        'said',
+        'signed by members',
+        `The members' signatures show that none of ${records} records is altered or omitted. Outside witnesses have not cosigned this statement.`,
+      );
     tell(
       'proven',
       'complete',

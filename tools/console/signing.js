@@ -149,9 +149,9 @@ async function stillNeeded({ subject, chosen, approval_granted: vote }) {
 
 /**
  * @param {Pending} pending
- * @param {{state: string, index: number, receipt: string, rules: Message[]}} outcome
+ * @param {{state: string, index: number, receipt: string, unwitnessed: boolean, rules: Message[]}} outcome
  */
-async function recorded(pending, { state, index, receipt, rules }) {
+async function recorded(pending, { state, index, receipt, unwitnessed, rules }) {
   const link = h.a({ href: `#/record/${index}` }, `record ${index}`);
   const act = actOf(pending.event);
   return [
@@ -164,7 +164,14 @@ async function recorded(pending, { state, index, receipt, rules }) {
           ruleList(rules),
         ),
     state === 'allowed' && (await stillNeeded(pending.event)),
-    h.p('Your browser has verified the receipt, which proves this outcome without the console.'),
+    unwitnessed
+      ? h.p(
+          h.b('Not yet witnessed. '),
+          "Your browser has verified the members' signatures. Once the outside witnesses have cosigned, save the receipt from the page of ",
+          h.a({ href: `#/record/${index}` }, `record ${index}`),
+          '.',
+        )
+      : h.p('Your browser has verified the receipt, which proves this outcome without the console.'),
     h.p(saveButton('save-receipt', 'Save the receipt', `${fileName(pending)}.tlog-proof`, receipt)),
   ];
 }

@@ -78,9 +78,9 @@ async function leafOf({ key, value }) {
   return { place, value: value === null ? NOTHING : await sha256(value) };
 }
 
-// {records, chain, time}: so many records are about exactly this subject, as of this time.
+// {records, chain, time, unwitnessed}: so many records are about exactly this subject, as of this time.
 export async function checkStory(types, trust, bytes, subject) {
-  const { record, extra, index, checkpoint } = await checkReceipt(types, trust, bytes);
+  const { record, extra, index, checkpoint } = await checkReceipt(types, trust, bytes, true);
   if (!record.state || BigInt(index) !== checkpoint.size - 1n) refuse('PROOF', 'the response is not a status proof');
   const entries = readEntries(extra.shown ?? []);
   const leaves = await Promise.all(entries.map(leafOf));
@@ -90,8 +90,9 @@ export async function checkStory(types, trust, bytes, subject) {
   if (!governance?.value || !topic) refuse('MISMATCH', `the proof does not cover ${subject}`);
   if (trust.config && numberAt(governance.value, 73) > trust.config)
     refuse('STALE', "the ledger's members have changed since the trust file was written; get a newer trust file");
-  if (topic.value === null) return { records: 0, chain: NOTHING, time: record.time_ms };
-  return { records: numberAt(topic.value, 17), chain: topic.value.subarray(25, 57), time: record.time_ms };
+  const when = { time: record.time_ms, unwitnessed: checkpoint.unwitnessed };
+  if (topic.value === null) return { records: 0, chain: NOTHING, ...when };
+  return { records: numberAt(topic.value, 17), chain: topic.value.subarray(25, 57), ...when };
 }
 
 // The hash over these records, by their leaf hashes in order.

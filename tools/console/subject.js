@@ -17,12 +17,13 @@ const STORY_MAX = 5000; // records that are fetched to see whether they are all
 async function tellComplete(place, subject, rows) {
   try {
     const own = rows.filter((row) => row.subject === subject || row.index === 0).reverse();
-    const { records, time } = await checkComplete(subject, own);
+    const { records, time, unwitnessed } = await checkComplete(subject, own);
     place.replaceChildren(
-      h.span({ class: 'mark proven' }, 'complete'),
+      unwitnessed ? h.span({ class: 'mark said' }, 'signed by members') : h.span({ class: 'mark proven' }, 'complete'),
       ` The ledger had ${counted(records, 'record')} about this subject at `,
       moment(time),
       ', and all of them are listed here.',
+      unwitnessed ? ' Outside witnesses have not cosigned this statement.' : '',
     );
   } catch (error) {
     if (error instanceof Refused && error.kind !== 'STALE') {

@@ -8,7 +8,7 @@ import { receiptOf, schemaNow, trustNow } from './receipts.js';
 /** @typedef {import('./pending.js').Pending} Pending */
 /**
  * Only `allowed` and `denied` are proven. After `refused`, the console says that nothing was recorded.
- * @typedef {{state: 'allowed' | 'denied', index: number, receipt: string, rules: Message[]}
+ * @typedef {{state: 'allowed' | 'denied', index: number, receipt: string, unwitnessed: boolean, rules: Message[]}
  *   | {state: 'refused' | 'unknown', why: string}} Outcome
  */
 
@@ -51,7 +51,7 @@ export const isReadOnly = () =>
  * @param {string} text
  */
 async function verified(pending, text) {
-  const found = await checkReceipt(schemaNow(), trustNow(), encode(text)).then(
+  const found = await checkReceipt(schemaNow(), trustNow(), encode(text), true).then(
     (/** @type {Message} */ result) => ({ ...result, text }),
     // The browser's trust file may require more cosignatures than the console's.
     (/** @type {any} */ error) =>
@@ -86,8 +86,19 @@ export async function submit(pending) {
     return { state: refused ? 'refused' : 'unknown', why: body.detail ?? 'the response has no receipt' };
   }
   try {
-    const { allowed, index, text } = await verified(pending, outcome.receipt);
-    return { state: allowed ? 'allowed' : 'denied', index, receipt: text, rules: outcome.failed_rules ?? [] };
+    const {
+      allowed,
+      index,
+      text,
+      checkpoint: { unwitnessed },
+    } = await verified(pending, outcome.receipt);
+    return {
+      state: allowed ? 'allowed' : 'denied',
+      index,
+      receipt: text,
+      unwitnessed,
+      rules: outcome.failed_rules ?? [],
+    };
   } catch (error) {
     return {
       state: 'unknown',

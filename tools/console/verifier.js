@@ -1,5 +1,6 @@
 // The page that checks receipts without a node: a trust file, a receipt, and perhaps the folder that it is about.
 import { Refused, hex } from './bytes.js';
+import { UNWITNESSED } from './chain.js';
 import { h } from './dom.js';
 import { startHashing } from './hashing.js';
 import { readChosen, readDrop } from './manifest.js';
@@ -63,6 +64,12 @@ async function compareFolder(event, show) {
 }
 
 function tell(result) {
+  if (result.checkpoint.unwitnessed)
+    return verdict(
+      'warn',
+      result.event && !result.allowed ? 'Not yet witnessed: this attempt was denied.' : 'Not yet witnessed.',
+      `${UNWITNESSED} Do not rely on this receipt until 'tally prove --refresh' has completed it.`,
+    );
   if (result.event && !result.allowed)
     return verdict(
       'warn',
@@ -96,7 +103,7 @@ async function check() {
   try {
     const types = readSchema(await textOf('event.proto'), await textOf('ledger.proto'));
     const trust = await readTrust(new Uint8Array(await files.trust.arrayBuffer()));
-    const result = await checkReceipt(types, trust, new Uint8Array(await files.receipt.arrayBuffer()));
+    const result = await checkReceipt(types, trust, new Uint8Array(await files.receipt.arrayBuffer()), true);
     const expired = trust.expires && trust.expires < Date.now() / 1000;
     if (number !== checks) return; // other files were chosen meanwhile
     show(

@@ -149,10 +149,14 @@ void queued_event_end(struct tally_service *service, struct queued_event *queued
 
     memcpy(recorded.event_hash, queued->hash.bytes, sizeof recorded.event_hash);
     if (receipt != NULL) {
-        const bool allowed = receipt->verdict == TALLY_VERDICT_ALLOWED;
-
-        recorded.err = allowed ? TALLY_OK : TALLY_E_DENIED;
-        recorded.why = allowed ? "" : tally_err_text(TALLY_E_DENIED);
+        if (receipt->verdict != TALLY_VERDICT_ALLOWED && queued->err != TALLY_E_SPLIT_VIEW) {
+            recorded.err = TALLY_E_DENIED;
+            recorded.why = tally_err_text(TALLY_E_DENIED);
+        } else if (receipt->unwitnessed && queued->err == TALLY_OK) {
+            recorded.err = TALLY_E_QUORUM;
+            recorded.why = SERVICE_UNWITNESSED;
+        }
+        recorded.unwitnessed = receipt->unwitnessed;
         recorded.index = receipt->index;
         recorded.time_ms = receipt->time_ms;
         recorded.failed_rules = receipt->failed_rules;

@@ -28,6 +28,7 @@ static void service_free(struct tally_service *service)
     tally_client_close(service->sender);
     tally_client_close(service->prover);
     receipt_judge_close(service->judge);
+    receipt_renewer_close(service->renewer);
     outbox_close(service->outbox);
     pthread_cond_destroy(&service->changed);
     pthread_cond_destroy(&service->space);
@@ -81,7 +82,11 @@ static enum tally_err take_trust(struct tally_service *service,
     service->ledger_id = trust->ledger_id;
     if (trust->has_checkpoint)
         service->seen = (struct outbox_seen){trust->checkpoint_size, trust->checkpoint_root};
-    return TALLY_OK;
+    if (!receipt_renew_expected(trust)) return TALLY_OK;
+    receipt_judge_assume_outsiders(service->judge, true);
+    service->witness_wait_ms = service->timeout_ms - service->timeout_ms / 3;
+    return receipt_renewer_open(bytes_of(options->trust, options->trust_size),
+                                &service->renewer, diag);
 }
 
 struct left_over {
@@ -132,11 +137,14 @@ static enum tally_err open_outbox(struct tally_service *service,
 
 static enum tally_err start(struct tally_service *service)
 {
-    static void *(*const mains[])(void *) = {service_send, service_prove, service_pack};
-    const size_t count = service->outbox == NULL ? 2 : 3;
+    void *(*const mains[])(void *) = {service_send, service_prove,
+                                      service->outbox == NULL ? NULL : service_pack,
+                                      service->renewer == NULL ? NULL : service_witness};
 
-    for (size_t i = 0; i < count; i++) {
-        if (pthread_create(&service->threads[i], NULL, mains[i], service) != 0)
+    for (size_t i = 0; i < sizeof mains / sizeof *mains; i++) {
+        if (mains[i] == NULL) continue;
+        if (pthread_create(&service->threads[service->threads_count], NULL, mains[i],
+                           service) != 0)
             return TALLY_E_NO_MEMORY;
         service->threads_count++;
     }
@@ -156,6 +164,7 @@ static void stop(struct tally_service *service)
     pthread_mutex_unlock(&service->lock);
     for (uint32_t i = 0; i < service->threads_count; i++)
         (void)pthread_join(service->threads[i], NULL);
+    service_end_awaited(service);
     for (size_t i = 0; i < sizeof lists / sizeof *lists; i++) {
         struct outgoing_batch *outgoing;
 

@@ -6,6 +6,8 @@
  *          if there is an outbox.
  *   send   Merges the batch with those queued behind it, and appends it to the ledger.
  *   prove  Fetches and verifies the receipts, and reports the outcome of each event.
+ *   witness  Waits until outside witnesses have cosigned, and reports the outcome instead. This
+ *          thread runs only if the trust file has such witnesses.
  *
  * The service's `lock` protects all lists. */
 #ifndef SERVICE_SERVICE_INTERNAL_H
@@ -19,6 +21,7 @@
 
 #include "base/buffer.h"
 #include "base/limits.h"
+#include "client/receipt_renew.h"
 #include "client/service/outbox.h"
 #include "formats/event/event.h"
 #include "formats/receipt/receipt.h"
@@ -29,6 +32,8 @@ enum {
     CALL_MS = 2000,                 /* the timeout of one call, which is then retried */
     TROUBLE_SIZE = sizeof((struct tally_service_status *)0)->trouble,
 };
+
+#define SERVICE_UNWITNESSED "recorded, not yet witnessed; refresh the receipt later"
 
 /* A caller that is blocked until another thread completes its work. */
 struct waiter {
@@ -90,6 +95,9 @@ struct tally_service {
     uint64_t space_freed;   /* counts how often space was freed in the outbox or the queue */
     enum tally_err refused; /* why the ledger is not trusted, or TALLY_OK */
     char trouble[TROUBLE_SIZE];
+    struct awaited *awaited_first, *awaited_last; /* the input queue of the witness thread */
+    uint32_t awaited_count;                       /* the events in it */
+    uint32_t witness_wait_ms;
 
     pthread_mutex_t outbox_lock;
     struct outbox *outbox; /* or NULL */
@@ -97,21 +105,32 @@ struct tally_service {
     /* Each of these fields is used by only one thread. */
     struct tally_client *sender, *prover;
     struct receipt_judge *judge;
-    struct outbox_seen seen; /* the newest verified checkpoint */
-    uint32_t together;       /* how many receipts one request asks for */
-    uint32_t cosigners;      /* how many cosignatures a checkpoint is known to need */
-    uint32_t missing;        /* consecutive responses that lacked an acknowledged record */
-    bool stalled;            /* the sender gave up on its previous batch */
-    bool plain;              /* the leader does not support tally_client_prove_many() */
+    struct receipt_renewer *renewer; /* NULL if there is no witness thread */
+    struct outbox_seen seen;         /* the newest verified checkpoint */
+    uint32_t together;               /* how many receipts one request asks for */
+    uint32_t cosigners;              /* how many cosignatures a checkpoint is known to need */
+    uint32_t missing; /* consecutive responses that lacked an acknowledged record */
+    bool stalled;     /* the sender gave up on its previous batch */
+    bool plain;       /* the leader does not support tally_client_prove_many() */
 
     uint32_t threads_count;
-    pthread_t threads[3];
+    pthread_t threads[4];
 };
 
-/* The three threads; `context` is the service. */
+/* The threads; `context` is the service. */
 void *service_pack(void *context);
 void *service_send(void *context);
 void *service_prove(void *context);
+void *service_witness(void *context);
+
+/* The caller of these three functions does not hold the lock. The first takes ownership of an
+ * event and its verified receipt, and ends the event now or once it is witnessed. */
+void service_take_receipt(struct tally_service *service, struct queued_event *queued,
+                          struct tally_receipt *receipt, struct bytes file);
+/* Removes `kept` frames from the outbox, once all receipts so far have been reported. */
+void service_batch_proven(struct tally_service *service, uint32_t kept);
+/* Ends the events that wait for witnesses, after the threads have stopped. */
+void service_end_awaited(struct tally_service *service);
 
 /* The caller of these functions holds the lock. */
 void batch_queue_push(struct batch_queue *batches, struct outgoing_batch *outgoing);
@@ -150,8 +169,7 @@ TALLY_NODISCARD enum tally_err outgoing_from_batch(const struct tally_service *s
 void queued_event_fail(struct queued_event *queued, enum tally_err err,
                        const struct tally_diag *diag);
 /* Reports the outcome of an event to its callback, and frees the event. The caller must not
- * hold the lock. `receipt` is NULL and `proof` is empty unless the event's `err` is
- * TALLY_OK. */
+ * hold the lock. `receipt` is NULL and `proof` is empty unless the event was recorded. */
 void queued_event_end(struct tally_service *service, struct queued_event *queued,
                       const struct tally_receipt *receipt, struct bytes proof);
 /* Reports `err` for each remaining event of a batch, and frees the batch. */

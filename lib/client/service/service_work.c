@@ -1,4 +1,4 @@
-/* The service's three threads, which sign, send and prove events; see service_internal.h. */
+/* The service's threads that sign, send and prove events; see service_internal.h. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -335,12 +335,13 @@ static enum tally_err take_receipt(struct tally_service *service,
         err = TALLY_E_MISMATCH;
     }
     if (err == TALLY_OK) err = check_growth(service, receipt, result, diag);
-    if (err == TALLY_OK) {
-        outgoing->first = queued->next;
-        queued_event_end(service, queued, receipt, proof);
+    if (err != TALLY_OK) {
+        tally_receipt_free(receipt);
+        return err;
     }
-    tally_receipt_free(receipt);
-    return err;
+    outgoing->first = queued->next;
+    service_take_receipt(service, queued, receipt, proof);
+    return TALLY_OK;
 }
 
 /* Detects lost records: the ledger must be at least as large as the last verified
@@ -478,14 +479,9 @@ void *service_prove(void *context)
         pthread_mutex_unlock(&service->lock);
         const uint32_t kept = outgoing->kept;
         const bool over = prove_outgoing(service, outgoing);
-        if (over && kept > 0) {
-            pthread_mutex_lock(&service->outbox_lock);
-            outbox_done(service->outbox, kept, &service->seen);
-            pthread_mutex_unlock(&service->outbox_lock);
-        }
+        if (over && kept > 0) service_batch_proven(service, kept);
         if (over) outgoing_end(service, outgoing, TALLY_OK, NULL);
         pthread_mutex_lock(&service->lock);
-        if (over && kept > 0) service_space_freed(service);
     }
     pthread_mutex_unlock(&service->lock);
     return NULL;

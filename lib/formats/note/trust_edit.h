@@ -28,8 +28,8 @@ struct trust_edit {
 /* Write the changed file. `old` is the parsed form of `text`. The caller must parse the result,
  * which fails if a name or a key is now defined twice.
  *   TALLY_E_NOT_FOUND  the file has no outside witness named `remove`
- *   TALLY_E_INVALID    the key is a member's, a limit or `need` is exceeded, or the quorum has a
- *                      custom form that must be edited by hand
+ *   TALLY_E_INVALID    the key is a member's, a limit or `need` is exceeded, or the quorum has
+ *                      a custom form that must be edited by hand
  *   TALLY_E_TOO_LARGE  the writer is full */
 TALLY_NODISCARD enum tally_err trust_edit(struct bytes text, const struct trust *old,
                                           const struct trust_edit *edit,

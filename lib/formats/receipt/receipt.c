@@ -44,34 +44,6 @@ struct checked {
 
 /* ---- checking ------------------------------------------------------------------------ */
 
-enum tally_err receipt_path_root(const struct tally_hash *leaf, uint64_t index, uint64_t size,
-                                 const struct tally_hash *path, uint32_t path_count,
-                                 struct tally_hash *ret_root)
-{
-    struct tally_hash hash = *leaf;
-    uint64_t node = index;
-    uint64_t last = size - 1; /* fn and sn of the RFC */
-
-    if (index >= size) return TALLY_E_PROOF;
-    for (uint32_t i = 0; i < path_count; i++) {
-        if (last == 0) return TALLY_E_PROOF;
-        if ((node & 1) == 1 || node == last) {
-            hash_node(&path[i], &hash, &hash);
-            while ((node & 1) == 0 && node != 0) {
-                node >>= 1;
-                last >>= 1;
-            }
-        } else {
-            hash_node(&hash, &path[i], &hash);
-        }
-        node >>= 1;
-        last >>= 1;
-    }
-    if (last != 0) return TALLY_E_PROOF;
-    *ret_root = hash;
-    return TALLY_OK;
-}
-
 /* Report a file that exceeds a limit as malformed. */
 static enum tally_err unreadable(enum tally_err err)
 {
@@ -444,19 +416,18 @@ enum tally_err receipt_judge(struct receipt_judge *judge, struct bytes proof,
     return compare_bytes(&checked->receipt, manifest_root, diag);
 }
 
-enum tally_err tally_receipt_verify(const void *trust, size_t trust_size, const void *proof,
-                                    size_t proof_size, const uint8_t *manifest_root,
-                                    enum tally_verdict *ret_verdict,
-                                    struct tally_receipt **ret_receipt, struct tally_diag *diag)
+static enum tally_err verify(struct bytes trust, struct bytes proof, bool assume,
+                             const uint8_t *manifest_root, enum tally_verdict *ret_verdict,
+                             struct tally_receipt **ret_receipt, struct tally_diag *diag)
 {
     struct tally_receipt *receipt = NULL;
     struct receipt_judge *judge = NULL;
 
     *ret_verdict = TALLY_VERDICT_NONE;
-    enum tally_err err = receipt_judge_open(bytes_of(trust, trust_size), &judge, diag);
+    enum tally_err err = receipt_judge_open(trust, &judge, diag);
+    if (err == TALLY_OK) receipt_judge_assume_outsiders(judge, assume);
     if (err == TALLY_OK)
-        err = receipt_judge(judge, bytes_of(proof, proof_size), manifest_root, ret_verdict,
-                            &receipt, diag);
+        err = receipt_judge(judge, proof, manifest_root, ret_verdict, &receipt, diag);
     if (receipt == NULL) {
         receipt_judge_close(judge);
         return err;
@@ -467,6 +438,25 @@ enum tally_err tally_receipt_verify(const void *trust, size_t trust_size, const 
     else
         tally_receipt_free(receipt);
     return err;
+}
+
+enum tally_err tally_receipt_verify(const void *trust, size_t trust_size, const void *proof,
+                                    size_t proof_size, const uint8_t *manifest_root,
+                                    enum tally_verdict *ret_verdict,
+                                    struct tally_receipt **ret_receipt, struct tally_diag *diag)
+{
+    return verify(bytes_of(trust, trust_size), bytes_of(proof, proof_size), false,
+                  manifest_root, ret_verdict, ret_receipt, diag);
+}
+
+enum tally_err tally_receipt_verify_members(const void *trust, size_t trust_size,
+                                            const void *proof, size_t proof_size,
+                                            enum tally_verdict *ret_verdict,
+                                            struct tally_receipt **ret_receipt,
+                                            struct tally_diag *diag)
+{
+    return verify(bytes_of(trust, trust_size), bytes_of(proof, proof_size), true, NULL,
+                  ret_verdict, ret_receipt, diag);
 }
 
 void tally_receipt_free(struct tally_receipt *receipt)

@@ -157,6 +157,14 @@ tally_receipt_verify(const void *trust, size_t trust_size, const void *proof, si
                      const uint8_t *manifest_root, enum tally_verdict *ret_verdict,
                      struct tally_receipt **ret_receipt, struct tally_diag *diag);
 
+/* Works like tally_receipt_verify(), but also accepts a receipt that lacks only the
+ * cosignatures of outside witnesses, and sets its `unwitnessed`. Use it to read a receipt that
+ * the nodes have just issued, and never to decide whether to rely on a record. */
+TALLY_API TALLY_NODISCARD enum tally_err
+tally_receipt_verify_members(const void *trust, size_t trust_size, const void *proof,
+                             size_t proof_size, enum tally_verdict *ret_verdict,
+                             struct tally_receipt **ret_receipt, struct tally_diag *diag);
+
 /* Frees a receipt. NULL is accepted. */
 TALLY_API void tally_receipt_free(struct tally_receipt *receipt);
 

@@ -9,6 +9,9 @@
  * the ledger has lost records or presents two conflicting histories, the service stops
  * accepting events.
  *
+ * If the trust file requires outside witnesses, the service also waits for their cosignatures,
+ * which it fetches from the log's URL in that file. Later events do not wait for this.
+ *
  * An optional outbox file makes the queue durable. An accepted event is on disk before the call
  * returns, and events are sent in the order of the file. If the process exits, the next process
  * that opens the outbox sends the rest. `tally outbox FILE` lists the contents.
@@ -37,8 +40,9 @@ struct tally_service;
  * a result of tally_service_record(), it is valid until tally_recorded_free(). */
 struct tally_recorded {
     /* TALLY_OK if the event was recorded and allowed, TALLY_E_DENIED if it was recorded and
-     * denied, and TALLY_E_TIMEOUT if the outcome is unknown. TALLY_E_SPLIT_VIEW means that the
-     * service has stopped trusting the ledger. After any other error, the event will not be
+     * denied, and TALLY_E_TIMEOUT if the outcome is unknown. TALLY_E_QUORUM means that it was
+     * recorded and allowed, but is `unwitnessed`. TALLY_E_SPLIT_VIEW means that the ledger has
+     * presented conflicting histories. After any other error, the event will not be
      * recorded. */
     enum tally_err err;
     /* A human-readable description of `err`; "" for TALLY_OK. */
@@ -52,8 +56,13 @@ struct tally_recorded {
     /* The numbers of the rules that denied the event, ascending; see tally_rule(). */
     const uint16_t *failed_rules;
     size_t failed_rules_count;
-    /* The verified receipt (a .tlog-proof file), which tally_receipt_verify() accepts. */
+    /* The verified receipt (a .tlog-proof file), which tally_receipt_verify() accepts unless it
+     * is `unwitnessed`. */
     struct tally_bytes receipt;
+    /* The members signed the receipt, but the required outside witnesses did not cosign in
+     * time. Keep the receipt, and complete it later with tally_receipt_refresh(). Do not record
+     * the event again. */
+    bool unwitnessed;
 };
 
 /* A callback that receives the outcome of an event, once for each event. It runs in one of the
@@ -176,6 +185,31 @@ TALLY_API bool tally_service_cancel(struct tally_service *service,
 /* Waits up to `timeout_ms` until every accepted event has an outcome. Returns TALLY_E_TIMEOUT
  * if some are still waiting. */
 TALLY_API enum tally_err tally_service_wait(struct tally_service *service, uint32_t timeout_ms);
+
+/* Sets how long after its submission an event may wait for outside witnesses. The default is
+ * two thirds of `timeout_ms`. With 0, the service reports the members' receipt at once. The
+ * oldest events also stop waiting when they take up half of `events_max`. */
+TALLY_API void tally_service_set_witness_wait(struct tally_service *service, uint32_t wait_ms);
+
+/* Completes a receipt with the cosignatures of outside witnesses, or moves it to a newer
+ * checkpoint. The result satisfies the whole trust file. It is a copy of `receipt` if that is
+ * valid and the log has nothing better.
+ *
+ * Parameters:
+ *   log_url      The URL of any copy of the log, or NULL for the one in the trust file.
+ *   wait_ms      How long to wait for a witnessed checkpoint. With 0, the function tries once.
+ *   ret_receipt  Receives the receipt as a string; free it with tally_receipt_refresh_free().
+ *
+ * The function returns the errors of tally_receipt_verify(), those of the network, and these:
+ *   TALLY_E_QUORUM      No witnessed checkpoint covers the record yet.
+ *   TALLY_E_SPLIT_VIEW  The log contradicts the receipt; keep the receipt as evidence.
+ *   TALLY_E_INVALID     There is no valid URL, or the file is a status proof. */
+TALLY_API TALLY_NODISCARD enum tally_err tally_receipt_refresh(
+    const void *trust, size_t trust_size, const void *receipt, size_t receipt_size,
+    const char *log_url, uint32_t wait_ms, char **ret_receipt, struct tally_diag *diag);
+
+/* Frees a result of tally_receipt_refresh(). NULL is accepted. */
+TALLY_API void tally_receipt_refresh_free(char *receipt);
 
 /* Reports the state of the service's queue. */
 TALLY_API void tally_service_status(struct tally_service *service,

@@ -227,6 +227,7 @@ static enum tally_err print_checked(struct explain *explain, const struct source
 {
     struct cli *cli = explain->cli;
 
+    if (source->found.unwitnessed) cli_note(cli, SOURCE_UNWITNESSED);
     if (cli_flag(cli, "json")) {
         (void)json_object_set_new(
             explain->json, "covers",

@@ -1,5 +1,8 @@
 /* The routes that read records and their receipts. */
+#include <tally/receipt.h>
+
 #include "base/limits.h"
+#include "client/receipt_renew.h"
 #include "gateway/log_watch.h"
 #include "gateway/page.h"
 #include "gateway/read_schemas.h"
@@ -140,6 +143,23 @@ static enum tally_err check_members(struct call *call, struct tally_client *clie
                      count);
 }
 
+/* Replaces the members' receipt with one that satisfies the server's whole trust file. */
+static enum tally_err add_witnesses(struct call *call, struct bytes *receipt)
+{
+    struct tally_diag why = {""};
+    struct bytes trust = {0};
+    enum tally_err err = api_trust(call->api, call->arena, &trust, &call->diag);
+
+    if (err != TALLY_OK) return err;
+    if (tally_receipt_verify(trust.data, trust.size, receipt->data, receipt->size, NULL,
+                             &(enum tally_verdict){TALLY_VERDICT_NONE}, NULL, NULL) == TALLY_OK)
+        return TALLY_OK;
+    err = receipt_renew_wait(trust, NULL, *receipt, 0, call->arena, receipt, &why);
+    return err == TALLY_OK ? TALLY_OK
+                           : call_fail(call, err == TALLY_E_SPLIT_VIEW ? err : TALLY_E_QUORUM,
+                                       "recorded, not yet witnessed: %s", why.text);
+}
+
 static enum tally_err get_receipt(struct call *call)
 {
     const struct tally_prove_query query = {.index = call_number(call, "index", 0),
@@ -155,8 +175,10 @@ static enum tally_err get_receipt(struct call *call)
         err = check_members(call, client, query.cosignatures_min);
     if (err == TALLY_OK) err = tally_client_prove_many(client, &query, &result, &call->diag);
     if (err != TALLY_OK) return err;
-    err = call_bytes(call, route_receipt.response_type,
-                     bytes_of(result->proof.data, result->proof.size));
+    struct bytes receipt = bytes_of(result->proof.data, result->proof.size);
+
+    if (call_flag(call, "witnessed")) err = add_witnesses(call, &receipt);
+    if (err == TALLY_OK) err = call_bytes(call, route_receipt.response_type, receipt);
     tally_client_result_free(result);
     return err;
 }
@@ -166,6 +188,10 @@ static const struct api_field receipt_parameters[] = {
     {"cosignatures", API_NUMBER,
      .text = "Wait until this many members have cosigned. The default is a majority.",
      .optional = true, .max = LIMIT_MEMBERS},
+    {"witnessed", API_FLAG,
+     .text = "Include the cosignatures of the outside witnesses that the server's trust file "
+             "requires, or fail if the log does not have them yet.",
+     .optional = true},
 };
 const struct route route_receipt = {
     "GET",

@@ -223,6 +223,11 @@ const struct api_schema batch_request_schema = {"BatchRequest", "A signed batch.
 #define RULES                                                                                  \
     {"failed_rules", API_OBJECT, .text = "The rules that deny the event.", .list = true,       \
      .schema = &rule_schema}
+#define UNWITNESSED                                                                            \
+    {"unwitnessed", API_FLAG,                                                                  \
+     .text = "The receipt still lacks the outside witnesses that the trust file requires. "    \
+             "Get it later from `/v1/receipts/{index}?witnessed=true`.",                       \
+     .optional = true}
 #define RECEIPT "The text of a .tlog-proof file, which the gateway has verified."
 
 /* An outcome has all of these members but the last. */
@@ -234,6 +239,7 @@ static const struct api_field result_fields[] = {
     RULES,
     {"event_hash", API_HASH, .text = "The hash of the recorded event."},
     {"receipt", API_TEXT, .text = RECEIPT},
+    UNWITNESSED,
     NOTES,
 };
 const struct api_schema command_result_schema = {"CommandResult", "The record of a command.",
@@ -254,6 +260,7 @@ static const struct api_field denial_fields[] = {
     {"index", API_NUMBER, .text = "The index of a command's recorded denial.",
      .optional = true},
     {"receipt", API_TEXT, .text = RECEIPT, .optional = true},
+    UNWITNESSED,
     {"outcomes", API_OBJECT, .text = "The records of a batch.", .optional = true, .list = true,
      .schema = &outcome_schema},
     {"why", API_TEXT, .text = "The facts behind the denial, if they are known.",

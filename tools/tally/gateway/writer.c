@@ -114,6 +114,12 @@ enum tally_err writer_deny(struct call *call, bool recorded, json_t *members)
     return call_problem(call, 0, TALLY_E_DENIED, members);
 }
 
+static bool is_allowed(const struct tally_recorded *recorded)
+{
+    return recorded->err == TALLY_OK ||
+           (recorded->err == TALLY_E_QUORUM && recorded->unwitnessed);
+}
+
 /* Describes the rules of a denial. Only the receipt says which policy has defined them. */
 static json_t *failed_rules(struct call *call, const struct event *event,
                             const struct tally_recorded *recorded)
@@ -127,12 +133,11 @@ static json_t *failed_rules(struct call *call, const struct event *event,
     struct tally_client *client = NULL;
     struct bytes trust = {0};
 
-    if (recorded->err == TALLY_OK || call_client(call, &client) != TALLY_OK)
-        return json_array();
+    if (is_allowed(recorded) || call_client(call, &client) != TALLY_OK) return json_array();
     if (api_trust(call->api, call->arena, &trust, NULL) == TALLY_OK &&
-        tally_receipt_verify(trust.data, trust.size, recorded->receipt.data,
-                             recorded->receipt.size, NULL, &verdict, &receipt,
-                             NULL) == TALLY_OK)
+        tally_receipt_verify_members(trust.data, trust.size, recorded->receipt.data,
+                                     recorded->receipt.size, &verdict, &receipt,
+                                     NULL) == TALLY_OK)
         outcome.policy_version = receipt->policy_version;
     tally_receipt_free(receipt);
     return denial_json(client, call->arena, event, &outcome);
@@ -144,13 +149,14 @@ static void add_outcome(struct sending *sending, const struct tally_recorded *re
     json_t *outcome = json_pack(
         "{s:o, s:o, s:o, s:s, s:o, s:o, s:s%}", "index", out_json_number(recorded->index),
         "time_ms", out_json_number(recorded->time_ms), "time", out_json_time(recorded->time_ms),
-        "verdict", recorded->err == TALLY_OK ? "allow" : "deny", "failed_rules", rules,
-        "event_hash", out_json_hex(recorded->event_hash, TALLY_HASH_BYTES), "receipt",
+        "verdict", is_allowed(recorded) ? "allow" : "deny", "failed_rules", rules, "event_hash",
+        out_json_hex(recorded->event_hash, TALLY_HASH_BYTES), "receipt",
         (const char *)recorded->receipt.data, recorded->receipt.size);
 
     ALLOCATED(outcome != NULL);
-    if (recorded->err != TALLY_OK && sending->denial == NULL)
-        sending->denial = json_incref(rules);
+    if (recorded->unwitnessed)
+        ALLOCATED(json_object_set_new(outcome, "unwitnessed", json_true()) == 0);
+    if (!is_allowed(recorded) && sending->denial == NULL) sending->denial = json_incref(rules);
     if (sending->outcomes != NULL)
         ALLOCATED(json_array_append_new(sending->outcomes, outcome) == 0);
     else
@@ -178,8 +184,8 @@ static void on_recorded(void *context, const struct tally_recorded *recorded)
 {
     struct sending *sending = context;
 
-    if (recorded->err == TALLY_OK) store_documents(sending);
-    if (recorded->err == TALLY_OK || recorded->err == TALLY_E_DENIED) {
+    if (is_allowed(recorded)) store_documents(sending);
+    if (is_allowed(recorded) || recorded->err == TALLY_E_DENIED) {
         add_outcome(sending, recorded);
     } else if (sending->err == TALLY_OK) {
         sending->err =
@@ -268,8 +274,10 @@ static enum tally_err open_service(struct api *api, struct writer *writer, struc
                                                   .timeout_ms = api->timeout_ms};
     const enum tally_err err = tally_service_open(&options, &writer->service, diag);
 
-    if (err == TALLY_OK) writer->ledger_id = *service_ledger_id(writer->service);
-    return err;
+    if (err != TALLY_OK) return err;
+    writer->ledger_id = *service_ledger_id(writer->service);
+    tally_service_set_witness_wait(writer->service, 0); /* the response says `unwitnessed` */
+    return TALLY_OK;
 }
 
 enum tally_err writer_open(struct api *api, const struct tally_signer *signer,

@@ -33,6 +33,11 @@
      .text = "trust file that the checkpoint must satisfy",                                    \
      .variable = "TALLY_TRUST"}
 
+/* What a command prints about a checkpoint that is `unwitnessed`. */
+#define SOURCE_UNWITNESSED                                                                     \
+    "not yet witnessed: the members signed the checkpoint, but the trust file also requires "  \
+    "outside witnesses; read the log from its URL to include them"
+
 /* How strictly the checkpoint is checked against the trust file. Outside witnesses are assumed
  * present (trust_check_members()). */
 enum source_trust {

@@ -271,6 +271,7 @@ static const char *incomplete(const struct report *report, const struct source *
     if (source->trust == NULL)
         return "no trust file (--trust) was given, so the checkpoint's signatures were not "
                "verified";
+    if (source->found.unwitnessed) return SOURCE_UNWITNESSED;
     if (!report->has_to || report->last_ms >= report->to_ms) return NULL;
     (void)snprintf(
         to, REASON_SIZE,
@@ -362,8 +363,10 @@ static void print_covers(const struct report *report, const struct source *sourc
                   "root       %s, recomputed from every record; it matches the checkpoint\n",
                   out_hex(result->root.bytes, hex));
     if (source->trust != NULL) {
-        (void)fprintf(to, "checkpoint signed as %s requires; cosigned by",
-                      cli_text(report->cli, "trust"));
+        (void)fprintf(to, "checkpoint signed %s %s%s; cosigned by",
+                      source->found.unwitnessed ? "by the members in" : "as",
+                      cli_text(report->cli, "trust"),
+                      source->found.unwitnessed ? "" : " requires");
         for (uint32_t i = 0; i < source->trust->witnesses_count; i++) {
             if ((source->found.witnesses >> i & 1) != 0)
                 (void)fprintf(to, " %s", source->trust->witnesses[i].name);

@@ -80,3 +80,8 @@ enum tally_err receipt_file_refresh(const char *path, struct bytes proof,
     return compare(path, proof) == MUST_STAY ? refuse(path, diag)
                                              : file_write(path, proof, 0644, diag);
 }
+
+bool receipt_file_holds(const char *path, struct bytes proof)
+{
+    return compare(path, proof) == SAME_RECORD;
+}

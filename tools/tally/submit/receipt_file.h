@@ -5,6 +5,7 @@
 #ifndef SUBMIT_RECEIPT_FILE_H
 #define SUBMIT_RECEIPT_FILE_H
 
+#include <stdbool.h>
 #include <tally/err.h>
 
 #include "base/bytes.h"
@@ -17,5 +18,7 @@ TALLY_NODISCARD enum tally_err receipt_file_create(const char *path, struct byte
  * for the same record. */
 TALLY_NODISCARD enum tally_err receipt_file_refresh(const char *path, struct bytes proof,
                                                     struct tally_diag *diag);
+/* Does the file hold a receipt for the same record as `proof`? */
+bool receipt_file_holds(const char *path, struct bytes proof);
 
 #endif

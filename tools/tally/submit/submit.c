@@ -360,6 +360,12 @@ static enum tally_err tell_missing(struct submit *submit)
                               "missing", submit_json_missing(&submit->pending)));
 }
 
+/* A quiet command has more to do, and calls submit_status() at its end. */
+static enum tally_err conclude(const struct submit *submit, enum tally_err err)
+{
+    return submit->quiet ? err : submit_status(submit, err);
+}
+
 enum tally_err submit_send(struct submit *submit)
 {
     struct cli *cli = submit->cli;
@@ -373,7 +379,7 @@ enum tally_err submit_send(struct submit *submit)
         struct record record;
 
         if (submit->resumed && !submit->unheard && submit_find_record(submit, &record))
-            return submit_receipt_of(submit, &record, deadline_ms);
+            return conclude(submit, submit_receipt_of(submit, &record, deadline_ms));
         const enum tally_err reported = tell_missing(submit);
 
         if (reported != TALLY_OK) return reported;
@@ -394,5 +400,5 @@ enum tally_err submit_send(struct submit *submit)
     if (err != TALLY_OK) return send_failed(submit, err, &diag);
     err = submit_receipt(submit, result, deadline_ms);
     cluster_calls->free_result(result);
-    return err == TALLY_OK ? store_documents(submit) : err;
+    return conclude(submit, err == TALLY_OK ? store_documents(submit) : err);
 }

@@ -85,6 +85,7 @@ struct submit {
     struct workflow_run *run; /* whose staged documents are to be stored, or NULL */
     struct bytes files;       /* contents of OUT.files (file_list.h); empty: write no file */
     uint64_t index;           /* of the record, after submit_send() succeeds */
+    bool unwitnessed;         /* the receipt in `out` lacks the outside cosignatures */
     uint32_t deleted;         /* the documents that an erasure deleted from the store */
     char pending_path[DISK_PATH_MAX];
     struct pending pending; /* the event loaded from OUT.pending, or to be sent */

@@ -3,10 +3,12 @@
 #include <jansson.h>
 #include <string.h>
 #include <tally/receipt.h>
+#include <unistd.h>
 
 #include "base/limits.h"
 #include "base/os/file.h"
 #include "cli/out.h"
+#include "client/receipt_renew.h"
 #include "client/workflow/erase.h"
 #include "explain/denial.h"
 #include "formats/receipt/receipt.h"
@@ -18,13 +20,14 @@ enum { WAIT_MS_MAX = 10 * 1000, TEXT_SIZE = 2048 };
 /* Verifies the proof once. On failure, `diag` holds the reason. */
 static enum tally_err check_once(struct receipt_judge *judge, struct bytes proof,
                                  uint64_t index, const struct tally_hash *event_hash,
-                                 struct tally_diag *diag)
+                                 bool *ret_unwitnessed, struct tally_diag *diag)
 {
     enum tally_verdict verdict = TALLY_VERDICT_NONE;
     struct tally_receipt *receipt = NULL;
     enum tally_err err = receipt_judge(judge, proof, NULL, &verdict, &receipt, diag);
 
     if (err != TALLY_OK) return err;
+    *ret_unwitnessed = receipt->unwitnessed;
     if (receipt->index != index) {
         tally_diag_set(diag, "the node sent a proof for the wrong record (%llu)",
                        (unsigned long long)receipt->index);
@@ -57,14 +60,16 @@ static enum tally_err ask_again(struct tally_client *client, uint64_t index, uin
 
 enum tally_err submit_check(struct cli *cli, struct tally_client *client, struct bytes trust,
                             uint64_t index, const struct tally_hash *event_hash,
-                            uint64_t deadline_ms, struct arena *arena, struct bytes *proof)
+                            uint64_t deadline_ms, struct arena *arena, struct bytes *proof,
+                            bool *ret_unwitnessed)
 {
     struct tally_diag diag = {""};
     struct receipt_judge *judge = NULL;
     enum tally_err err = receipt_judge_open(trust, &judge, &diag);
 
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
-    err = check_once(judge, *proof, index, event_hash, &diag);
+    receipt_judge_assume_outsiders(judge, receipt_renew_expected(receipt_judge_trust(judge)));
+    err = check_once(judge, *proof, index, event_hash, ret_unwitnessed, &diag);
     while (err == TALLY_E_QUORUM) {
         const uint64_t now_ms = cluster_now_ms();
         const uint32_t cosigners = receipt_judge_cosigners(judge);
@@ -78,7 +83,7 @@ enum tally_err submit_check(struct cli *cli, struct tally_client *client, struct
             receipt_judge_close(judge);
             return cluster_fail(cli, asked, &why);
         }
-        err = check_once(judge, *proof, index, event_hash, &diag);
+        err = check_once(judge, *proof, index, event_hash, ret_unwitnessed, &diag);
     }
     receipt_judge_close(judge);
     if (err == TALLY_OK) return TALLY_OK;
@@ -89,6 +94,40 @@ enum tally_err submit_check(struct cli *cli, struct tally_client *client, struct
                  "did not arrive in time; run the same command again",
                  (unsigned long long)index);
     return err;
+}
+
+enum tally_err submit_await_witnesses(struct cli *cli, struct bytes trust, struct bytes proof,
+                                      const char *path, uint64_t deadline_ms,
+                                      struct arena *arena)
+{
+    struct tally_diag diag = {""};
+    struct bytes renewed = {0};
+    enum tally_err err = receipt_renew_wait(trust, NULL, proof, 0, arena, &renewed, &diag);
+    const uint64_t now_ms = cluster_now_ms();
+
+    if (receipt_renew_retries(err) && now_ms < deadline_ms) {
+        if (isatty(fileno(cli->err)))
+            cli_note(cli, "the members' receipt is in %s; waiting for the outside witnesses",
+                     path);
+        err = receipt_renew_wait(trust, NULL, proof, deadline_ms - now_ms, arena, &renewed,
+                                 &diag);
+    }
+    if (err == TALLY_OK) {
+        err = file_write(path, renewed, 0644, &diag);
+        return err == TALLY_OK ? TALLY_OK : cli_fail(cli, err, &diag);
+    }
+    if (err == TALLY_E_SPLIT_VIEW) return cli_fail(cli, err, &diag);
+    cli_note(cli, "recorded, not yet witnessed: %s", diag.text);
+    cli_note(cli,
+             "do not record the event again; complete the members' receipt later with: tally "
+             "prove --refresh=%s%s",
+             path, err == TALLY_E_INVALID ? " --from-log=URL" : "");
+    return TALLY_E_QUORUM;
+}
+
+enum tally_err submit_status(const struct submit *submit, enum tally_err err)
+{
+    return err == TALLY_OK && submit->unwitnessed ? TALLY_E_QUORUM : err;
 }
 
 /* ---- output -------------------------------------------------------------------------- */
@@ -112,7 +151,9 @@ static enum tally_err print_json(struct submit *submit, const struct tally_outco
         (void)json_object_set_new(object, "why", json_string(submit->causes));
     if (object != NULL && submit->out != NULL) {
         (void)json_object_set_new(object, "receipt", json_string(submit->out));
-        (void)json_object_set_new(object, "checked", json_boolean(submit->has_trust));
+        (void)json_object_set_new(object, "checked",
+                                  json_boolean(submit->has_trust && !submit->unwitnessed));
+        if (submit->unwitnessed) (void)json_object_set_new(object, "unwitnessed", json_true());
     }
     if (submit->pending.event.type == EVENT_ERASURE_EXECUTED)
         (void)json_object_set_new(object, "documents_deleted",
@@ -141,7 +182,9 @@ static enum tally_err tell(struct submit *submit, const struct tally_outcome *ou
                       outcome->repeated ? " (already recorded earlier)" : "");
         if (submit->out != NULL)
             (void)fprintf(cli->out, "receipt in %s%s\n", submit->out,
-                          submit->has_trust ? ", verified" : ", not verified (no --trust)");
+                          submit->unwitnessed ? ", signed by the members but not yet witnessed"
+                          : submit->has_trust ? ", verified"
+                                              : ", not verified (no --trust)");
         if (outcome->allowed && submit->pending.event.type == EVENT_ERASURE_EXECUTED)
             out_line(
                 cli, "documents",
@@ -218,7 +261,8 @@ enum tally_err submit_receipt(struct submit *submit, const struct tally_append_r
     struct bytes proof = bytes_of(result->proofs[0].data, result->proofs[0].size);
     if (submit->has_trust) {
         err = submit_check(cli, submit->client, submit->trust, outcome->index,
-                           &submit->pending.event.hash, deadline_ms, submit->arena, &proof);
+                           &submit->pending.event.hash, deadline_ms, submit->arena, &proof,
+                           &submit->unwitnessed);
         if (err != TALLY_OK) {
             cli_note(cli,
                      "the node reports that the event is record %llu and was %s, but this is "
@@ -240,6 +284,12 @@ enum tally_err submit_receipt(struct submit *submit, const struct tally_append_r
     write_files(submit);
     err = erase(submit, outcome);
     if (err != TALLY_OK) return err;
+    if (submit->unwitnessed) { /* an interrupted wait resumes from OUT.pending */
+        err = submit_await_witnesses(cli, submit->trust, proof, submit->out, deadline_ms,
+                                     submit->arena);
+        if (err != TALLY_OK && err != TALLY_E_QUORUM) return err;
+        submit->unwitnessed = err != TALLY_OK;
+    }
     err = disk_remove(submit->pending_path, &diag);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     return tell(submit, outcome);

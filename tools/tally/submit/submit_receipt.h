@@ -12,11 +12,14 @@
 
 /* Processes the response to an append. With --trust, verifies the receipt first, and requests
  * it again until `deadline_ms` (see cluster_now_ms()) while it has too few cosignatures. Then
- * writes the receipt and removes the pending file. Prints the result and any error.
- * TALLY_E_DENIED: the event was recorded as denied. */
+ * writes the receipt, waits for outside witnesses, and removes the pending file. Prints the
+ * result and any error. TALLY_E_DENIED: the event was recorded as denied. */
 TALLY_NODISCARD enum tally_err submit_receipt(struct submit *submit,
                                               const struct tally_append_result *result,
                                               uint64_t deadline_ms);
+
+/* Returns `err`, or TALLY_E_QUORUM if all went well except that the receipt is unwitnessed. */
+enum tally_err submit_status(const struct submit *submit, enum tally_err err);
 
 /* Asks whether the event is already recorded, as it is when its last signer has submitted a
  * copy of the pending file. Returns false if it is not, or if no node responds. The record is
@@ -29,11 +32,19 @@ TALLY_NODISCARD enum tally_err submit_receipt_of(struct submit *submit,
 
 /* Verifies a proof file. While it has too few cosignatures for the trust file, requests a new
  * one until the deadline, so *proof may be replaced by one allocated in the arena. If
- * `event_hash` is NULL, any event is accepted. Errors are reported through cli_fail. */
+ * `event_hash` is NULL, any event is accepted. Errors are reported through cli_fail.
+ * *ret_unwitnessed says that only outside cosignatures are missing. */
 TALLY_NODISCARD enum tally_err submit_check(struct cli *cli, struct tally_client *client,
                                             struct bytes trust, uint64_t index,
                                             const struct tally_hash *event_hash,
                                             uint64_t deadline_ms, struct arena *arena,
-                                            struct bytes *proof);
+                                            struct bytes *proof, bool *ret_unwitnessed);
+/* Waits until the deadline for the outside cosignatures of `proof`, which is saved in `path`,
+ * and then replaces that file. Errors, reported: TALLY_E_QUORUM (for any reason that may pass;
+ * the file is kept), TALLY_E_SPLIT_VIEW, TALLY_E_IO. */
+TALLY_NODISCARD enum tally_err submit_await_witnesses(struct cli *cli, struct bytes trust,
+                                                      struct bytes proof, const char *path,
+                                                      uint64_t deadline_ms,
+                                                      struct arena *arena);
 
 #endif

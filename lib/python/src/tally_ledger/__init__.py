@@ -14,7 +14,7 @@ from . import errors
 from ._folder import manifest_root
 from ._ledger import Ledger, connect
 from ._present import Answer, AnswerWarning, Input, check_proof
-from ._receipt import Receipt, verify
+from ._receipt import Receipt, refresh, verify
 from ._service import Event, Posted, Waiting
 from ._signers import EncryptedKey, Key, Signer
 from ._status import Member, Status
@@ -43,5 +43,6 @@ __all__ = [
     "connect",
     "errors",
     "manifest_root",
+    "refresh",
     "verify",
 ]

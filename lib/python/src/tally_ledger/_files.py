@@ -74,6 +74,17 @@ def _record(receipt: bytes) -> list[bytes]:
 
 
 @hides_seeds
+def replace_file(to: str | os.PathLike[str], data: bytes) -> None:
+    """Replace the contents of a file, so that a reader sees either the old or the new ones."""
+    path = Path(to)
+    temporary = path.with_name(f".{path.name}.{os.urandom(8).hex()}")
+    try:
+        _create(temporary, data)
+        temporary.replace(path)
+    finally:
+        temporary.unlink(missing_ok=True)
+
+
 def save_receipt(to: str | os.PathLike[str], data: bytes) -> None:
     path = Path(without_secret(to))
     try:

@@ -66,11 +66,13 @@ class Ledger:
         documents: str | os.PathLike[str] | None = None,
         cert: str | os.PathLike[str] | None = None,
         cert_key: str | os.PathLike[str] | None = None,
+        witness_wait: float | None = None,
     ) -> None:
         self._documents = documents
         self._cert, self._cert_key = cert, cert_key
         self._cluster, self._ca, self._trust = cluster, ca, trust
         self._outbox, self._left_over = outbox, left_over
+        self._witness_wait = witness_wait and max(0, min(witness_wait, timeout_s * 2 / 3))
         self._timeout_s, self._timeout_ms = timeout_s, max(1, round(timeout_s * 1000))
         self._signers = Signers(keys)
         self._idle: dict[bool, list[Any]] = {True: [], False: []}  # clients that no thread uses
@@ -597,6 +599,8 @@ class Ledger:
                     self._left_over,
                     self._certificate(keep),
                 )
+                if self._witness_wait is not None:
+                    self._opened.set_witness_wait(self._witness_wait)
             return self._opened
 
     def _certificate(self, keep: list[Any]) -> Any:
@@ -706,6 +710,7 @@ def connect(
     documents: str | os.PathLike[str] | None = None,
     cert: str | os.PathLike[str] | None = None,
     cert_key: str | os.PathLike[str] | None = None,
+    witness_wait: float | None = None,
 ) -> Ledger:
     """Return a `Ledger` for a cluster.
 
@@ -733,6 +738,8 @@ def connect(
             TALLY_CERT.
         cert_key: A PEM file with the certificate's private key, unless it is in the same file. If
             `cert` is not given either, the default is TALLY_CERT_KEY.
+        witness_wait: How long a receipt waits for the trust file's outside witnesses, in seconds.
+            The default and the maximum is two thirds of `timeout`. See `Receipt.witnessed`.
     """
     cluster = cluster or setting("TALLY_CLUSTER")
     if not cluster:
@@ -744,4 +751,7 @@ def connect(
         ca = os.fspath(trust or setting("TALLY_TRUST") or "") or None
     if not cert:
         cert, cert_key = setting("TALLY_CERT"), cert_key or setting("TALLY_CERT_KEY")
-    return Ledger(cluster, ca, trust, keys, outbox, timeout, left_over, documents, cert, cert_key)
+    reader = cert, cert_key
+    return Ledger(
+        cluster, ca, trust, keys, outbox, timeout, left_over, documents, *reader, witness_wait
+    )

@@ -10,7 +10,7 @@ from datetime import datetime, timezone
 from typing import Any
 
 from ._calls import call, digest, setting, text, waits
-from ._files import read, save_receipt
+from ._files import read, replace_file, save_receipt
 from ._folder import data_manifests
 from ._tally import ffi, lib
 from .errors import DeniedError, InvalidError, MismatchError, StaleError
@@ -21,7 +21,7 @@ class Receipt:
     """A verified proof that the ledger contains a record. Strings that do not apply are "".
 
     Attributes:
-        data: The contents of the .tlog-proof file, which `tally verify` accepts.
+        data: The contents of the .tlog-proof file, for `tally verify`.
         index: The index of the record.
         time: The ledger time of the record.
         allowed: True if the rules allowed the event. A denied event also has a receipt.
@@ -34,6 +34,9 @@ class Receipt:
         failed_rules: The numbers of the rules that denied the event.
         cosigners: The names of the checkpoint's cosigners.
         record: The whole record, as `tally log --json` prints it.
+        witnessed: False if the outside witnesses that the trust file requires have not cosigned
+            yet. The event is recorded, but `verify()` rejects the receipt until `refresh()` has
+            completed it.
     """
 
     data: bytes = field(repr=False)
@@ -49,6 +52,7 @@ class Receipt:
     failed_rules: tuple[int, ...]
     cosigners: tuple[str, ...]
     record: dict[str, Any] = field(repr=False)
+    witnessed: bool = True
 
     def save(self, path: str | os.PathLike[str]) -> None:
         """Write the receipt to a file, which is usually named `*.tlog-proof`.
@@ -94,10 +98,14 @@ def denied(
     )
 
 
-def prove(data: bytes, trust: bytes) -> Receipt:
+def prove(data: bytes, trust: bytes, *, members_suffice: bool = False) -> Receipt:
     """Verify a receipt against a trust file, whether its event was allowed or denied."""
     verdict, found = ffi.new("enum tally_verdict *"), ffi.new("struct tally_receipt **")
-    call(lib.tally_receipt_verify, trust, len(trust), data, len(data), ffi.NULL, verdict, found)
+    files = trust, len(trust), data, len(data)
+    if members_suffice:
+        call(lib.tally_receipt_verify_members, *files, verdict, found)
+    else:
+        call(lib.tally_receipt_verify, *files, ffi.NULL, verdict, found)
     receipt = ffi.gc(found[0], lib.tally_receipt_free)
     if receipt.expires_s and receipt.expires_s <= time.time():
         raise StaleError(f"the trust file expired at {moment(receipt.expires_s * 1000)}")
@@ -116,6 +124,7 @@ def prove(data: bytes, trust: bytes) -> Receipt:
         failed_rules=failed(receipt.failed_rules_count, receipt.failed_rules),
         cosigners=tuple(text(receipt.cosigners[i].name) for i in range(receipt.cosigners_count)),
         record=record_of(record),
+        witnessed=not receipt.unwitnessed,
     )
 
 
@@ -125,6 +134,39 @@ def trusted(trust: str | os.PathLike[str] | None) -> bytes:
     if not path:
         raise InvalidError("no trust file was given", "pass trust=FILE, or set TALLY_TRUST")
     return read(path)
+
+
+@waits
+def refresh(
+    receipt: Receipt | bytes | str | os.PathLike[str],
+    *,
+    trust: str | os.PathLike[str] | None = None,
+    log: str | None = None,
+    wait: float = 0,
+) -> Receipt:
+    """Return a receipt of the same record with the cosignatures of the outside witnesses.
+
+    Args:
+        receipt: A `Receipt`, the contents of a .tlog-proof file, or the path of such a file. A
+            file is replaced atomically, and only by a better receipt.
+        trust: The trust file. The default is the environment variable TALLY_TRUST.
+        log: The URL of any copy of the log. The default is the URL in the trust file.
+        wait: How long to wait for a witnessed checkpoint, in seconds.
+
+    Raises:
+        QuorumError: No witnessed checkpoint covers the record yet.
+        SplitViewError: The log contradicts the receipt; keep the receipt as evidence.
+    """
+    given = receipt.data if isinstance(receipt, Receipt) else receipt
+    old = given if isinstance(given, bytes) else read(given)
+    policy, found = trusted(trust), ffi.new("char **")
+    files = policy, len(policy), old, len(old)
+    url = log.encode() if log else ffi.NULL
+    call(lib.tally_receipt_refresh, *files, url, round(wait * 1000), found)
+    new = bytes(ffi.string(ffi.gc(found[0], lib.tally_receipt_refresh_free)))
+    if new != old and not isinstance(given, bytes):
+        replace_file(given, new)
+    return prove(new, policy)
 
 
 @waits

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import logging
 import weakref
 from collections.abc import Callable, Mapping
 from concurrent.futures import Future
@@ -103,6 +104,9 @@ class Service:
         # This also runs at exit, so that the program waits for events that are not in an outbox.
         self._end = weakref.finalize(self, _close, opened[0], keep)
 
+    def set_witness_wait(self, seconds: float) -> None:
+        lib.tally_service_set_witness_wait(self.handle(), round(seconds * 1000))
+
     def close(self) -> None:
         self._end()
         for posted in [one for one in Posted.on_the_way if one.service is self]:
@@ -171,9 +175,14 @@ def _close(handle: Any, _keep: list[Any]) -> None:
 def outcome(recorded: Any, trust: bytes) -> Receipt:
     """The receipt of a struct tally_recorded, or its error as an exception."""
     data = bytes(ffi.buffer(recorded.receipt.data, recorded.receipt.size))
-    receipt = prove(data, trust) if data else None
+    receipt = prove(data, trust, members_suffice=True) if data else None
     if recorded.err == lib.TALLY_E_DENIED:
         raise denied(failed(recorded.failed_rules_count, recorded.failed_rules), receipt)
+    if recorded.err == lib.TALLY_E_QUORUM and receipt:
+        logging.getLogger("tally_ledger").warning(
+            "record %d: %s", receipt.index, text(recorded.why)
+        )
+        return receipt
     if recorded.err != lib.TALLY_OK or receipt is None:
         raise error(recorded.err, text(recorded.why))
     return receipt

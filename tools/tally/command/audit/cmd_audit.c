@@ -55,8 +55,11 @@ static enum tally_err print_json(struct cli *cli, const struct source *source,
         "cut", out_json_number(result->cut), "voids", out_json_number(result->voids),
         "signatures", out_json_number(result->signatures), "seconds", result->seconds,
         "events_per_second", rate_of(result), "threads", (int)options->threads,
-        "checkpoint_checked", source->trust != NULL, "cosigners", json_cosigners(source));
+        "checkpoint_checked", source->trust != NULL && !source->found.unwitnessed, "cosigners",
+        json_cosigners(source));
 
+    if (source->found.unwitnessed)
+        (void)json_object_set_new(object, "unwitnessed", json_true());
     (void)json_object_set_new(object, "newest_ms", out_json_number(seen->newest_ms));
     (void)json_object_set(object, "recoveries", seen->recoveries);
     if (seen->comparison.listed != NULL)
@@ -87,7 +90,9 @@ static void print_signatures(struct cli *cli, const struct source *source)
             out_line(cli, "cosigned", "by %s at %s", source->trust->witnesses[i].name,
                      out_time_s(source->found.times_s[i], time));
     }
-    out_line(cli, "checkpoint", "its signatures satisfy the trust file");
+    out_line(cli, "checkpoint", "%s",
+             source->found.unwitnessed ? SOURCE_UNWITNESSED
+                                       : "its signatures satisfy the trust file");
 }
 
 static void print_recoveries(struct cli *cli, const json_t *recoveries)

@@ -53,6 +53,7 @@ static enum tally_err conclude(struct cli *cli, const struct export_job *job)
 {
     const struct checkpoint *checkpoint = &job->source->checkpoint.checkpoint;
     const bool checked = job->source->trust != NULL;
+    const bool unwitnessed = job->source->found.unwitnessed;
     struct reconcile_changes changes;
     struct documents store;
     char hex[OUT_HEX_SIZE];
@@ -65,14 +66,15 @@ static enum tally_err conclude(struct cli *cli, const struct export_job *job)
     if (cli_flag(cli, "json"))
         return out_json(
             cli,
-            json_pack("{s:s, s:s%, s:o, s:o, s:o, s:o, s:o, s:b, s:o*}", "directory",
+            json_pack("{s:s, s:s%, s:o, s:o, s:o, s:o, s:o, s:b, s:o*, s:o*}", "directory",
                       job->directory, "origin", (const char *)checkpoint->origin.data,
                       checkpoint->origin.size, "size", out_json_number(checkpoint->size),
                       "root", out_json_hex(checkpoint->root.bytes, 32), "added",
                       out_json_number(checkpoint->size - resumed(job)), "reused",
                       out_json_number(job->reused), "bytes_written",
-                      out_json_number(job->written), "checkpoint_checked", checked, "documents",
-                      has_documents ? reconcile_json_changes(&changes) : NULL));
+                      out_json_number(job->written), "checkpoint_checked",
+                      checked && !unwitnessed, "unwitnessed", unwitnessed ? json_true() : NULL,
+                      "documents", has_documents ? reconcile_json_changes(&changes) : NULL));
     out_line(cli, "ledger", "%.*s", (int)checkpoint->origin.size,
              (const char *)checkpoint->origin.data);
     out_line(cli, "records", "%llu, of which %llu are new",
@@ -80,7 +82,9 @@ static enum tally_err conclude(struct cli *cli, const struct export_job *job)
              (unsigned long long)(checkpoint->size - resumed(job)));
     out_line(cli, "root", "%s", out_hex(checkpoint->root.bytes, hex));
     out_line(cli, "signatures", "%s",
-             checked ? "the checkpoint satisfies the trust file" : "not checked (no --trust)");
+             unwitnessed ? SOURCE_UNWITNESSED
+             : checked   ? "the checkpoint satisfies the trust file"
+                         : "not checked (no --trust)");
     if (has_documents) reconcile_print_changes(cli, &changes);
     out_line(cli, "next", "tally %s%s%s",
              cli->command == &command_export ? "audit --from-log=" : "snapshot status ",

@@ -103,8 +103,29 @@ static const struct report_kind *kind_of(const struct cli *cli)
     UNREACHABLE("every command has its kind");
 }
 
+/* A pack's receipts must satisfy the whole trust file, so they need the witnessed
+ * checkpoint. */
+static enum tally_err open_witnessed(struct cli *cli, struct source *source,
+                                     char url[TRUST_URL_MAX + 1])
+{
+    if (source->client != NULL && remote_log_is_url(source->trust->log_url)) {
+        memcpy(url, source->trust->log_url, TRUST_URL_MAX + 1);
+        source_close(source);
+        cli_note(cli,
+                 "the nodes lack the outside cosignatures, so the pack covers the witnessed "
+                 "log at %s",
+                 url);
+        const enum tally_err err = source_open(cli, url, source);
+
+        if (err != TALLY_OK || !source->found.unwitnessed) return err;
+    }
+    return cli_failf(cli, TALLY_E_QUORUM,
+                     "a pack of this log would not verify: " SOURCE_UNWITNESSED);
+}
+
 static enum tally_err produce(struct cli *cli)
 {
+    char url[TRUST_URL_MAX + 1];
     struct source source = {0};
     struct report report;
     enum tally_err err = report_open(cli, kind_of(cli), &report);
@@ -116,6 +137,8 @@ static enum tally_err produce(struct cli *cli)
     err = report_options_read(cli, &report);
     if (err == TALLY_OK && report.kind->begin != NULL) err = report.kind->begin(&report);
     if (err == TALLY_OK) err = source_open(cli, cli_text(cli, "from-log"), &source);
+    if (err == TALLY_OK && report.kind == &report_pack && source.found.unwitnessed)
+        err = open_witnessed(cli, &source, url);
     if (err == TALLY_OK) err = ask(cli, &report, &source);
     source_close(&source);
     report_close(&report);

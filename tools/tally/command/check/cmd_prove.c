@@ -6,25 +6,118 @@
 #include "base/os/disk.h"
 #include "base/os/file.h"
 #include "cli/out.h"
+#include "client/receipt_renew.h"
 #include "command/commands.h"
 #include "log/cluster.h"
+#include "log/export_dir.h"
+#include "submit/receipt_file.h"
 #include "submit/submit_receipt.h"
 
 enum { ARENA_SIZE_MAX = 32 * 1024 * 1024 };
 
-static enum tally_err check_proof(struct cli *cli, struct tally_client *client,
-                                  struct arena *arena, uint64_t deadline_ms,
-                                  struct bytes *proof)
+static enum tally_err read_trust(struct cli *cli, struct arena *arena, struct bytes *ret_trust)
 {
     struct tally_diag diag = {""};
-    struct bytes trust = {0};
-
-    if (cli_text(cli, "trust") == NULL) return TALLY_OK;
     const enum tally_err err =
-        disk_read_trust(cli_text(cli, "trust"), LIMIT_TRUST_FILE_SIZE, arena, &trust, &diag);
+        disk_read_trust(cli_text(cli, "trust"), LIMIT_TRUST_FILE_SIZE, arena, ret_trust, &diag);
+
+    return err == TALLY_OK ? TALLY_OK : cli_fail(cli, err, &diag);
+}
+
+/* ---- --refresh ---- */
+
+static enum tally_err read_tile(void *context, uint32_t level, uint64_t index, uint32_t width,
+                                struct tally_hash *ret_hashes, struct tally_diag *diag)
+{
+    return export_tile_read(cli_text(context, "from-log"), level, index, width, ret_hashes,
+                            diag);
+}
+
+static enum tally_err renew_from_directory(struct cli *cli, struct bytes trust,
+                                           struct bytes receipt, struct arena *arena,
+                                           struct bytes *ret_receipt, struct tally_diag *diag)
+{
+    const char *directory = cli_text(cli, "from-log");
+    struct log_copy copy = {
+        .links = export_chain_read(directory, arena), .read = read_tile, .context = cli};
+    struct receipt_renewer *renewer = NULL;
+    enum tally_err err = export_checkpoint_read(directory, arena, &copy.checkpoint, diag);
+
+    if (err == TALLY_OK) err = receipt_renewer_open(trust, &renewer, diag);
+    if (err != TALLY_OK) return err;
+    receipt_renewer_use(renewer, &copy);
+    err = receipt_renew(renewer, receipt, arena, ret_receipt, diag);
+    receipt_renewer_close(renewer);
+    return err;
+}
+
+static enum tally_err refresh(struct cli *cli, struct arena *arena)
+{
+    const char *path = cli_text(cli, "refresh"), *from = cli_text(cli, "from-log");
+    struct bytes trust = {0}, old = {0}, new = {0};
+    struct tally_diag diag = {""};
+
+    if (cli_text(cli, "index") != NULL || cli_text(cli, "out") != NULL)
+        return cli_failf(
+            cli, TALLY_E_INVALID,
+            "--refresh replaces its own file, and takes neither --index nor --out");
+    if (cli_text(cli, "trust") == NULL)
+        return cli_failf(
+            cli, TALLY_E_INVALID,
+            "--refresh needs the trust file that the receipt must satisfy; pass --trust");
+    enum tally_err err = read_trust(cli, arena, &trust);
+    if (err != TALLY_OK) return err;
+    err = disk_read(path, LIMIT_PROOF_FILE_SIZE, arena, &old, &diag);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
-    return submit_check(cli, client, trust, cli_number(cli, "index", 0), NULL, deadline_ms,
-                        arena, proof);
+    err = from != NULL && strstr(from, "://") == NULL
+              ? renew_from_directory(cli, trust, old, arena, &new, &diag)
+              : receipt_renew_wait(trust, from, old,
+                                   cli_number(cli, "timeout", CLUSTER_TIMEOUT_S) * 1000, arena,
+                                   &new, &diag);
+    const bool changed = err == TALLY_OK && !bytes_equal(old, new);
+
+    if (changed) err = file_write(path, new, 0644, &diag);
+    if (err != TALLY_OK) {
+        (void)cli_fail(cli, err, &diag);
+        cli_note(cli, "%s is unchanged%s", path,
+                 receipt_renew_retries(err)
+                     ? "; try again later, or name another copy of the log with --from-log"
+                     : "");
+        return err;
+    }
+    if (cli_flag(cli, "json"))
+        return out_json(
+            cli, json_pack("{s:s, s:b, s:b}", "proof", path, "checked", 1, "changed", changed));
+    (void)fprintf(cli->out, "%s %s, verified\n", path,
+                  changed ? "refreshed" : "kept, because the log has no better checkpoint");
+    return TALLY_OK;
+}
+
+/* ---- a proof from the nodes ---- */
+
+/* Verifies the proof if there is a trust file, and writes it. */
+static enum tally_err save(struct cli *cli, struct tally_client *client, struct arena *arena,
+                           uint64_t deadline_ms, struct bytes proof)
+{
+    const char *out = cli_text(cli, "out");
+    struct tally_diag diag = {""};
+    struct bytes trust = {0};
+    bool unwitnessed = false;
+    enum tally_err err = TALLY_OK;
+
+    if (cli_text(cli, "trust") != NULL) {
+        err = read_trust(cli, arena, &trust);
+        if (err == TALLY_OK)
+            err = submit_check(cli, client, trust, cli_number(cli, "index", 0), NULL,
+                               deadline_ms, arena, &proof, &unwitnessed);
+        if (err != TALLY_OK) return err;
+    }
+    /* An earlier receipt of this record may be witnessed already. */
+    if (!unwitnessed || !receipt_file_holds(out, proof))
+        err = file_write(out, proof, 0644, &diag);
+    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
+    return unwitnessed ? submit_await_witnesses(cli, trust, proof, out, deadline_ms, arena)
+                       : TALLY_OK;
 }
 
 static enum tally_err prove(struct cli *cli, struct tally_client *client, struct arena *arena)
@@ -42,10 +135,8 @@ static enum tally_err prove(struct cli *cli, struct tally_client *client, struct
     struct bytes proof = arena_copy(arena, bytes_of(result->proof.data, result->proof.size));
     cluster_calls->free_result(result);
     if (proof.data == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
-    err = check_proof(cli, client, arena, deadline_ms, &proof);
+    err = save(cli, client, arena, deadline_ms, proof);
     if (err != TALLY_OK) return err;
-    err = file_write(out, proof, 0644, &diag);
-    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     const bool checked = cli_text(cli, "trust") != NULL;
     if (cli_flag(cli, "json"))
         return out_json(cli, json_pack("{s:o, s:s, s:b}", "index", out_json_number(index),
@@ -62,8 +153,11 @@ static enum tally_err run_prove(struct cli *cli)
 
     enum tally_err err = arena_open(ARENA_SIZE_MAX, &arena);
     if (err != TALLY_OK) return cli_fail(cli, err, NULL);
-    err = cluster_open(cli, false, &client);
-    if (err == TALLY_OK) {
+    if (cli_text(cli, "refresh") != NULL) {
+        err = refresh(cli, arena);
+    } else if (cli_text(cli, "from-log") != NULL) {
+        err = cli_failf(cli, TALLY_E_INVALID, "--from-log applies only to --refresh");
+    } else if ((err = cluster_open(cli, false, &client)) == TALLY_OK) {
         err = prove(cli, client, arena);
         cluster_calls->close(client);
     }
@@ -71,19 +165,37 @@ static enum tally_err run_prove(struct cli *cli)
     return err;
 }
 
+static const char *const refreshing[] = {"refresh", NULL};
 static const struct cli_option prove_options[] = {
-    CLI_CLUSTER,
+    {.name = "cluster",
+     .type = CLI_URLS,
+     .required = true,
+     .argument = "URL[,URL]",
+     .text = "client addresses of one or more nodes, as tls+tcp://host:port",
+     .variable = "TALLY_CLUSTER",
+     .unless = refreshing},
     {.name = "index",
      .type = CLI_NUMBER,
      .required = true,
      .max = INT64_MAX,
      .argument = "N",
-     .text = "index of the record"},
+     .text = "index of the record",
+     .unless = refreshing},
     {.name = "out",
      .type = CLI_TEXT,
      .required = true,
      .argument = "FILE",
-     .text = "file to write the proof to (.tlog-proof); an existing file is replaced"},
+     .text = "file to write the proof to (.tlog-proof); an existing file is replaced",
+     .unless = refreshing},
+    {.name = "refresh",
+     .type = CLI_TEXT,
+     .argument = "FILE",
+     .text = "add the outside witnesses' cosignatures to this receipt, instead of fetching a "
+             "new one"},
+    {.name = "from-log",
+     .type = CLI_TEXT,
+     .argument = "DIR|URL",
+     .text = "with --refresh: any copy of the log (default: the URL in the trust file)"},
     {.name = "trust",
      .type = CLI_TEXT,
      .argument = "FILE",
@@ -96,6 +208,8 @@ static const struct cli_option prove_options[] = {
 static const struct cli_exit prove_exits[] = {
     {TALLY_E_PROOF, "with --trust: the node sent an invalid proof"},
     {TALLY_E_SIGNATURE, "with --trust: a signature does not verify"},
+    {TALLY_E_SPLIT_VIEW,
+     "the witnessed log contradicts the receipt, which is kept as evidence"},
     {TALLY_E_NOT_FOUND, "the record does not exist"},
     {TALLY_E_TIMEOUT, "no node answered in time"},
     {TALLY_E_QUORUM, "the required cosignatures did not arrive in time"},
@@ -109,9 +223,16 @@ const struct cli_command command_prove = {
     .description =
         "The proof has the same format as a receipt from 'tally append', and 'tally verify' "
         "checks it. With --trust, this command verifies the proof before writing it, and waits "
-        "for more cosignatures if the trust file requires them.",
+        "for more cosignatures if the trust file requires them. If it requires outside "
+        "witnesses, the command writes the members' proof first, and replaces it once they "
+        "have cosigned.\n\n"
+        "--refresh completes such a receipt later, or moves any receipt to a newer checkpoint, "
+        "without the nodes. It replaces the file atomically, and only with a receipt that "
+        "satisfies the whole trust file. A valid receipt is kept if the new one would be older "
+        "or have fewer cosigners.",
     .examples = "tally prove --cluster=tls+tcp://10.0.0.1:7500 --ca=nodes.pem --index=12 "
-                "--trust=acme.trust --out=12.tlog-proof",
+                "--trust=acme.trust --out=12.tlog-proof\n"
+                "tally prove --trust=acme.trust --refresh=12.tlog-proof",
     .exits = prove_exits,
     .exits_count = CLI_COUNT(prove_exits),
     .run = run_prove,

@@ -80,6 +80,9 @@ enum tally_err receipt_output_json(struct cli *cli, const struct tally_receipt *
     (void)json_object_set_new(object, "root", out_json_hex(receipt->root, 32));
     (void)json_object_set_new(object, "cosigners", cosigners);
     (void)json_object_set_new(object, "tolerates", out_json_number(receipt->tolerated));
+    if (receipt->outsiders_count > 0)
+        (void)json_object_set_new(object, "outside_witnesses",
+                                  out_json_number(receipt->outsiders_count));
     return out_json(cli, object);
 }
 
@@ -106,6 +109,9 @@ static void print_cosigners(struct cli *cli, const struct tally_receipt *receipt
         out_line(cli, i == 0 ? "cosigned" : "", "%s at %s", receipt->cosigners[i].name,
                  out_time_s(receipt->cosigners[i].time_s, time));
     out_line(cli, "tolerates", "%u compromised node key%s", keys, keys == 1 ? "" : "s");
+    if (receipt->outsiders_count > 0)
+        out_line(cli, "witnessed", "by %u outside witness%s", receipt->outsiders_count,
+                 receipt->outsiders_count == 1 ? "" : "es");
 }
 
 /* Is the receipt for an allowed event that registers or approves a version? */

@@ -9,6 +9,7 @@
 #include "formats/event/level.h"
 #include "log/cluster.h"
 #include "submit/publication.h"
+#include "submit/submit_receipt.h"
 #include "wire/wire.h"
 
 enum tally_err change_check_url(struct cli *cli, const char *url)
@@ -157,7 +158,7 @@ enum tally_err change_run(struct cli *cli, const char *member,
         if (err != TALLY_OK) (void)cluster_fail(cli, err, &diag);
     }
     if (err == TALLY_OK) err = change_refresh(&change);
-    if (err == TALLY_OK) err = command(&change);
+    if (err == TALLY_OK) err = submit_status(&change.submit, command(&change));
     members_free(&change.now);
     submit_close(&change.submit);
     return err;

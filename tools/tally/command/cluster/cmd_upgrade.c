@@ -10,6 +10,7 @@
 #include "log/cluster.h"
 #include "submit/members.h"
 #include "submit/signers.h"
+#include "submit/submit_receipt.h"
 
 enum { ONE_MS = 3000 };
 
@@ -193,7 +194,7 @@ static enum tally_err sign_and_upgrade(struct cli *cli, json_t *changes)
     if (err == TALLY_OK) {
         err = now.status->feature_level >= LEVEL_NEWEST
                   ? say_level(cli, now.status->feature_level, true, changes)
-                  : upgrade(&submit, &now, changes);
+                  : submit_status(&submit, upgrade(&submit, &now, changes));
         members_free(&now);
     }
     submit_close(&submit);

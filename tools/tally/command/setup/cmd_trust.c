@@ -134,16 +134,22 @@ static enum tally_err say(struct cli *cli, const struct renewal *renewal,
                           const struct trust *trust, const char *out)
 {
 
+    const int outsiders = __builtin_popcount(trust_outsiders(trust));
+
     if (cli_flag(cli, "json"))
-        return out_json(cli, json_pack("{s:s, s:s, s:o, s:i, s:i}", "trust", out, "origin",
-                                       trust_origin(trust), "config",
-                                       out_json_number(renewal->config.version), "voters",
-                                       (int)trust->witnesses_count, "tolerates",
-                                       (int)trust_tolerates(trust)));
+        return out_json(cli,
+                        json_pack("{s:s, s:s, s:o, s:i, s:i, s:i}", "trust", out, "origin",
+                                  trust_origin(trust), "config",
+                                  out_json_number(renewal->config.version), "voters",
+                                  (int)trust->witnesses_count - outsiders, "outside_witnesses",
+                                  outsiders, "tolerates", (int)trust_tolerates(trust)));
     for (uint32_t i = 0; i < renewal->config.members_count; i++)
         if (renewal->config.members[i].voter)
             out_line(cli, "voter", "%s at %s", renewal->config.members[i].name,
                      renewal->config.members[i].site);
+    if (outsiders > 0)
+        out_line(cli, "outside", "%u of %d witnesses must also cosign",
+                 trust_outsiders_needed(trust), outsiders);
     out_line(cli, "trust",
              "%s (give it to every verifier; it tolerates %u compromised node %s)", out,
              trust_tolerates(trust), trust_tolerates(trust) == 1 ? "key" : "keys");
@@ -177,6 +183,9 @@ static enum tally_err renew(struct cli *cli, struct source *source)
     if (err == TALLY_OK) err = replay(cli, source, renewal);
     if (err == TALLY_OK) err = make(cli, source, renewal, trust);
     if (err == TALLY_OK) err = write_new(cli, renewal, trust);
+    if (err == TALLY_OK && trust_outsiders(source->trust) != 0)
+        cli_note(cli, "the new file lacks the old file's outside witnesses; add them with "
+                      "'tally trust witness', or use 'tally trust update', which keeps them");
     return err == TALLY_OK ? say(cli, renewal, trust, cli_text(cli, "out")) : err;
 }
 
