@@ -26,9 +26,9 @@ static enum tally_err join(const char *directory, const char *path, char to[DISK
 
 /* ---- reading ------------------------------------------------------------------------- */
 
-static enum tally_err read_file(const char *directory, int level, uint64_t index,
-                                uint32_t width, size_t size_max, uint8_t **ret_data,
-                                size_t *ret_size, struct tally_diag *diag)
+static enum tally_err read_exact(const char *directory, int level, uint64_t index,
+                                 uint32_t width, size_t size_max, uint8_t **ret_data,
+                                 size_t *ret_size, struct tally_diag *diag)
 {
     char name[TILES_PATH_SIZE], path[DISK_PATH_MAX];
     enum tally_err err;
@@ -39,24 +39,46 @@ static enum tally_err read_file(const char *directory, int level, uint64_t index
     return err == TALLY_E_TOO_LARGE ? TALLY_E_MALFORMED : err;
 }
 
+/* A service deletes a partial file once a wider one exists, so an ascending search finds one
+ * even while the log grows. *width becomes the width of the file. */
+static enum tally_err read_file(const char *directory, int level, uint64_t index,
+                                uint32_t *width, size_t size_max, uint8_t **ret_data,
+                                size_t *ret_size, struct tally_diag *diag)
+{
+    const enum tally_err err =
+        read_exact(directory, level, index, *width, size_max, ret_data, ret_size, diag);
+
+    for (uint32_t wider = *width + 1; err == TALLY_E_NOT_FOUND && wider <= TILES_WIDTH;
+         wider++) {
+        if (read_exact(directory, level, index, wider, size_max, ret_data, ret_size, NULL) !=
+            TALLY_OK)
+            continue;
+        *width = wider;
+        return TALLY_OK;
+    }
+    return err;
+}
+
 enum tally_err export_tile_read(const char *directory, uint32_t level, uint64_t index,
                                 uint32_t width, struct tally_hash *ret_hashes,
                                 struct tally_diag *diag)
 {
-    const size_t expected = (size_t)width * TALLY_HASH_BYTES;
+    uint32_t found = width;
     char name[TILES_PATH_SIZE];
     uint8_t *data = NULL;
     size_t size = 0;
-    enum tally_err err =
-        read_file(directory, (int)level, index, width, TILES_TILE_SIZE_MAX, &data, &size, diag);
+    enum tally_err err = read_file(directory, (int)level, index, &found, TILES_TILE_SIZE_MAX,
+                                   &data, &size, diag);
 
     if (err != TALLY_OK) return err;
+    const size_t expected = (size_t)found * TALLY_HASH_BYTES;
+
     if (size == expected) {
-        memcpy(ret_hashes, data, size);
+        memcpy(ret_hashes, data, (size_t)width * TALLY_HASH_BYTES);
     } else {
-        tiles_path((int)level, index, width, name);
+        tiles_path((int)level, index, found, name);
         tally_diag_set(diag, "tile %s has %zu bytes, but a tile of %u hashes must have %zu",
-                       name, size, (unsigned)width, expected);
+                       name, size, (unsigned)found, expected);
         err = TALLY_E_MALFORMED;
     }
     free(data);
@@ -71,17 +93,20 @@ enum tally_err export_bundle_read(const char *directory, uint64_t index, uint32_
     char name[TILES_PATH_SIZE];
     uint8_t *data = NULL;
     size_t size = 0;
-    enum tally_err err = read_file(directory, TILES_BUNDLE, index, width, TILES_BUNDLE_SIZE_MAX,
-                                   &data, &size, diag);
+    struct bytes leaves[TILES_WIDTH];
+    uint32_t found = width;
+    enum tally_err err = read_file(directory, TILES_BUNDLE, index, &found,
+                                   TILES_BUNDLE_SIZE_MAX, &data, &size, diag);
 
     if (err != TALLY_OK) return err;
-    err = tiles_bundle_split(bytes_of(data, size), width, ret_leaves, &why);
+    err = tiles_bundle_split(bytes_of(data, size), found, leaves, &why);
     if (err == TALLY_OK) {
+        memcpy(ret_leaves, leaves, width * sizeof *leaves);
         *ret_data = data;
         return TALLY_OK;
     }
     free(data);
-    tiles_path(TILES_BUNDLE, index, width, name);
+    tiles_path(TILES_BUNDLE, index, found, name);
     tally_diag_set(diag, "%s: %s", name, why.text);
     return err;
 }

@@ -15,7 +15,8 @@
 #include "formats/note/export_checkpoint.h"
 #include "log/tiles.h"
 
-/* Reads the `width` hashes of a tile. Errors: TALLY_E_NOT_FOUND, TALLY_E_MALFORMED (the file
+/* Reads the first `width` hashes of a tile, from a wider file if that of this width is missing.
+ * Errors: TALLY_E_NOT_FOUND, TALLY_E_MALFORMED (the file
  * has the wrong size), TALLY_E_IO, TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err export_tile_read(const char *directory, uint32_t level,
                                                 uint64_t index, uint32_t width,
