@@ -65,6 +65,11 @@ enum tally_err replay_prove_answer(struct ledger_replay *replay,
     now.time_ms = ledger_time_ms(replay->ledger);
     const struct entries entries = status_entries(notes, arena, diag);
     err = status_find(&entries, &now, &answer);
+    /* The model may be that of an endpoint, which a verifier does not know. */
+    if (err == TALLY_OK && now.model != NULL && now.version == NULL) {
+        now.model = NULL;
+        err = status_find(&entries, &now, &answer);
+    }
     return err == TALLY_OK ? ledger_prove_notes(replay->ledger->state_tree, replay_size(replay),
                                                 notes, arena, ret_extra, diag)
                            : err;

@@ -343,8 +343,8 @@ enum tally_err audit_continue(struct audit *audit)
     struct cli *cli = audit->options->cli;
     enum tally_err err;
 
-    audit->progress = progress_begin(cli->err, !cli_flag(cli, "json"), PROGRESS_RECORDS,
-                                     audit->builder.size, begin_ms);
+    audit->progress = progress_begin(cli->err, !(cli_has(cli, "json") && cli_flag(cli, "json")),
+                                     PROGRESS_RECORDS, audit->builder.size, begin_ms);
     audit->step_end =
         audit->options->step == 0 ? UINT64_MAX : audit->builder.size + audit->options->step;
     audit->stepped = false;

@@ -10,6 +10,7 @@
 #include "log/cluster.h"
 #include "tiles/follow.h"
 #include "tiles/read.h"
+#include "tiles/status.h"
 #include "tiles/submit_policy.h"
 
 enum { INTERVAL_MS = 10 * 1000, DURATION_MIN_MS = 10, DURATION_LIMIT_MS = 3600 * 1000 };
@@ -22,6 +23,7 @@ static struct service {
     struct tiles_follow follow;
     struct submit_options submit;
     struct trust trust; /* as the file was at the start */
+    struct tiles_status *status;
     struct http_server *server;
     char token[HTTP_SECRET_SIZE]; /* "": none */
 } the_service;
@@ -36,6 +38,7 @@ static struct http_response metrics(struct service *service)
     if (out == NULL) return response;
     tiles_follow_metrics(&service->follow, out);
     submitter_metrics(service->follow.submitter, out);
+    tiles_status_metrics(service->status, out);
     (void)fclose(out);
     return response;
 }
@@ -47,6 +50,8 @@ static struct http_response handle(void *context, const struct http_request *req
         strcmp(request->method, "GET") == 0 || strcmp(request->method, "HEAD") == 0;
 
     if (reads && strcmp(request->path, "/metrics") == 0) return metrics(service);
+    if (reads && strcmp(request->path, "/status") == 0)
+        return tiles_status_handle(service->status, request);
     return tiles_read(&service->site, request);
 }
 
@@ -175,8 +180,9 @@ enum tally_err tiles_serve(struct cli *cli, const char *directory)
         tile_folder_close(folder);
         return err;
     }
-    if (pthread_create(&thread, NULL, serve, service) != 0)
-        return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
+    if (tiles_status_start(&service->follow, &service->status) != TALLY_OK ||
+        pthread_create(&thread, NULL, serve, service) != 0)
+        _Exit((int)cli_fail(cli, TALLY_E_NO_MEMORY, NULL));
     (void)pthread_detach(thread);
     (void)fprintf(cli->out, "%s\n", http_server_url(service->server));
     (void)fflush(cli->out);
