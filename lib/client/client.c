@@ -463,6 +463,17 @@ enum tally_err client_perform(struct tally_client *client, const struct rpc_requ
     return err;
 }
 
+struct client_terms client_terms(const struct tally_client *client)
+{
+    return (struct client_terms){client->timeout_ms, client->fresh};
+}
+
+void client_set_terms(struct tally_client *client, struct client_terms terms)
+{
+    client->timeout_ms = terms.timeout_ms;
+    client->fresh = terms.fresh;
+}
+
 void client_leader(const struct tally_client *client, char ret_url[LIMIT_URL_SIZE + 1])
 {
     (void)snprintf(ret_url, LIMIT_URL_SIZE + 1, "%s",

@@ -14,7 +14,6 @@
 #include "base/os/clock.h"
 #include "base/os/disk.h"
 #include "base/os/file.h"
-#include "base/text/duration.h"
 #include "crypto/hash.h"
 #include "formats/receipt/receipt.h"
 
@@ -53,23 +52,9 @@ void tally_cache_result_free(struct tally_cache_result *result)
 
 /* ---- verification ---- */
 
-static enum tally_err check_time(const struct tally_status *status, uint64_t now_ms,
-                                 uint64_t max_age_ms, struct tally_diag *diag)
+static struct bytes trust_of(const struct slot *slot)
 {
-    char age[DURATION_TEXT_SIZE], limit[DURATION_TEXT_SIZE];
-
-    if (status->receipt->expires_s != 0 && now_ms / 1000 >= status->receipt->expires_s)
-        tally_diag_set(diag, "the trust file has expired");
-    else if (status->time_ms > now_ms + STATUS_FUTURE_MS)
-        tally_diag_set(diag, "the status proof is dated in the future; check whether this "
-                             "machine's clock is behind");
-    else if (now_ms > status->time_ms && now_ms - status->time_ms > max_age_ms)
-        tally_diag_set(diag, "the status proof is %s old, which exceeds the maximum age of %s",
-                       duration_format(now_ms - status->time_ms, age),
-                       duration_format(max_age_ms, limit));
-    else
-        return TALLY_OK;
-    return TALLY_E_STALE;
+    return bytes_of(slot->cache->trust, slot->cache->trust_size);
 }
 
 /* Verifies a copy of the proof against the trust file, the question and the clock. */
@@ -84,10 +69,10 @@ static enum tally_err verify(const struct slot *slot, struct bytes proof, uint64
     to->proof = malloc(proof.size + 1);
     if (to->proof != NULL) {
         memcpy(to->proof, proof.data, proof.size);
-        err = tally_status_verify_at(slot->cache->trust, slot->cache->trust_size, to->proof,
-                                     proof.size, slot->question, now_ms, &to->status, diag);
+        err = status_verify_unless_no(trust_of(slot), bytes_of(to->proof, proof.size),
+                                      slot->question, now_ms, &to->status, diag);
     }
-    if (err == TALLY_OK) err = check_time(to->status, now_ms, max_age_ms, diag);
+    if (err == TALLY_OK) err = tally_status_check_age(to->status, now_ms, max_age_ms, diag);
     if (err != TALLY_OK) {
         tally_cache_result_free(&to->result);
         /* cppcheck-suppress memleak ; the result is the first member, so `to` is freed */
@@ -132,16 +117,21 @@ static enum order order_of(const struct slot *slot, const char *path,
 {
     const struct tally_receipt *ours = status->receipt;
     struct tally_receipt *theirs = NULL;
+    struct receipt_judge *judge = NULL;
     enum order order = UNUSABLE;
     enum tally_verdict verdict;
     uint8_t *data = NULL;
     size_t size = 0;
 
     if (file_read(path, LIMIT_PROOF_FILE_SIZE, &data, &size, NULL) == TALLY_OK &&
-        tally_receipt_verify(slot->cache->trust, slot->cache->trust_size, data, size, NULL,
-                             &verdict, &theirs, NULL) == TALLY_OK)
-        order = compare(theirs, ours);
+        receipt_judge_open(trust_of(slot), &judge, NULL) == TALLY_OK) {
+        receipt_judge_assume_outsiders(judge, true);
+        if (receipt_judge(judge, bytes_of(data, size), NULL, &verdict, &theirs, NULL) ==
+            TALLY_OK)
+            order = compare(theirs, ours);
+    }
     tally_receipt_free(theirs);
+    receipt_judge_close(judge);
     free(data);
     return order;
 }
@@ -297,7 +287,32 @@ static enum tally_err take_answer(struct slot *slot, const struct tally_check_re
     return answer->answer == TALLY_OK ? err : forget(slot, err, diag);
 }
 
-static enum tally_err await_cosignatures(struct status_cache_node node, struct slot *slot,
+static bool is_reversed(void *context, const struct tally_status *yes)
+{
+    struct slot *slot = context;
+    const bool reversed = slot_lock(slot, false, NULL) == TALLY_OK &&
+                          order_of(slot, slot->newest, yes) == NEWER &&
+                          check_not_reversed(slot, NULL) != TALLY_OK;
+
+    slot_unlock(slot);
+    return reversed;
+}
+
+/* A call can fail after it has seen a no, and an answer whose proof is too large may be one. */
+static enum tally_err ask(struct status_node node, struct slot *slot,
+                          const struct tally_answer **ret_answer, struct tally_diag *diag)
+{
+    struct status_memory memory = {.is_reversed = is_reversed, .context = slot};
+    enum tally_err err =
+        status_ask(node, trust_of(slot), slot->question, &memory, ret_answer, diag);
+
+    if (err == TALLY_E_TOO_LARGE || (err != TALLY_OK && memory.saw_no))
+        err = forget(slot, err, diag);
+    slot_unlock(slot);
+    return err;
+}
+
+static enum tally_err await_cosignatures(struct status_node node, struct slot *slot,
                                          struct verified **ret_verified,
                                          struct tally_diag *diag)
 {
@@ -309,7 +324,7 @@ static enum tally_err await_cosignatures(struct status_cache_node node, struct s
 
         slot_unlock(slot);
         (void)poll(NULL, 0, pause_ms);
-        if (node.answer(node.client, slot->question, &answer, NULL) != TALLY_OK) break;
+        if (ask(node, slot, &answer, NULL) != TALLY_OK) break;
         err = take_answer(slot, &answer->check, ret_verified, diag);
         node.free_result(answer);
     }
@@ -385,8 +400,7 @@ static enum tally_err check_arguments(const struct tally_cache *cache,
     return TALLY_E_INVALID;
 }
 
-enum tally_err status_cache_answer(struct status_cache_node node,
-                                   const struct tally_cache *cache,
+enum tally_err status_cache_answer(struct status_node node, const struct tally_cache *cache,
                                    const struct tally_question *question,
                                    struct tally_cache_result **ret_result,
                                    struct tally_diag *diag)
@@ -402,9 +416,8 @@ enum tally_err status_cache_answer(struct status_cache_node node,
     slot_name(&slot);
     asked.check.proof = true;
     if (cache->source == TALLY_CACHE_OFFLINE) tally_diag_set(&why, "no node was asked");
-    err = cache->source == TALLY_CACHE_OFFLINE
-              ? TALLY_E_TIMEOUT
-              : node.answer(node.client, &asked, &answer, &why);
+    err = cache->source == TALLY_CACHE_OFFLINE ? TALLY_E_TIMEOUT
+                                               : ask(node, &slot, &answer, &why);
     if (err == TALLY_OK) {
         err = take_answer(&slot, &answer->check, &verified, diag);
         node.free_result(answer);
@@ -413,8 +426,6 @@ enum tally_err status_cache_answer(struct status_cache_node node,
         err = load(&slot, &why, &verified, diag);
     } else {
         tally_diag_set(diag, "%s", why.text);
-        /* The answer whose proof is too large may be a no. */
-        if (err == TALLY_E_TOO_LARGE) err = forget(&slot, err, diag);
     }
     slot_unlock(&slot);
     if (err == TALLY_OK)
@@ -429,8 +440,7 @@ enum tally_err tally_cache_answer(struct tally_client *client, const struct tall
                                   struct tally_cache_result **ret_result,
                                   struct tally_diag *diag)
 {
-    const struct status_cache_node node = {client, tally_client_answer,
-                                           tally_client_result_free};
+    const struct status_node node = {client, tally_client_answer, tally_client_result_free};
 
     return status_cache_answer(node, cache, question, ret_result, diag);
 }

@@ -9,35 +9,26 @@
  *                      proofs that are not newer out of the cache. While there is no newest
  *                      proof it can answer no, but never yes.
  *
+ * If the trust file requires outside witnesses, a no is stored with the members' cosignatures
+ * alone. Such a proof never answers yes, whatever the question is.
+ *
  * An flock() on the subdirectory serialises threads and processes. */
 #ifndef CLIENT_STATUS_CACHE_H
 #define CLIENT_STATUS_CACHE_H
 
 #include <tally/status.h>
 
-/* Bounds on the time of a status proof, with or without a cache. */
-enum {
-    STATUS_FUTURE_MS = 5 * 60 * 1000, /* the tolerated clock skew */
-    /* The maximum age of a proof that a node has just returned. It covers the skew and a node's
-     * minute between checkpoints. */
-    STATUS_NEW_MS = 10 * 60 * 1000,
-};
+#include "client/status_witnessed.h"
+
+enum { STATUS_FUTURE_MS = 5 * 60 * 1000 }; /* the tolerated clock skew */
 
 /* A trust file can require more cosignatures than the nodes wait for before they publish a
  * checkpoint. The others normally follow within one round trip, so a client asks again after
  * pauses that double between these bounds. */
 enum { STATUS_PAUSE_MS_MIN = 10, STATUS_PAUSE_MS_MAX = 1280 };
 
-/* The client and its functions, which tests replace. */
-struct status_cache_node {
-    struct tally_client *client;
-    enum tally_err (*answer)(struct tally_client *client, const struct tally_question *question,
-                             const struct tally_answer **ret_answer, struct tally_diag *diag);
-    void (*free_result)(const void *result);
-};
-
 /* Works like tally_cache_answer(), but asks through `node`. */
-TALLY_NODISCARD enum tally_err status_cache_answer(struct status_cache_node node,
+TALLY_NODISCARD enum tally_err status_cache_answer(struct status_node node,
                                                    const struct tally_cache *cache,
                                                    const struct tally_question *question,
                                                    struct tally_cache_result **ret_result,

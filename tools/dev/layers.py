@@ -30,7 +30,7 @@ MAY = {
     "lib/governance/proof": {"crypto", "state_tree", "event", "record", "policy", "receipt", "note", "state", "authority", "eligibility"},
     "lib/governance/rules": {"crypto", "event", "record", "policy", "receipt", "state", "authority", "eligibility"},
     "lib/wire": {"crypto", "merkle", "note"},
-    "lib/client": {"crypto", "merkle", "note", "event", "record", "receipt", "wire"},
+    "lib/client": {"crypto", "merkle", "note", "event", "record", "receipt", "proof", "wire"},
     "lib/client/documents": {"crypto", "event"},
     "lib/client/workflow": {"documents", "crypto", "merkle", "note", "artifact", "event", "record", "policy", "client"},
     "lib/client/service": {"crypto", "note", "event", "record", "receipt", "client"},

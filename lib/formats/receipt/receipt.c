@@ -378,6 +378,11 @@ const struct proof_extra *receipt_extra(const struct tally_receipt *receipt)
     return &((const struct checked *)receipt)->extra; /* its first member */
 }
 
+struct trust_signed receipt_signed(const struct tally_receipt *receipt)
+{
+    return ((const struct checked *)receipt)->by;
+}
+
 const struct trust *receipt_judge_trust(const struct receipt_judge *judge)
 {
     return trust_chain_now(judge->chain);

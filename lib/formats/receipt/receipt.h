@@ -16,6 +16,7 @@
 #include "base/bytes.h"
 #include "formats/note/tlogproof.h"
 #include "formats/note/trust.h"
+#include "formats/receipt/trust_chain.h"
 #include "formats/record/proof_extra.h"
 
 /* Everything that a receipt consists of. */
@@ -69,6 +70,9 @@ TALLY_NODISCARD enum tally_err receipt_judge(struct receipt_judge *judge, struct
                                              struct tally_diag *diag);
 /* Return the extra data of the receipt's proof file. It lives as long as the receipt. */
 const struct proof_extra *receipt_extra(const struct tally_receipt *receipt);
+/* Return the policy that accepted the receipt's checkpoint, and the witnesses that cosigned it.
+ * The result is valid until the judge verifies another receipt. */
+struct trust_signed receipt_signed(const struct tally_receipt *receipt);
 /* After TALLY_E_QUORUM: how many known witnesses had cosigned. */
 uint32_t receipt_judge_cosigners(const struct receipt_judge *judge);
 /* Return the time of the newest recovery that the receipt's judge knows, or 0. */

@@ -6,6 +6,7 @@
 #include "formats/receipt/receipt.h"
 #include "formats/record/record.h"
 #include "governance/proof/status.h"
+#include "governance/proof/status_members.h"
 #include "governance/state/governance.h"
 #include "governance/state/shown.h"
 #include "governance/state/subject.h"
@@ -188,7 +189,7 @@ static enum tally_err answer(struct checked *checked, const struct tally_questio
 }
 
 /* Verify the proof file, and that its entries are in the ledger's state tree. */
-static enum tally_err open_proof(struct bytes trust, struct bytes proof,
+static enum tally_err open_proof(struct bytes trust, struct bytes proof, bool assume_outsiders,
                                  struct checked **ret_checked, struct tally_diag *diag)
 {
     struct checked *checked = calloc(1, sizeof *checked);
@@ -200,10 +201,34 @@ static enum tally_err open_proof(struct bytes trust, struct bytes proof,
     if (checked == NULL) return TALLY_E_NO_MEMORY;
     err = arena_open(ARENA_SIZE_MAX, &checked->arena);
     if (err == TALLY_OK) err = receipt_judge_open(trust, &checked->judge, diag);
+    if (err == TALLY_OK) receipt_judge_assume_outsiders(checked->judge, assume_outsiders);
     if (err == TALLY_OK)
         err = receipt_judge(checked->judge, proof, NULL, &verdict, &checked->receipt, diag);
     if (err == TALLY_OK) err = find_state_tree(checked, &root, diag);
     return err == TALLY_OK ? check_entries(checked, &root, diag) : err;
+}
+
+static enum tally_err verify(struct bytes trust, struct bytes proof, bool assume_outsiders,
+                             const struct tally_question *question, uint64_t now_ms,
+                             struct tally_status **ret_status, struct tally_diag *diag)
+{
+    struct checked *checked = NULL;
+    enum tally_err err = check_query(&question->check, diag);
+
+    if (err == TALLY_OK) err = open_proof(trust, proof, assume_outsiders, &checked, diag);
+    if (err == TALLY_OK) err = answer(checked, question, now_ms, diag);
+    if (err == TALLY_OK)
+        *ret_status = &checked->status;
+    else if (checked != NULL)
+        tally_status_free(&checked->status);
+    return err;
+}
+
+enum tally_err status_verify_members(struct bytes trust, struct bytes proof,
+                                     const struct tally_question *question, uint64_t now_ms,
+                                     struct tally_status **ret_status, struct tally_diag *diag)
+{
+    return verify(trust, proof, true, question, now_ms, ret_status, diag);
 }
 
 enum tally_err tally_status_verify_at(const void *trust, size_t trust_size, const void *proof,
@@ -211,18 +236,8 @@ enum tally_err tally_status_verify_at(const void *trust, size_t trust_size, cons
                                       uint64_t now_ms, struct tally_status **ret_status,
                                       struct tally_diag *diag)
 {
-    struct checked *checked = NULL;
-    enum tally_err err = check_query(&question->check, diag);
-
-    if (err == TALLY_OK)
-        err = open_proof(bytes_of(trust, trust_size), bytes_of(proof, proof_size), &checked,
-                         diag);
-    if (err == TALLY_OK) err = answer(checked, question, now_ms, diag);
-    if (err == TALLY_OK)
-        *ret_status = &checked->status;
-    else if (checked != NULL)
-        tally_status_free(&checked->status);
-    return err;
+    return verify(bytes_of(trust, trust_size), bytes_of(proof, proof_size), false, question,
+                  now_ms, ret_status, diag);
 }
 
 enum tally_err tally_status_verify(const void *trust, size_t trust_size, const void *proof,
@@ -271,19 +286,33 @@ static enum tally_err read_story(struct checked *checked, const char *subject,
     return TALLY_OK;
 }
 
+static enum tally_err verify_story(struct bytes trust, struct bytes proof,
+                                   bool assume_outsiders, const char *subject,
+                                   struct tally_story *ret_story, uint64_t *ret_time_ms,
+                                   struct tally_diag *diag)
+{
+    struct checked *checked = NULL;
+    enum tally_err err = check_name(subject, LIMIT_SUBJECT_SIZE, diag);
+
+    if (err == TALLY_OK) err = open_proof(trust, proof, assume_outsiders, &checked, diag);
+    if (err == TALLY_OK) err = read_story(checked, subject, ret_story, diag);
+    if (err == TALLY_OK && ret_time_ms != NULL) *ret_time_ms = checked->receipt->time_ms;
+    if (checked != NULL) tally_status_free(&checked->status);
+    return err;
+}
+
+enum tally_err story_verify_members(struct bytes trust, struct bytes proof, const char *subject,
+                                    struct tally_story *ret_story, uint64_t *ret_time_ms,
+                                    struct tally_diag *diag)
+{
+    return verify_story(trust, proof, true, subject, ret_story, ret_time_ms, diag);
+}
+
 enum tally_err tally_story_verify(const void *trust, size_t trust_size, const void *proof,
                                   size_t proof_size, const char *subject,
                                   struct tally_story *ret_story, uint64_t *ret_time_ms,
                                   struct tally_diag *diag)
 {
-    struct checked *checked = NULL;
-    enum tally_err err = check_name(subject, LIMIT_SUBJECT_SIZE, diag);
-
-    if (err == TALLY_OK)
-        err = open_proof(bytes_of(trust, trust_size), bytes_of(proof, proof_size), &checked,
-                         diag);
-    if (err == TALLY_OK) err = read_story(checked, subject, ret_story, diag);
-    if (err == TALLY_OK && ret_time_ms != NULL) *ret_time_ms = checked->receipt->time_ms;
-    if (checked != NULL) tally_status_free(&checked->status);
-    return err;
+    return verify_story(bytes_of(trust, trust_size), bytes_of(proof, proof_size), false,
+                        subject, ret_story, ret_time_ms, diag);
 }

@@ -6,11 +6,11 @@
  * `proof`. The verifier computes the answer from the proven state entries alone, with the same
  * function that decides deployments, so it does not rely on an unverified response.
  *
- * A status proof goes out of date: the caller must compare its `time_ms` with the current time.
+ * A status proof goes out of date, so the caller must also call tally_status_check_age().
  *
- * Only tally_cache_answer() uses the network and files, and only that function and
- * tally_status_verify() read the clock. The functions are thread-safe, and safe on untrusted
- * input. */
+ * Only tally_client_answer_witnessed() and tally_cache_answer() use the network and files, and
+ * only they and tally_status_verify() read the clock. The functions are thread-safe, and safe
+ * on untrusted input. */
 #ifndef TALLY_STATUS_H
 #define TALLY_STATUS_H
 
@@ -78,8 +78,40 @@ TALLY_API TALLY_NODISCARD enum tally_err tally_status_verify_at(
     const struct tally_question *question, uint64_t now_ms, struct tally_status **ret_status,
     struct tally_diag *diag);
 
+/* Checks that a verified status proof is recent enough at `now_ms`, in milliseconds since 1970.
+ * It returns TALLY_E_STALE if the trust file has expired, or if the proof is older than
+ * `max_age_ms` or dated more than 5 minutes ahead. The cosignature of an outside witness counts
+ * only within the same limits, because the ledger's members could date a record in the future.
+ */
+TALLY_API TALLY_NODISCARD enum tally_err
+tally_status_check_age(const struct tally_status *status, uint64_t now_ms, uint64_t max_age_ms,
+                       struct tally_diag *diag);
+
 /* Frees a status. NULL is accepted. */
 TALLY_API void tally_status_free(struct tally_status *status);
+
+/* Works like tally_client_answer(), but honours the outside witnesses of a trust file. If the
+ * members alone can satisfy the file, the two functions do the same.
+ *
+ * Otherwise the function asks the leader, whose no is final. A yes also needs a status proof of
+ * a yes from the tile server that the file's `log` line names. That proof must satisfy the
+ * whole file and be at most 10 minutes old, and the function waits for it until the client's
+ * deadline. If `question` requests a proof, a yes is the one that this proof gives. The proof
+ * of a no has only the members' cosignatures unless the witnesses have already cosigned the
+ * same no.
+ *
+ * The errors are those of tally_client_answer(), and these:
+ *   TALLY_E_QUORUM     The witnesses had not cosigned the leader's yes by the deadline.
+ *   TALLY_E_STALE      The tile server's proof is too old, or the trust file has expired.
+ *   TALLY_E_TIMEOUT    No node answered, or the tile server did not.
+ *   TALLY_E_PROOF      A server sent an invalid proof.
+ *   TALLY_E_ACCESS     The tile server refused the token in $TALLY_LOG_TOKEN_FILE.
+ *   TALLY_E_INVALID    The trust file has no usable URL of a tile server.
+ *   TALLY_E_MALFORMED  The trust file cannot be parsed. */
+TALLY_API TALLY_NODISCARD enum tally_err
+tally_client_answer_witnessed(struct tally_client *client, const void *trust, size_t trust_size,
+                              const struct tally_question *question,
+                              const struct tally_answer **ret_answer, struct tally_diag *diag);
 
 /* Where tally_cache_answer() may obtain its answer. A caller that needs several questions for
  * one decision asks the later ones of the source that answered the first. */
@@ -124,11 +156,15 @@ struct tally_cache_result {
  * failure is returned without reading the cache. A no replaces every older yes for the same
  * artifact and environment, and an older proof never replaces a newer one.
  *
+ * The function asks as tally_client_answer_witnessed() does, and treats a tile server that does
+ * not answer like nodes that do not. A no needs only the members' cosignatures.
+ *
  * TALLY_OK means that there is an answer; the caller must still check
  * `(*ret_result)->status->answer.answer`. Free the result with tally_cache_result_free(),
  * before the trust file and the strings of `question`. The client's rules for threads apply.
  *
- * The errors are those of tally_client_answer() and tally_status_verify_at(), and these:
+ * The errors are those of tally_client_answer_witnessed() and tally_status_verify_at(), and
+ * these:
  *   TALLY_E_TIMEOUT  No node answered, and the cache has no usable proof.
  *   TALLY_E_STALE    The node's proof is more than 10 minutes old, or its yes is older than a
  *                    cached no.

@@ -8,6 +8,7 @@
 #include "base/text/duration.h"
 #include "cli/out.h"
 #include "client/status_cache.h"
+#include "governance/proof/status_members.h"
 
 static const struct tally_same_weights no_same_weights;
 
@@ -104,10 +105,15 @@ json_t *answer_json(const struct tally_answer *answer, const struct tally_status
 static void print_proven(struct cli *cli, const struct tally_status *status)
 {
     char time[OUT_TIME_SIZE], digest[OUT_HEX_SIZE];
+    const uint32_t outsiders = status->receipt->outsiders_count;
+    const size_t members = status->receipt->cosigners_count - outsiders;
+    char outside[48] = "";
 
-    out_line(cli, "as of", "%s, cosigned by %zu member%s", out_time_ms(status->time_ms, time),
-             status->receipt->cosigners_count,
-             status->receipt->cosigners_count == 1 ? "" : "s");
+    if (outsiders > 0)
+        (void)snprintf(outside, sizeof outside, " and %u outside witness%s",
+                       (unsigned)outsiders, outsiders == 1 ? "" : "es");
+    out_line(cli, "as of", "%s, cosigned by %zu member%s%s", out_time_ms(status->time_ms, time),
+             members, members == 1 ? "" : "s", outside);
     if (status->policy_version > 0)
         out_line(cli, "policy", "version %llu is in force: %s",
                  (unsigned long long)status->policy_version,
@@ -283,18 +289,11 @@ enum tally_err answer_verify(struct tally_question asked, const struct tally_ans
                              struct bytes trust, struct tally_status **ret_status,
                              struct tally_diag *diag)
 {
-    const struct tally_check_result *result = &answer->check;
-    struct tally_check_query *query = &asked.check;
+    const struct tally_question resolved = status_question_resolved(&asked, answer);
+    const struct tally_bytes proof = answer->check.proof;
 
-    /* The node supplies what was not named: the root of a version, and the environment and the
-     * deployed model of an endpoint. */
-    if (query->manifest_root == NULL) query->manifest_root = result->manifest_root;
-    if (query->environment == NULL) query->environment = result->environment;
-    if (query->endpoint != NULL && query->model == NULL) query->model = answer->model;
-    query->endpoint = NULL;
-    return tally_status_verify_at(trust.data, trust.size, result->proof.data,
-                                  result->proof.size, &asked, clock_wall_ms(), ret_status,
-                                  diag);
+    return status_verify_unless_no(trust, bytes_of(proof.data, proof.size), &resolved,
+                                   clock_wall_ms(), ret_status, diag);
 }
 
 /* `remedy` ends the error message for a proof that is too old. */
@@ -316,9 +315,18 @@ static enum tally_err check_age(struct cli *cli, uint64_t time_ms, uint64_t max_
                          out_time_ms(time_ms, time), duration_format(max_age_ms, age), remedy);
 }
 
-enum tally_err answer_check_age(struct cli *cli, uint64_t time_ms, uint64_t max_age_ms)
+enum tally_err answer_check_age(struct cli *cli, const struct tally_status *status,
+                                uint64_t max_age_ms)
 {
-    return check_age(cli, time_ms, max_age_ms, "create a new one with 'tally check --out'");
+    struct tally_diag diag = {""};
+
+    if (check_age(cli, status->time_ms, max_age_ms,
+                  "create a new one with 'tally check --out'") != TALLY_OK)
+        return TALLY_E_STALE;
+    const enum tally_err err =
+        tally_status_check_age(status, clock_wall_ms(), max_age_ms, &diag);
+
+    return err == TALLY_OK ? err : cli_fail(cli, err, &diag);
 }
 
 enum tally_err answer_check_new(struct cli *cli, uint64_t time_ms)
@@ -326,4 +334,22 @@ enum tally_err answer_check_new(struct cli *cli, uint64_t time_ms)
     return check_age(
         cli, time_ms, STATUS_NEW_MS,
         "either the node is withholding newer records, or this machine's clock is ahead");
+}
+
+enum tally_err answer_verify_story(struct cli *cli, struct bytes trust,
+                                   struct tally_bytes proof, const char *subject,
+                                   struct tally_story *ret_story, uint64_t *ret_time_ms)
+{
+    struct tally_diag diag = {""};
+    enum tally_err err = tally_story_verify(trust.data, trust.size, proof.data, proof.size,
+                                            subject, ret_story, ret_time_ms, &diag);
+
+    if (err == TALLY_E_QUORUM) {
+        err = story_verify_members(trust, bytes_of(proof.data, proof.size), subject, ret_story,
+                                   ret_time_ms, &diag);
+        if (err == TALLY_OK)
+            cli_note(cli, "only the members cosigned the count of records, because nodes do "
+                          "not have the cosignatures of outside witnesses");
+    }
+    return err == TALLY_OK ? answer_check_new(cli, *ret_time_ms) : cli_fail(cli, err, &diag);
 }

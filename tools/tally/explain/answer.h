@@ -35,18 +35,26 @@ struct json_t *answer_add_json(struct json_t *object, const struct tally_answer 
 void answer_print_warning(struct cli *cli, const char *label, const char *prefix,
                           const char *type, const char *text);
 /* Verifies the status proof in a node's answer to `asked`. Errors: those of
- * tally_status_verify_at(). */
+ * status_verify_unless_no(). */
 TALLY_NODISCARD enum tally_err answer_verify(struct tally_question asked,
                                              const struct tally_answer *answer,
                                              struct bytes trust,
                                              struct tally_status **ret_status,
                                              struct tally_diag *diag);
-/* Checks that a proof dated `time_ms` is at most `max_age_ms` old, and at most 5 minutes in the
- * future. Errors, reported through cli_fail: TALLY_E_STALE. */
-TALLY_NODISCARD enum tally_err answer_check_age(struct cli *cli, uint64_t time_ms,
+/* Works like tally_status_check_age(). Errors, reported through cli_fail: TALLY_E_STALE. */
+TALLY_NODISCARD enum tally_err answer_check_age(struct cli *cli,
+                                                const struct tally_status *status,
                                                 uint64_t max_age_ms);
-/* Like answer_check_age() with a limit of 10 minutes, for a proof that a node has just
- * returned. A node could use an older proof to hide newer records. */
+/* Checks likewise that a proof which a node has just returned is at most 10 minutes
+ * old. A node could use an older proof to hide newer records. */
 TALLY_NODISCARD enum tally_err answer_check_new(struct cli *cli, uint64_t time_ms);
+/* Verifies the proof of a subject's history that a node has just returned, and notes if it
+ * lacks only outside witnesses. Errors, reported through cli_fail: those of
+ * tally_story_verify(). */
+TALLY_NODISCARD enum tally_err answer_verify_story(struct cli *cli, struct bytes trust,
+                                                   struct tally_bytes proof,
+                                                   const char *subject,
+                                                   struct tally_story *ret_story,
+                                                   uint64_t *ret_time_ms);
 
 #endif

@@ -13,6 +13,7 @@ enum { BODY_MAX = 8 * 1024 };
 struct check {
     struct tally_question asked;
     struct tally_hash root, base;
+    struct bytes trust;               /* its data is NULL without a trust file */
     const struct tally_answer *reply; /* of the node */
     struct tally_status *status;      /* NULL unless a proof was verified */
 };
@@ -40,6 +41,15 @@ static enum tally_err read_question(struct call *call, struct check *check)
     return TALLY_OK;
 }
 
+static enum tally_err read_trust(struct call *call, struct check *check)
+{
+    struct tally_diag diag = {""};
+    const enum tally_err err = api_trust(call->api, call->arena, &check->trust, &diag);
+
+    if (err == TALLY_OK || err == TALLY_E_NOT_FOUND) return TALLY_OK;
+    return call_fail(call, err, "%s", diag.text);
+}
+
 static enum tally_err ask(struct call *call, struct check *check)
 {
     struct tally_client *client = NULL;
@@ -47,8 +57,12 @@ static enum tally_err ask(struct call *call, struct check *check)
 
     cluster_calls->free_result(check->reply);
     check->reply = NULL;
-    if (err == TALLY_OK)
-        err = cluster_calls->answer(client, &check->asked, &check->reply, &call->diag);
+    if (err != TALLY_OK) return err;
+    const struct status_node node = {client, cluster_calls->answer, cluster_calls->free_result};
+
+    err = check->trust.data == NULL
+              ? node.answer(client, &check->asked, &check->reply, &call->diag)
+              : status_ask(node, check->trust, &check->asked, NULL, &check->reply, &call->diag);
     if (err == TALLY_OK && check->asked.check.proof && check->reply->check.proof.size == 0)
         return call_fail(call, TALLY_E_LEVEL,
                          "the node that answered does not support status proofs; upgrade it, "
@@ -60,11 +74,10 @@ static enum tally_err ask(struct call *call, struct check *check)
  * them. */
 static enum tally_err verify(struct call *call, struct check *check)
 {
-    struct bytes trust = {0};
-    enum tally_err err = api_trust(call->api, call->arena, &trust, &call->diag);
+    const struct bytes trust = check->trust;
+    enum tally_err err =
+        answer_verify(check->asked, check->reply, trust, &check->status, &call->diag);
 
-    if (err != TALLY_OK) return err == TALLY_E_NOT_FOUND ? TALLY_OK : err;
-    err = answer_verify(check->asked, check->reply, trust, &check->status, &call->diag);
     for (int pause_ms = STATUS_PAUSE_MS_MIN;
          pause_ms <= STATUS_PAUSE_MS_MAX && err == TALLY_E_QUORUM; pause_ms *= 2) {
         (void)poll(NULL, 0, pause_ms);
@@ -104,8 +117,10 @@ static enum tally_err post_check(struct call *call)
     struct check check = {0};
     enum tally_err err = read_question(call, &check);
 
+    if (err == TALLY_OK) err = read_trust(call, &check);
     if (err == TALLY_OK) err = ask(call, &check);
-    if (err == TALLY_OK && check.asked.check.proof) err = verify(call, &check);
+    if (err == TALLY_OK && check.asked.check.proof && check.trust.data != NULL)
+        err = verify(call, &check);
     if (err == TALLY_OK) err = respond(call, &check);
     tally_status_free(check.status);
     cluster_calls->free_result(check.reply);

@@ -124,6 +124,8 @@ class Ledger:
         `endpoint`. If `copy` is given, the method returns `copy` instead of `folder`. If no node
         answers in time, it raises `DeadlineError`, which is not a `RefusedError`.
 
+        If the trust file requires outside witnesses, a yes waits until they have cosigned it.
+
         Args:
             folder: The folder that contains the artifact.
             environment: The name of the environment, such as "production".
@@ -191,10 +193,13 @@ class Ledger:
         return None if folder is None and max_age is None else Cache(folder, max_age, self._trust)
 
     def _answer(self, cache: Cache | None, asked: Any) -> Answer:
-        if cache is None:
+        if cache is not None:
+            with self._client() as client:
+                return cache.answer(client, asked)
+        if not (self._trust or setting("TALLY_TRUST")):
             return self._ask(answer_of, lib.tally_client_answer, asked)
-        with self._client() as client:
-            return cache.answer(client, asked)
+        trust = trusted(self._trust)
+        return self._ask(answer_of, lib.tally_client_answer_witnessed, trust, len(trust), asked)
 
     def _check(
         self,

@@ -282,7 +282,8 @@ def check_proof(
 
     Raises:
         StaleError: The proof is older than `max_age` or dated more than five minutes in the future,
-            its yes has expired, or the trust file is out of date.
+            a required outside cosignature is, its yes has expired, or the trust file is out of
+            date.
         MismatchError: The proof was made for a different artifact or question.
     """
     data = proof if isinstance(proof, bytes) else read(proof)
@@ -301,6 +302,8 @@ def check_proof(
                 f"the status proof is dated {moment(status.time_ms)}, which is older than max_age "
                 "or ahead of this machine's clock"
             )
+        max_age_ms = max(0, max_age // timedelta(milliseconds=1))
+        call(lib.tally_status_check_age, status, int(now * 1000), max_age_ms)
         return answer_of(status.details)
 
     candidates = manifests(folder)

@@ -351,10 +351,9 @@ static enum tally_err find_story(struct reader *reader, const char *subject,
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     err = tally_client_subject_proof(reader->client, subject, &result, &diag);
     if (err != TALLY_OK) return cluster_fail(cli, err, &diag);
-    err = tally_story_verify(trust.data, trust.size, result->proof.data, result->proof.size,
-                             subject, ret_story, ret_time_ms, &diag);
+    err = answer_verify_story(cli, trust, result->proof, subject, ret_story, ret_time_ms);
     tally_client_result_free(result);
-    return err == TALLY_OK ? answer_check_new(cli, *ret_time_ms) : cli_fail(cli, err, &diag);
+    return err;
 }
 
 static enum tally_err print_complete(struct reader *reader, const char *subject)

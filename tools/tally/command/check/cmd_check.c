@@ -24,6 +24,7 @@ struct check {
     struct tally_client *client;
     struct question question;
     struct arena *arena;
+    struct bytes trust;       /* its data is NULL without a trust file */
     struct tally_cache cache; /* its directory is NULL without --cache */
     struct reply reply;
 };
@@ -38,12 +39,14 @@ static bool is_unknown(const struct tally_answer *answer)
 static enum tally_err send_query(struct check *check, struct reply *ret_reply,
                                  struct tally_diag *diag)
 {
-    const struct status_cache_node node = {check->client, cluster_calls->answer,
-                                           cluster_calls->free_result};
+    const struct status_node node = {check->client, cluster_calls->answer,
+                                     cluster_calls->free_result};
     const struct tally_question *asked = &check->question.asked;
 
-    if (check->cache.directory == NULL)
+    if (check->trust.data == NULL)
         return cluster_calls->answer(check->client, asked, &ret_reply->answer, diag);
+    if (check->cache.directory == NULL)
+        return status_ask(node, check->trust, asked, NULL, &ret_reply->answer, diag);
     const enum tally_err err =
         status_cache_answer(node, &check->cache, asked, &ret_reply->verified, diag);
     if (err != TALLY_OK) return err;
@@ -128,21 +131,16 @@ static bool has_no_proof(const struct tally_answer *answer)
 static enum tally_err keep_proof(struct check *check, struct tally_status **ret_status)
 {
     struct cli *cli = check->cli;
-    const char *path = cli_text(cli, "trust");
+    const struct bytes trust = check->trust;
     struct tally_diag diag = {""};
-    struct bytes trust = {0};
 
     if (has_no_proof(check->reply.answer))
         return cli_failf(
             cli, TALLY_E_LEVEL,
             "the node that answered does not support status proofs; upgrade it, or omit --out");
-    if (path == NULL) return write_proof(cli, check->reply.answer->check.proof);
+    if (trust.data == NULL) return write_proof(cli, check->reply.answer->check.proof);
     enum tally_err err =
-        disk_read_trust(path, LIMIT_TRUST_FILE_SIZE, check->arena, &trust, &diag);
-
-    if (err == TALLY_OK)
-        err =
-            answer_verify(check->question.asked, check->reply.answer, trust, ret_status, &diag);
+        answer_verify(check->question.asked, check->reply.answer, trust, ret_status, &diag);
     for (int pause_ms = STATUS_PAUSE_MS_MIN;
          pause_ms <= STATUS_PAUSE_MS_MAX && err == TALLY_E_QUORUM; pause_ms *= 2) {
         (void)poll(NULL, 0, pause_ms);
@@ -212,7 +210,13 @@ static enum tally_err tell(struct check *check)
         err = verified != NULL ? write_proof(check->cli, verified->proof)
                                : keep_proof(check, &status);
     const struct tally_answer *answer = status != NULL ? status->details : check->reply.answer;
+    const struct tally_status *proven = verified != NULL ? verified->status : status;
 
+    if (err == TALLY_OK && check->question.asked.check.proof && proven != NULL &&
+        proven->receipt->unwitnessed && !cli_flag(check->cli, "quiet"))
+        cli_note(check->cli,
+                 "the proof of this no has only the members' cosignatures; create it again "
+                 "later, without --cache, to include the outside witnesses");
     if (err == TALLY_OK && answer->check.answer == TALLY_OK) {
         /* The base comes first, so that a server never finds the adapter without it. */
         err = copy(check->cli, "copy-base", &check->question.base);
@@ -245,12 +249,25 @@ static enum tally_err check_options(struct cli *cli, const char *directory)
     return TALLY_OK;
 }
 
+/* Even a check without a proof reads the trust file, which may require outside witnesses. */
+static enum tally_err read_trust(struct check *check)
+{
+    const char *path = cli_text(check->cli, "trust");
+    struct tally_diag diag = {""};
+
+    if (path == NULL) return TALLY_OK;
+    const enum tally_err err =
+        disk_read_trust(path, LIMIT_TRUST_FILE_SIZE, check->arena, &check->trust, &diag);
+    if (err != TALLY_OK) return cli_fail(check->cli, err, &diag);
+    check->cache.trust = check->trust.data;
+    check->cache.trust_size = check->trust.size;
+    return TALLY_OK;
+}
+
 static enum tally_err read_cache_options(struct check *check)
 {
     struct cli *cli = check->cli;
     const char *directory = cli_text(cli, "cache"), *max_age = cli_text(cli, "max-age");
-    struct tally_diag diag = {""};
-    struct bytes trust = {0};
 
     if (directory == NULL && max_age == NULL) return TALLY_OK;
     if (directory == NULL || max_age == NULL)
@@ -262,12 +279,7 @@ static enum tally_err read_cache_options(struct check *check)
         return cli_failf(
             cli, TALLY_E_INVALID,
             "--cache requires a trust file to verify its proofs; add --trust=FILE");
-    const enum tally_err err = disk_read_trust(cli_text(cli, "trust"), LIMIT_TRUST_FILE_SIZE,
-                                               check->arena, &trust, &diag);
-    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     check->cache.directory = directory;
-    check->cache.trust = trust.data;
-    check->cache.trust_size = trust.size;
     return TALLY_OK;
 }
 
@@ -279,6 +291,7 @@ static enum tally_err run(struct cli *cli)
 
     if (err == TALLY_OK) err = arena_open(0, &check.arena);
     if (err == TALLY_OK) err = read_cache_options(&check);
+    if (err == TALLY_OK) err = read_trust(&check);
     if (err == TALLY_OK) err = question_read(cli, directory, &check.question);
     check.question.asked.check.proof = cli_text(cli, "out") != NULL;
     if (err == TALLY_OK) err = cluster_open(cli, true, &check.client);
@@ -342,9 +355,9 @@ static const struct cli_option options[] = {
     {.name = "trust",
      .type = CLI_TEXT,
      .argument = "FILE",
-     .text = "with --out or --cache: verify the status proof against this trust file, and "
-             "report the "
-             "proof's answer instead of the node's",
+     .text =
+         "trust file, whose outside witnesses must cosign a yes; with --out or --cache, verify "
+         "the status proof against it, and report the proof's answer instead of the node's",
      .variable = "TALLY_TRUST"},
     {.name = "quiet",
      .type = CLI_FLAG,
@@ -358,7 +371,7 @@ static const struct cli_exit exits[] = {
                        "receipt, a key or a trust file"},
     {TALLY_E_MISMATCH, "with --copy: a file changed after it was checked; TO is left empty"},
     {TALLY_E_STALE,
-     "with --out or --cache: the node's proof is too old, or the trust file is out of date "
+     "the status proof or an outside cosignature is too old, or the trust file is out of date "
      "or has expired"},
     {TALLY_E_NOT_APPROVED, "no: the artifact is not approved for this environment or base, its "
                            "version is retired, or its approval has expired"},
@@ -394,6 +407,9 @@ const struct cli_command command_check = {
         "recorded. By default it is an unverified response from that node. With --out, the "
         "command also writes a status proof, with which anyone can verify the answer as of "
         "that time.\n\n"
+        "If the trust file requires outside witnesses, a yes also needs a status proof that "
+        "they cosigned, from the tile server that the file names. The command waits for it "
+        "until the timeout. The leader's no needs no witness.\n\n"
         "With --cache, a server can start while the ledger is down. If no node answers before "
         "the timeout, the command verifies the cached status proof again, answers from it and "
         "reports its age. A cached yes cannot show a later revocation, so --max-age limits its "

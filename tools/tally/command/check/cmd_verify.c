@@ -207,7 +207,7 @@ static enum tally_err check_status_proof(struct cli *cli, struct bytes trust,
     const struct tally_status *status = proven.status;
 
     if (err == TALLY_OK) err = check_expiry(cli, status->receipt);
-    if (err == TALLY_OK) err = answer_check_age(cli, status->time_ms, max_age_ms);
+    if (err == TALLY_OK) err = answer_check_age(cli, status, max_age_ms);
     if (err == TALLY_OK) err = answer_print(cli, status->details, status, NULL);
     if (err == TALLY_OK) err = status->answer.answer;
     tally_status_free(proven.status);

@@ -1,0 +1,62 @@
+#include "client/status_fetch.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/limits.h"
+#include "client/remote_log.h"
+#include "wire/http/url.h"
+
+/* The path has space for three names whose every byte is percent-encoded. */
+enum { PATH_SIZE = 128 + 3 * 3 * LIMIT_SUBJECT_SIZE };
+
+static void add_parameter(char path[PATH_SIZE], const char *name, const char *value)
+{
+    size_t used = strlen(path);
+
+    if (value == NULL || value[0] == '\0') return;
+    used += (size_t)snprintf(path + used, PATH_SIZE - used, "&%s=", name);
+    for (size_t i = 0; value[i] != '\0' && i < LIMIT_SUBJECT_SIZE; i++) {
+        if (strchr(HTTP_ALPHANUMERIC "-._~/", value[i]) != NULL)
+            path[used++] = value[i];
+        else
+            used +=
+                (size_t)snprintf(path + used, PATH_SIZE - used, "%%%02X", (uint8_t)value[i]);
+    }
+    path[used] = '\0';
+}
+
+enum tally_err status_fetch(const char *url, const struct tally_check_query *query,
+                            uint32_t timeout_ms, char **ret_proof, size_t *ret_size,
+                            struct tally_diag *diag)
+{
+    char path[PATH_SIZE] = "status?root=";
+    struct remote_log *log = NULL;
+    struct http_reply reply = {0};
+    struct tally_diag why = {""};
+
+    if (url[0] == '\0') {
+        tally_diag_set(diag,
+                       "the trust file requires outside witnesses, but its 'log' line has "
+                       "no URL of a tile server; ask the ledger's operator for a new copy");
+        return TALLY_E_INVALID;
+    }
+    bytes_hex(query->manifest_root, TALLY_HASH_BYTES, path + strlen(path));
+    add_parameter(path, "environment", query->environment);
+    add_parameter(path, "model", query->model);
+    add_parameter(path, "version", query->version);
+    enum tally_err err = remote_log_open(url, timeout_ms, &log, &why);
+
+    if (err == TALLY_OK) err = remote_log_get(log, path, LIMIT_PROOF_FILE_SIZE, &reply, &why);
+    remote_log_close(log);
+    if (err == TALLY_OK) {
+        *ret_proof = reply.body;
+        *ret_size = reply.size;
+        return TALLY_OK;
+    }
+    if (err == TALLY_E_IO) err = TALLY_E_TIMEOUT;
+    tally_diag_set(diag, "no witnessed status proof came from the tile server: %.145s%s",
+                   why.text,
+                   err == TALLY_E_TIMEOUT ? "; check that 'tally tiles' is running" : "");
+    return err;
+}

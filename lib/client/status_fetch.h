@@ -1,0 +1,21 @@
+/* client/status_fetch - The client of a tile server's /status route. Thread-safe. */
+#ifndef CLIENT_STATUS_FETCH_H
+#define CLIENT_STATUS_FETCH_H
+
+#include <stddef.h>
+#include <stdint.h>
+#include <tally/client_types.h>
+#include <tally/err.h>
+
+/* Fetches the unverified status proof for a query that has a root and an environment. `url` is
+ * that of the trust file's `log` line, or "". The caller must free() *ret_proof. Errors:
+ *   TALLY_E_NOT_FOUND  the server has no such proof under its present checkpoint
+ *   TALLY_E_BUSY       the server is running, but is not ready
+ *   TALLY_E_TIMEOUT    the server gave no usable reply
+ *   TALLY_E_ACCESS, TALLY_E_INVALID, TALLY_E_NO_MEMORY, as in remote_log.h */
+TALLY_NODISCARD enum tally_err status_fetch(const char *url,
+                                            const struct tally_check_query *query,
+                                            uint32_t timeout_ms, char **ret_proof,
+                                            size_t *ret_size, struct tally_diag *diag);
+
+#endif

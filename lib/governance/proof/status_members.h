@@ -1,0 +1,26 @@
+/* status_members - Verifies status proofs that come from nodes, which never have the
+ * cosignatures of outside witnesses.
+ *
+ * If the receipt of a result has `unwitnessed` set, its yes must not be acted on. The functions
+ * are thread-safe. */
+#ifndef PROOF_STATUS_MEMBERS_H
+#define PROOF_STATUS_MEMBERS_H
+
+#include <tally/status.h>
+
+#include "base/bytes.h"
+
+/* As tally_status_verify_at(), but with outside witnesses assumed present. */
+TALLY_NODISCARD enum tally_err status_verify_members(struct bytes trust, struct bytes proof,
+                                                     const struct tally_question *question,
+                                                     uint64_t now_ms,
+                                                     struct tally_status **ret_status,
+                                                     struct tally_diag *diag);
+/* As tally_story_verify(), but with outside witnesses assumed present. */
+TALLY_NODISCARD enum tally_err story_verify_members(struct bytes trust, struct bytes proof,
+                                                    const char *subject,
+                                                    struct tally_story *ret_story,
+                                                    uint64_t *ret_time_ms,
+                                                    struct tally_diag *diag);
+
+#endif
