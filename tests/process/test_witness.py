@@ -85,6 +85,15 @@ def test_answers(logs):
     check(lost.status == 6 and "new key" in lost.err, f"lost state: {lost.text}")
 
 
+def test_foreign_lines(logs):
+    """Anyone may submit, and a false line by another witness's key would invalidate the served note."""
+    false = "\u2014 other.example ".encode() + b"A" * 102 + b"==\n"
+    with static_log(logs, "2") as log, witness_run(new(logs, "foreign"), log.option, "--wait=60s") as witness:
+        for name, old in ("1", 0), ("2", logs.size("1")):
+            line = expect(witness, logs.request(name, old, logs.note(name) + false), 200).body
+            check(witness.copy.get("checkpoint").body == logs.note(name) + line, "an unverified line is served")
+
+
 def test_parallel_requests(logs):
     """Of the requests with the same old size, one succeeds, and the others learn its size."""
     with static_log(logs, "4") as log, witness_run(new(logs, "race"), log.option, "--wait=60s") as witness:
@@ -109,6 +118,7 @@ def test_stops(logs, name, kind, error=""):
             log.name = name
             alert = witness.alert(kind)
             check(not error or (alert["data"]["index"], alert["data"]["error"]) == (two, error), f"{alert}")
+            check(name != "decision" or "should be 'deny: " in alert["data"]["cause"], f"{alert}")
             for refused in name, "2", "3":
                 expect(witness, logs.request(refused, two), 503, b"stopped signing")
             check(watched(witness) == ["1", "2"], f"an alert about an unverified record: {watched(witness)}")
@@ -254,10 +264,12 @@ def test_init(logs):
 
 def main():
     os.environ.pop("TALLY_TRUST", None)
-    with tempfile.TemporaryDirectory() as folder:
+    # Each witness syncs its whole file system when it starts, which takes seconds on a busy disk.
+    with tempfile.TemporaryDirectory(dir="/dev/shm" if os.access("/dev/shm", os.W_OK) else None) as folder:
         logs = Logs(Path(folder))
         test_init(logs)
         test_answers(logs)
+        test_foreign_lines(logs)
         test_parallel_requests(logs)
         test_stops(logs, "decision", "fault", "E_MISMATCH")
         test_stops(logs, "signature", "fault", "E_SIGNATURE")

@@ -25,9 +25,9 @@ int fsync(int fd)
     return count_sync(fd);
 }
 
-int fdatasync(int fd)
+int fdatasync(int fildes)
 {
-    return count_sync(fd);
+    return count_sync(fildes);
 }
 
 int syncfs(int fd)

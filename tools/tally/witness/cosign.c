@@ -93,6 +93,36 @@ static bool proves(const struct call *call)
                                     request->hashes_count) == TALLY_OK;
 }
 
+static bool is_vouched(const struct auditor *auditor, const struct trust *trust,
+                       const struct note_line *line)
+{
+    for (uint32_t i = 0; i < trust->witnesses_count; i++)
+        if (note_line_by(line, &trust->witnesses[i].key)) return true;
+    /* Other readers may know a log key that the witness's trust file lacks. */
+    return bytes_equal(line->name, bytes_of(auditor->origin, strlen(auditor->origin)));
+}
+
+/* Chooses the lines to store and serve. Anyone may submit a note, and one false line by a key
+ * that a reader knows would make that reader reject it. */
+static enum tally_err choose_lines(struct call *call, struct note *ret_note)
+{
+    struct auditor *auditor = call->auditor;
+    const bool newest = call->note.checkpoint.size == auditor->audited.size;
+    const struct bytes text = newest ? buffer_bytes(auditor->audited.note) : call->note.note;
+    const enum tally_err err = note_parse(text.data, text.size, ret_note, &call->diag);
+    struct trust_signed by;
+    uint32_t kept = 0;
+
+    if (err != TALLY_OK || newest) return err;
+    if (trust_chain_check(auditor->chain, text, &by, &call->diag) != TALLY_OK)
+        return TALLY_E_SIGNATURE;
+    for (uint32_t i = 0; i < ret_note->lines_count; i++)
+        if (is_vouched(auditor, by.trust, &ret_note->lines[i]))
+            ret_note->lines[kept++] = ret_note->lines[i];
+    ret_note->lines_count = kept;
+    return TALLY_OK;
+}
+
 /* Stores the note with our line, and then returns the line. */
 static struct http_response sign(struct call *call)
 {
@@ -102,7 +132,7 @@ static struct http_response sign(struct call *call)
     struct export_checkpoint cosigned = call->note;
     struct bytes_writer writer = bytes_writer(space, space == NULL ? 0 : LIMIT_NOTE_SIZE);
     struct note note;
-    enum tally_err err = note_parse(cosigned.note.data, cosigned.note.size, &note, &call->diag);
+    enum tally_err err = choose_lines(call, &note);
 
     if (err == TALLY_OK) {
         cosignature_sign(&auditor->key, note.text, clock_wall_ms() / 1000, cosignature);

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/text/inert.h"
 #include "cli/out.h"
 #include "crypto/hash.h"
 #include "delivery/plain.h"
@@ -74,7 +75,7 @@ static void stop_at_fault(struct auditor_verifier *verifier)
     const struct export_checkpoint *latest = &verifier->source.checkpoint;
     const struct audit_result *result = &verifier->result;
     const bool level = result->err == TALLY_E_LEVEL;
-    char line[DELIVERY_TEXT_SIZE], id[64];
+    char line[DELIVERY_TEXT_SIZE], id[64], cause[sizeof result->diag.text];
     struct text text = text_begin(line, sizeof line);
 
     text_put(&text,
@@ -82,11 +83,12 @@ static void stop_at_fault(struct auditor_verifier *verifier)
     if (result->has_index) text_put(&text, ", at record %" PRIu64, result->index);
     text_put(&text, ": ");
     /* The diagnosis may quote the record. */
-    delivery_put_quoted(&text, "", result->diag.text);
+    (void)inert_copy(bytes_of(result->diag.text, strlen(result->diag.text)), false, cause);
+    delivery_put_quoted(&text, "", cause);
     (void)snprintf(id, sizeof id, "%" PRIu64, result->index);
-    json_t *data = json_pack("{s:o*, s:s, s:s%}", "index",
+    json_t *data = json_pack("{s:o*, s:s, s:s, s:s%}", "index",
                              result->has_index ? out_json_number(result->index) : NULL, "error",
-                             tally_err_name(result->err), "note",
+                             tally_err_name(result->err), "cause", cause, "note",
                              (const char *)latest->note.data, latest->note.size);
 
     auditor_lock(verifier->auditor);
