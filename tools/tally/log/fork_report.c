@@ -76,7 +76,7 @@ static void print_side(struct cli *cli, const char *label, const struct fork_sig
     }
     out_line(cli, label, "%llu records, root %s", (unsigned long long)side->checkpoint.size,
              out_hex(side->checkpoint.root.bytes, hex));
-    if (writer.at > 0) out_line(cli, NULL, "cosigned by %s", names);
+    if (writer.at > 0) out_line(cli, "", "cosigned by %s", names);
 }
 
 void fork_report_print(struct cli *cli, const struct fork_verdict *verdict)
@@ -87,7 +87,7 @@ void fork_report_print(struct cli *cli, const struct fork_verdict *verdict)
     for (int i = 0; i < FORK_SIDES; i++) print_side(cli, side_names[i], &verdict->sides[i]);
     if (verdict->authorised) {
         out_line(cli, "recovery", "%s", out_hex(verdict->recovery_hash.bytes, hex));
-        out_line(cli, NULL, "at %s; the %s history continues from it",
+        out_line(cli, "", "at %s; the %s history continues from it",
                  out_time_ms(verdict->recovery_ms, time), side_names[verdict->recovered_side]);
         out_line(cli, "dropped", "records %llu to %llu, and any later ones",
                  (unsigned long long)verdict->divergence,
@@ -99,11 +99,10 @@ void fork_report_print(struct cli *cli, const struct fork_verdict *verdict)
                  (unsigned long long)verdict->divergence);
     for (uint32_t i = 0; i < verdict->keys_count; i++) {
         vkey_format(verdict->keys[i], text);
-        out_line(cli, i == 0 ? "signed both" : NULL, "%s key %s",
-                 key_kind(verdict, verdict->keys[i]), text);
+        out_line(cli, key_kind(verdict, verdict->keys[i]), "%s signed both", text);
     }
     if (verdict->keys_count == 0)
-        out_line(cli, "signed both", "no single key; each note has the quorum of its members");
+        out_line(cli, "keys", "none signed both; each note has the quorum of its own members");
 }
 
 enum tally_err fork_report_conclusion(const struct fork_verdict *verdict,
