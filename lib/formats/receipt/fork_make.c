@@ -228,7 +228,7 @@ enum tally_err fork_proof_make(struct bytes trust, const struct fork_history *on
     struct bytes proof;
 
     if (make(trust, &earlier[0], &earlier[1], arena, &proof, &verdict, NULL) == TALLY_OK &&
-        !verdict->authorised && has_cosigner(verdict)) {
+        verdict != NULL && !verdict->authorised && has_cosigner(verdict)) {
         *ret_proof = proof;
         *ret_verdict = verdict;
     }

@@ -32,6 +32,15 @@ def _consistency(old: int, leaves: list[bytes], *, whole: bool) -> list[bytes]:
     return [*_consistency(old - k, leaves[k:], whole=False), _root(leaves[:k])]
 
 
+def add_checkpoint(export: Path, old: int, note: bytes) -> bytes:
+    """Return a request for `note`, with the proof from `old` to the end of the export."""
+    tiles = b"".join(p.read_bytes() for p in sorted((export / "tile/0").rglob("*")) if p.is_file())
+    leaves = [tiles[i : i + 32] for i in range(0, len(tiles), 32)]
+    proof = _consistency(old, leaves, whole=True) if 0 < old < len(leaves) else []
+    lines = [b"old %d" % old, *map(base64.b64encode, proof), b"", note]
+    return b"\n".join(lines)
+
+
 class Logs:
     """The exports in a folder, by name."""
 
@@ -50,11 +59,7 @@ class Logs:
 
     def request(self, name: str, old: int = 0, note: bytes = b"") -> bytes:
         """Return an add-checkpoint request with a valid proof, and by default with the export's note."""
-        tiles = b"".join(p.read_bytes() for p in sorted((self.folder / name / "tile/0").rglob("*")) if p.is_file())
-        leaves = [tiles[i : i + 32] for i in range(0, len(tiles), 32)]
-        proof = _consistency(old, leaves, whole=True) if 0 < old < len(leaves) else []
-        lines = [b"old %d" % old, *map(base64.b64encode, proof), b"", note or self.note(name)]
-        return b"\n".join(lines)
+        return add_checkpoint(self.folder / name, old, note or self.note(name))
 
 
 class StaticLog(http.server.ThreadingHTTPServer):
