@@ -15,6 +15,7 @@ from pathlib import Path
 from runner.http_api import Client, serve, token
 from runner.status_world import Cosigner, stand_in
 from runner.tile_server import free_address, tile_server
+from runner.witness import witness_init, witness_run
 from support import SOURCE, Cluster, check, digest, good, run, until
 
 POLICY = """
@@ -107,11 +108,21 @@ def test_bad_queries(log):
 
 
 def test_under_load(cluster):
-    with cluster.steady(2):
+    """A second tile server has the auditor's witness, which replays the log before it cosigns."""
+    log_address, address = free_address(), free_address()
+    Path("real.trust").write_bytes(Path("members.trust").read_bytes())
+    line = witness_init("witness", "members.trust")
+    urls = (f"--url=http://{address}", f"--log-url=http://{log_address}")
+    good("tally", "trust", "witness", "--trust=real.trust", f"--add={line}", *urls)
+    with (
+        tile_server("real-log", "--trust=real.trust", address=log_address),
+        witness_run("witness", f"--from-log=http://{log_address}", address=address),
+        cluster.steady(2),
+    ):
         approve("two")
-        together(expect, *((0, f"--out=load{i} two") for i in range(4)))
+        together(expect, *((0, f"--trust=real.trust --out=load{i} two") for i in range(4)))
     for i in range(4):
-        verify(0, f"--max-age=10m load{i} two", "1 outside witness")
+        verify(0, f"--trust=real.trust --max-age=10m load{i} two", "1 outside witness")
 
 
 def test_questions():
@@ -127,7 +138,7 @@ def test_questions():
 
 
 def test_lying_tile_server(log, witness):
-    settle(log)
+    expect(0, "two")
     honest, other = log.get(query("one")).body, log.get(query("two")).body
     bare, (head, tail) = witness.without(honest), honest.split(b"\nindex ")
     invalid = "the tile server sent an invalid"
