@@ -177,7 +177,6 @@ enum tally_err tiles_follow_run(struct tiles_follow *follow)
             follow->conflict = TALLY_OK;
             follow->current_ms = clock_monotonic_ms();
             if (failing) cli_note(follow->cli, "the served log is up to date again");
-            if (follow->on_latest != NULL) follow->on_latest(follow->context, &source);
         } else {
             follow->failures++;
             source_close(&source);

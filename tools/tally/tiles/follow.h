@@ -17,19 +17,14 @@ struct tiles_follow {
     bool has_token; /* readers must authenticate */
     /* If not NULL, it gets each new note and publishes `checkpoint` in place of the loop. */
     struct submitter *submitter;
-    /* Called on the loop's thread after each round that succeeded, also if nothing was new.
-     * The source's note is then stored and served as `latest`. It must not block. */
-    void (*on_latest)(void *context, const struct source *source);
-    void *context;
 
     sem_t wake;
     _Atomic uint64_t current_ms; /* when the last round succeeded (monotonic) */
     _Atomic uint64_t failures;   /* rounds */
-    _Atomic int
-        conflict; /* why the nodes' log cannot be copied (enum tally_err), or TALLY_OK */
+    _Atomic int conflict;        /* the enum tally_err of a conflict, or TALLY_OK */
 };
 
-/* Completes a struct whose fields up to `context` are set. Error, printed: TALLY_E_INVALID (the
+/* Completes a struct whose fields before `wake` are set. Error, printed: TALLY_E_INVALID (the
  * nodes restricted readers when they were last reached, and there is no token). */
 TALLY_NODISCARD enum tally_err tiles_follow_open(struct tiles_follow *follow);
 /* Runs the loop. Returns only with TALLY_E_INVALID, printed: the options cannot work. */
