@@ -7,6 +7,7 @@ from runner.status_world import Cosigner
 from runner.tile_server import free_address, tile_server
 
 import tally_ledger
+from tally_ledger.errors import DeadlineError, QuorumError, StaleError
 
 
 def test_a_yes_needs_a_recent_outside_cosignature(cluster, adapter, tmp_path):
@@ -16,7 +17,7 @@ def test_a_yes_needs_a_recent_outside_cosignature(cluster, adapter, tmp_path):
     with tile_server(tmp_path / "log", f"--trust={trust}", address=address):
         with (
             tally_ledger.connect(trust=trust, timeout=1) as ledger,
-            pytest.raises((tally_ledger.QuorumError, tally_ledger.DeadlineError)),
+            pytest.raises((QuorumError, DeadlineError)),
         ):
             ledger.approved(adapter.folder, environment="production")
         witness.up = True
@@ -27,5 +28,5 @@ def test_a_yes_needs_a_recent_outside_cosignature(cluster, adapter, tmp_path):
     asked = {"environment": "production", "trust": trust, "max_age": timedelta(minutes=30)}
     assert tally_ledger.check_proof(proof, adapter.folder, **asked).approved
     old = witness.without(proof) + witness.line(proof, 3600)
-    with pytest.raises(tally_ledger.StaleError, match="witness 'auditor'"):
+    with pytest.raises(StaleError, match="witness 'auditor'"):
         tally_ledger.check_proof(old, adapter.folder, **asked)
