@@ -4,8 +4,10 @@
 An approver signs with a passkey while the witness has cosigned nothing. The pages must say "not yet witnessed" and
 report no failure, and must show the record as verified once a tile server has the cosignature."""
 
+import json
 import os
 import shutil
+import subprocess
 import sys
 from pathlib import Path
 
@@ -42,6 +44,18 @@ def approve(person):
     return good("tally", "verify", "--json", "--trust=members", "vote").json()["index"]
 
 
+def the_notifier_delivers_the_request():
+    command = ["/bin/sh", "-c", 'cat >> "$0"', str(Path("messages").resolve())]
+    target = {"name": "inbox", "command": command, "types": ["request"], "start": "beginning"}
+    Path("notify.yaml").write_text(json.dumps({"state": "notify-state", "targets": [target]}))
+    Path("messages").touch()
+    with subprocess.Popen(["tally", "notify", "--config=notify.yaml"], stdin=subprocess.DEVNULL) as process:
+        try:
+            until(lambda: "model/scorer" in Path("messages").read_text(), "the notifier delivers the request")
+        finally:
+            process.terminate()
+
+
 def reloaded(person, index):
     person.load(URL + f"#/record/{index}", "main .callout")
     return person.browser.ask("document.querySelector('main').textContent")
@@ -67,6 +81,7 @@ def main():
             record("role grant --with=bob --principal=officer --role=approver")
             record("register --model=scorer --version=1 --base=base/tiny-llama adapter")
             record("request --version=scorer/1 --environment=production --expires=1d")
+            the_notifier_delivers_the_request()
             index = approve(person)
             person.visit(f"record/{index}", ".callout")
             person.sees("main", "record", "Not yet witnessed.")
