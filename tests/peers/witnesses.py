@@ -22,7 +22,7 @@ import stock_witnesses  # noqa: E402
 from peer_cache import go_module, skip  # noqa: E402
 from witnessed_log import WitnessedLog, witnessed_log  # noqa: E402
 
-PEOPLE = "author:author admin:admin second:admin approver:approver deployer:deployer"
+PEOPLE = "author:author admin:admin second:admin approver:approver peer:approver deployer:deployer"
 PATIENT = "--timeout=100"
 QUORUM, REVOKED = 14, 21
 
@@ -72,7 +72,7 @@ def check_status(log: WitnessedLog, torchwood: Path) -> None:
         good("tally", "check", where, f"--out=status{turn}", PATIENT, "adapter")
         good("tally", "verify", where, "--max-age=10m", f"status{turn}", "adapter")
         good(torchwood, log.trust, f"status{turn}")
-    record("approver", "revoke --version=scorer/1 --reason=test")
+    record("approver", "revoke --version=scorer/1 --cause=safety --with=keys/peer")
     result = run("tally", "check", where, PATIENT, "adapter")
     check(result.status == REVOKED, result.text)
 
