@@ -188,6 +188,16 @@ def outage_restart_and_idle_log(cluster):
         check(b" first " not in request.note and b" second " not in request.note, request.note)
 
 
+def https_needs_a_trusted_certificate(cluster):
+    witness = MockWitness(cluster.dir, "secure", tls=True)
+    folder, option = cluster.path("secure"), trust(cluster, "secure", [witness])
+    with tile_server(folder, option) as server:
+        until(lambda: "is not trusted" in server.said(), "the certificate is refused")
+        check(not witness.requests, "a request was sent")
+    with tile_server(folder, option, "--witness-ca=" + cluster.path("secure.crt")) as server:
+        server.wait()
+
+
 def timeouts_and_unusable_options(cluster):
     stalled = mock(cluster, "silent", lambda *_: Answer(0))
     folder, option = cluster.path("silent"), trust(cluster, "silent", [stalled])
@@ -211,4 +221,5 @@ with Cluster(nodes=1) as ledger:
     faulty_witnesses_hold_nothing_back(ledger)
     slow_witnesses_of_a_fast_log_reach_a_quorum(ledger)
     outage_restart_and_idle_log(ledger)
+    https_needs_a_trusted_certificate(ledger)
     timeouts_and_unusable_options(ledger)

@@ -5,6 +5,7 @@ import contextlib
 import hashlib
 import http.server
 import re
+import ssl
 import subprocess
 import threading
 import time
@@ -76,8 +77,8 @@ def _openssl(*words: str | Path) -> bytes:
 class MockWitness:
     """A witness on a free loopback port, until the process ends. Assign to `answer` to change its behaviour."""
 
-    def __init__(self, folder: str | Path, name: str) -> None:
-        """Create a key in `folder`, and start to listen."""
+    def __init__(self, folder: str | Path, name: str, *, tls: bool = False) -> None:
+        """Create a key in `folder`, and start to listen. With `tls`, also create NAME.crt."""
         self.name, self.key = name, Path(folder, name + ".pem")
         _openssl("genpkey", "-algorithm", "ed25519", "-out", self.key)
         public = b"\4" + _openssl("pkey", "-in", self.key, "-pubout", "-outform", "DER")[-32:]
@@ -88,7 +89,13 @@ class MockWitness:
         self.answer: Callable[[MockWitness, Request], Answer] = MockWitness.honest
         self.lock = threading.Lock()
         self.server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), _handler(self))
-        self.url = f"http://127.0.0.1:{self.server.server_port}/w"
+        self.url = f"{'https' if tls else 'http'}://127.0.0.1:{self.server.server_port}/w"
+        if tls:
+            context, certificate = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), self.key.with_suffix(".crt")
+            names = ("-subj", "/CN=witness", "-addext", "subjectAltName=IP:127.0.0.1")
+            _openssl("req", "-x509", "-key", self.key, *names, "-out", certificate)
+            context.load_cert_chain(certificate, self.key)
+            self.server.socket = context.wrap_socket(self.server.socket, server_side=True)
         threading.Thread(target=self.server.serve_forever, daemon=True).start()
 
     def cosign(self, text: bytes, offset_s: int = 0) -> bytes:
