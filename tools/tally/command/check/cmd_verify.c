@@ -232,7 +232,8 @@ static enum tally_err check_fork_proof(struct cli *cli, struct arena *arena, str
         fork_report_print(cli, verdict);
     if (err != TALLY_OK) return err;
     err = fork_report_conclusion(verdict, &diag);
-    return cli_failf(cli, err, "%s", diag.text);
+    cli_note(cli, "%s", diag.text);
+    return err;
 }
 
 /* Reads an input file. A file that is too large is reported as malformed. */
