@@ -80,10 +80,13 @@ def without_the_witness(cluster):
     tally("verify --trust=members proved")
 
     nodes = "--from-log=" + cluster.env["TALLY_CLUSTER"]
-    for command in "export --json early", f"audit --json {nodes}", "audit --json --from-log=early":
+    for command in "export --json early", f"audit --json {nodes}":
         result = tally(command).json()
         check(result["unwitnessed"] and not result["checkpoint_checked"], result)
     check("unproven   not yet witnessed" in tally(f"report access {nodes}").out, "a report is called complete")
+    for command in "audit --from-log=early", "report access --from-log=early":
+        check("not yet witnessed" in tally(command, status=QUORUM).err, f"{command} does not name the cause")
+    tally("audit --trust=members --from-log=early")
     refused("first", "--from-log=early", status=QUORUM)
     before = tally("trust witness --json").json()
     shutil.copy(os.environ["TALLY_TRUST"], "updated")

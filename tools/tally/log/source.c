@@ -279,6 +279,12 @@ enum tally_err source_open_at(const struct remote_log *log,
                : arena_open(0, &ret_source->arena);
 }
 
+enum tally_err source_require_witnessed(struct cli *cli, const struct source *source)
+{
+    if (!source->found.unwitnessed || source->client != NULL) return TALLY_OK;
+    return cli_failf(cli, TALLY_E_QUORUM, SOURCE_UNWITNESSED);
+}
+
 enum tally_err source_open(struct cli *cli, const char *from, struct source *ret_source)
 {
     return strstr(from, "://") != NULL ? source_open_url(cli, from, ret_source)

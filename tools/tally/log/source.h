@@ -108,6 +108,11 @@ TALLY_NODISCARD enum tally_err source_refresh(struct source *source, struct tall
 /* Opens the value of --from-log: a URL or a directory. */
 TALLY_NODISCARD enum tally_err source_open(struct cli *cli, const char *from,
                                            struct source *ret_source);
+/* Refuses a directory or an HTTP log whose checkpoint lacks required outside cosignatures.
+ * Nodes are exempt, because they never have any. Error, reported through cli_fail:
+ * TALLY_E_QUORUM. */
+TALLY_NODISCARD enum tally_err source_require_witnessed(struct cli *cli,
+                                                        const struct source *source);
 /* Loads a trust file into an open source that has none. The checkpoint is not verified. Errors,
  * reported through cli_fail: those of disk_read_trust() and trust_chain_open(). */
 TALLY_NODISCARD enum tally_err source_load_trust(struct cli *cli, const char *path,

@@ -216,6 +216,7 @@ static enum tally_err run(struct cli *cli)
 
     struct seen seen = {.recoveries = json_array()};
 
+    if (err == TALLY_OK) err = source_require_witnessed(cli, &source);
     if (err == TALLY_OK) err = audit(cli, &source, &seen);
     json_decref(seen.recoveries);
     json_decref(seen.comparison.listed);

@@ -108,19 +108,16 @@ static const struct report_kind *kind_of(const struct cli *cli)
 static enum tally_err open_witnessed(struct cli *cli, struct source *source,
                                      char url[TRUST_URL_MAX + 1])
 {
-    if (source->client != NULL && remote_log_is_url(source->trust->log_url)) {
-        memcpy(url, source->trust->log_url, TRUST_URL_MAX + 1);
-        source_close(source);
-        cli_note(cli,
-                 "the nodes lack the outside cosignatures, so the pack covers the witnessed "
-                 "log at %s",
-                 url);
-        const enum tally_err err = source_open(cli, url, source);
-
-        if (err != TALLY_OK || !source->found.unwitnessed) return err;
-    }
-    return cli_failf(cli, TALLY_E_QUORUM,
-                     "a pack of this log would not verify: " SOURCE_UNWITNESSED);
+    if (source->client == NULL || !remote_log_is_url(source->trust->log_url))
+        return cli_failf(cli, TALLY_E_QUORUM,
+                         "a pack of this log would not verify: " SOURCE_UNWITNESSED);
+    memcpy(url, source->trust->log_url, TRUST_URL_MAX + 1);
+    source_close(source);
+    cli_note(cli,
+             "the nodes lack the outside cosignatures, so the pack covers the witnessed log "
+             "at %s",
+             url);
+    return source_open(cli, url, source);
 }
 
 static enum tally_err produce(struct cli *cli)
@@ -139,6 +136,7 @@ static enum tally_err produce(struct cli *cli)
     if (err == TALLY_OK) err = source_open(cli, cli_text(cli, "from-log"), &source);
     if (err == TALLY_OK && report.kind == &report_pack && source.found.unwitnessed)
         err = open_witnessed(cli, &source, url);
+    if (err == TALLY_OK) err = source_require_witnessed(cli, &source);
     if (err == TALLY_OK) err = ask(cli, &report, &source);
     source_close(&source);
     report_close(&report);
