@@ -354,6 +354,10 @@ static const struct {
     {EVENT_LEDGER_MEMBER_CHANGED, "ledger_member_changed.member.cosign_key",
      "\"" OTHER_HASH "\"", NULL},
     {EVENT_LEDGER_UPGRADED, "ledger_upgraded.feature_level", "1", "feature_level"},
+    /* An older program must decode these, so that it can ask for an upgrade. */
+    {EVENT_LEDGER_UPGRADED, "ledger_upgraded.feature_level", "1000", NULL},
+    {EVENT_LEDGER_RECOVERED, "ledger_recovered.feature_level", "1000", NULL},
+    {EVENT_LEDGER_RECOVERED, "ledger_recovered.feature_level", "3", "feature_level"},
     {EVENT_ROOT_ROTATED, "root_rotated.root_threshold", "2", "number of root keys"},
     {EVENT_ROOT_ROTATED, "root_rotated.root_threshold", "5", "1 to 4"},
     {EVENT_ROOT_ROTATED, "refs",

@@ -245,7 +245,8 @@ static const struct event_field ledger_recovered[] = {
     FIELD_HASH("root", "the Merkle root of those records", INTO(recovered.root)),
     FIELD_TIME("time_ms", "1700000000000", "the time of the recovery", INTO(recovered.time_ms)),
     FIELD_PART("config", &part_config, "the members of the new cluster, and their quorum"),
-    FIELD_NUMBER("feature_level", LEVEL_ELIGIBILITY, LEVEL_NEWEST, "4",
+    /* As in an upgrade, an unknown level decodes, so that a replay can report TALLY_E_LEVEL. */
+    FIELD_NUMBER("feature_level", LEVEL_ELIGIBILITY, 0, "4",
                  "the feature level that applies from the next record on",
                  INTO(recovered.level)),
     FIELD_KEY("root_keys", "the current 1 to 16 root keys, sorted", SORTED,
