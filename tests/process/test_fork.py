@@ -75,6 +75,22 @@ def export_reports_the_recovery(histories, kept, lost):
     verify(proof, histories.recovered_trust, NOT_PROVEN)
 
 
+def export_admits_missing_evidence(histories, lost, recovered):
+    """Without the membership proofs, export reports the conflict but claims no fork."""
+
+    def once(handler, body):
+        again = handler.path.startswith("/chain/") and log.requests.count(handler.path) > 1
+        handler.reply(*((503,) if again else (200, body)))
+
+    folder = Path(histories.cluster.path("without-links"))
+    shutil.copytree(lost.path, folder)
+    with static_log(recovered.path) as log:
+        log.reset(once)
+        result = run("tally", "export", f"--cluster={log.url}", f"--trust={histories.trust}", folder)
+    check(result.status == FORK and "cannot tell a fork from a recovery" in result.text, result.text)
+    check(not list(folder.glob("*.tally-fork")), "a proof was written")
+
+
 def expect(witness, request, status):
     answer = witness.submit(request)
     check(answer.status == status, f"status {answer.status}, not {status}: {answer.body}")
@@ -216,6 +232,7 @@ def main():
         histories.recover(second[0])
         recovered = histories.export()
         export_reports_the_recovery(histories, second[0], second[3])
+        export_admits_missing_evidence(histories, second[3], recovered)
         witness_waits_for_acceptance(histories, second[0], second[3], recovered)
         witness_judges_recoveries(histories, second[0], first[2], recovered)
 

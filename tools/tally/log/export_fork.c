@@ -38,7 +38,11 @@ enum tally_err export_fork(struct cli *cli, struct source *source, const char *d
     /* The nodes' own account of a recovery counts only where nothing could be verified. */
     if (!verified && export_is_lost(source, directory, old->checkpoint.size, diag))
         return TALLY_E_LOST;
-    if (!made) return err;
+    if (!made) {
+        cli_note(cli, "cannot tell a fork from a recovery, because the evidence could not be "
+                      "collected; keep the directory, and run the command again");
+        return err;
+    }
     const bool recovery = verified && verdict->authorised;
     const char *name = recovery ? "recovery.tally-fork" : "fork.tally-fork";
 
