@@ -232,6 +232,11 @@ enum tally_err remote_log_note(struct remote_log *log, enum remote_note which,
         path = "checkpoint";
         err = get_into(log, path, LIMIT_NOTE_SIZE, arena, &note, diag);
     }
+    if (err != TALLY_OK && was_missing(log) && diag != NULL) {
+        why = *diag;
+        tally_diag_set(diag, "%.180s; give the URL that the log's server prints when it starts",
+                       why.text);
+    }
     if (err != TALLY_OK) return err;
     return export_checkpoint_parse(note, ret_checkpoint, &why) == TALLY_OK
                ? TALLY_OK

@@ -89,6 +89,8 @@ END_TEST
 
 START_TEST(help_of_a_group)
 {
+    ck_assert_int_eq(cli_run("witness --help"), 0);
+    ck_assert_ptr_nonnull(strstr(cli_run_out, "witness run"));
     ck_assert_int_eq(cli_run("help genesis"), 0);
     ck_assert(printed("genesis new") && printed("genesis sign") && printed("genesis seal"));
     ck_assert(!printed("keygen"));

@@ -483,6 +483,11 @@ int cli_main(int argc, const char *const *argv, FILE *out, FILE *err)
     if (strcmp(argv[1], "--version") == 0)
         return cli_main(2, (const char *[]){"tally", "version"}, out, err);
     const struct cli_command *command = cli_find(argc - 1, argv + 1, &words);
+    if (command == NULL && argc == 3 && cli_is_group(argv[1]) &&
+        strcmp(argv[2], "--help") == 0) {
+        cli_help_group(argv[1], out);
+        return 0;
+    }
     if (command == NULL && cli_is_group(argv[1]))
         return usage(err, NULL,
                      "'%s%s%s' is not a command; 'tally help %s' lists the commands that start "

@@ -57,7 +57,9 @@ static enum tally_err read_witness(struct cli *cli, struct arena *arena,
     const char *key = words[count == 1 ? 0 : 2];
 
     if (vkey_parse_any(key, strlen(key), &ret_witness->key, &diag) != TALLY_OK)
-        return cli_failf(cli, TALLY_E_INVALID, "--add: %s", diag.text);
+        return cli_failf(cli, TALLY_E_INVALID,
+                         "--add: %s; give the witness's key or line itself, not a file name",
+                         diag.text);
     if (ret_witness->key.type != VKEY_COSIGNATURE)
         return cli_failf(cli, TALLY_E_INVALID,
                          "--add: the key has type 0x%02x; ask the witness's operator for its "
