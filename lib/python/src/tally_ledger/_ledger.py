@@ -196,9 +196,13 @@ class Ledger:
         if cache is not None:
             with self._client() as client:
                 return cache.answer(client, asked)
-        if not (self._trust or setting("TALLY_TRUST")):
+        path = self._trust or setting("TALLY_TRUST")
+        if path and not os.path.exists(path):
+            log.warning("the trust file '%s' does not exist, so no outside witness is asked", path)
+            path = None
+        if not path:
             return self._ask(answer_of, lib.tally_client_answer, asked)
-        trust = trusted(self._trust)
+        trust = trusted(path)
         return self._ask(answer_of, lib.tally_client_answer_witnessed, trust, len(trust), asked)
 
     def _check(

@@ -249,7 +249,8 @@ static enum tally_err check_options(struct cli *cli, const char *directory)
     return TALLY_OK;
 }
 
-/* Even a check without a proof reads the trust file, which may require outside witnesses. */
+/* Even a check without a proof reads the trust file, which may require outside witnesses. For
+ * compatibility, such a check continues without a file that does not exist. */
 static enum tally_err read_trust(struct check *check)
 {
     const char *path = cli_text(check->cli, "trust");
@@ -258,6 +259,13 @@ static enum tally_err read_trust(struct check *check)
     if (path == NULL) return TALLY_OK;
     const enum tally_err err =
         disk_read_trust(path, LIMIT_TRUST_FILE_SIZE, check->arena, &check->trust, &diag);
+    if (err == TALLY_E_NOT_FOUND && check->cache.directory == NULL &&
+        cli_text(check->cli, "out") == NULL) {
+        cli_note(check->cli,
+                 "warning: the trust file '%s' does not exist, so no outside witness is asked",
+                 path);
+        return TALLY_OK;
+    }
     if (err != TALLY_OK) return cli_fail(check->cli, err, &diag);
     check->cache.trust = check->trust.data;
     check->cache.trust_size = check->trust.size;
