@@ -63,7 +63,9 @@ TALLY_NODISCARD enum tally_err remote_log_note(struct remote_log *log, enum remo
                                                struct tally_diag *diag);
 /* Fetches the first `width` hashes of a tile, from the full tile if the partial one is missing.
  * It is the `read` function of a struct tile_tree whose context is a struct remote_log. */
-TALLY_NODISCARD tile_read remote_log_tile;
+TALLY_NODISCARD enum tally_err remote_log_tile(void *context, uint32_t level, uint64_t index,
+                                               uint32_t width, struct tally_hash *ret_hashes,
+                                               struct tally_diag *diag);
 /* Likewise for the first `width` leaves of a bundle. They point into *ret_data, which has the
  * format of a bundle of that width and *ret_size bytes; free() it. */
 TALLY_NODISCARD enum tally_err remote_log_bundle(struct remote_log *log, uint64_t index,
