@@ -3,6 +3,17 @@
 #define HTTP_OPTIONS_H
 
 /* Rows of a table of struct cli_option, for the fields of struct http_server_options. */
+#define HTTP_OPTION_CERTIFICATE                                                                \
+    {.name = "certificate",                                                                    \
+     .type = CLI_TEXT,                                                                         \
+     .argument = "FILE",                                                                       \
+     .text = "serve HTTPS with this PEM certificate chain; the file is reloaded when it "      \
+             "changes"}
+#define HTTP_OPTION_CERTIFICATE_KEY                                                            \
+    {.name = "certificate-key",                                                                \
+     .type = CLI_TEXT,                                                                         \
+     .argument = "FILE",                                                                       \
+     .text = "private key of the certificate, in PEM format"}
 #define HTTP_OPTION_PUBLIC_URL                                                                 \
     {.name = "public-url",                                                                     \
      .type = CLI_TEXT,                                                                         \

@@ -206,10 +206,8 @@ static const struct cli_option run_options[] = {
         "listen", "ADDRESS:PORT",
         "address to listen on (default 127.0.0.1:7901); serving other machines requires "
         "--certificate"),
-    TEXT_OPTION("certificate", "FILE",
-                "serve HTTPS with this PEM certificate chain; the file is reloaded when it "
-                "changes"),
-    TEXT_OPTION("certificate-key", "FILE", "private key of the certificate, in PEM format"),
+    HTTP_OPTION_CERTIFICATE,
+    HTTP_OPTION_CERTIFICATE_KEY,
     TEXT_OPTION(
         "token-file", "FILE",
         "serve the copy and the metrics only to requests whose bearer token is the line "

@@ -242,15 +242,8 @@ static const struct cli_option options[] = {
      .argument = "ADDRESS:PORT",
      .text = "address to listen on (default 127.0.0.1:7800); serving other machines requires "
              "--certificate"},
-    {.name = "certificate",
-     .type = CLI_TEXT,
-     .argument = "FILE",
-     .text =
-         "serve HTTPS with this PEM certificate chain; the file is reloaded when it changes"},
-    {.name = "certificate-key",
-     .type = CLI_TEXT,
-     .argument = "FILE",
-     .text = "private key of the certificate, in PEM format"},
+    HTTP_OPTION_CERTIFICATE,
+    HTTP_OPTION_CERTIFICATE_KEY,
     {.name = "tokens",
      .type = CLI_TEXT,
      .argument = "FILE",
