@@ -85,6 +85,7 @@ def replace_file(to: str | os.PathLike[str], data: bytes) -> None:
         temporary.unlink(missing_ok=True)
 
 
+@hides_seeds
 def save_receipt(to: str | os.PathLike[str], data: bytes) -> None:
     path = Path(without_secret(to))
     try:
