@@ -372,15 +372,15 @@ enum tally_err tally_receipt_refresh(const void *trust, size_t trust_size, const
 {
     struct arena *arena = NULL;
     struct bytes file = {0};
-    char *text = NULL;
     enum tally_err err = arena_open(0, &arena);
 
     if (err == TALLY_OK)
         err = receipt_renew_wait(bytes_of(trust, trust_size), log_url,
                                  bytes_of(receipt, receipt_size), wait_ms, arena, &file, diag);
-    if (err == TALLY_OK && (text = strndup((const char *)file.data, file.size)) == NULL)
-        err = TALLY_E_NO_MEMORY;
-    if (err == TALLY_OK) *ret_receipt = text;
+    if (err == TALLY_OK) {
+        *ret_receipt = strndup((const char *)file.data, file.size);
+        if (*ret_receipt == NULL) err = TALLY_E_NO_MEMORY;
+    }
     arena_close(arena);
     return err;
 }

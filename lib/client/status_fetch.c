@@ -16,7 +16,7 @@ static void add_parameter(char path[PATH_SIZE], const char *name, const char *va
 
     if (value == NULL || value[0] == '\0') return;
     used += (size_t)snprintf(path + used, PATH_SIZE - used, "&%s=", name);
-    for (size_t i = 0; value[i] != '\0' && i < LIMIT_SUBJECT_SIZE; i++) {
+    for (size_t i = 0; i < LIMIT_SUBJECT_SIZE && value[i] != '\0'; i++) {
         if (strchr(HTTP_ALPHANUMERIC "-._~/", value[i]) != NULL)
             path[used++] = value[i];
         else

@@ -263,6 +263,7 @@ START_TEST(killed_at_each_change)
     enum { COUNT = 3 };
     static const uint64_t sizes[COUNT] = {5, 256, 300};
     static struct version versions[COUNT];
+    /* cppcheck-suppress invalidFunctionArg ; an anonymous mapping has no descriptor */
     uint64_t *shown = mmap(NULL, TILE_NOTES * sizeof *shown, PROT_READ | PROT_WRITE,
                            MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     int kills = 0, status = 0;
