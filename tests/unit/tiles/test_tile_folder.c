@@ -263,9 +263,9 @@ START_TEST(killed_at_each_change)
     enum { COUNT = 3 };
     static const uint64_t sizes[COUNT] = {5, 256, 300};
     static struct version versions[COUNT];
+    const int protection = PROT_READ | PROT_WRITE, flags = MAP_SHARED | MAP_ANONYMOUS;
     /* cppcheck-suppress invalidFunctionArg ; an anonymous mapping has no descriptor */
-    uint64_t *shown = mmap(NULL, TILE_NOTES * sizeof *shown, PROT_READ | PROT_WRITE,
-                           MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    uint64_t *shown = mmap(NULL, TILE_NOTES * sizeof *shown, protection, flags, -1, 0);
     int kills = 0, status = 0;
 
     for (size_t i = 0; i < COUNT; i++) make_version(sizes[i], HONEST, &versions[i]);
