@@ -178,6 +178,7 @@ static enum tally_err take_signature(void *context, const struct replay_signatur
 {
     struct audit *audit = context;
 
+    if (audit->options->skip_signatures) return TALLY_OK;
     audit->result->signatures++;
     return audit_window_add(audit->now, signature);
 }

@@ -57,6 +57,9 @@ struct audit_options {
     /* If not 0, audit_continue() returns at the first StateRoot after this many more records,
      * so that a long audit can be saved on the way. It is complete once `whole` is set. */
     uint64_t step;
+    /* Do not verify the signatures of events. The result is then no audit, only the state that
+     * the checkpoint's signers committed to. */
+    bool skip_signatures;
 };
 /* Returns the value of --jobs, or by default the number of cores. */
 uint32_t audit_threads(const struct cli *cli);

@@ -35,11 +35,13 @@ struct status_replay *status_replay_new(struct cli *cli, struct tile_folder *fol
     replay->folder = folder;
     replay->source.directory = tile_folder_directory(folder);
     (void)snprintf(replay->state, sizeof replay->state, "%s/state", replay->source.directory);
+    /* Clients verify each proof against the checkpoint, so they do not rely on this replay. */
     replay->options = (struct audit_options){.cli = cli,
                                              .source = &replay->source,
                                              .threads = 1,
                                              .state = replay->state,
-                                             .step = STEP_RECORDS};
+                                             .step = STEP_RECORDS,
+                                             .skip_signatures = true};
     if (arena_open(0, &replay->source.arena) == TALLY_OK &&
         arena_open(0, &replay->scratch) == TALLY_OK)
         return replay;
