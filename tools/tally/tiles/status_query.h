@@ -6,7 +6,7 @@
 #include "http/message.h"
 
 /* Returns a static text that says what is wrong with the query, or NULL. The question borrows
- * from the request. An unknown parameter is refused, because the client may believe that it
+ * from the request. An unknown parameter is refused, because the client may assume that it
  * limits the question. */
 const char *status_query_parse(const struct http_request *request,
                                struct eligibility_question *ret_question);
