@@ -10,6 +10,7 @@ import re
 import threading
 from concurrent.futures import TimeoutError as FutureTimeoutError
 from dataclasses import replace
+from pathlib import Path
 from typing import TYPE_CHECKING, Any, SupportsFloat, TypeVar
 
 from ._calls import ask, call, chars, closing, enter_network, setting, text, waits
@@ -197,7 +198,7 @@ class Ledger:
             with self._client() as client:
                 return cache.answer(client, asked)
         path = self._trust or setting("TALLY_TRUST")
-        if path and not os.path.exists(path):
+        if path and not Path(path).exists():
             log.warning("the trust file '%s' does not exist, so no outside witness is asked", path)
             path = None
         if not path:
