@@ -10,8 +10,9 @@
  *   level 2   root keys can sign events for the ledger (lib/governance/rules/people/roots.c)
  *   level 3   findings end approvals of the same model; votes are checked when they are given;
  *             status proofs; members have keys for TLS, and one log key
- *   level 4   eligibility as docs/reference/eligibility.md defines it; P-256 keys; passkeys
- *   level 5   status proofs cover endpoints
+ *   level 4   findings have an authority; thresholds, recipes; P-256 keys; passkeys
+ *   level 5   eligibility as docs/reference/eligibility.md defines it; status proofs cover
+ *             endpoints
  *
  * Pure; thread-safe. */
 #ifndef EVENT_LEVEL_H
@@ -27,6 +28,7 @@ enum {
     LEVEL_ELIGIBILITY = 4,
     LEVEL_TYPED_KEYS = 4,
     LEVEL_ENDPOINTS = 5,
+    LEVEL_EVIDENCE = 5,
     LEVEL_NEWEST = LEVEL_ENDPOINTS, /* new ledgers begin with it */
 };
 
