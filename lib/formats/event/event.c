@@ -74,14 +74,15 @@ const struct event_ref *event_ref(const struct event *event, enum event_rel rel)
     return found;
 }
 
-/* Get the artifact's "weights" alias, which artifact/weights.h computes. */
-static void view_weights(const Tally__Artifact *from, struct tally_hash *ret_weights)
+/* Get the artifact's last alias of this kind, if it has one. */
+static void view_alias(const Tally__Artifact *from, const char *kind,
+                       struct tally_hash *ret_digest)
 {
     for (size_t i = 0; i < from->n_aliases; i++) {
         const Tally__Alias *alias = from->aliases[i];
 
-        if (strcmp(alias->kind, "weights") == 0 && alias->digest.len == TALLY_HASH_BYTES)
-            event_view_hash(ret_weights, alias->digest);
+        if (strcmp(alias->kind, kind) == 0 && alias->digest.len == TALLY_HASH_BYTES)
+            event_view_hash(ret_digest, alias->digest);
     }
 }
 
@@ -132,7 +133,8 @@ static bool view_lists(const Tally__Event *from, struct arena *arena, struct eve
         artifacts[i].size = from->artifacts[i]->size;
         artifacts[i].file_count = from->artifacts[i]->file_count;
         event_view_hash(&artifacts[i].manifest_root, from->artifacts[i]->manifest_root);
-        view_weights(from->artifacts[i], &artifacts[i].weights);
+        view_alias(from->artifacts[i], "weights", &artifacts[i].weights);
+        view_alias(from->artifacts[i], EVENT_ALIAS_BEHAVIOUR, &artifacts[i].behaviour);
         if (!view_digests(from->artifacts[i], arena, &artifacts[i])) return false;
     }
     for (size_t i = 0; i < from->n_refs; i++) {

@@ -54,7 +54,8 @@ struct event_signer {
 struct event_artifact {
     const char *role;
     struct tally_hash manifest_root;
-    struct tally_hash weights; /* its alias "weights"; zeros: it has none */
+    struct tally_hash weights;   /* its alias "weights"; zeros: it has none */
+    struct tally_hash behaviour; /* its alias "behaviour"; zeros: it has none */
     /* Its "weights-primary" aliases, followed by its "weights-secondary" aliases. */
     const struct tally_hash *digests;
     uint32_t primary_count, digests_count;
@@ -324,6 +325,8 @@ struct event {
 /* Kinds of an artifact's aliases that name its weights (docs/reference/model-folders.md). */
 #define EVENT_ALIAS_PRIMARY   "weights-primary"
 #define EVENT_ALIAS_SECONDARY "weights-secondary"
+/* The kind of the alias that holds a model's behaviour digest. */
+#define EVENT_ALIAS_BEHAVIOUR "behaviour"
 
 /* Values of correction_recorded.field that make the event an override. The last two begin with
  * feature level 4. An override for one version names the registration of that version in its
