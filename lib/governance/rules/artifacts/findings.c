@@ -1,7 +1,7 @@
 #include "governance/rules/artifacts/findings.h"
 
 #include "crypto/hash.h"
-#include "governance/policy/policy_monitor.h"
+#include "governance/rules/artifacts/endpoint_reports.h"
 #include "governance/rules/artifacts/evidence.h"
 #include "governance/rules/artifacts/registrations.h"
 #include "governance/rules/artifacts/scopes.h"
@@ -12,10 +12,8 @@ enum {
     FINDINGS_OF_ACTOR_MAX = 256,
     PASSES_OF_ACTOR_MAX = 4,
 };
-/* Values of BaseStatus, DeploymentFault and MonitoringOutcome in event.proto. */
+/* Values of BaseStatus in event.proto. */
 enum { STATUS_ADVISORY = 1, STATUS_DEPRECATED = 2 };
-enum { FAULT_CAPACITY = 3, FAULT_CANCELLED = 4 };
-enum { OUTCOME_BREACH = 3 };
 
 /* ---- where findings are stored ---- */
 
@@ -187,10 +185,8 @@ static bool shorten_series(struct findings *findings, const struct finding *newe
     return findings->count < count;
 }
 
-/* Store a finding under some keys. If `adds` is false, it is stored only where it replaces an
- * earlier finding of its series. */
-static enum tally_err attach(const struct entries *entries, const struct hashes *keys,
-                             const struct finding *finding, bool adds)
+enum tally_err findings_attach(const struct entries *entries, const struct hashes *keys,
+                               const struct finding *finding, bool adds)
 {
     const uint32_t keep = finding->kind == FINDING_FAILURE ? FAILURES_OF_TEST_MAX - 1 : 0;
     enum tally_err err = TALLY_OK;
@@ -229,7 +225,7 @@ static enum tally_err add_finding(const struct govern *govern, const struct even
             (const char *)arena_copy(entries->arena, facts->request.environment).data;
         if (finding->label == NULL) return TALLY_E_NO_MEMORY;
     }
-    return err == TALLY_OK ? attach(entries, &keys, finding, true) : err;
+    return err == TALLY_OK ? findings_attach(entries, &keys, finding, true) : err;
 }
 
 static enum tally_err add_pass(const struct govern *govern, const struct event *event,
@@ -255,58 +251,6 @@ static enum tally_err add_pass(const struct govern *govern, const struct event *
     passes.items[passes.count++] =
         (struct pass){event->hash, govern->index, event->actor, facts->authority};
     return passes_put(entries, &event->judged.manifest_root, &test, &passes);
-}
-
-/* Judge a monitoring report by its outcome and by the policy. A missed threshold becomes
- * the label of the finding, which is NULL if memory runs out. */
-static enum policy_report judge_report(struct arena *arena, const struct event *event,
-                                       const struct decide_governed *governed,
-                                       struct finding *report)
-{
-    char text[THRESHOLD_TEXT_SIZE];
-    struct threshold_miss miss;
-    const enum policy_report judged =
-        governed->policy == NULL ? POLICY_REPORT_UNJUDGED
-                                 : policy_monitor(governed->policy, governed->view, &miss);
-
-    if (judged == POLICY_REPORT_BREACH) {
-        report->label =
-            (const char *)arena_copy(arena, text_bytes(threshold_miss_text(&miss, text))).data;
-        return judged;
-    }
-    if (event->monitoring.outcome == METRIC_MEASURED) return judged;
-    return event->monitoring.outcome == OUTCOME_BREACH ? POLICY_REPORT_BREACH
-                                                       : POLICY_REPORT_WITHIN;
-}
-
-/* An endpoint's report is about an artifact, not about the event's subject. */
-static enum tally_err add_report(const struct entries *entries, const struct event *event,
-                                 const struct facts *facts, struct finding *report)
-{
-    struct hashes keys;
-    bool adds;
-    enum tally_err err;
-
-    if (event->type == EVENT_MONITORING_REPORTED) {
-        const enum policy_report judged =
-            judge_report(entries->arena, event, &facts->facts.governed, report);
-
-        if (report->label == NULL) return TALLY_E_NO_MEMORY;
-        if (judged == POLICY_REPORT_UNJUDGED) return TALLY_OK;
-        report->kind = FINDING_BREACH;
-        report->detail = (uint8_t)event->monitoring.kind;
-        report->root = event->monitoring.manifest_root;
-        adds = judged == POLICY_REPORT_BREACH;
-    } else {
-        report->kind = FINDING_ROLLBACK;
-        report->detail = (uint8_t)event->deployment.cause;
-        report->root = event->deployment.manifest_root;
-        adds = true;
-        if (report->detail == FAULT_CAPACITY || report->detail == FAULT_CANCELLED)
-            return TALLY_OK;
-    }
-    err = registrations_keys_of(entries, &report->root, &keys);
-    return err == TALLY_OK ? attach(entries, &keys, report, adds) : err;
 }
 
 /* ---- ending ---- */
@@ -370,7 +314,7 @@ enum tally_err findings_change(const struct govern *govern, const struct event *
                            facts->override);
     case EVENT_MONITORING_REPORTED:
     case EVENT_DEPLOYMENT_ROLLED_BACK:
-        return add_report(&govern->entries, event, facts, &finding);
+        return endpoint_reports_change(&govern->entries, event, facts, &finding);
     default:
         break;
     }

@@ -18,6 +18,12 @@ TALLY_NODISCARD enum tally_err findings_of_event(const struct entries *entries,
                                                  const struct tally_hash *event,
                                                  const struct finding **ret_finding);
 
+/* Store a finding under some content keys. If `adds` is false, only remove the earlier findings
+ * of its series. */
+TALLY_NODISCARD enum tally_err findings_attach(const struct entries *entries,
+                                               const struct hashes *keys,
+                                               const struct finding *finding, bool adds);
+
 /* Set facts->authority, and check the limit on failures. Call it after the policy's view was
  * gathered. */
 TALLY_NODISCARD enum tally_err findings_gather(const struct govern *govern,
