@@ -190,7 +190,7 @@ static enum tally_err read_weights(const struct reading *reading, int fd,
                                    struct adapter_weights *weights)
 {
     struct safetensors_view *view = arena_alloc(reading->arena, sizeof *view);
-    const struct tensor_visitor visitor = {adapter_visit_tensor, weights};
+    const struct tensor_visitor visitor = {.visit = adapter_visit_tensor, .context = weights};
     struct tally_diag why = {{0}};
     struct bytes text;
 

@@ -19,6 +19,7 @@ struct weight_digests {
     struct tally_hash digests[WEIGHTS_DIGESTS_MAX]; /* distinct; the primary ones come first */
     uint32_t primary_count, count;                  /* 1 <= primary_count <= count */
     size_t omitted;                                 /* digests beyond WEIGHTS_DIGESTS_MAX */
+    struct tally_hash behaviour; /* a model's behaviour digest; zeros: there is none */
 };
 
 /* Compute the digests of a model whose manifest was read from `directory`. This reads all

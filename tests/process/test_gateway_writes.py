@@ -150,7 +150,9 @@ def registrations_equal_those_of_the_command(gateway):
     weights = {"primary": [one["digest"] for one in aliases if one["kind"] == "weights-primary"]}
     gateway.upload(Path("adapter/adapter_config.json").read_bytes())
     gateway.upload(b"A card.")
-    artifact = {"files": files_of("adapter"), "weights": weights}
+    behaviour = tally("adapter root adapter --json").json()["behaviour"]
+    check({"kind": "behaviour", "digest": behaviour} in aliases, aliases)
+    artifact = {"files": files_of("adapter"), "weights": weights, "behaviour": behaviour}
     options = {"model": "m", "version": 1, "base": "b"}
     result = gateway.command("register", options, artifact=artifact)
     remote = event_at(result["index"])

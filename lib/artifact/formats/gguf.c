@@ -92,12 +92,11 @@ static bool pass_list(struct reading *reading)
     return true;
 }
 
-static bool take_pair(struct reading *reading)
+static bool take_value(struct reading *reading, const char *key)
 {
-    char key[KEY_SIZE];
     uint64_t type = 0;
 
-    if (!take_text(reading, key, sizeof key) || !take_number(reading, 4, &type)) return false;
+    if (!take_number(reading, 4, &type)) return false;
     if (type == VALUE_TEXT && strcmp(key, "general.type") == 0)
         return take_text(reading, reading->view->type, GGUF_TEXT_SIZE);
     if (strncmp(key, "adapter.", 8) == 0 && reading->view->type[0] == '\0')
@@ -107,6 +106,18 @@ static bool take_pair(struct reading *reading)
     if (type < VALUES && value_sizes[type] == 4 && strcmp(key, "general.alignment") == 0)
         return take_number(reading, 4, &reading->alignment) && reading->alignment > 0;
     return type == VALUE_LIST ? pass_list(reading) : pass_plain(reading, type);
+}
+
+static bool take_pair(struct reading *reading)
+{
+    const struct tensor_visitor *visitor = reading->visitor;
+    const uint64_t at = reading->file.at;
+    char key[KEY_SIZE];
+
+    if (!take_text(reading, key, sizeof key) || !take_value(reading, key)) return false;
+    if (visitor != NULL && visitor->visit_pair != NULL)
+        visitor->visit_pair(visitor->context, key, at, reading->file.at - at);
+    return true;
 }
 
 /* Types that safetensors also has get its names, so that both formats describe them alike. */

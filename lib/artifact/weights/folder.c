@@ -10,6 +10,7 @@
 #include "artifact/manifest.h"
 #include "artifact/object.h"
 #include "artifact/weights.h"
+#include "artifact/weights/behaviour.h"
 #include "artifact/weights/classify.h"
 #include "artifact/weights/digests.h"
 #include "base/os/file.h"
@@ -36,6 +37,7 @@ struct folder {
     struct arena *arena;
     struct item *items; /* in the order of the manifest, until add_groups() sorts them */
     struct digests digests;
+    struct behaviour *behaviour;
 };
 
 static int folder_size(const char *path)
@@ -169,6 +171,7 @@ static enum tally_err add_index(struct folder *folder, const struct tally_manife
     if (err == TALLY_OK && object_has(&root, "weight_map", JSON_KIND_OBJECT))
         err = object_read(object_find(&root, "weight_map")->text, arena, &map, NULL);
     if (err == TALLY_OK) err = add_weight_map(folder, index, &map);
+    if (err == TALLY_OK) err = behaviour_add_index(folder->behaviour, index, &root, &map);
     free(data);
     arena_close(arena);
     if (err == TALLY_E_NOT_FOUND) return TALLY_E_IO;
@@ -247,9 +250,14 @@ static enum tally_err add_model(struct folder *folder, struct tensors *tensors)
     const struct tally_manifest *manifest = folder->manifest;
     enum tally_err err = TALLY_OK;
 
+    folder->behaviour = behaviour_begin(manifest, folder->arena);
+    if (folder->behaviour == NULL) return TALLY_E_NO_MEMORY;
     for (size_t i = 0; err == TALLY_OK && i < manifest->files_count; i++) {
-        folder->items[i].tensors = tensors_find(tensors, manifest->files[i].path);
-        err = assign_group(folder, &folder->items[i]);
+        struct item *item = &folder->items[i];
+
+        item->tensors = tensors_find(tensors, item->file->path);
+        behaviour_add_file(folder->behaviour, item->file, item->class, item->tensors);
+        err = assign_group(folder, item);
     }
     for (size_t i = 0; err == TALLY_OK && i < manifest->files_count; i++)
         if (faults_is_index(manifest->files[i].path))
@@ -291,9 +299,11 @@ static enum tally_err read_model(struct folder *folder, struct tensors *tensors,
     if (err == TALLY_OK) err = add_model(folder, tensors);
     const enum tally_err finished = finish(&folder->digests, folder->manifest, ret_weights);
 
+    if (err == TALLY_OK) err = finished;
+    if (err == TALLY_OK) err = behaviour_finish(folder->behaviour, ret_weights);
     arena_close(folder->arena);
     (void)close(folder->root);
-    return err == TALLY_OK ? finished : err;
+    return err;
 }
 
 enum tally_err weights_of_model(const char *directory, const struct tally_manifest *manifest,

@@ -6,6 +6,7 @@
 
 #include "artifact/formats/gguf.h"
 #include "artifact/formats/safetensors.h"
+#include "artifact/weights/settings.h"
 #include "base/os/file.h"
 #include "crypto/hash.h"
 
@@ -28,14 +29,40 @@ struct tensors {
 struct span {
     uint64_t at, size;
     bool size_unknown;
-    struct tally_hash description;
+    struct tally_hash description, name;
 };
 
 struct spans {
     struct span *items;
     size_t count, capacity;
     enum tally_err err; /* TALLY_E_MALFORMED: the file exceeds a limit */
+    int fd;
+    uint8_t *buffer;             /* READ_SIZE bytes */
+    struct tally_hash *settings; /* one for each metadata pair that counts */
+    size_t settings_count, settings_capacity;
 };
+
+static bool hash_range(int fd, uint64_t at, uint64_t size, uint8_t *buffer,
+                       struct tally_hash *ret_hash)
+{
+    struct hash_state state;
+
+    hash_begin(&state);
+    for (uint64_t done = 0; done < size;) {
+        const size_t part = size - done < READ_SIZE ? (size_t)(size - done) : READ_SIZE;
+
+        if (!file_read_at(fd, buffer, part, at + done)) return false;
+        hash_update(&state, buffer, part);
+        done += part;
+    }
+    hash_finish(&state, ret_hash);
+    return true;
+}
+
+static int compare_hashes(const void *a, const void *b)
+{
+    return memcmp(a, b, sizeof(struct tally_hash));
+}
 
 /* ---- the header ---------------------------------------------------------------------- */
 
@@ -84,6 +111,48 @@ static void add_span(void *context, const struct tensor_entry *entry)
     *span = (struct span){
         .at = entry->at, .size = entry->size, .size_unknown = entry->size_unknown};
     describe(entry, &span->description);
+    hash_sha256(entry->name.data, entry->name.size, &span->name);
+}
+
+/* Return the place for the hash of another setting, or NULL after an error. */
+static struct tally_hash *add_setting(struct spans *spans)
+{
+    if (spans->err == TALLY_OK && spans->settings_count == spans->settings_capacity) {
+        const size_t capacity = 2 * spans->settings_capacity + 32;
+        struct tally_hash *settings = realloc(spans->settings, capacity * sizeof *settings);
+
+        if (settings == NULL) {
+            spans->err = TALLY_E_NO_MEMORY;
+            return NULL;
+        }
+        spans->settings = settings;
+        spans->settings_capacity = capacity;
+    }
+    return spans->err == TALLY_OK ? &spans->settings[spans->settings_count++] : NULL;
+}
+
+static void add_gguf_pair(void *context, const char *key, uint64_t at, uint64_t size)
+{
+    struct spans *spans = context;
+    struct tally_hash *setting = settings_in_gguf(key) ? add_setting(spans) : NULL;
+
+    if (setting != NULL && !hash_range(spans->fd, at, size, spans->buffer, setting))
+        spans->err = TALLY_E_IO;
+}
+
+static void add_safetensors_pair(struct spans *spans, const struct safetensors_pair *pair)
+{
+    struct tally_hash *setting = settings_in_safetensors(pair) ? add_setting(spans) : NULL;
+
+    if (setting != NULL) hash_tagged(pair->key, pair->value, strlen(pair->value), setting);
+}
+
+static void hash_settings(struct spans *spans, struct tally_hash *ret_settings)
+{
+    if (spans->settings_count == 0) return;
+    qsort(spans->settings, spans->settings_count, sizeof *spans->settings, compare_hashes);
+    hash_tagged("tally/settings/v1", spans->settings,
+                spans->settings_count * sizeof *spans->settings, ret_settings);
 }
 
 bool tensors_may_start(struct bytes start)
@@ -97,13 +166,15 @@ bool tensors_may_start(struct bytes start)
 static enum tally_err read_header(int fd, uint64_t size, struct spans *spans,
                                   uint64_t *ret_data_at)
 {
-    const struct tensor_visitor visitor = {add_span, spans};
+    const struct tensor_visitor visitor = {add_span, spans, add_gguf_pair};
     uint8_t start[START_SIZE];
     enum tally_err err;
 
     if (size < sizeof start) return TALLY_E_MALFORMED;
     if (!file_read_at(fd, start, sizeof start, 0)) return TALLY_E_IO;
     if (!tensors_may_start(bytes_of(start, sizeof start))) return TALLY_E_MALFORMED;
+    spans->buffer = malloc(READ_SIZE);
+    if (spans->buffer == NULL) return TALLY_E_NO_MEMORY;
     if (gguf_magic(start)) {
         struct gguf_view view = {0};
 
@@ -115,6 +186,8 @@ static enum tally_err read_header(int fd, uint64_t size, struct spans *spans,
 
         err = arena_open(0, &arena);
         if (err == TALLY_OK) err = safetensors_visit(fd, &visitor, arena, &view, NULL);
+        for (uint32_t i = 0; err == TALLY_OK && i < view.metadata_count; i++)
+            add_safetensors_pair(spans, &view.metadata[i]);
         arena_close(arena);
         *ret_data_at = 8 + view.header_size;
     }
@@ -142,28 +215,13 @@ static bool find_size(int fd, uint64_t at, uint64_t end, uint8_t *buffer, uint64
     return true;
 }
 
-static bool hash_range(int fd, uint64_t at, uint64_t size, uint8_t *buffer,
-                       struct tally_hash *ret_hash)
-{
-    struct hash_state state;
-
-    hash_begin(&state);
-    for (uint64_t done = 0; done < size;) {
-        const size_t part = size - done < READ_SIZE ? (size_t)(size - done) : READ_SIZE;
-
-        if (!file_read_at(fd, buffer, part, at + done)) return false;
-        hash_update(&state, buffer, part);
-        done += part;
-    }
-    hash_finish(&state, ret_hash);
-    return true;
-}
-
 /* Hash the tensors in file order. Overlapping tensors are TALLY_E_MALFORMED: no loader accepts
  * them, and they would let a small file cause any amount of work. */
 static enum tally_err hash_spans(int fd, uint64_t size, uint64_t data_at, struct spans *spans,
-                                 uint8_t *buffer, struct tally_hash *digests)
+                                 struct tensor_file *file)
 {
+    uint8_t *buffer = spans->buffer;
+
     if (spans->count == 0) return TALLY_OK;
     qsort(spans->items, spans->count, sizeof *spans->items, compare_spans);
     if (data_at > size || spans->items[spans->count - 1].at > size - data_at)
@@ -178,8 +236,10 @@ static enum tally_err hash_spans(int fd, uint64_t size, uint64_t data_at, struct
         if ((span->size_unknown && !find_size(fd, at, end, buffer, &span->size)) ||
             !hash_range(fd, at, span->size, buffer, &parts[1]))
             return TALLY_E_IO;
-        hash_tagged("tally/tensor/v1", parts, sizeof parts, &digests[i]);
+        hash_tagged("tally/tensor/v1", parts, sizeof parts, &file->digests[i]);
+        file->names[i] = span->name;
     }
+    qsort(file->names, file->count, sizeof *file->names, compare_hashes);
     return TALLY_OK;
 }
 
@@ -205,28 +265,34 @@ static bool add_file(struct tensors *tensors, const struct tensor_file *file)
     return added;
 }
 
+static void free_file(struct tensor_file *file)
+{
+    free(file->path);
+    free(file->digests);
+    free(file->names);
+}
+
 static enum tally_err read_file(void *context, const char *path, int fd, uint64_t size)
 {
-    struct spans spans = {0};
+    struct spans spans = {.fd = fd};
     struct tensor_file file = {0};
-    uint8_t *buffer = NULL;
     uint64_t data_at = 0;
     enum tally_err err = read_header(fd, size, &spans, &data_at);
 
     if (err == TALLY_OK) {
-        file = (struct tensor_file){
-            strdup(path), malloc((spans.count + 1) * sizeof *file.digests), spans.count};
-        buffer = malloc(READ_SIZE);
-        err = file.path == NULL || file.digests == NULL || buffer == NULL
+        file = (struct tensor_file){.path = strdup(path),
+                                    .digests = malloc((spans.count + 1) * sizeof *file.digests),
+                                    .names = malloc((spans.count + 1) * sizeof *file.names),
+                                    .count = spans.count};
+        hash_settings(&spans, &file.settings);
+        err = file.path == NULL || file.digests == NULL || file.names == NULL
                   ? TALLY_E_NO_MEMORY
-                  : hash_spans(fd, size, data_at, &spans, buffer, file.digests);
+                  : hash_spans(fd, size, data_at, &spans, &file);
     }
     if (err == TALLY_OK && !add_file(context, &file)) err = TALLY_E_NO_MEMORY;
-    if (err != TALLY_OK) {
-        free(file.path);
-        free(file.digests);
-    }
-    free(buffer);
+    if (err != TALLY_OK) free_file(&file);
+    free(spans.buffer);
+    free(spans.settings);
     free(spans.items);
     return err == TALLY_E_MALFORMED ? TALLY_OK : err;
 }
@@ -245,10 +311,7 @@ enum tally_err tensors_open(struct tensors **ret_tensors)
 void tensors_close(struct tensors *tensors)
 {
     if (tensors == NULL) return;
-    for (size_t i = 0; i < tensors->count; i++) {
-        free(tensors->files[i].path);
-        free(tensors->files[i].digests);
-    }
+    for (size_t i = 0; i < tensors->count; i++) free_file(&tensors->files[i]);
     free(tensors->files);
     pthread_mutex_destroy(&tensors->lock);
     free(tensors);

@@ -1,6 +1,6 @@
 /* tensors - A table of the per-tensor digests of safetensors and GGUF files.
  *
- * The table is filled while a manifest is hashed. It takes 32 bytes for each tensor.
+ * The table is filled while a manifest is hashed. It takes 64 bytes for each tensor.
  * docs/reference/formats.md, "Weight digests", defines the digest of a tensor. */
 #ifndef ARTIFACT_TENSORS_H
 #define ARTIFACT_TENSORS_H
@@ -16,7 +16,9 @@ struct tensors;
 struct tensor_file {
     char *path;
     struct tally_hash *digests; /* of the tensors that have data, in no particular order */
+    struct tally_hash *names;   /* the SHA-256 of the name of each of them, ascending */
     size_t count;               /* may be 0 */
+    struct tally_hash settings; /* of the metadata that settings.h selects; zeros: none */
 };
 
 /* Errors: TALLY_E_NO_MEMORY. */

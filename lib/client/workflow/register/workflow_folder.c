@@ -32,6 +32,8 @@ static json_t *artifacts_of(const struct workflow_run *run, const char *role,
         ok = add_alias(aliases,
                        i < weights->primary_count ? EVENT_ALIAS_PRIMARY : EVENT_ALIAS_SECONDARY,
                        &weights->digests[i]);
+    if (ok && !hash_is_zero(&weights->behaviour))
+        ok = add_alias(aliases, EVENT_ALIAS_BEHAVIOUR, &weights->behaviour);
     if (ok && run->row->type == EVENT_VERSION_REGISTERED)
         ok = differences_add_aliases(manifest, aliases);
     if (!ok) {
@@ -158,6 +160,10 @@ enum tally_err workflow_described(struct workflow_run *run, const char *role)
         context_note(run->context,
                      "warning: the artifact has no weight digests, so findings do not follow "
                      "its weights into a folder that packages them differently");
+    else if (run->row->type == EVENT_VERSION_REGISTERED && hash_is_zero(&weights.behaviour))
+        context_note(run->context,
+                     "the artifact has no behaviour digest, so at feature level 5 a failure "
+                     "of any artifact with the same weights counts against it");
     if (err != TALLY_OK ||
         json_object_set_new(run->event, "artifacts", artifacts_of(run, role, &weights)) != 0)
         return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);

@@ -33,10 +33,11 @@ static enum tally_err print_json(struct cli *cli, const struct tally_manifest *m
 {
     json_t *ignored = json_array();
     json_t *object =
-        json_pack("{s:o, s:o, s:o, s:o}", "manifest_root",
+        json_pack("{s:o, s:o, s:o, s:o, s:o}", "manifest_root",
                   out_json_hex(manifest->root.bytes, TALLY_HASH_BYTES), "size",
                   out_json_number(manifest->size), "file_count",
-                  out_json_number(manifest->files_count), "weights", json_weights(weights));
+                  out_json_number(manifest->files_count), "weights", json_weights(weights),
+                  "behaviour", out_json_hex(weights->behaviour.bytes, TALLY_HASH_BYTES));
 
     for (size_t i = 0; i < manifest->ignored_count; i++)
         (void)json_array_append_new(ignored, json_string(manifest->ignored[i]));
@@ -63,6 +64,7 @@ static void print_text(struct cli *cli, const struct tally_manifest *manifest,
     for (uint32_t i = 0; i < weights->count; i++)
         out_line(cli->output, "weights", "%s %s", out_hex(weights->digests[i].bytes, hex),
                  i < weights->primary_count ? "primary" : "secondary");
+    out_line(cli->output, "behaviour", "%s", out_hex(weights->behaviour.bytes, hex));
 }
 
 /* Read the files and their tensors in one pass. */

@@ -205,6 +205,11 @@ static enum tally_err take_artifact(const json_t *object, struct arena *arena,
                        out_hex(artifact->manifest.root.bytes, hex));
         return TALLY_E_INVALID;
     }
+    if (out_hash_in(object, "behaviour", &artifact->weights.behaviour) &&
+        (weights == NULL || hash_is_zero(&artifact->weights.behaviour)))
+        return refuse("'behaviour' must not be zero, and needs 'weights'; "
+                      "'tally adapter root --json' prints both",
+                      diag);
     artifact->pickle = json_is_true(json_object_get(object, "pickle"));
     request->artifact = artifact;
     err = take_digests(json_object_get(weights, "primary"), &artifact->weights, diag);
@@ -316,6 +321,8 @@ void write_request_fingerprint(const struct write_request *request,
 
         add_part(&state, facts, sizeof facts);
         add_part(&state, weights->digests, weights->count * sizeof weights->digests[0]);
+        if (!hash_is_zero(&weights->behaviour))
+            add_part(&state, weights->behaviour.bytes, TALLY_HASH_BYTES);
     }
     for (size_t i = 0; i < request->options_count; i++) {
         add_part(&state, request->options[i].name, strlen(request->options[i].name));

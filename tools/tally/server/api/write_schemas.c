@@ -130,6 +130,10 @@ static const struct api_field artifact_fields[] = {
      .text = "The weight digests of a version or a base, as `tally adapter root --json` prints "
              "them.",
      .optional = true, .schema = &weights_schema},
+    {"behaviour", API_HASH,
+     .text = "The behaviour digest of a version or a base, as `tally adapter root --json` "
+             "prints it. It needs `weights`.",
+     .optional = true},
     {"pickle", API_FLAG, .text = "A file of the version can run code when it is loaded.",
      .optional = true},
 };
