@@ -93,7 +93,8 @@ struct facts {
     struct inputs inputs;      /* of the artifact that it uses */
     struct inputs own; /* of a new run or version: only the inputs that its owner declares */
 
-    struct request request; /* that it names, when there is one */
+    struct request request; /* that it names or repeats, when there is one */
+    bool repeats;           /* approval.requested: it repeats that request */
     enum { WITHDRAWS_VOTE, WITHDRAWS_REQUEST, WITHDRAWS_APPROVAL } withdraws;
     struct approval approvals[REQUEST_APPROVALS_MAX]; /* that it relies on */
     uint32_t approvals_count;

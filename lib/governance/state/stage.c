@@ -30,17 +30,40 @@ static bool decode_request(struct bytes value, void *ret)
            request->approvals_count <= REQUEST_APPROVALS_MAX;
 }
 
+static enum tally_err request_read(const struct entries *entries, bool *ret_found,
+                                   struct request *request)
+{
+    struct entry_key key;
+
+    entry_key_make('q', request->name.bytes, sizeof request->name.bytes, &key);
+    return entry_read(entries, &key, "request", decode_request, request, ret_found);
+}
+
 enum tally_err request_get(const struct entries *entries, const struct tally_hash *name,
                            bool *ret_found, struct request *ret_request)
 {
     struct entry_key key;
+    enum tally_err err;
 
-    entry_key_make('q', name->bytes, sizeof name->bytes, &key);
-    return entry_read(entries, &key, "request", decode_request, ret_request, ret_found);
+    entry_key_numbered('q', name->bytes, sizeof name->bytes, 0, 1, &key);
+    ret_request->name = *name;
+    err = request_read(entries, ret_found, ret_request);
+    if (err != TALLY_OK || *ret_found) return err;
+    err = entry_read(entries, &key, "repeated request", entry_decode_hash, &ret_request->name,
+                     ret_found);
+    return err != TALLY_OK || !*ret_found ? err : request_read(entries, ret_found, ret_request);
 }
 
-enum tally_err request_put(const struct entries *entries, const struct tally_hash *name,
-                           const struct request *request)
+enum tally_err repetition_put(const struct entries *entries, const struct tally_hash *event,
+                              const struct request *request)
+{
+    struct entry_key key;
+
+    entry_key_numbered('q', event->bytes, sizeof event->bytes, 0, 1, &key);
+    return entry_put(entries, &key, bytes_of(request->name.bytes, sizeof request->name.bytes));
+}
+
+enum tally_err request_put(const struct entries *entries, const struct request *request)
 {
     uint8_t value[2 + 3 * 8 + 2 * 32 + 2 + LIMIT_NAME_SIZE + PARTIES_SIZE_MAX + 2 * 2 +
                   LIMIT_REPEATED * 32];
@@ -61,7 +84,7 @@ enum tally_err request_put(const struct entries *entries, const struct tally_has
     bytes_put_u16(&writer, (uint16_t)request->evidence_count);
     bytes_put(&writer, request->evidence, (size_t)request->evidence_count * 32);
     ASSERT(!writer.bad);
-    entry_key_make('q', name->bytes, sizeof name->bytes, &key);
+    entry_key_make('q', request->name.bytes, sizeof request->name.bytes, &key);
     return entry_put(entries, &key, bytes_of(value, writer.at));
 }
 

@@ -4,6 +4,7 @@
  *   key                                  value
  *   'q' request (event hash)             struct request
  *   'q' request, number u16              struct approval
+ *   'q' repetition (event hash), 0 u8    the request that it repeated (32)
  *   'c' approval (event hash)            the request (32), number u16
  *   'x' version, 0, environment          struct stage
  *   'x' 0, manifest root, environment    the version with this artifact that was approved
@@ -19,6 +20,7 @@ enum request_state { REQUEST_OPEN, REQUEST_REJECTED, REQUEST_WITHDRAWN, REQUEST_
 
 /* An approval request. A vote for it commits to all of these fields. */
 struct request {
+    struct tally_hash name; /* the hash of the event that opened it; its key */
     enum request_state state;
     uint64_t list; /* list number of its subject, which identifies the subject */
     uint64_t time_ms, expires_ms;
@@ -30,13 +32,16 @@ struct request {
     const struct tally_hash *evidence; /* events */
 };
 enum { REQUEST_APPROVALS_MAX = 32 };
-/* A request is named by the hash of its event. */
+/* Read the request that this event opened or repeated. */
 TALLY_NODISCARD enum tally_err request_get(const struct entries *entries,
                                            const struct tally_hash *name, bool *ret_found,
                                            struct request *ret_request);
 TALLY_NODISCARD enum tally_err request_put(const struct entries *entries,
-                                           const struct tally_hash *name,
                                            const struct request *request);
+/* Make the hash of the event that repeated a request another name of that request. */
+TALLY_NODISCARD enum tally_err repetition_put(const struct entries *entries,
+                                              const struct tally_hash *event,
+                                              const struct request *request);
 
 struct approval {
     struct tally_hash event, key_id; /* the key that the approver signed with */
@@ -65,7 +70,7 @@ struct stage {
     uint64_t index, time_ms;
     uint64_t policy; /* version that decided it; 0: none was in force */
     /* The newest request; zeros: none. Once one is carried out, this is that request up to
-     * feature level 3, and zeros at level 4. */
+     * feature level 3, and zeros from level 4 on. */
     struct tally_hash request;
 };
 TALLY_NODISCARD enum tally_err stage_get(const struct entries *entries, const char *version,

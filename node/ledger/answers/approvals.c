@@ -5,7 +5,7 @@
 #include "crypto/hash.h"
 #include "formats/event/level.h"
 #include "governance/eligibility/eligibility.h"
-#include "governance/state/terms.h"
+#include "governance/rules/release/requests.h"
 #include "ledger/answers/duties.h"
 #include "ledger/answers/gate.h"
 #include "ledger/answers/metric_rows.h"
@@ -44,35 +44,23 @@ struct subject {
     struct request request;
 };
 
-/* From feature level 4 on, an approval or its withdrawal ends every older request. */
-static enum tally_err is_superseded(const struct entries *entries,
-                                    const struct tally_hash *name,
-                                    const struct tally_approval *row, bool *ret_superseded)
-{
-    struct event_position position = {.index = 0};
-    struct terms terms = {.changed_index = 0};
-    bool found;
-    enum tally_err err = event_position_get(entries, name, &found, &position);
-
-    if (err == TALLY_OK)
-        err = terms_get(entries, row->version, text_bytes(row->environment), &terms);
-    *ret_superseded = position.index < terms.changed_index;
-    return err;
-}
-
 /* Set row->stuck if the request can never complete. row->again tells whether a new request
  * would help, which it does if the version itself has no obstacle. */
-static enum tally_err find_end(struct asking *asking, const struct tally_hash *name,
-                               const struct subject *subject, struct tally_approval *row)
+static enum tally_err find_end(struct asking *asking, const struct subject *subject,
+                               struct tally_approval *row)
 {
     const struct entries *entries = &asking->gate.govern.entries;
     const bool renewable = asking->gate.governance.level >= LEVEL_ELIGIBILITY;
     const char *obstacle = NULL;
-    bool final = false, superseded = false;
+    const struct govern *govern = &asking->gate.govern;
+    enum request_end end = REQUEST_END_NONE;
+    bool final = false;
     enum tally_err err = eligibility_obstacle(entries, row->version,
                                               asking->gate.govern.time_ms, &obstacle, &final);
 
-    if (err == TALLY_OK && renewable) err = is_superseded(entries, name, row, &superseded);
+    if (err == TALLY_OK)
+        err = requests_end(govern, asking->gate.governance.level, row->version,
+                           &subject->request, &end);
     if (err != TALLY_OK) return err;
     if (final)
         row->stuck = obstacle;
@@ -81,12 +69,16 @@ static enum tally_err find_end(struct asking *asking, const struct tally_hash *n
     else if (subject->stage.approved && !renewable)
         row->stuck = "the version is already approved for this environment";
     row->again = row->stuck[0] == '\0';
-    if (row->again && superseded)
-        row->stuck = "the request is older than the last approval or withdrawal";
-    else if (row->again && row->expires_ms != 0 &&
-             asking->gate.govern.time_ms >= row->expires_ms)
+    if (!row->again) return TALLY_OK;
+    if (end == REQUEST_END_SUPERSEDED)
+        row->stuck =
+            asking->gate.governance.level < LEVEL_EVIDENCE
+                ? "the request is older than the last approval or withdrawal"
+                : "the request is older than the last approval, withdrawal or rejection";
+    else if (end == REQUEST_END_EXPIRED)
         row->stuck = "the request expired";
-    else if (row->again && !hash_equal(&subject->request.policy_digest, &asking->gate.digest))
+    else if (end == REQUEST_END_POLICY ||
+             !requests_policy_same(govern, &subject->request.policy_digest))
         row->stuck = "the policy changed after the request was made";
     return TALLY_OK;
 }
@@ -131,7 +123,7 @@ static enum tally_err put_request(struct asking *asking, const struct tally_hash
     row->time_ms = request->time_ms;
     row->expires_ms = request->expires_ms;
     if (row->by == NULL) return TALLY_E_NO_MEMORY;
-    const enum tally_err err = find_end(asking, name, subject, row);
+    const enum tally_err err = find_end(asking, subject, row);
     return err == TALLY_OK ? put_votes(asking, name, request->approvals_count, row, votes)
                            : err;
 }
@@ -296,6 +288,31 @@ static enum tally_err put_results(struct asking *asking, const struct tally_hash
     return err;
 }
 
+/* From feature level 5 on, only the requests that the version's stages name can be open. */
+static enum tally_err add_current(struct asking *asking, const char *version)
+{
+    const struct entries *entries = &asking->gate.govern.entries;
+    struct scan *scan = arena_zalloc(entries->arena, 1, sizeof *scan);
+    struct entry_key first;
+    enum tally_err err;
+
+    if (scan == NULL) return TALLY_E_NO_MEMORY;
+    scan->renewable = true;
+    entry_key_make('x', version, strlen(version) + 1, &first);
+    if (is_named(asking->query->environment)) {
+        struct stage stage;
+
+        err = stage_get(entries, version, text_bytes(asking->query->environment), &stage);
+        return err == TALLY_OK ? add_request(asking, version, &stage.request) : err;
+    }
+    err = store_scan(asking->store, STORE_STATE, codec_bytes(&first), codec_bytes(&first),
+                     look_at, scan, entries->diag);
+    if (err == TALLY_OK && scan->damaged) err = entry_damaged(entries, "stage of a version");
+    for (uint32_t i = 0; i < scan->count && err == TALLY_OK; i++)
+        err = add_request(asking, version, &scan->requests[i]);
+    return err;
+}
+
 /* Add the version's newest requests. */
 static enum tally_err add_requests(struct asking *asking, const char *version)
 {
@@ -349,7 +366,9 @@ static enum tally_err add_version(struct asking *asking, struct tally_approvals_
     }
     err = put_results(asking, &subject.subject_state.manifest_root, result);
     if (err == TALLY_OK) err = version_inputs_put(entries, version, result);
-    if (err == TALLY_OK) err = add_requests(asking, version);
+    if (err == TALLY_OK)
+        err = asking->gate.governance.level >= LEVEL_EVIDENCE ? add_current(asking, version)
+                                                              : add_requests(asking, version);
     if (err == TALLY_OK && environment.size > 0)
         err = add_row(asking, version, (const char *)environment.data, NULL, &subject);
     return err;

@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "formats/event/level.h"
 #include "governance/authority/person.h"
 #include "governance/eligibility/eligibility.h"
 #include "governance/eligibility/notice.h"
@@ -197,6 +198,9 @@ static enum tally_err put_demands(struct gate *gate, struct tally_approval *appr
 
 /* ---- votes ---- */
 
+static const char evidence_fallen[] =
+    "a result that the request lists has since failed or been retracted";
+
 /* Check that vote number `i` was signed with a key that is still valid and not compromised. */
 static enum tally_err is_sound(const struct gate *gate, uint32_t i, bool *ret_sound)
 {
@@ -232,9 +236,7 @@ static enum tally_err judge_votes(struct gate *gate, const struct policy_approva
         const bool lapsed = sound && given[i].stale && view_evidence_stands(gate->facts);
         if (sound && !lapsed && gate->person != NULL && strcmp(votes[i].by, gate->person) == 0)
             *ret_voted = true;
-        if (sound && given[i].stale && !lapsed)
-            approval->stuck =
-                "a result that the request lists has since failed or been retracted";
+        if (sound && given[i].stale && !lapsed) approval->stuck = evidence_fallen;
         if (err != TALLY_OK || counts(gate, &given[i], &clause) || clause == NULL) continue;
         (void)policy_text_approval(clause, &gate->facts->view.view, &given[i], text);
         votes[i].lost = lapsed ? "the voter lost the role or was suspended after voting"
@@ -283,6 +285,11 @@ enum tally_err gate_try(struct gate *gate, struct tally_approval *approval,
     approval->votes_missing = decision.approvals_missing;
     err = put_demands(gate, approval);
     if (err == TALLY_OK) err = judge_votes(gate, view->approvals, approval, votes, &voted);
+    /* The next request replaces it, even if nobody has voted yet. */
+    if (gate->governance.level >= LEVEL_EVIDENCE &&
+        gate->facts->facts.stage.request == DECIDE_REQUEST_OPEN &&
+        !view_evidence_stands(gate->facts))
+        approval->stuck = evidence_fallen;
     approval->waits = mine.person != POLICY_NOBODY && !voted && approval->stuck[0] == '\0' &&
                       counts(gate, &mine, &clause);
     return err;

@@ -150,9 +150,23 @@ static enum tally_err set_change(struct workflow_run *run)
                          json_pack("[o]", find_ref("REL_CAUSED_BY", change->event.hash.bytes)));
 }
 
+/* From feature level 5 on, the event repeats a request that is open, which keeps its votes. */
+static enum tally_err count_missing(struct workflow_run *run, uint32_t *ret_missing)
+{
+    const struct tally_approval *row = &run->approvals->approvals[0];
+    uint32_t level = 0;
+
+    *ret_missing = without_request(run)->votes_needed;
+    if (is_none(row->request) || row->stuck[0] != '\0') return TALLY_OK;
+    const enum tally_err err = find_level(run, &level);
+    if (level >= LEVEL_EVIDENCE) *ret_missing = row->votes_missing;
+    return err;
+}
+
 enum tally_err find_request(struct workflow_run *run)
 {
     const char *environment = workflow_environment(run->context);
+    uint32_t missing = 0;
     enum tally_err err = check_end(run);
 
     if (err == TALLY_OK) err = ask(run, run->subject, environment);
@@ -161,21 +175,43 @@ enum tally_err find_request(struct workflow_run *run)
             set_bound(run, without_request(run)->manifest_root, run->approvals->policy_digest);
     if (err == TALLY_OK) err = set_results(run);
     if (err == TALLY_OK) err = set_change(run);
-    if (err == TALLY_OK) tell_missing(run, environment, without_request(run)->votes_needed);
+    if (err == TALLY_OK) err = count_missing(run, &missing);
+    if (err == TALLY_OK) tell_missing(run, environment, missing);
     return err;
 }
 
 /* ---- approving and rejecting --------------------------------------------------------- */
 
+/* Did the event with this hash, in hexadecimal, repeat the request? A later request would have
+ * replaced it otherwise. */
+static bool is_repetition(struct workflow_run *run, const char *hex,
+                          const struct tally_approval *row)
+{
+    struct history_event first, later;
+    struct tally_hash hash, request;
+    struct tally_diag diag = {""};
+    uint32_t level = 0;
+
+    memcpy(request.bytes, row->request, sizeof request.bytes);
+    return bytes_unhex(hex, strlen(hex), hash.bytes, sizeof hash.bytes) &&
+           cluster_level(run->cluster, &level, &diag) == TALLY_OK && level >= LEVEL_EVIDENCE &&
+           history_event(run->cluster, &request, run->arena, &first, &diag) == TALLY_OK &&
+           history_event(run->cluster, &hash, run->arena, &later, &diag) == TALLY_OK &&
+           later.event.type == EVENT_APPROVAL_REQUESTED && later.index > first.index &&
+           strcmp(later.event.subject, run->subject) == 0 &&
+           strcmp(later.event.environment, row->environment) == 0;
+}
+
 /* Returns whether the request matches the options. */
-static bool is_meant(const struct workflow_run *run, const struct tally_approval *row)
+static bool is_meant(struct workflow_run *run, const struct tally_approval *row)
 {
     const char *chosen =
         json_string_value(json_object_get(run->payload, "request")); /* of --request */
     char hex[OUT_HEX_SIZE];
 
     return !is_none(row->request) &&
-           (chosen == NULL || strcmp(chosen, out_hex(row->request, hex)) == 0);
+           (chosen == NULL || strcmp(chosen, out_hex(row->request, hex)) == 0 ||
+            is_repetition(run, chosen, row));
 }
 
 /* Make a candidate for find_choose() from a request, or from a vote on it. */
@@ -242,10 +278,17 @@ static enum tally_err find_open(struct workflow_run *run, bool ends,
     return err;
 }
 
+/* The hash of --request stays, so that a retry builds the same event. */
+static enum tally_err set_request(struct workflow_run *run, const struct tally_approval *row)
+{
+    return workflow_has(run, "request") ? TALLY_OK
+                                        : workflow_set_hash(run, "request", row->request);
+}
+
 /* Copy the fields that an approval and a transition repeat from their request. */
 static enum tally_err repeat(struct workflow_run *run, const struct tally_approval *row)
 {
-    enum tally_err err = workflow_set_hash(run, "request", row->request);
+    enum tally_err err = set_request(run, row);
 
     if (err == TALLY_OK) err = set_text(run, "environment", row->environment);
     return err == TALLY_OK ? set_bound(run, row->manifest_root, row->policy_digest) : err;
@@ -266,7 +309,7 @@ enum tally_err find_rejected(struct workflow_run *run)
     const struct tally_approval *row = NULL;
     enum tally_err err = find_open(run, true, &row);
 
-    if (err == TALLY_OK) err = workflow_set_hash(run, "request", row->request);
+    if (err == TALLY_OK) err = set_request(run, row);
     return err == TALLY_OK ? workflow_set_hash(run, "manifest_root", row->manifest_root) : err;
 }
 

@@ -16,12 +16,14 @@ const struct workflow workflow_rows_everyday[] = {
      .more = change,
      .find = find_request,
      .summary = "request approval of a version for an environment",
-     .text = "The request is bound to the version's artifact, its newest results and the "
-             "policy in force. If one of them changes, the request's approvals stop counting "
-             "and you must make a new request.\n\nTo renew an approval, before or after it "
-             "expires, run request, approve and promote again (from feature level 4 on). The "
-             "old approval stays in force until the new one replaces it. A request that is "
-             "older than the last promotion or withdrawal cannot be used.",
+     .text =
+         "The request is bound to the version's artifact, its newest results and the "
+         "policy in force. If one of them changes, the request's approvals stop counting "
+         "and you must make a new request. From feature level 5 on, repeating a request that "
+         "is open changes nothing.\n\nTo renew an approval, before or after it "
+         "expires, run request, approve and promote again (from feature level 4 on). The "
+         "old approval stays in force until the new one replaces it. A request that is "
+         "older than the last promotion or withdrawal cannot be used.",
      .example = "--version=credit-scorer/7 --environment=production --expires=14d"},
     {.name = "approve",
      .type = EVENT_APPROVAL_GRANTED,

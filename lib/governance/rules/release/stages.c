@@ -7,6 +7,7 @@
 #include "governance/rules/failures.h"
 #include "governance/rules/govern.h"
 #include "governance/rules/release/approval_terms.h"
+#include "governance/rules/release/requests.h"
 #include "governance/rules/subjects.h"
 #include "governance/state/in_use.h"
 #include "governance/state/terms.h"
@@ -17,6 +18,15 @@ static bool is_over(const struct request *request, uint64_t now_ms)
 {
     return request->state != REQUEST_OPEN ||
            (request->expires_ms != 0 && now_ms >= request->expires_ms);
+}
+
+/* The name of the request that an event names, possibly by the hash of a repetition. Zeros if it
+ * names none. Call it after gather_request(). */
+static const struct tally_hash *request_named(const struct event *event,
+                                              const struct facts *facts)
+{
+    return hash_is_zero(&event->transition.request) ? &event->transition.request
+                                                    : &facts->request.name;
 }
 
 /* Does the event repeat everything that the request binds? Fields that its type lacks are not
@@ -45,50 +55,11 @@ static enum tally_err gather_position(const struct entries *entries, const struc
          i++) {
         struct approval *approval = &facts->approvals[0];
 
-        err = approval_at(entries, &event->transition.request, i, approval);
+        err = approval_at(entries, &facts->request.name, i, approval);
         if (err == TALLY_OK && bytes_equal(approval->by, text_bytes(event->actor)))
             facts->approval_position = i;
     }
     facts->facts.stage.approvals_full = facts->approval_position == REQUEST_APPROVALS_MAX;
-    return err;
-}
-
-/* A policy that was published after the request invalidates it, even if it has the same content
- * as an older one. */
-static enum tally_err is_outdated(const struct govern *govern, const struct tally_hash *request,
-                                  const struct facts *facts, bool *ret_outdated)
-{
-    struct event_position position;
-    struct policy_note published = {.index = 0};
-    bool found;
-    enum tally_err err;
-
-    *ret_outdated = false;
-    if (facts->governance.level < LEVEL_STATUS_PROOFS || govern->policy.version == 0)
-        return TALLY_OK;
-    err = event_position_get(&govern->entries, request, &found, &position);
-    if (err == TALLY_OK)
-        err = policy_note_get(&govern->entries, govern->policy.version, &published);
-    *ret_outdated = found && published.index > position.index;
-    return err;
-}
-
-/* From feature level 4 on, an approval or its withdrawal ends every older request. Otherwise
- * the votes on a second old request could renew the approval or bring it back. */
-static enum tally_err is_superseded(const struct entries *entries, const struct event *event,
-                                    const struct facts *facts, bool *ret_superseded)
-{
-    struct event_position position = {.index = 0};
-    struct terms terms = {.changed_index = 0};
-    bool found;
-    enum tally_err err;
-
-    *ret_superseded = false;
-    if (facts->governance.level < LEVEL_ELIGIBILITY) return TALLY_OK;
-    err = event_position_get(entries, &event->transition.request, &found, &position);
-    if (err == TALLY_OK)
-        err = terms_get(entries, event->subject, facts->request.environment, &terms);
-    *ret_superseded = position.index < terms.changed_index;
     return err;
 }
 
@@ -98,7 +69,8 @@ static enum tally_err gather_request(const struct govern *govern, const struct e
     const struct entries *entries = &govern->entries;
     const struct event_transition *payload = &event->transition;
     struct decide_stage *stage = &facts->facts.stage;
-    bool found = false, outdated = false, superseded = false;
+    enum request_end end;
+    bool found = false;
     enum tally_err err;
 
     if (hash_is_zero(&payload->request)) return TALLY_OK;
@@ -106,12 +78,11 @@ static enum tally_err gather_request(const struct govern *govern, const struct e
     err = request_get(entries, &payload->request, &found, &facts->request);
     if (err != TALLY_OK || !found) return err;
     if (!facts->subject_found || facts->request.list != facts->subject.list) return TALLY_OK;
-    err = is_outdated(govern, &payload->request, facts, &outdated);
-    if (err == TALLY_OK) err = is_superseded(entries, event, facts, &superseded);
+    err = requests_end(govern, facts->governance.level, event->subject, &facts->request, &end);
     if (err != TALLY_OK) return err;
-    if (superseded || is_over(&facts->request, facts->facts.time_ms))
+    if (end != REQUEST_END_NONE && end != REQUEST_END_POLICY)
         stage->request = DECIDE_REQUEST_OVER;
-    else if (outdated || !same_request(&facts->request, event))
+    else if (end == REQUEST_END_POLICY || !same_request(&facts->request, event))
         stage->request = DECIDE_REQUEST_OTHER;
     else
         stage->request = DECIDE_REQUEST_OPEN;
@@ -120,9 +91,11 @@ static enum tally_err gather_request(const struct govern *govern, const struct e
 }
 
 /* The event names a request or a vote. Only its author can withdraw it. */
-static enum tally_err gather_withdrawn(const struct entries *entries, const struct event *event,
+static enum tally_err gather_withdrawn(const struct govern *govern, const struct event *event,
                                        struct facts *facts)
 {
+    const struct entries *entries = &govern->entries;
+    enum request_end end = REQUEST_END_NONE;
     const struct tally_hash *hash = &event->transition.request;
     struct decide_stage *stage = &facts->facts.stage;
     struct bytes by = {0};
@@ -146,11 +119,15 @@ static enum tally_err gather_withdrawn(const struct entries *entries, const stru
     if (err != TALLY_OK || !found || !facts->subject_found ||
         facts->request.list != facts->subject.list)
         return err;
-    stage->request = retracted || is_over(&facts->request, facts->facts.time_ms)
+    if (facts->governance.level >= LEVEL_EVIDENCE)
+        err = requests_end(govern, facts->governance.level, event->subject, &facts->request,
+                           &end);
+    stage->request = retracted || end == REQUEST_END_SUPERSEDED ||
+                             is_over(&facts->request, facts->facts.time_ms)
                          ? DECIDE_REQUEST_OVER
                          : DECIDE_REQUEST_OPEN;
     stage->own = bytes_equal(by, text_bytes(event->actor));
-    return TALLY_OK;
+    return err;
 }
 
 /* Does the actor have a role that the policy requires of approvers or promoters of this
@@ -180,7 +157,7 @@ static enum tally_err gather_withdrawal(const struct govern *govern, const struc
     if (facts->governance.level >= LEVEL_ELIGIBILITY && govern->policy.version > 0)
         err = transition_environment_get(entries, named, &environment);
     if (err != TALLY_OK) return err;
-    if (environment.data == NULL) return gather_withdrawn(entries, event, facts);
+    if (environment.data == NULL) return gather_withdrawn(govern, event, facts);
     err = stage_get(entries, event->subject, environment, &facts->stage);
     facts->withdraws = WITHDRAWS_APPROVAL;
     facts->request = (struct request){.environment = environment};
@@ -218,6 +195,7 @@ static enum tally_err gather_approvals(const struct entries *entries, const stru
                                        struct facts *facts)
 {
     const struct event_transition *payload = &event->transition;
+    const struct tally_hash *name = request_named(event, facts);
     bool known = payload->named_count <= REQUEST_APPROVALS_MAX;
     enum tally_err err = TALLY_OK;
 
@@ -229,7 +207,7 @@ static enum tally_err gather_approvals(const struct entries *entries, const stru
         if (err == TALLY_OK) err = retracted_get(entries, &payload->named[i], &retracted, NULL);
         if (err == TALLY_OK && found && !retracted)
             err = retracted_get(entries, &facts->approvals[i].event, &retracted, NULL);
-        known = found && !retracted && hash_equal(&request, &payload->request);
+        known = found && !retracted && hash_equal(&request, name);
     }
     if (known) facts->approvals_count = payload->named_count;
     facts->facts.stage.approvals_known = known;
@@ -252,21 +230,38 @@ static enum tally_err gather_step(const struct entries *entries, const struct ev
     return err;
 }
 
+/* Is a request open that the event repeats? votes_gather() then examines its results. */
+static enum tally_err gather_repetition(const struct govern *govern, const struct event *event,
+                                        struct facts *facts)
+{
+    enum request_end end = REQUEST_END_CLOSED;
+    bool found = false;
+    enum tally_err err = TALLY_OK;
+
+    if (facts->governance.level >= LEVEL_EVIDENCE && !hash_is_zero(&facts->stage.request))
+        err = request_get(&govern->entries, &facts->stage.request, &found, &facts->request);
+    if (err == TALLY_OK && found)
+        err = requests_end(govern, facts->governance.level, event->subject, &facts->request,
+                           &end);
+    facts->repeats =
+        end == REQUEST_END_NONE && requests_policy_same(govern, &facts->request.policy_digest);
+    return err;
+}
+
 enum tally_err stages_gather(struct govern *govern, const struct event *event,
                              struct facts *facts)
 {
     const struct entries *entries = &govern->entries;
-    static const struct tally_hash none;
     enum tally_err err;
 
     if (!stages_about(event->type)) return TALLY_OK;
     facts->facts.stage.policy_same =
-        hash_equal(&event->transition.policy_digest,
-                   govern->policy.version > 0 ? &govern->policy.digest : &none);
+        requests_policy_same(govern, &event->transition.policy_digest);
     if (event->type == EVENT_APPROVAL_WITHDRAWN) return gather_withdrawal(govern, event, facts);
     if (event->type == EVENT_APPROVAL_REQUESTED) {
         err = gather_evidence(entries, event, facts);
-        return err == TALLY_OK ? gather_step(entries, event, facts) : err;
+        if (err == TALLY_OK) err = gather_step(entries, event, facts);
+        return err == TALLY_OK ? gather_repetition(govern, event, facts) : err;
     }
     err = gather_request(govern, event, facts);
     if (err != TALLY_OK || event->type != EVENT_STAGE_TRANSITIONED) return err;
@@ -315,7 +310,8 @@ static enum tally_err begin_request(struct govern *govern, const struct event *e
                                     struct facts *facts)
 {
     const struct event_transition *payload = &event->transition;
-    const struct request request = {.state = REQUEST_OPEN,
+    const struct request request = {.name = event->hash,
+                                    .state = REQUEST_OPEN,
                                     .list = facts->subject.list,
                                     .time_ms = govern->time_ms,
                                     .expires_ms = payload->expires_ms,
@@ -325,7 +321,7 @@ static enum tally_err begin_request(struct govern *govern, const struct event *e
                                     .by = facts->parties,
                                     .evidence_count = payload->named_count,
                                     .evidence = payload->named};
-    const enum tally_err err = request_put(&govern->entries, &event->hash, &request);
+    const enum tally_err err = request_put(&govern->entries, &request);
 
     facts->stage.request = event->hash;
     return err == TALLY_OK
@@ -341,13 +337,13 @@ static enum tally_err add_approval(struct govern *govern, const struct event *ev
                                       .time_ms = govern->time_ms,
                                       .index = govern->index,
                                       .by = text_bytes(event->actor)};
-    const struct tally_hash *request = &event->transition.request;
+    const struct tally_hash *request = &facts->request.name;
     const uint32_t number = facts->approval_position;
     const enum tally_err err = approval_put(&govern->entries, request, number, &approval);
 
     if (err != TALLY_OK || number < facts->request.approvals_count) return err;
     facts->request.approvals_count++;
-    return request_put(&govern->entries, request, &facts->request);
+    return request_put(&govern->entries, &facts->request);
 }
 
 static enum tally_err end_request(struct govern *govern, const struct event *event,
@@ -355,7 +351,7 @@ static enum tally_err end_request(struct govern *govern, const struct event *eve
 {
     if (hash_is_zero(&event->transition.request)) return TALLY_OK;
     facts->request.state = state;
-    return request_put(&govern->entries, &event->transition.request, &facts->request);
+    return request_put(&govern->entries, &facts->request);
 }
 
 /* Store the request's votes and evidence with the version, where they stay unchanged. */
@@ -426,6 +422,8 @@ enum tally_err stages_change(struct govern *govern, const struct event *event,
 {
     switch (event->type) {
     case EVENT_APPROVAL_REQUESTED:
+        if (facts->repeats)
+            return repetition_put(&govern->entries, &event->hash, &facts->request);
         return begin_request(govern, event, facts);
     case EVENT_APPROVAL_GRANTED:
         if (hash_is_zero(&event->transition.request)) return TALLY_OK;
@@ -438,8 +436,12 @@ enum tally_err stages_change(struct govern *govern, const struct event *event,
         if (facts->withdraws == WITHDRAWS_REQUEST)
             return end_request(govern, event, facts, REQUEST_WITHDRAWN);
         return retracted_put(&govern->entries, &event->transition.request, govern->index);
-    case EVENT_STAGE_TRANSITIONED:
-        return approve(govern, event, facts);
+    case EVENT_STAGE_TRANSITIONED: {
+        struct event transition = *event;
+
+        transition.transition.request = *request_named(event, facts);
+        return approve(govern, &transition, facts);
+    }
     default:
         return TALLY_OK;
     }

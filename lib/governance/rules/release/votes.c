@@ -3,6 +3,31 @@
 #include "formats/event/level.h"
 #include "governance/authority/person.h"
 
+/* Gather the policy's view of the transition to which a request or a vote leads. */
+static enum tally_err view_transition(const struct govern *govern, const struct batch *batch,
+                                      const struct event *event, struct facts *facts)
+{
+    struct event transition = *event;
+
+    transition.type = EVENT_STAGE_TRANSITIONED;
+    transition.refs_count = 0;
+    transition.bytes = (struct bytes){0};
+    return view_gather(govern, batch, &transition, facts, &govern->policy.policy);
+}
+
+/* A request that accepts no more votes is replaced instead of repeated. This must not change
+ * the decision about the event. */
+static enum tally_err gather_repeated(const struct govern *govern, const struct batch *batch,
+                                      const struct event *event, struct facts *facts)
+{
+    const bool too_many = facts->facts.governed.too_many;
+    const enum tally_err err = view_transition(govern, batch, event, facts);
+
+    facts->facts.governed.too_many = too_many;
+    if (err == TALLY_OK) facts->repeats = view_evidence_stands(facts);
+    return err;
+}
+
 /* Evaluate the transition as if only this person had voted. Its actor is not known yet. */
 enum tally_err votes_gather(const struct govern *govern, const struct batch *batch,
                             const struct event *event, struct facts *facts)
@@ -10,17 +35,16 @@ enum tally_err votes_gather(const struct govern *govern, const struct batch *bat
     struct policy_view *view = &facts->view.view;
     const struct policy_approval vote = {.meaning = POLICY_MEANING_APPROVE,
                                          .time_ms = govern->time_ms};
-    struct event transition = *event;
     enum tally_err err;
 
+    if (govern->policy.version == 0) return TALLY_OK;
+    if (event->type == EVENT_APPROVAL_REQUESTED && facts->repeats)
+        return gather_repeated(govern, batch, event, facts);
     if (event->type != EVENT_APPROVAL_GRANTED ||
         facts->governance.level < LEVEL_STATUS_PROOFS ||
-        facts->facts.stage.request != DECIDE_REQUEST_OPEN || govern->policy.version == 0)
+        facts->facts.stage.request != DECIDE_REQUEST_OPEN)
         return TALLY_OK;
-    transition.type = EVENT_STAGE_TRANSITIONED;
-    transition.refs_count = 0;
-    transition.bytes = (struct bytes){0};
-    err = view_gather(govern, batch, &transition, facts, &govern->policy.policy);
+    err = view_transition(govern, batch, event, facts);
     if (err != TALLY_OK || facts->facts.governed.too_many) return err;
     view->deployers = 0;
     view->unknown |= FACT_ACTOR_KIND;
