@@ -12,6 +12,7 @@ enum tally_err effects_subject_state_put(struct ledger *ledger, const struct ent
     if (err != TALLY_OK) return err;
     now->subject_state = *subject_state;
     state_subject_changed(ledger->state, now, true);
+    state_report(ledger->state, codec_bytes(key));
     return TALLY_OK;
 }
 

@@ -83,6 +83,12 @@ void replay_close(struct ledger_replay *replay)
     free(replay);
 }
 
+void replay_observe(struct ledger_replay *replay, const struct replay_observer *observer)
+{
+    ASSERT(replay->ledger == NULL);
+    replay->observer = *observer;
+}
+
 bool replay_waits(const struct ledger_replay *replay)
 {
     return replay->pending_count > 0;
@@ -162,6 +168,7 @@ static enum tally_err push_genesis(struct ledger_replay *replay, const struct re
     ASSERT(strlen(genesis->event.genesis.name) < sizeof replay->name);
     memcpy(replay->name, genesis->event.genesis.name, strlen(genesis->event.genesis.name));
     state_decisions_only(replay->ledger->state);
+    state_observe(replay->ledger->state, replay->observer.written, replay->observer.context);
     return TALLY_OK;
 }
 
@@ -303,6 +310,8 @@ static enum tally_err push_next(struct ledger_replay *replay, const struct repla
         return differs(diag, "the Config or the StateRoot that completes the recovery");
     replay->after_recovery = replay->after_recovery == RECORD_CONFIG ? RECORD_STATE : 0;
     err = replay_void_run(replay, item, diag);
+    if (err == TALLY_OK && replay->pending_count == 0 && replay->observer.before != NULL)
+        err = replay->observer.before(replay->observer.context, item->record.time_ms);
     if (err != TALLY_OK) return err;
     if (replay->pending_count == 0) replay->ledger->applied.time_ms = item->record.time_ms;
     err = event ? replay_event(replay, item, diag) : push_single(replay, item, diag);

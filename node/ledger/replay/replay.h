@@ -85,6 +85,18 @@ TALLY_NODISCARD enum tally_err replay_open(const struct replay_sink *sink,
                                            struct ledger_replay **ret_replay);
 void replay_close(struct ledger_replay *replay); /* NULL is accepted */
 
+/* Follows the changes of the state. Both functions are called from replay_push(). */
+struct replay_observer {
+    void *context;
+    /* The next batch or other record has this time, and has not taken effect yet. The state may
+     * be read. replay_push() returns its error. */
+    enum tally_err (*before)(void *context, uint64_t time_ms);
+    /* The entry with this key of ENTRY_STATE was written. The state must not be read. */
+    void (*written)(void *context, struct bytes key);
+};
+/* Set the observer of an empty replay. It is not told about the genesis. */
+void replay_observe(struct ledger_replay *replay, const struct replay_observer *observer);
+
 /* Replay the next leaf. A batch is evaluated when its last leaf arrives, so its items must stay
  * valid until replay_waits() is false again. After an error, `diag` describes the expected
  * record and the replay must be closed. Errors:

@@ -16,6 +16,7 @@ struct replay_void_run {
 
 struct ledger_replay {
     struct replay_sink sink;
+    struct replay_observer observer; /* zeros: none */
     struct store *store;
     struct ledger *ledger; /* NULL before genesis */
     struct arena *arena;   /* one batch */

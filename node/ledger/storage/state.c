@@ -43,6 +43,8 @@ struct ledger_state {
     struct cached *cache;
     struct subject_cache *subject_cache;
     struct recent_ids ids;
+    state_observer *observe; /* may be NULL */
+    void *observer;
 };
 
 static bool is_event_id(enum store_family family, struct bytes key)
@@ -119,6 +121,17 @@ enum tally_err state_open(struct store *store, struct ledger_state **ret_state)
 void state_decisions_only(struct ledger_state *state)
 {
     state->decisions_only = true;
+}
+
+void state_observe(struct ledger_state *state, state_observer *observe, void *context)
+{
+    state->observe = observe;
+    state->observer = context;
+}
+
+void state_report(const struct ledger_state *state, struct bytes key)
+{
+    if (state->observe != NULL) state->observe(state->observer, key);
 }
 
 static bool dropped(const struct ledger_state *state, enum store_family family)
@@ -315,7 +328,9 @@ enum tally_err state_set(struct ledger_state *state, enum store_family family, s
         if (err != TALLY_OK) return err;
         *slot = (struct slot){.hash = (uint32_t)hash, .put = (uint32_t)state->puts_count};
     }
-    return family == STORE_STATE ? note_written(state, slot->put - 1) : TALLY_OK;
+    if (family != STORE_STATE) return TALLY_OK;
+    state_report(state, key);
+    return note_written(state, slot->put - 1);
 }
 
 static enum tally_err copy_out(struct bytes value, struct arena *arena, struct bytes *ret_value)

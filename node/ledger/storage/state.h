@@ -64,6 +64,12 @@ typedef void state_visit(void *context, struct bytes key, struct bytes value);
 void state_written(struct ledger_state *state, state_visit *visit, void *context);
 /* Visit each key of STORE_STATE written since the last flush once, except subject states. */
 void state_pending(struct ledger_state *state, state_visit *visit, void *context);
+/* From now on, pass each key of STORE_STATE to `observe` when it is written. The observer must
+ * not use the state during the call. */
+typedef void state_observer(void *context, struct bytes key);
+void state_observe(struct ledger_state *state, state_observer *observe, void *context);
+/* Pass a key to the observer, if there is one. Call it for a subject state that was `told`. */
+void state_report(const struct ledger_state *state, struct bytes key);
 /* Store all pending writes. Errors: as store_put; the state must then be closed. */
 TALLY_NODISCARD enum tally_err state_flush(struct ledger_state *state, struct tally_diag *diag);
 
