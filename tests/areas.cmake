@@ -95,7 +95,7 @@ tally_area(gateway
 tally_area(console
   TESTS "unit/test_(cli_console|console_link)" "process/test_(console.*|decide|passkeys|verifier|witnessed_console)")
 tally_area(notify
-  TESTS unit/delivery/ process/test_notify)
+  TESTS unit/delivery/ unit/notify/ process/test_notify)
 tally_area(witness
   TESTS unit/tiles/ "fuzz/(add_checkpoint|status_query|tile_path)"
     "process/test_(status_witnessed|submit|tile_server|witness|witness_.*|witnessed_receipts)"

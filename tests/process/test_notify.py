@@ -366,6 +366,42 @@ def mismatches() -> None:
     check(lines("early.out") == lines("late.out"), lines("late.out"))
 
 
+def answers() -> None:
+    """A target with the default types hears once of each no, whether a record or time causes it."""
+
+    def story(name: str) -> list[tuple[str, str, bool]]:
+        found = [m["data"] for m in of_type(lines(name + ".out"), "ineligible")]
+        return [(data["version"], data["reason"], data["index"] is None) for data in found]
+
+    def serve(version: int, *inputs: str) -> None:
+        good(Path(SOURCE, "cluster/sample-adapter"), f"v{version}", version)
+        tally(f"register --key=alice --model=scorer --version={version} --base=tiny-llama v{version}", *inputs)
+        tally(f"request --key=alice --version=scorer/{version} --environment=production")
+        tally(f"approve --key=bob --version=scorer/{version}")
+        tally(f"promote --key=carol --version=scorer/{version} --environment=production")
+        tally(f"alias set --key=carol --model=scorer --alias=a{version} --environment=production",
+              f"--version=scorer/{version}")  # fmt: skip
+
+    config = "state: state\ntargets:\n" + to_file("plain")
+    Path("answers.yaml").write_text(config + to_file("other", "subjects: [model/assistant]"))
+    Path("rates").mkdir()
+    Path("rates/file").write_text("rates")
+    tally("dataset register --key=alice --dataset=rates rates")
+    serve(3, "--trained-on=rates")
+    serve(4)
+    with notifier("answers.yaml"):
+        until(lambda: "target plain is new" in Path("notify.log").read_text(), "the new target")
+        effective = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() + 2 - 5 * 86400))
+        tally("dataset withdraw --key=alice --dataset=rates --scope=all --effective=" + effective)
+        until(lambda: story("plain"), "the end of the grace period")
+    tally("retire --key=alice --version=scorer/4 --cause=safety")
+    with notifier("answers.yaml"):
+        until(lambda: len(story("plain")) >= 2, "the retirement during the stop")
+    first, second = story("plain")
+    check(first[:2] == ("model/scorer/version/3", "data_withdrawn"), first)
+    check(second == ("model/scorer/version/4", "retired", False) and not story("other"), second)
+
+
 def forked_log():
     position = json.loads(Path("state/soon/committed").read_text())
     position["position"]["root"] = "ab" * 32
@@ -438,6 +474,7 @@ def main():
             deliveries()
             passing_deadline()
             mismatches()
+            answers()
             forked_log()
             with Machines() as machines:
                 recovery(machines)

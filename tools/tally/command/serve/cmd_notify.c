@@ -139,7 +139,8 @@ const struct cli_command command_notify = {
     .summary = "send messages about requests, findings and deadlines to webhooks and commands",
     .description =
         "The command verifies the log as it grows, and sends messages about approval requests, "
-        "revocations and other findings, failed evaluations, monitoring breaches, endpoints "
+        "revocations and other findings, serving artifacts that may no longer run, failed "
+        "evaluations, monitoring breaches, endpoints "
         "that serve something other than what was deployed, denials, "
         "deadlines and recoveries. It runs until it receives SIGTERM or SIGINT.\n\n"
         "Each target has its own queue in the state folder, and receives its messages in order "

@@ -19,6 +19,7 @@ static enum tally_err read_position(struct feed *feed, const json_t *stored, con
 
     feed->position.size = report_number(json_object_get(stored, "size"));
     feed->position.recovered_ms = report_number(json_object_get(stored, "recovered_ms"));
+    feed->position.clock_ms = report_number(json_object_get(stored, "clock_ms"));
     if (!out_hash_in(stored, "ledger", &ledger_id) ||
         !out_hash_in(stored, "root", &feed->position.root) || feed->position.size == 0 ||
         json_object_update(feed->announced, json_object_get(stored, "announced")) != 0) {
@@ -74,12 +75,14 @@ void feed_restart(struct feed *feed, uint64_t size)
 {
     delivery_queue_discard(feed->queue);
     feed->diverged = false;
-    if (!feed->is_new)
+    if (!feed->is_new) {
         feed->next = feed->position.size;
-    else if (wants_history(feed))
+    } else if (wants_history(feed)) {
         feed->next = 0;
-    else if (size < feed->next) /* a second attempt keeps the start of the first */
+    } else if (size < feed->next) { /* a second attempt keeps the start of the first */
         feed->next = size;
+        feed->position.clock_ms = clock_wall_ms();
+    }
 }
 
 bool feed_advance(struct feed *feed, const struct replay_item *item,
@@ -99,6 +102,13 @@ bool feed_advance(struct feed *feed, const struct replay_item *item,
         feed->diverged = !hash_equal(&root, &feed->position.root);
     }
     return false;
+}
+
+bool feed_lacks(const struct feed *feed, const struct answer_change *change)
+{
+    if (feed->diverged || change->size < feed->next) return false;
+    if (change->basis > feed->next) return true;
+    return change->record == NULL && change->time_ms > feed->position.clock_ms;
 }
 
 /* Notes that the message applies today. It is staged if it is new and `wanted`. */
@@ -156,9 +166,10 @@ enum tally_err feed_commit(struct feed *feed, const struct feed_position *verifi
     if (verified->size < feed->next || !(urgent || (moved && due))) return TALLY_OK;
     if (feed->changed) forget_old(feed);
     json_t *position = json_pack(
-        "{s:o, s:o, s:o, s:o, s:O}", "ledger", out_json_hex(feed->ledger_id.bytes, 32), "size",
-        out_json_number(verified->size), "root", out_json_hex(verified->root.bytes, 32),
-        "recovered_ms", out_json_number(verified->recovered_ms), "announced", feed->announced);
+        "{s:o, s:o, s:o, s:o, s:o, s:O}", "ledger", out_json_hex(feed->ledger_id.bytes, 32),
+        "size", out_json_number(verified->size), "root", out_json_hex(verified->root.bytes, 32),
+        "recovered_ms", out_json_number(verified->recovered_ms), "clock_ms",
+        out_json_number(verified->clock_ms), "announced", feed->announced);
     const enum tally_err err = delivery_queue_commit(feed->queue, position, diag);
 
     json_decref(position);

@@ -2,8 +2,9 @@
  *
  * Messages are staged while records are replayed, and are committed only after the records have
  * been verified against a checkpoint. The position is committed with them. It contains the
- * ledger's id, the size and root hash of the tree that was processed, and the ids of the
- * messages about deadlines and open mismatches that were queued.
+ * ledger's id, the size and root hash of the tree that was processed, the time up to
+ * which its answers were followed, and the ids of the messages about deadlines and open
+ * mismatches that were queued.
  *
  * Errors are those of server/delivery/queue.h, unless a function names others. One thread. */
 #ifndef NOTIFY_FEED_H
@@ -16,6 +17,7 @@ struct feed_position {
     uint64_t size;
     struct tally_hash root;
     uint64_t recovered_ms; /* the time of the newest recovery in that tree; 0: none */
+    uint64_t clock_ms;     /* the time up to which the answers of that tree were followed */
 };
 
 struct feed {
@@ -46,6 +48,8 @@ void feed_restart(struct feed *feed, uint64_t size);
  * target. */
 bool feed_advance(struct feed *feed, const struct replay_item *item,
                   const struct ledger_replay *replay);
+/* Is this change of an answer new to the target? */
+bool feed_lacks(const struct feed *feed, const struct answer_change *change);
 /* Stages a message about a deadline, unless the target has had it. */
 TALLY_NODISCARD enum tally_err feed_announce(struct feed *feed, const struct json_t *message,
                                              bool passed, uint64_t now_ms,

@@ -33,6 +33,7 @@ struct follower {
     struct notify_log log;
     struct deadlines deadlines;
     struct mismatches mismatches;
+    struct answers *answers;
     struct feed_position replayed;
     const struct replay_item *batch[LIMIT_BLOCK_EVENTS]; /* that is not complete */
     uint32_t batch_count;
@@ -63,6 +64,39 @@ static enum tally_err on_mismatch(void *context, const struct notify_topic *topi
 
         if (index >= feed->next && !feed->diverged && notify_wants(feed->target, topic))
             err = delivery_queue_stage(feed->queue, message, &follower->log.report.refusal);
+    }
+    return err;
+}
+
+/* The filter `subjects` may name the version or the place at which it serves. */
+static bool wants_change(const struct notify_target *target, const struct answer_change *change)
+{
+    const struct notify_topic version = {NOTIFY_INELIGIBLE, "", change->version},
+                              endpoint = {NOTIFY_INELIGIBLE, "", change->item->endpoint};
+
+    return notify_wants(target, &version) || notify_wants(target, &endpoint);
+}
+
+static enum tally_err on_change(void *context, const struct answer_change *change)
+{
+    struct follower *follower = context;
+    json_t *message = NULL;
+    enum tally_err err = TALLY_OK;
+
+    for (size_t i = 0; i < follower->feeds_count && err == TALLY_OK; i++) {
+        struct feed *feed = &follower->follow->feeds[i];
+
+        if (!feed_lacks(feed, change) || !wants_change(feed->target, change)) continue;
+        if (message == NULL) message = notify_message_ineligible(&follower->log, change);
+        err = message == NULL
+                  ? TALLY_E_NO_MEMORY
+                  : delivery_queue_stage(feed->queue, message, &follower->log.report.refusal);
+    }
+    json_decref(message);
+    /* The replay may be the caller, and its errors are otherwise tried again. */
+    if (err != TALLY_OK) {
+        follower->fatal = err;
+        follower->diag = follower->log.report.refusal;
     }
     return err;
 }
@@ -110,6 +144,7 @@ static enum tally_err on_record(void *context, const struct replay_item *item)
         follower->fatal = mismatches_learn(&follower->mismatches, follower->batch[i]);
     for (uint32_t i = 0; i < follower->batch_count && follower->fatal == TALLY_OK; i++)
         follower->fatal = take(follower, follower->batch[i]);
+    if (follower->fatal == TALLY_OK) follower->fatal = answers_follow(follower->answers, item);
     if (follower->fatal != TALLY_OK) follower->diag = follower->log.report.refusal;
     follower->batch_count = 0;
     return follower->fatal;
@@ -122,11 +157,17 @@ static void end_audit(struct follower *follower)
     mismatches_close(&follower->mismatches);
     audit_close(follower->audit);
     follower->audit = NULL;
+    answers_close(follower->answers);
+    follower->answers = NULL;
 }
 
 static enum tally_err begin_audit(struct follower *follower)
 {
     struct follow *follow = follower->follow;
+    struct answers_options answers = {.visit = on_change,
+                                      .context = follower,
+                                      .from = UINT64_MAX,
+                                      .diag = &follower->log.report.refusal};
 
     end_audit(follower);
     follower->sink = (struct audit_sink){.context = follower, .record = on_record};
@@ -138,11 +179,16 @@ static enum tally_err begin_audit(struct follower *follower)
     follower->replayed = (struct feed_position){.size = 0};
     follower->batch_count = 0;
     follower->scan_ms = 0;
-    for (size_t i = 0; i < follower->feeds_count; i++)
-        feed_restart(&follow->feeds[i], follower->source.checkpoint.checkpoint.size);
-    const enum tally_err err =
-        audit_open(&follower->options, &follower->result, &follower->audit);
+    for (size_t i = 0; i < follower->feeds_count; i++) {
+        struct feed *feed = &follow->feeds[i];
 
+        feed_restart(feed, follower->source.checkpoint.checkpoint.size);
+        if (feed->next < answers.from) answers.from = feed->next;
+    }
+    enum tally_err err = audit_open(&follower->options, &follower->result, &follower->audit);
+
+    if (err == TALLY_OK)
+        err = answers_open(audit_replay(follower->audit), &answers, &follower->answers);
     if (err != TALLY_OK) return err;
     return notify_log_open(follow->output, follow->settings, audit_replay(follower->audit),
                            &follower->log);
@@ -210,6 +256,16 @@ static enum tally_err scan(struct follower *follower)
     return err;
 }
 
+static enum tally_err advance(struct follower *follower)
+{
+    const uint64_t now_ms = clock_wall_ms();
+    const enum tally_err err = answers_advance(follower->answers, now_ms);
+
+    if (now_ms > follower->replayed.clock_ms) follower->replayed.clock_ms = now_ms;
+    if (err != TALLY_OK) follower->diag = follower->log.report.refusal;
+    return err;
+}
+
 /* A target also learns of a mismatch that began before the target wanted to know. */
 static enum tally_err on_open_mismatch(void *context, const struct notify_topic *topic,
                                        uint64_t index, const json_t *message)
@@ -261,6 +317,7 @@ static enum tally_err commit(struct follower *follower)
     struct follow *follow = follower->follow;
     enum tally_err err = check_feeds(follower);
 
+    if (err == TALLY_OK) err = advance(follower);
     if (err == TALLY_OK) err = scan(follower);
     if (err == TALLY_OK)
         err = mismatches_each(&follower->mismatches, on_open_mismatch, follower);

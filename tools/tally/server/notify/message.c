@@ -8,6 +8,7 @@
 #include "base/text/inert.h"
 #include "cli/count.h"
 #include "cli/out.h"
+#include "crypto/hash.h"
 #include "crypto/secret.h"
 #include "report/judgement.h"
 #include "server/runtime/plain.h"
@@ -290,4 +291,63 @@ enum tally_err notify_message_of(struct notify_log *log, const struct replay_ite
     }
     *ret_message = notify_message_new(log, &head, data);
     return *ret_message == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+}
+
+/* ---- answers ---- */
+
+/* The id names the cause and the item. It does not depend on when the change was noticed. */
+static void put_change_id(const struct answer_change *change, char id[NOTIFY_ID_SIZE])
+{
+    const struct answer_item *item = change->item;
+    char line[4 * LIMIT_SUBJECT_SIZE], hex[OUT_HEX_SIZE];
+    struct text text = text_begin(line, sizeof line);
+    struct tally_hash hash;
+
+    text_put(&text, "%s %s %s %s %s", item->endpoint, item->alias, item->environment,
+             item->model, out_hex(item->root.bytes, hex));
+    if (change->record != NULL)
+        text_put(&text, " %s", out_hex(change->record->hash.bytes, hex));
+    hash_leaf((const uint8_t *)line, strlen(line), &hash);
+    (void)snprintf(id, NOTIFY_ID_SIZE, "ineligible-%" PRIu64 "-%.32s",
+                   change->record != NULL ? change->size - 1 : change->time_ms,
+                   out_hex(hash.bytes, hex));
+}
+
+json_t *notify_message_ineligible(const struct notify_log *log,
+                                  const struct answer_change *change)
+{
+    const struct answer_item *item = change->item;
+    const struct tally_answer *answer = change->answer;
+    const char *place = item->endpoint[0] != '\0' ? item->endpoint : item->alias;
+    char line[DELIVERY_TEXT_SIZE], why[DELIVERY_TEXT_SIZE], id[NOTIFY_ID_SIZE],
+        root[OUT_HEX_SIZE], time[OUT_TIME_SIZE];
+    struct text text = text_begin(line, sizeof line);
+
+    (void)out_hex(item->root.bytes, root);
+    /* As for a missed threshold, the text may end within a character. */
+    (void)inert_copy(bytes_of(answer->check.why, strnlen(answer->check.why, sizeof why - 1)),
+                     false, why);
+    delivery_put_quoted(&text,
+                        "May not run: ", change->version[0] != '\0' ? change->version : root);
+    delivery_put_quoted(&text, " in ", item->environment);
+    delivery_put_quoted(&text, ", which ", place);
+    delivery_put_quoted(&text, " serves, because ", why);
+    if (change->record != NULL)
+        text_put(&text, "; record %" PRIu64, change->size - 1);
+    else
+        text_put(&text, "; since %s", out_time_s(change->time_ms / 1000, time));
+    put_change_id(change, id);
+    const struct notify_head head = {.id = id,
+                                     .type = NOTIFY_INELIGIBLE,
+                                     .time_ms = change->time_ms,
+                                     .text = line,
+                                     .subject =
+                                         change->version[0] != '\0' ? change->version : place};
+
+    return notify_message_new(
+        log, &head,
+        json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:o?}", "endpoint", item->endpoint,
+                  "alias", item->alias, "environment", item->environment, "manifest_root", root,
+                  "version", change->version, "reason", answer->reason, "why", why, "index",
+                  change->record != NULL ? out_json_number(change->size - 1) : NULL));
 }

@@ -4,6 +4,7 @@
 #define NOTIFY_MESSAGE_H
 
 #include "report/report.h"
+#include "server/notify/answers.h"
 #include "server/notify/settings.h"
 
 enum { NOTIFY_ID_SIZE = 128 };
@@ -36,6 +37,10 @@ TALLY_NODISCARD enum tally_err notify_message_of(struct notify_log *log,
                                                  const struct replay_item *item,
                                                  const struct notify_topic *topic,
                                                  struct json_t **ret_message);
+
+/* Returns a new message of the type `ineligible`, or NULL without memory. */
+struct json_t *notify_message_ineligible(const struct notify_log *log,
+                                         const struct answer_change *change);
 
 /* The members that every message has. */
 struct notify_head {

@@ -11,9 +11,9 @@
 
 enum { FILTERS_MAX = 256, DAY_MS = 24 * 60 * 60 * 1000 };
 
-const char *const notify_type_names[NOTIFY_TYPES] = {"request",  "finding",  "failure",
-                                                     "breach",   "mismatch", "denial",
-                                                     "deadline", "recovery", "record"};
+const char *const notify_type_names[NOTIFY_TYPES] = {
+    "request", "finding",  "failure",  "breach",     "mismatch",
+    "denial",  "deadline", "recovery", "ineligible", "record"};
 
 static const char *const starts[] = {"now", "beginning", NULL};
 
@@ -137,8 +137,8 @@ static void check_target(const struct notify_settings *settings, size_t n)
             config_fault(config, name->location, "another target has the name '%s'",
                          name->text);
     check_each(config, &target->types, is_type,
-               "is not a message type; use request, finding, failure, breach, denial, "
-               "deadline, recovery or record");
+               "is not a message type; use request, finding, failure, breach, mismatch, "
+               "denial, deadline, recovery, ineligible or record");
     check_each(config, &target->events, is_event,
                "is not an event type; run 'tally events' to list the types");
     check_each(config, &target->subjects, notify_is_prefix,

@@ -19,6 +19,7 @@ enum notify_type {
     NOTIFY_DENIAL,
     NOTIFY_DEADLINE,
     NOTIFY_RECOVERY,
+    NOTIFY_INELIGIBLE,
     NOTIFY_RECORD, /* an event of none of the other types */
     NOTIFY_TYPES,
 };

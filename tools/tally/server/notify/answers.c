@@ -1,0 +1,428 @@
+#include "server/notify/answers.h"
+
+#include <inttypes.h>
+#include <jansson.h>
+#include <stdlib.h>
+
+#include "cli/out.h"
+#include "governance/state/governance.h"
+#include "governance/state/serving.h"
+#include "governance/state/subject.h"
+#include "report/report.h"
+#include "server/notify/read_sets.h"
+
+enum { TAG_ENDPOINT = 'd', TAG_ALIAS = 'j', TAG_SUBJECT = 's', TAG_GOVERNANCE = 'g' };
+
+struct followed {
+    struct answer_item item;
+    const char *version; /* as deployed, or "" */
+    struct read_set reads;
+    uint64_t changes_ms; /* of its answer */
+    uint64_t basis;      /* as in struct answer_change */
+    bool serves, is_no, outdated;
+};
+
+struct timer {
+    uint64_t time_ms;
+    uint32_t number; /* of an item; the timer is void unless that has this `changes_ms` */
+};
+
+struct answers {
+    struct ledger_replay *replay;
+    struct answers_options options;
+    struct arena *arena; /* the texts of the items */
+    struct read_sets *read_sets;
+    struct followed *items; /* including those that no longer serve */
+    uint32_t *outdated;     /* the numbers of the items with that flag */
+    size_t count, capacity, outdated_count;
+    struct timer *timers; /* a binary heap, the earliest first */
+    size_t timers_count, timers_capacity;
+    /* These objects have keys of the state, with a space for each zero byte. */
+    json_t *written;   /* the keys that are still to be examined */
+    json_t *places;    /* endpoint or alias -> "root model" -> the number of the item */
+    json_t *summaries; /* subject or governance -> summarise() of its value */
+    uint64_t clock_ms, evaluated;
+    bool no_memory;
+};
+
+/* ---- timers ---- */
+
+static bool is_earlier(struct timer a, struct timer b)
+{
+    return a.time_ms != b.time_ms ? a.time_ms < b.time_ms : a.number < b.number;
+}
+
+static enum tally_err timer_add(struct answers *answers, struct timer timer)
+{
+    if (answers->timers_count == answers->timers_capacity) {
+        const size_t capacity = 2 * answers->timers_capacity + 64;
+        struct timer *grown = realloc(answers->timers, capacity * sizeof *grown);
+
+        if (grown == NULL) return TALLY_E_NO_MEMORY;
+        answers->timers = grown;
+        answers->timers_capacity = capacity;
+    }
+    size_t at = answers->timers_count++;
+
+    for (; at > 0 && is_earlier(timer, answers->timers[(at - 1) / 2]); at = (at - 1) / 2)
+        answers->timers[at] = answers->timers[(at - 1) / 2];
+    answers->timers[at] = timer;
+    return TALLY_OK;
+}
+
+static struct timer timer_take(struct answers *answers)
+{
+    struct timer *timers = answers->timers;
+    const size_t count = --answers->timers_count;
+    const struct timer first = timers[0], last = timers[count];
+    size_t at = 0;
+
+    for (size_t child = 1; child < count; at = child, child = 2 * at + 1) {
+        if (child + 1 < count && is_earlier(timers[child + 1], timers[child])) child++;
+        if (!is_earlier(timers[child], last)) break;
+        timers[at] = timers[child];
+    }
+    timers[at] = last;
+    return first;
+}
+
+/* ---- answers ---- */
+
+static const struct entries *entries_of(const struct answers *answers)
+{
+    return replay_entries(answers->replay, answers->options.diag);
+}
+
+static void outdate(void *context, uint32_t number)
+{
+    struct answers *answers = context;
+    struct followed *followed = &answers->items[number];
+
+    if (followed->outdated || !followed->serves) return;
+    followed->outdated = true;
+    answers->outdated[answers->outdated_count++] = number;
+}
+
+static enum tally_err evaluate(struct answers *answers, uint32_t number,
+                               const struct replay_item *record)
+{
+    struct followed *followed = &answers->items[number];
+    const struct answer_item *item = &followed->item;
+    const struct eligibility_question question = {.root = item->root,
+                                                  .environment = text_bytes(item->environment),
+                                                  .model = item->model[0] == '\0' ? NULL
+                                                                                  : item->model,
+                                                  .time_ms = answers->clock_ms};
+    const bool was_no = followed->is_no;
+    struct eligibility found;
+
+    if (!followed->serves) return TALLY_OK;
+    const struct entries entries =
+        read_sets_record(answers->read_sets, &followed->reads, entries_of(answers));
+    enum tally_err err = eligibility_answer(&entries, &question, &found);
+
+    if (err != TALLY_OK) return err;
+    answers->evaluated++;
+    if (record != NULL) followed->basis = replay_size(answers->replay);
+    if (found.changes_ms != 0 && found.changes_ms != followed->changes_ms)
+        err = timer_add(answers, (struct timer){found.changes_ms, number});
+    followed->changes_ms = found.changes_ms;
+    followed->is_no = found.answer.check.answer != TALLY_OK;
+    if (err != TALLY_OK || was_no || !followed->is_no) return err;
+    const struct answer_change change = {
+        .item = item,
+        .version =
+            followed->version[0] != '\0' ? followed->version : found.answer.check.version,
+        .answer = &found.answer,
+        .record = record,
+        .size = replay_size(answers->replay),
+        .basis = followed->basis,
+        .time_ms = record != NULL ? record->record.time_ms : answers->clock_ms};
+
+    return answers->options.visit(answers->options.context, &change);
+}
+
+enum tally_err answers_advance(struct answers *answers, uint64_t time_ms)
+{
+    enum tally_err err = TALLY_OK;
+
+    while (err == TALLY_OK && answers->timers_count > 0 &&
+           answers->timers[0].time_ms <= time_ms) {
+        const struct timer timer = timer_take(answers);
+
+        if (timer.time_ms != answers->items[timer.number].changes_ms) continue;
+        answers->clock_ms = timer.time_ms;
+        err = evaluate(answers, timer.number, NULL);
+    }
+    if (time_ms > answers->clock_ms) answers->clock_ms = time_ms;
+    return err;
+}
+
+/* ---- what serves ---- */
+
+static const char *keep(struct answers *answers, struct bytes text)
+{
+    const struct bytes copy = arena_copy(answers->arena, text);
+
+    answers->no_memory |= copy.data == NULL;
+    return copy.data == NULL ? "" : (const char *)copy.data;
+}
+
+/* Returns the number of the new item, or NULL without memory. */
+static json_t *add_item(struct answers *answers, const struct answer_item *item,
+                        const char *version)
+{
+    const uint32_t number = (uint32_t)answers->count;
+
+    if (answers->count == answers->capacity) {
+        const size_t capacity = 2 * answers->capacity + 64;
+        struct followed *items = realloc(answers->items, capacity * sizeof *items);
+
+        if (items == NULL) return NULL;
+        answers->items = items;
+        uint32_t *outdated = realloc(answers->outdated, capacity * sizeof *outdated);
+
+        if (outdated == NULL) return NULL;
+        answers->outdated = outdated;
+        answers->capacity = capacity;
+    }
+    answers->items[answers->count++] =
+        (struct followed){.item = {.endpoint = keep(answers, text_bytes(item->endpoint)),
+                                   .alias = keep(answers, text_bytes(item->alias)),
+                                   .environment = keep(answers, text_bytes(item->environment)),
+                                   .model = keep(answers, text_bytes(item->model)),
+                                   .root = item->root},
+                          .version = keep(answers, text_bytes(version)),
+                          .reads = {.reader = number},
+                          .serves = true};
+    outdate(answers, number);
+    return json_integer(number);
+}
+
+/* Reads the endpoint or the alias with this key. Everything lives in the entries' arena. */
+static enum tally_err read_place(const struct entries *entries, const char *key,
+                                 struct answer_item *ret_place, struct endpoint *ret_served)
+{
+    struct about about;
+    enum tally_err err;
+
+    *ret_place = (struct answer_item){.endpoint = "", .alias = ""};
+    *ret_served = (struct endpoint){.count = 0};
+    if (key[0] == TAG_ENDPOINT) {
+        err = about_get(entries, key + 1, strlen(key + 1), &about);
+        if (err != TALLY_OK) return err;
+        ret_place->endpoint = key + 1;
+        ret_place->environment =
+            (const char *)arena_copy(entries->arena, about.environment).data;
+        return ret_place->environment == NULL ? TALLY_E_NO_MEMORY
+                                              : endpoint_get(entries, key + 1, ret_served);
+    }
+    char *model = (char *)arena_copy(entries->arena, text_bytes(key + 1)).data;
+    char *name = arena_alloc(entries->arena, strlen(key));
+    struct served *target = arena_alloc(entries->arena, sizeof *target);
+
+    if (model == NULL || name == NULL || target == NULL) return TALLY_E_NO_MEMORY;
+    char *environment = strchr(model, ' '), *alias = strrchr(model, ' ');
+
+    if (environment == alias) return entry_damaged(entries, "key of an alias");
+    *environment++ = '\0';
+    *alias++ = '\0';
+    (void)snprintf(name, strlen(key), "%s@%s", model, alias);
+    ret_place->alias = name;
+    ret_place->environment = environment;
+    err = alias_get(entries, model, environment, alias, target);
+    if (err == TALLY_OK && environment[0] != '\0' && target->version[0] != '\0')
+        *ret_served = (struct endpoint){.count = 1, .items = target};
+    return err;
+}
+
+/* Adds the items that a place has begun to serve, and ends those that it no longer serves. */
+static enum tally_err follow_place(struct answers *answers, const char *key)
+{
+    json_t *before = json_object_get(answers->places, key), *now = json_object(), *number;
+    char model[LIMIT_SUBJECT_SIZE + 1], hex[OUT_HEX_SIZE], name[sizeof model + sizeof hex];
+    struct answer_item item;
+    struct endpoint served;
+    const char *old;
+    int status = 0;
+    const enum tally_err err = read_place(entries_of(answers), key, &item, &served);
+
+    for (uint32_t i = 0; err == TALLY_OK && i < served.count && status == 0; i++) {
+        const struct served *one = &served.items[i];
+        const bool observed = one->how == SERVED_OBSERVED;
+
+        /* An observation of a deployed artifact has the question of the deployment. */
+        if (observed && (endpoint_find(&served, SERVED_LIVE, &one->manifest_root) != NULL ||
+                         endpoint_find(&served, SERVED_ROLLOUT, &one->manifest_root) != NULL))
+            continue;
+        item.root = one->manifest_root;
+        item.model = observed ? "" : report_model_of(one->version, model);
+        (void)snprintf(name, sizeof name, "%s %s", out_hex(item.root.bytes, hex), item.model);
+        if (json_object_get(now, name) != NULL) continue;
+        number = json_incref(json_object_get(before, name));
+        if (number == NULL)
+            number = add_item(answers, &item, one->version);
+        else if (strcmp(answers->items[report_number(number)].version, one->version) != 0)
+            answers->items[report_number(number)].version =
+                keep(answers, text_bytes(one->version));
+        status = json_object_set_new(now, name, number);
+    }
+    json_object_foreach(before, old, number)
+    {
+        if (json_object_get(now, old) == NULL)
+            answers->items[report_number(number)].serves = false;
+    }
+    status |= json_object_set_new(answers->places, key, now);
+    return err == TALLY_OK && status != 0 ? TALLY_E_NO_MEMORY : err;
+}
+
+/* ---- writes ---- */
+
+/* Many answers read the governance state and the state of their model, and unrelated events
+ * such as a hold or an alias rewrite both. The summary omits the counters and the hash chain
+ * that those events change, on which no verdict depends. */
+static enum tally_err summarise(const struct entries *entries, const char *key,
+                                json_t **ret_summary)
+{
+    struct governance governance;
+    struct subject_state subject;
+    bool found = false;
+    enum tally_err err;
+
+    if (key[0] == TAG_GOVERNANCE) {
+        err = governance_get(entries, &governance);
+        if (err != TALLY_OK) return err;
+        *ret_summary = json_sprintf(
+            "%" PRIu32 " %" PRIu32 " %" PRIu64 " %" PRIu64 " %" PRIu64 " %" PRIu64,
+            governance.level, governance.key_compromises, governance.compromised_from,
+            governance.newest, governance.effective_ms, governance.recovery.index);
+    } else {
+        err = subject_state_find(entries, key + 1, strlen(key + 1), &found, &subject);
+        if (err != TALLY_OK) return err;
+        *ret_summary =
+            json_sprintf("%d%d%d%d %" PRIu64, subject.registered, subject.has_bytes,
+                         subject.ended, subject.failed, subject.ended ? subject.head_index : 0);
+    }
+    return *ret_summary == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+}
+
+static enum tally_err follow_summary(struct answers *answers, const char *key)
+{
+    json_t *summary = NULL;
+    const enum tally_err err = summarise(entries_of(answers), key, &summary);
+
+    if (err != TALLY_OK) return err;
+    if (!json_equal(summary, json_object_get(answers->summaries, key)))
+        read_sets_each(answers->read_sets, text_bytes(key), outdate, answers);
+    return json_object_set_new(answers->summaries, key, summary) == 0 ? TALLY_OK
+                                                                      : TALLY_E_NO_MEMORY;
+}
+
+static void on_written(void *context, struct bytes key)
+{
+    struct answers *answers = context;
+    const char tag = (char)key.data[0];
+    const bool summarised = tag == TAG_SUBJECT || (tag == TAG_GOVERNANCE && key.size == 1);
+    char text[sizeof(struct entry_key)];
+
+    if (!summarised) read_sets_each(answers->read_sets, key, outdate, answers);
+    if (summarised ? !read_sets_have(answers->read_sets, key)
+                   : tag != TAG_ENDPOINT && tag != TAG_ALIAS)
+        return;
+    for (size_t i = 0; i < key.size; i++)
+        text[i] = (char)(key.data[i] == 0 ? ' ' : key.data[i]);
+    text[key.size] = '\0';
+    answers->no_memory |= json_object_set_new_nocheck(answers->written, text, json_null()) != 0;
+}
+
+static enum tally_err on_before(void *context, uint64_t time_ms)
+{
+    return answers_advance(context, time_ms);
+}
+
+static int compare_numbers(const void *a, const void *b)
+{
+    const uint32_t left = *(const uint32_t *)a, right = *(const uint32_t *)b;
+
+    return (left > right) - (left < right);
+}
+
+enum tally_err answers_follow(struct answers *answers, const struct replay_item *record)
+{
+    enum tally_err err = TALLY_OK;
+    const char *key;
+    json_t *value;
+
+    if (report_allowed(record) && record->event.type == EVENT_LEDGER_RECOVERED) {
+        answers->options.from = 0;
+        for (uint32_t i = 0; i < answers->count; i++) {
+            answers->items[i].is_no = false;
+            outdate(answers, i);
+        }
+    }
+    if (replay_size(answers->replay) < answers->options.from) return TALLY_OK;
+    json_object_foreach(answers->written, key, value)
+    {
+        if (err != TALLY_OK) break;
+        err = key[0] == TAG_ENDPOINT || key[0] == TAG_ALIAS ? follow_place(answers, key)
+                                                            : follow_summary(answers, key);
+    }
+    /* Clearing takes time in proportion to the largest size that the object has had. */
+    if (json_object_size(answers->written) > 0) {
+        json_decref(answers->written);
+        answers->written = json_object();
+    }
+    if (answers->no_memory || answers->written == NULL) return TALLY_E_NO_MEMORY;
+    if (answers->outdated_count > 1)
+        qsort(answers->outdated, answers->outdated_count, sizeof *answers->outdated,
+              compare_numbers);
+    for (size_t i = 0; i < answers->outdated_count && err == TALLY_OK; i++) {
+        answers->items[answers->outdated[i]].outdated = false;
+        err = evaluate(answers, answers->outdated[i], record);
+    }
+    answers->outdated_count = 0;
+    return err;
+}
+
+/* ---- opening ---- */
+
+enum tally_err answers_open(struct ledger_replay *replay, const struct answers_options *options,
+                            struct answers **ret_answers)
+{
+    struct answers *answers = malloc(sizeof *answers);
+
+    if (answers == NULL) return TALLY_E_NO_MEMORY;
+    *answers = (struct answers){.replay = replay,
+                                .options = *options,
+                                .written = json_object(),
+                                .places = json_object(),
+                                .summaries = json_object()};
+    if (answers->written == NULL || answers->places == NULL || answers->summaries == NULL ||
+        arena_open(0, &answers->arena) != TALLY_OK ||
+        read_sets_open(&answers->read_sets) != TALLY_OK) {
+        answers_close(answers);
+        return TALLY_E_NO_MEMORY;
+    }
+    replay_observe(replay, &(struct replay_observer){answers, on_before, on_written});
+    *ret_answers = answers;
+    return TALLY_OK;
+}
+
+void answers_close(struct answers *answers)
+{
+    if (answers == NULL) return;
+    arena_close(answers->arena);
+    read_sets_close(answers->read_sets);
+    free(answers->items);
+    free(answers->outdated);
+    free(answers->timers);
+    json_decref(answers->written);
+    json_decref(answers->places);
+    json_decref(answers->summaries);
+    free(answers);
+}
+
+uint64_t answers_evaluated(const struct answers *answers)
+{
+    return answers->evaluated;
+}

@@ -1,0 +1,67 @@
+/* answers - Follows the eligibility of everything that serves through a replay, and reports
+ * each answer that turns to no.
+ *
+ * It has no list of the events that can change an answer. It evaluates an answer again when the
+ * replay writes an entry that the answer read (read_sets.h), or when the answer's `changes_ms`
+ * is reached. The work for a record therefore depends on the artifacts that it concerns. Only a
+ * change of the ledger-wide state, such as a policy or the feature level, concerns them all.
+ *
+ * It has no clock. Errors: TALLY_E_NO_MEMORY, and those of eligibility_answer() and of the
+ * visitor; after one, it can only be closed. One thread. */
+#ifndef NOTIFY_ANSWERS_H
+#define NOTIFY_ANSWERS_H
+
+#include "ledger/replay/replay.h"
+
+/* An artifact at an endpoint or behind an alias, however many replicas serve it. Its question
+ * is that of `tally status`. Texts are never NULL. */
+struct answer_item {
+    const char *endpoint;    /* endpoint/<name>; "" for an alias */
+    const char *alias;       /* model/<name>@<alias>; "" for an endpoint */
+    const char *environment; /* its name */
+    const char *model;       /* as which it is deployed; "" if it is only observed */
+    struct tally_hash root;
+};
+
+/* An item may no longer run, or began to serve although it may not run. */
+struct answer_change {
+    const struct answer_item *item;
+    const char *version; /* as deployed, or else as in the answer; "" if it has none */
+    const struct tally_answer *answer;
+    /* The last record of the batch that caused it; NULL if time alone did. */
+    const struct replay_item *record;
+    uint64_t size;    /* the number of records that had taken effect */
+    uint64_t basis;   /* the same, when a record last concerned the answer */
+    uint64_t time_ms; /* of `record`, or at which the yes ended */
+};
+
+struct answers_options {
+    /* The change is valid during the call. The visitor must not read the replay's state. */
+    enum tally_err (*visit)(void *context, const struct answer_change *change);
+    void *context;
+    /* Nothing is evaluated until the log has this many records, or a recovery. The first
+     * evaluation visits every no. */
+    uint64_t from;
+    struct tally_diag *diag; /* may be NULL */
+};
+
+struct answers;
+/* Becomes the observer of an empty replay, so that replay_push() visits the changes that time
+ * caused before each record. Push no record after answers_close(). */
+TALLY_NODISCARD enum tally_err answers_open(struct ledger_replay *replay,
+                                            const struct answers_options *options,
+                                            struct answers **ret_answers);
+void answers_close(struct answers *answers); /* NULL is accepted */
+
+/* Visits the changes that a record caused. Call it after each replay_push() that leaves no
+ * batch incomplete. After a recovery it visits every no, because the lost records may have made
+ * it a yes. */
+TALLY_NODISCARD enum tally_err answers_follow(struct answers *answers,
+                                              const struct replay_item *record);
+/* Visits the changes that time causes up to `time_ms`. Call it only between batches. A later
+ * record with an earlier time is evaluated at `time_ms`. */
+TALLY_NODISCARD enum tally_err answers_advance(struct answers *answers, uint64_t time_ms);
+/* Returns how many answers were evaluated so far. */
+uint64_t answers_evaluated(const struct answers *answers);
+
+#endif
