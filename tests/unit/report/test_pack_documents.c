@@ -3,17 +3,21 @@
  * its export. */
 #include <check.h>
 #include <glob.h>
+#include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/os/clock.h"
+#include "cli/out.h"
 #include "evidence/pack/pack_documents.h"
 #include "support/check_main.h"
 #include "support/command/cli_fleet.h"
 #include "support/command/cli_people.h"
 #include "support/command/cli_run.h"
+#include "support/command/ledger_cluster.h"
 
 #define AS      cli_fleet_as
 #define VERSION "--subject=model/a/version/1"
@@ -102,7 +106,8 @@ START_TEST(opens_with_verdict)
 {
     cli_fleet_deploy("a/1", "");
     make(VERSION);
-    says("This version may run in production.");
+    says("This version may run in production until 2024-02-22");
+    says("This verdict is as of 2023-11-14");
     says("UTC by Ada-L (approver).");
     says("This version may not run in staging.");
     says("requested a change to model/a: new data.");
@@ -113,7 +118,30 @@ START_TEST(opens_with_verdict)
     says("Deployment\neveryone activated deployment d-a1 at endpoint/e.");
     ck_assert(strstr(page, "Verdict") < strstr(page, "Summary"));
     ck_assert(strstr(page, "Summary") < strstr(page, "About this pack"));
-    ck_assert_ptr_nonnull(strstr(cli_run_out, "model/a/version/1 may run in production\n"));
+}
+END_TEST
+
+/* The ledger's clock is in 2023, so its approval of 100 days has ended unless it is renewed. */
+START_TEST(verdict_ends)
+{
+    const bool expired = _i == 0;
+
+    if (!expired) {
+        ledger_cluster.run.chain.time_ms = clock_wall_ms();
+        cli_fleet_approve("a/1");
+    }
+    make(VERSION);
+    ck_assert_int_eq(strstr(cli_run_out, "1 may run in production until ") == NULL, expired);
+    ck_assert_int_eq(strstr(cli_run_out, "this verdict has expired") != NULL, expired);
+    ck_assert_int_eq(cli_run("verify --trust=trust --json pack"), 0);
+    json_t *result = json_loads(cli_run_out, 0, NULL);
+    const json_t *verdict = json_array_get(json_object_get(result, "verdicts"), 0);
+
+    ck_assert_int_eq(json_is_false(json_object_get(verdict, "may_run")), expired);
+    ck_assert_str_eq(out_text_in(verdict, "reason"), expired ? "verdict_expired" : "");
+    ck_assert_str_eq(out_text_in(verdict, "as_of"), out_text_in(result, "as_of"));
+    ck_assert_str_gt(out_text_in(verdict, "valid_until"), out_text_in(verdict, "as_of"));
+    json_decref(result);
 }
 END_TEST
 
@@ -326,6 +354,7 @@ int main(void)
     tcase_add_checked_fixture(all, setup, teardown);
     tcase_add_test(all, opens_with_verdict);
     tcase_add_loop_test(all, verdict_follows_findings, 0, 2);
+    tcase_add_loop_test(all, verdict_ends, 0, 2);
     tcase_add_test(all, proof_is_checked);
     tcase_add_test(all, older_proof_is_refused);
     tcase_add_test(all, metrics_beside_thresholds);

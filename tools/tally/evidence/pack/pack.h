@@ -33,7 +33,7 @@ enum {
     /* The edition of the page generator, which each page states. Any change to the output for
      * the same records needs a new edition. Older editions must stay, because packs are kept
      * for years. */
-    PACK_EDITION = 2,
+    PACK_EDITION = 3,
     PACK_RECORDS_MAX = 5000,
     PACK_SUBJECTS_MAX = 64, /* that one file proves to be complete */
     PACK_TEXT_SIZE = 160,
@@ -59,13 +59,15 @@ struct pack_subject {
     const uint8_t *root;      /* of a version whose registration is in the pack; or NULL */
 };
 
-/* The answer of `tally check` for a version in an environment, from a verified status proof. */
+/* The answer of `tally check` for a version in an environment, from a verified status proof. It
+ * is as of the pack's `time_ms`. */
 struct pack_verdict {
     const char *file, *version, *environment;
     const char *reason;      /* as in struct tally_answer; "" for a yes */
     const char *recipe;      /* recipe/<name> if the approval was automatic; otherwise "" */
     uint64_t index, time_ms; /* of the approval */
     uint64_t valid_until_ms; /* 0: no end is known */
+    bool expired; /* a yes that has ended by this machine's clock; the page must not use it */
     uint32_t approvers_count, warnings_count;
     const char *const *approvers;
     const struct tally_warning *warnings; /* without their texts */

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/os/clock.h"
 #include "base/os/disk.h"
 #include "evidence/pack/pack.h"
 #include "formats/event/event_types.h"
@@ -122,6 +123,11 @@ static enum tally_err read_verdict(const struct pack_folder *folder, const uint8
     enum tally_err err = disk_read(path, LIMIT_PROOF_FILE_SIZE, folder->scratch, &file, &diag);
     if (err == TALLY_OK) err = check_checkpoint(folder, file, &diag);
     if (err == TALLY_OK)
+        err = tally_status_verify_at(folder->trust.data, folder->trust.size, file.data,
+                                     file.size, &question, clock_wall_ms(), &status, &diag);
+    /* A yes that has ended is still evidence about the time of the pack. */
+    verdict->expired = err == TALLY_E_STALE;
+    if (verdict->expired)
         err =
             tally_status_verify_at(folder->trust.data, folder->trust.size, file.data, file.size,
                                    &question, folder->pack->time_ms, &status, &diag);

@@ -251,11 +251,15 @@ static json_t *verdicts_json(const struct pack *pack)
 
         for (uint32_t k = 0; k < verdict->warnings_count; k++)
             (void)json_array_append_new(warnings, json_string(verdict->warnings[k].type));
+        const char *reason = verdict->expired ? "verdict_expired" : verdict->reason;
+        const uint64_t until_ms = verdict->valid_until_ms;
+
         (void)json_array_append_new(
-            list, json_pack("{s:s, s:s, s:b, s:s, s:s, s:o}", "version", verdict->version,
-                            "environment", verdict->environment, "may_run",
-                            verdict->reason[0] == '\0', "reason", verdict->reason, "recipe",
-                            verdict->recipe, "warnings", warnings));
+            list, json_pack("{s:s, s:s, s:b, s:s, s:s, s:o, s:o, s:o?}", "version",
+                            verdict->version, "environment", verdict->environment, "may_run",
+                            reason[0] == '\0', "reason", reason, "recipe", verdict->recipe,
+                            "warnings", warnings, "as_of", out_json_time(pack->time_ms),
+                            "valid_until", until_ms == 0 ? NULL : out_json_time(until_ms)));
     }
     return list;
 }
@@ -322,6 +326,24 @@ static enum tally_err print_json(const struct check *check, enum tally_err err)
                               check->faults));
 }
 
+static void print_verdict(struct output *output, const struct pack_verdict *verdict)
+{
+    const bool ends = verdict->valid_until_ms != 0, automatic = verdict->recipe[0] != '\0';
+    char time[OUT_TIME_SIZE];
+
+    if (verdict->reason[0] != '\0') {
+        out_line(output, "verdict", "%s may not run in %s: %s", verdict->version,
+                 verdict->environment, verdict->reason);
+        return;
+    }
+    out_line(output, "verdict", "%s %s in %s%s%s%s%s%s%s", verdict->version,
+             verdict->expired ? "was permitted" : "may run", verdict->environment,
+             ends ? " until " : "", ends ? out_time_ms(verdict->valid_until_ms, time) : "",
+             automatic ? ", approved automatically by " : "", verdict->recipe,
+             verdict->warnings_count > 0 ? ", with a warning" : "",
+             verdict->expired ? "; this verdict has expired, so ask 'tally check'" : "");
+}
+
 static void print_text(const struct check *check)
 {
     const struct pack *pack = &check->pack;
@@ -332,17 +354,8 @@ static void print_text(const struct check *check)
     out_line(check->output, "ledger", "%.*s", (int)strcspn(origin, "\n"), origin);
     out_line(check->output, "as of", "%s, when it had %llu records",
              out_time_ms(pack->time_ms, time), (unsigned long long)pack->size);
-    for (uint32_t i = 0; i < pack->verdicts_count; i++) {
-        const struct pack_verdict *verdict = &pack->verdicts[i];
-        const char *yes = verdict->warnings_count > 0 ? ", with a warning" : "";
-        const bool may = verdict->reason[0] == '\0',
-                   automatic = may && verdict->recipe[0] != '\0';
-
-        out_line(check->output, "verdict", "%s %s in %s%s%s%s%s", verdict->version,
-                 may ? "may run" : "may not run", verdict->environment,
-                 automatic ? ", approved automatically by " : "",
-                 automatic ? verdict->recipe : "", may ? yes : ": ", verdict->reason);
-    }
+    for (uint32_t i = 0; i < pack->verdicts_count; i++)
+        print_verdict(check->output, &pack->verdicts[i]);
     out_line(check->output, "complete", "%s", pack_tell_complete(pack, complete));
     out_line(check->output, "records", "%u, each proven by its receipt", pack->count);
     print_documents(check);

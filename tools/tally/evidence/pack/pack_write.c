@@ -184,6 +184,16 @@ static enum tally_err add_rows(struct report *report, const struct pack *pack)
     return err;
 }
 
+static void note_expired(const struct report *report, const struct pack *pack)
+{
+    for (uint32_t i = 0; i < pack->verdicts_count; i++)
+        if (pack->verdicts[i].expired)
+            output_note(report->output,
+                        "the verdict for %s in %s is as of the ledger's newest record, and has "
+                        "expired since then; 'tally check' gives the present answer",
+                        pack->verdicts[i].version, pack->verdicts[i].environment);
+}
+
 /* Generates the page from the written files, exactly as a verifier will. */
 enum tally_err pack_write_page(struct report *report, const char *out)
 {
@@ -209,6 +219,7 @@ enum tally_err pack_write_page(struct report *report, const char *out)
             &report->refusal, "%s",
             json_string_value(json_object_get(json_array_get(faults, 0), "message")));
     json_decref(faults);
+    if (err == TALLY_OK) note_expired(report, &pack);
     if (err == TALLY_OK) err = pack_page(report->output, &pack, &page);
     (void)snprintf(path, sizeof path, "%s/" PACK_PAGE, out);
     if (err == TALLY_OK) err = file_create(path, page, 0644, &report->refusal);

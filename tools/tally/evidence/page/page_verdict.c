@@ -57,8 +57,10 @@ static void put_identifier(FILE *to, const char *const (*table)[2], const char *
 }
 
 static void put_headline(struct page *page, const char *class, const char *version,
-                         const char *verdict, const char *environment)
+                         const char *verdict, const char *environment, uint64_t until_ms)
 {
+    char time[OUT_TIME_SIZE];
+
     (void)fprintf(page->to, "<li class=%s><p><b>", class);
     if (strcmp(version, page->pack->question.subject) == 0)
         (void)fputs("This version", page->to);
@@ -66,6 +68,7 @@ static void put_headline(struct page *page, const char *class, const char *versi
         html_word(page->to, version);
     (void)fprintf(page->to, " %s in ", verdict);
     html_word(page->to, environment);
+    if (until_ms != 0) (void)fprintf(page->to, " until %s UTC", page_time(until_ms, time));
     (void)fputs(".</b></p>\n", page->to);
 }
 
@@ -91,7 +94,11 @@ static void put_approval(struct page *page, const struct pack_verdict *verdict)
     }
     (void)fputc('.', page->to);
     if (position != UINT32_MAX) page_mark(page, verdict->index);
-    if (verdict->valid_until_ms != 0)
+    if (page->pack->edition >= 3)
+        (void)fprintf(
+            page->to, " This verdict is as of %s UTC%s.", page_time(page->pack->time_ms, time),
+            verdict->valid_until_ms != 0 ? ", and gives no permission after its end" : "");
+    else if (verdict->valid_until_ms != 0)
         (void)fprintf(page->to, " This permission ends on %s UTC.",
                       page_time(verdict->valid_until_ms, time));
 }
@@ -102,7 +109,7 @@ static void put_verdict(struct page *page, const struct pack_verdict *verdict)
     const char *no = strcmp(verdict->reason, "not_approved") == 0 ? "open" : "stopped";
 
     put_headline(page, yes ? "yes" : no, verdict->version, yes ? "may run" : "may not run",
-                 verdict->environment);
+                 verdict->environment, page->pack->edition >= 3 ? verdict->valid_until_ms : 0);
     if (yes) {
         put_approval(page, verdict);
     } else {
@@ -152,14 +159,23 @@ static uint32_t rank_of(const struct pack_verdict *verdict)
 static void put_totals(struct page *page)
 {
     const struct pack *pack = page->pack;
+    char time[OUT_TIME_SIZE];
+    uint64_t first_ms = 0;
     uint32_t yes = 0;
 
-    for (uint32_t i = 0; i < pack->verdicts_count; i++)
+    for (uint32_t i = 0; i < pack->verdicts_count; i++) {
+        const uint64_t until_ms = pack->verdicts[i].valid_until_ms;
+
         yes += pack->verdicts[i].reason[0] == '\0';
+        if (until_ms != 0 && (first_ms == 0 || until_ms < first_ms)) first_ms = until_ms;
+    }
     (void)fprintf(page->to, "<p class=lead>This pack has a proof for ");
     page_amount(page->to, pack->verdicts_count, "version");
-    (void)fprintf(page->to, ": %u may run, and %u may not.</p>\n", yes,
-                  pack->verdicts_count - yes);
+    (void)fprintf(page->to, ": %u may run, and %u may not.", yes, pack->verdicts_count - yes);
+    if (pack->edition >= 3 && first_ms != 0)
+        (void)fprintf(page->to, " The first permission ends on %s UTC.",
+                      page_time(first_ms, time));
+    (void)fputs("</p>\n", page->to);
 }
 
 void page_verdict(struct page *page)
@@ -179,7 +195,8 @@ void page_verdict(struct page *page)
         const struct page_event *event = &page->events[i];
 
         if (!lacks_proof(page, event)) continue;
-        put_headline(page, "open", event->subject, "has no proven status", event->environment);
+        put_headline(page, "open", event->subject, "has no proven status", event->environment,
+                     0);
         (void)fputs("<p>The pack has an approval, but no proof that it still applies.",
                     page->to);
         page_mark(page, event->index);
