@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from typing import Any
 
 from events import TYPES
 from history import DAY, ENDPOINTS, ENVIRONMENTS, START, TIERS, History, Question, Step
@@ -16,6 +17,7 @@ OTHER = {
     "role": "scope", "register": "run", "alias": "version", "deploy": "version", "set": "for",
     "monitor": "kind", "incident": "about", "promote": "recipe", "principal": "responsible",
 }  # fmt: skip
+TIME = {"dataset": "effective", "monitor": "to", "policy": "in-force"}
 
 
 def short(subject: str) -> str:
@@ -26,6 +28,16 @@ def short(subject: str) -> str:
 def moment(time: int) -> str:
     days, rest = divmod(time - START + DAY // 2, DAY)
     return f"day{days}" + (f"{rest - DAY // 2:+}ms" if rest != DAY // 2 else "")
+
+
+def settings(value: Any) -> str:
+    """Return a policy or a recipe without the fields that have their default values."""
+    if not isinstance(value, tuple):
+        return repr(value)
+    if not (defaults := getattr(value, "_field_defaults", None)):
+        return f"({', '.join(map(settings, value))})"
+    fields = (each for each in zip(value._fields, value) if each not in defaults.items())
+    return f"{type(value).__name__}({', '.join(f'{name}={settings(each)}' for name, each in fields)})"
 
 
 def subject_options(step: Step) -> Iterator[tuple[str, str]]:
@@ -67,10 +79,13 @@ def options(step: Step) -> Iterator[tuple[str, str]]:
     yield from (("tested-on", ",".join(map(short, step.tested_on))), ("licence", step.licence))
     yield "scope", ",".join(step.scopes)
     yield "events", ",".join(TYPES[each] for each in step.commands)
+    yield "report", step.report
     if step.code:
         yield "code", f"$step{step.code}"
+    if step.since:
+        yield "from", moment(step.since)
     if step.time:
-        yield "effective" if group == "dataset" else "expires", moment(step.time)
+        yield TIME.get(group, "expires"), moment(step.time)
     if group == "withdraw":
         yield "approval", "true"
     elif step.target and group != "deploy":
@@ -92,10 +107,11 @@ def command(step: Step, denied: bool) -> str:
         text += " " + step.artifact.root
         kinds = (("primary", step.artifact.primary), ("secondary", step.artifact.secondary))
         notes += [f"{kind} {' '.join(sorted(digests))}" for kind, digests in kinds if digests]
+        notes += [f"behaviour {step.artifact.behaviour}"] if step.artifact.behaviour else []
     if step.listed:
         notes.append("lists steps " + " ".join(map(str, step.listed)))
     if step.policy or step.recipe:
-        notes.append(str(step.policy or step.recipe))
+        notes.append(settings(step.policy or step.recipe))
     return f"{text}  # {', '.join(notes + ['denied'] * denied)}"
 
 
@@ -108,6 +124,6 @@ def check(question: Question) -> str:
 def script(history: History, denied: set[int], question: Question | None) -> str:
     """Return the commands. Environments and endpoints are the same in every history."""
     steps = [each for each in history.steps if not each.command.startswith(("environment", "endpoint"))]
-    lines = [f"# feature level {history.level}, {history.policy}"]
+    lines = [f"# feature level {history.level}, {settings(history.policy)}"]
     lines += [command(each, each.id in denied) for each in steps]
     return "\n".join(lines + ([check(question)] if question else []))

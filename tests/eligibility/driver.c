@@ -15,7 +15,7 @@
 #include "governance/rules/rules.h"
 #include "support/ledger/policy_run.h"
 
-enum { PEOPLE_MAX = 32, ROLES_MAX = 8, STEPS_MAX = 4096, NAME_SIZE = 16, HEX_SIZE = 65 };
+enum { PEOPLE_MAX = 64, ROLES_MAX = 8, STEPS_MAX = 4096, NAME_SIZE = 16, HEX_SIZE = 65 };
 
 static struct person {
     char name[NAME_SIZE];
@@ -218,10 +218,11 @@ static struct bytes encode_event(struct driver *driver, char *names, const char 
     json_t *draft;
 
     while (names != NULL && fill.signers_count < LIMIT_EVENT_SIGNERS) {
-        const struct person *person = person_named(strsep(&names, ","));
+        char *name = strsep(&names, ",");
+        const struct person *person = person_named(name);
 
-        signers[fill.signers_count++] =
-            (struct tally_signer){.name = person->name, .public_key = person->key.public_key};
+        signers[fill.signers_count++] = (struct tally_signer){
+            .name = strsep(&name, "."), .public_key = person->key.public_key};
     }
     driver_must(driver, draft_parse(expand(driver, json), &draft, &driver->diag));
     sort_hashes(json_object_get(json_object_get(draft, "approval_requested"), "evidence"));
@@ -354,6 +355,8 @@ static void reply(struct driver *driver, char *request)
     } else if (strcmp(verb, "key") == 0) {
         sign_key_id(person_named(request)->key.public_key, &id);
         printf("%s", hex_of(driver, &id, sizeof id));
+    } else if (strcmp(verb, "public") == 0) {
+        printf("%s", hex_of(driver, person_named(request)->key.public_key, SIGN_PUBLIC_BYTES));
     } else if (!surfaces_reply(driver, verb, request)) {
         UNREACHABLE("an unknown request");
     }

@@ -5,6 +5,7 @@
  *
  *   policy YAML                    compile a policy: "HEX DIGEST"
  *   key NAME                       the id of this person's key
+ *   public NAME                    this person's public key
  *   open LEVEL HEX NAME:ROLE,...   start a new ledger with this policy and these people
  *   support LEVEL                  the member's signature for an upgrade
  *   clock MS                       set the time of the following events and questions
@@ -13,8 +14,8 @@
  *   answer|check|proof|replay Q    answer a question through one surface (surfaces.c)
  *   status                         list everything that is serving, with its answer
  *
- * A principal whose name begins with "job" is a service. In an event, "@STEP" stands for the
- * hash of an earlier event and "#STEP" for its index.
+ * A principal whose name begins with "job" is a service. NAME.1 stands for another key of NAME.
+ * In an event, "@STEP" stands for the hash of an earlier event and "#STEP" for its index.
  * Events are applied as verified and have no valid signatures. Any error ends the process with
  * a message on the standard error. One thread. */
 #ifndef ELIGIBILITY_DRIVER_H

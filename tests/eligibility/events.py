@@ -18,6 +18,7 @@ from history import (
     SERVICE_PERMITS,
     START,
     TIERS,
+    Clause,
     Limit,
     Policy,
     Recipe,
@@ -29,6 +30,7 @@ Json = dict[str, Any]
 
 TYPES = {
     "role grant": "role.granted", "role revoke": "role.revoked", "key revoke": "key.revoked",
+    "key rotate": "key.rotated",
     "policy publish": "policy.published", "cluster upgrade": "ledger.upgraded",
     "environment register": "environment.registered", "endpoint register": "endpoint.registered",
     "base register": "base_model.registered", "base status": "base_model.status",
@@ -83,6 +85,19 @@ def metrics_key(limits: tuple[Limit, ...]) -> list[Json]:
     return [stated(name=each.name, group=each.group) | {each.kind: "=" + each.value} for each in limits]
 
 
+def evidence_keys(clause: Clause) -> Json:
+    return stated(
+        kind=clause.category,
+        suite=clause.suite,
+        metrics=metrics_key(clause.limits),
+        test_data=clause.test_data,
+        max_age=clause.max_age and f"{clause.max_age // DAY}d",
+        by=clause.by and [clause.by],
+        exclude_author=clause.exclude_author,
+        count=clause.suites,
+    )
+
+
 def recipe_fields(recipe: Recipe) -> Json:
     limits = sorted(recipe.limits, key=lambda each: (each.name, each.group, LIMIT_KINDS.index(each.kind)))
     thresholds = [
@@ -121,8 +136,8 @@ def policy_file(policy: Policy) -> Json:
     def two(role: str) -> Json:
         return {"approvals": {"role": [role], "count": 2, "meaning": ["author", "approve"]}}
 
-    def gate(clause: Json, **match: list[str]) -> None:
-        rule("require", ("promote",), clause, environments=["production"], **match)
+    def gate(clause: Json, environment: str = "production", **match: Any) -> None:
+        rule("require", ("promote",), clause, environments=[environment], **match)
 
     for roles, commands in (*PERMITS.items(), *(SERVICE_PERMITS.items() if policy.services else ())):
         rule("permit", commands, {"actor_role": roles})
@@ -132,9 +147,8 @@ def policy_file(policy: Policy) -> Json:
         rule("require", ("quarantine",), two("reviewer"), subjects=[policy.guarded])
     if policy.traced_merges:
         gate({"not_state": ["untraced"]}, kinds=["merge"])
-    for suite, limits, test_data, max_age in policy.quality:
-        keys = stated(suite=suite, test_data=test_data, max_age=max_age and f"{max_age // DAY}d")
-        gate({"evidence": stated(kind="quality", metrics=metrics_key(limits)) | keys})
+    for each in policy.quality:
+        gate({"evidence": evidence_keys(each)}, each.environment, **stated(subjects=each.subject and [each.subject]))
     if policy.drift:
         rule("require", ("monitor",), {"monitor": {"kind": "drift", "metrics": metrics_key(policy.drift)}})
     if licences := stated(base=policy.base_licences, data=policy.data_licences):
@@ -152,7 +166,8 @@ def policy_file(policy: Policy) -> Json:
             gate({"valid_for": f"{valid_for // DAY}d"}, tiers=[tier])
     keep = {"keep_withdrawn": f"{policy.keep_withdrawn // DAY}d"} if policy.keep_withdrawn else {}
     declared = sorted({role for roles in PERMITS for role in roles})
-    return {"name": "generated", "roles": declared, "environments": ["production"], "rules": rules} | keep
+    environments = sorted({"production", *(each.environment for each in policy.quality)})
+    return {"name": "generated", "roles": declared, "environments": environments, "rules": rules} | keep
 
 
 def payload(step: Step, state: State, policy_digest: str) -> Json:
@@ -185,7 +200,9 @@ def payload(step: Step, state: State, policy_digest: str) -> Json:
         case "recipe approve" | "recipe withdraw":
             return {"proposal": target}
         case "role grant" | "role revoke":
-            return {"role": step.word, "scope": step.other}
+            return {"role": step.word, "scope": step.other} | stated(expires_ms=step.time)
+        case "policy publish":
+            return {"delay_ms": max(step.time - state.now, 0)}
         case "key revoke":
             return {"compromised_since": {"index": f"#{step.target}"}}
         case "environment register":
@@ -217,6 +234,7 @@ def payload(step: Step, state: State, policy_digest: str) -> Json:
             return {"kind": "VERSION_KIND_" + word, "base_model": step.names[0], "run": run}
         case "evaluate" if step.test:
             test = {"category": "CATEGORY_" + step.test.category.upper(), "suite": step.test.suite}
+            test |= stated(report_digest=digest(step.report))
             return root | test | metrics | {"suite_digest": digest(step.test.digest), "result": "RESULT_" + word}
         case "attest":
             verdict = "ATTESTATION_VERDICT_" + ("VERIFIED" if step.word == "passed" else "FAILED")
@@ -258,9 +276,8 @@ def payload(step: Step, state: State, policy_digest: str) -> Json:
             return root | mode | {"method": "OBSERVATION_METHOD_FILES", "observed_ms": state.now}
         case "monitor":
             kind, outcome = "MONITORING_KIND_" + step.other.upper(), "MONITORING_OUTCOME_" + word
-            return (
-                root | report | metrics | {"kind": kind, "outcome": outcome, "from_ms": START - 1, "to_ms": state.now}
-            )
+            period = {"from_ms": step.since or START - 1, "to_ms": step.time or state.now}
+            return root | report | metrics | period | {"kind": kind, "outcome": outcome}
         case "incident open":
             return {"severity": "SEVERITY_HIGH", "kind": "INCIDENT_KIND_HARM", "about": step.other}
         case "incident close":
@@ -304,8 +321,10 @@ def event(step: Step, state: State, fields: Json) -> Json:
         kinds = {"weights-primary": artifact.primary, "weights-secondary": artifact.secondary}
         aliases = [{"kind": kind, "digest": digest(name)} for kind in kinds for name in sorted(kinds[kind])]
         if len(artifact.primary) == 1:  # the alias of level 3, which older clients give alone
-            older_client = step.id % 4 == 0 and not artifact.secondary
+            older_client = step.id % 4 == 0 and not artifact.secondary and not artifact.behaviour
             aliases = [aliases[0] | {"kind": "weights"}] + ([] if older_client else aliases)
+        if artifact.behaviour:
+            aliases.append({"kind": "behaviour", "digest": digest(artifact.behaviour)})
         files = {"role": ARTIFACT_ROLES[step.command], "size": 1, "file_count": 1}
         envelope["artifacts"] = [files | {"manifest_root": digest(artifact.root), "aliases": aliases}]
     return envelope

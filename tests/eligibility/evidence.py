@@ -1,23 +1,26 @@
-"""The reference model: evaluations with metrics and test data, before and after an approval.
+"""The reference model: results and the clauses that count them, before and after an approval.
 
-This follows "Evidence", "Thresholds" and "Monitoring" in docs/reference/policy-language.md, and "Evaluations on
-training data" and "Thresholds after an approval" in docs/reference/eligibility.md. Every generated clause is about
-the kind `quality`.
+This follows "Evidence" in docs/reference/eligibility.md, and "Evidence" and "Thresholds" in
+docs/reference/policy-language.md.
 """
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from fractions import Fraction
 
-from history import Clause, Limit, Step, model_of
-from lineage import Subject
-from state import Approval, Record, State
+from history import ENVIRONMENTS, SERVICE, Clause, Limit, Step, is_in, model_of
+from lineage import Subject, are_twins
+from state import Approval, Baselines, Record, State, holds
 from thresholds import RELATIVE, has_absolute, is_missed, lacks, misses_absolute, values
 
 
 def is_about(clause: Clause, step: Step) -> bool:
-    return step.test is not None and step.test.category == "quality" and clause.suite in ("", step.test.suite)
+    test = step.test
+    if test is None or test.category != clause.category:
+        return False
+    return clause.suite in ("", test.suite) and clause.digest in ("", test.digest)
 
 
 def suite_of(result: Record) -> tuple[str, ...]:
@@ -25,9 +28,31 @@ def suite_of(result: Record) -> tuple[str, ...]:
     return tuple(result.step.test or ())[:2]
 
 
+def is_under(result: Record, version: Subject) -> bool:
+    return model_of(result.step.subject) == version.model
+
+
+def thresholds_for(clauses: Iterable[Clause], step: Step) -> list[Clause]:
+    """Return the clauses that have thresholds for a result. One without `suite` needs its metrics."""
+    about = (each for each in clauses if each.limits and is_about(each, step))
+    return [
+        each
+        for each in about
+        if each.suite or not lacks(each.limits, step.metrics) or misses_absolute(each.limits, step.metrics)
+    ]
+
+
 class Evidence(State):
     def evaluations(self, root: str) -> list[Record]:
         return [each for each in self.all("evaluate") if each.root == root]
+
+    def is_result_of(self, result: Record, version: Subject) -> bool:
+        assert result.subject
+        shared = result.step.command == "evaluate" and version.behaviour is not None
+        return result.root == version.root or (shared and result.subject.behaviour == version.behaviour)
+
+    def results(self, version: Subject, command: str = "evaluate") -> list[Record]:
+        return [each for each in self.all(command) if self.is_result_of(each, version)]
 
     def is_disowned(self, result: Record) -> bool:
         """Did the result's own recorder retract it, or was it overridden, with keys that are not compromised?"""
@@ -42,7 +67,31 @@ class Evidence(State):
     def is_valid(self, result: Record) -> bool:
         return self.trusted(result) and not self.is_retracted(result)
 
-    # ---- Test data ----
+    # ---- What a promotion must meet ----
+
+    def ancestors(self, version: Subject) -> list[Subject]:
+        return self.lineage.ancestors(version)
+
+    def authors(self, version: Subject, approved: bool = False) -> frozenset[str]:
+        return self.lineage.authors(self.ancestors(version), approved)
+
+    def assessed_tier(self, version: Subject) -> int:
+        relevant = (each.step for each in self.all("assess") if each.weights & version.contains)
+        return max({(each.subject, each.by[0]): each.tier for each in relevant}.values(), default=0)
+
+    def tier(self, version: Subject) -> int:
+        ancestors = self.ancestors(version)
+        claims = [claim for each in ancestors for claim in self.lineage.claims(each.contains)]
+        return max(*map(self.assessed_tier, ancestors), *(self.tiers[each.model] for each in ancestors + claims))
+
+    def clauses(self, version: Subject, environment: str, tier: int) -> tuple[Clause, ...]:
+        """Return the `evidence` clauses that the policy in force has for a promotion."""
+        models = {"", *(each.model for each in self.ancestors(version))}
+        safety = Clause(category="safety", max_age=self.policy.max_age[tier])
+        clauses = self.policy.quality + (safety,) * bool(safety.max_age)
+        return tuple(each for each in clauses if is_in(each, environment) and each.subject in models)
+
+    # ---- Test data and reports ----
 
     def is_on_training_data(self, result: Record, version: Subject) -> bool:
         assert result.step.test
@@ -57,12 +106,28 @@ class Evidence(State):
         undeclared = clause.test_data == "declared" and not result.step.tested_on
         return bool(clause.test_data) and (undeclared or self.is_on_training_data(result, version))
 
-    def was_tested_on_training_data(self, version: Subject) -> bool:
-        valid = (each for each in self.evaluations(version.root) if self.trusted(each) and not each.endings)
-        newest = {(model_of(each.step.subject), suite_of(each)): each for each in valid}
-        return any(self.is_on_training_data(each, version) for each in newest.values())
+    def reuses_report(self, result: Record, version: Subject) -> bool:
+        if not result.step.report or result.level < 5:
+            return False
+        first = next(each for each in self.all("evaluate") if each.level > 4 and each.step.report == result.step.report)
+        assert first.subject and result.subject
+        return not are_twins(first.subject, result.subject)
 
-    # ---- Before an approval ----
+    def evaluation_warnings(self, version: Subject, approval: Approval) -> Iterator[str]:
+        valid = [each for each in self.results(version) if self.trusted(each) and not each.endings]
+        for each in {(model_of(each.step.subject), suite_of(each)): each for each in valid}.values():
+            if self.is_on_training_data(each, version):
+                yield "tested_on_training_data"
+            if self.reuses_report(each, version):
+                yield "reused_report"
+        complete = (each.step for each in valid if each.step.word != "inconclusive")
+        for step in {(model_of(each.subject), each.test): each for each in complete}.values():
+            for clause in approval.kept:
+                other_tests = not is_about(clause, step) and is_about(clause._replace(digest=""), step)
+                if other_tests and misses_absolute(clause.limits, step.metrics):
+                    yield "missed_other_tests"
+
+    # ---- Thresholds ----
 
     def version_in_use(self, version: Subject, environment: str) -> Subject | None:
         serving = [
@@ -81,122 +146,229 @@ class Evidence(State):
                 return self.lineage.subjects[max(others)[1]]
         return None
 
-    def baseline(self, limit: Limit, result: Record, in_use: Subject, recorder: str) -> list[Fraction]:
-        for each in reversed(self.evaluations(in_use.root)):
-            if recorder not in ("", each.step.by[0]):
-                continue
+    def baseline(
+        self, clause: Clause, limit: Limit, result: Record, version: Subject, in_use: Subject
+    ) -> list[Fraction]:
+        for each in reversed(self.results(in_use)):
             usable = not self.is_retracted(each) and (each.step.word == "failed" or self.trusted(each))
             if usable and each.step.test == result.step.test and (found := values(limit, each.step.metrics)):
-                return found
+                if self.accepts_recorder(clause, each, version):
+                    return found
         return []
 
-    def misses(self, limits: tuple[Limit, ...], result: Record, in_use: Subject | None, recorder: str = "") -> bool:
-        """Does the result miss a limit, or is the baseline for one of its metrics missing?
-
-        If a `recorder` is given, only its results are baselines.
-        """
+    def misses(self, clause: Clause, result: Record, version: Subject, environment: str) -> bool:
+        """Does the result miss a limit for a promotion, or is the baseline for one of its metrics missing?"""
         missed = False
-        for limit in limits:
+        for limit in clause.limits:
             found = values(limit, result.step.metrics)
             if not self.reach("metric is present", bool(found)):
                 continue
             if limit.kind not in RELATIVE:
                 missed |= self.reach(limit.kind + " is missed", is_missed(limit, found, []))
-            elif self.reach("a version is in use", in_use is not None) and in_use:
-                baseline = self.baseline(limit, result, in_use, recorder)
+                continue
+            in_use = self.version_in_use(version, environment)
+            if self.reach("a version is in use", in_use is not None) and in_use:
+                baseline = self.baseline(clause, limit, result, version, in_use)
                 missed |= not self.reach("baseline exists", bool(baseline)) or self.reach(
                     limit.kind + " is missed", is_missed(limit, found, baseline)
                 )
         return missed
 
-    def meets(self, clause: Clause, version: Subject, environment: str) -> bool:
-        """Does an `evidence` clause hold for a promotion?"""
-        in_use = self.version_in_use(version, environment)
-        passed: dict[tuple[str, ...], bool] = {}  # what the newest decisive result of each suite says
-        missed: set[object] = set()  # tests on which an absolute limit was missed, and not met since
-        for each in self.evaluations(version.root):
-            if not is_about(clause, each.step):
-                continue
-            inconclusive = each.step.word == "measured" and not clause.limits
-            if each.step.word == "failed" or inconclusive or self.misses(clause.limits, each, in_use):
-                if not self.is_disowned(each):
-                    passed[suite_of(each)] = False
-                    if misses_absolute(clause.limits, each.step.metrics):
-                        missed.add(each.step.test)
-            elif self.is_valid(each) and not lacks(clause.limits, each.step.metrics):
-                refused = self.refuses_data(clause, each, version)
-                if clause.test_data:
-                    self.reach(clause.test_data + " refuses a result", refused)
-                if not refused and not 0 < clause.max_age < self.now - each.time:
-                    passed[suite_of(each)] = True
-                    missed.discard(each.step.test)
-        return self.reach("evidence clause holds", bool(passed) and all(passed.values()) and not missed)
+    @staticmethod
+    def misses_kept(clause: Clause, step: Step, baselines: Baselines) -> bool:
+        return any(
+            is_missed(limit, values(limit, step.metrics), baselines.get((clause, limit, step.test), []))
+            for limit in clause.limits
+        )
 
-    # ---- After an approval ----
+    # ---- What a result is ----
 
-    def kept_thresholds(self, root: str) -> list[Clause]:
-        """Return the clauses with thresholds that the current approvals of an artifact keep."""
+    def current_approvals(self, result: Record) -> list[Approval]:
         return [
-            clause
+            each
             for (name, _), each in self.approvals.items()
-            if each.record.root == root and name not in self.ended
+            if self.is_result_of(result, self.lineage.subjects[name]) and name not in self.ended
             if not each.withdrawn and not 0 < each.valid_until <= self.now
-            for clause in each.kept
-            if clause.limits
         ]
+
+    def judges(self, result: Record) -> list[list[tuple[Clause, Baselines]]]:
+        """Return the sets of clauses with thresholds, of which the most favourable one judges a new result."""
+        if approvals := self.current_approvals(result):
+            kept = ((clause, each.baselines) for each in approvals for clause in each.kept)
+            return [[each for each in kept if each[0].limits and is_about(each[0], result.step)]]
+        assert result.subject
+        tier = self.tier(result.subject)
+        required = (self.clauses(result.subject, each, tier) for each in ENVIRONMENTS)
+        about = ([each for each in some if has_absolute(each) and is_about(each, result.step)] for some in required)
+        return [[(each, {}) for each in some] for some in about if some] or [[]]
+
+    def verdict(self, result: Record, judges: list[tuple[Clause, Baselines]]) -> str:
+        """Return "failure", "neither" or "pass"."""
+        assert result.subject
+        step = result.step
+        if any(self.misses_kept(clause, step, baselines) for clause, baselines in judges):
+            return "failure"
+        earlier = [each.step for each in self.results(result.subject)[:-1] if suite_of(each) == suite_of(result)]
+        lacking = [clause for clause, _ in judges if lacks(clause.limits, step.metrics)]
+        if self.reach("result lacks a metric", any(thresholds_for(lacking, each) for each in (step, *earlier))):
+            return "neither"
+        return "pass" if step.word == "passed" or len(lacking) < len(judges) else "neither"
 
     def judge_evaluation(self, record: Record) -> None:
         """Decide whether an evaluation that was just recorded is a failure, and whether it clears any."""
-        step = record.step
-        clauses = [each for each in self.kept_thresholds(record.root) if is_about(each, step)]
-        if not clauses or step.word == "failed":
+        if record.step.word in ("failed", "inconclusive"):
             return
-        same_suite = (each for each in self.evaluations(record.root)[:-1] if suite_of(each) == suite_of(record))
-        earlier = [each.step.metrics for each in same_suite]
-
-        def demands(clause: Clause) -> bool:
-            limits = clause.limits
-            return bool(clause.suite) or any(not lacks(limits, old) or misses_absolute(limits, old) for old in earlier)
-
-        lacking = [each for each in clauses if lacks(each.limits, step.metrics)]
-        if self.reach("later result misses", any(misses_absolute(each.limits, step.metrics) for each in clauses)):
-            record.step, record.clears = replace(step, word="failed"), False
+        verdicts = {self.verdict(record, each) for each in self.judges(record)}
+        record.clears = "pass" in verdicts
+        if self.reach("result is a measured failure", verdicts == {"failure"}):
+            record.step = replace(record.step, word="failed")
             self.findings.append(record)
-        elif self.reach("later result lacks a metric", any(map(demands, lacking))):
-            record.clears = False
-        elif step.word == "measured":
-            record.clears = any(has_absolute(each) for each in clauses if each not in lacking)
 
-    def is_pass_for(self, clause: Clause, result: Record, approval: Approval) -> bool:
+    # ---- Which results count ----
+
+    def accepts_recorder(self, clause: Clause, result: Record, version: Subject, approved: bool = False) -> bool:
+        recorder = result.step.by[0]
+        if clause.digest:
+            return recorder == SERVICE
+        if clause.by and not (approved and result.level < 5):
+            roles, subject = (result.roles, result.step.subject) if approved else (self.roles, version.name)
+            if not self.reach("recorder has the role", holds(roles, recorder, (clause.by,), subject)):
+                return False
+        return not clause.exclude_author or not self.reach(
+            "recorder is an author", bool(result.parties & self.authors(version, approved))
+        )
+
+    def accepts(self, clause: Clause, result: Record, version: Subject, approved: bool = False) -> bool:
+        """Does a clause accept the circumstances of a result, whatever its verdict, age and model are?"""
+        if not self.is_valid(result) or lacks(clause.limits, result.step.metrics):
+            return False
+        if clause.test_data:
+            if self.reach(clause.test_data + " refuses a result", self.refuses_data(clause, result, version)):
+                return False
+        if clause.digest and self.reuses_report(result, version):
+            return False
+        return self.accepts_recorder(clause, result, version, approved)
+
+    def is_measured_pass(self, result: Record, clauses: Iterable[Clause], version: Subject, environment: str) -> bool:
+        judges = thresholds_for(clauses, result.step)
+        return bool(judges) and not any(
+            lacks(each.limits, result.step.metrics) or self.misses(each, result, version, environment)
+            for each in judges
+        )
+
+    def reading(
+        self, clause: Clause, result: Record, version: Subject, environment: str, all_: Iterable[Clause]
+    ) -> str:
+        """Return whether a result "fails" or "counts" for one of the clauses of a promotion, or else ""."""
+        word = result.step.word
+        if word == "inconclusive":
+            return ""
+        if word == "failed" or self.misses(clause, result, version, environment):
+            return "" if self.is_disowned(result) else "fails"
+        if word == "measured" and not clause.limits:
+            if not self.reach("other clauses pass a result", self.is_measured_pass(result, all_, version, environment)):
+                return ""
+        fresh = not 0 < clause.max_age < self.now - result.time
+        return "counts" if fresh and is_under(result, version) and self.accepts(clause, result, version) else ""
+
+    def meets(self, clause: Clause, version: Subject, environment: str, clauses: Iterable[Clause]) -> bool:
+        """Does an `evidence` clause hold for a promotion that must meet all these clauses?"""
+        passed: dict[tuple[str, ...], bool] = {}  # what the newest decisive result of each suite says
+        missed: set[object] = set()  # tests on which an absolute limit was missed, and not met since
+        for each in self.results(version):
+            reading = is_about(clause, each.step) and self.reading(clause, each, version, environment, clauses)
+            if reading:
+                passed[suite_of(each)] = reading == "counts"
+            if reading == "counts":
+                missed.discard(each.step.test)
+            elif reading and misses_absolute(clause.limits, each.step.metrics):
+                if self.accepts_recorder(clause, each, version):
+                    missed.add(each.step.test)
+        met = len(passed) >= clause.suites and all(passed.values()) and not missed
+        return self.reach("evidence clause holds" + " with two suites" * (clause.suites > 1), met)
+
+    def counts(self, clause: Clause, result: Record, version: Subject, approval: Approval) -> bool:
+        """Does a clause count a result after the approval, under whichever model it was recorded?"""
         step = result.step
-        if not is_about(clause, step) or step.word == "failed":
+        if not is_about(clause, step) or step.word in ("failed", "inconclusive"):
             return False
-        if step.word == "measured" and not (
-            has_absolute(clause) if step.id > approval.record.step.id else clause.limits
-        ):
-            return False
-        return not lacks(clause.limits, step.metrics) and not misses_absolute(clause.limits, step.metrics)
+        judges = [clause] if clause.limits or step.word == "passed" else thresholds_for(approval.kept, step)
+        return (
+            bool(judges)
+            and not any(lacks(each.limits, step.metrics) for each in judges)
+            and not any(self.misses_kept(each, step, approval.baselines) for each in judges)
+            and self.accepts(clause, result, version, approved=True)
+        )
 
-    def is_ignored(self, result: Record, approval: Approval, version: Subject) -> bool:
-        """Does a clause that the approval had to meet refuse the result for its data?"""
-        return any(is_about(each, result.step) and self.refuses_data(each, result, version) for each in approval.kept)
+    # ---- What an approval depends on ----
 
-    def is_lost(self, relied: Record, approval: Approval, version: Subject) -> bool:
-        """Has the approval lost a result that it relied on, without a replacement?"""
-        if self.is_valid(relied):
-            return False
-        clauses = [each for each in approval.kept if each.limits and self.is_pass_for(each, relied, approval)]
-        newer = [
-            each
-            for each in self.all(relied.step.command)
-            if each.step.id > relied.step.id and each.root == relied.root and suite_of(each) == suite_of(relied)
-            if model_of(each.step.subject) == version.model
-            if self.is_valid(each) and not self.is_ignored(each, approval, version)
-        ]
-        if not clauses:
-            return relied.step.word == "passed" and not any(each.step.word == "passed" for each in newer)
-        replaced = any(all(self.is_pass_for(clause, each, approval) for clause in clauses) for each in newer)
-        return not self.reach("pass for a clause is replaced", replaced)
+    def with_dependencies(self, approval: Approval, version: Subject) -> Approval:
+        """Add the results that a new approval depends on, and their baselines."""
+        environment, clauses = approval.record.step.environment, approval.kept
+        results = sorted(self.results(version) + self.results(version, "attest"), key=lambda each: each.step.id)
+        counted = {
+            (suite_of(each), clause): each
+            for clause in clauses
+            for each in results
+            if is_about(clause, each.step)
+            if Evidence.reading(self, clause, each, version, environment, clauses) == "counts"
+        }
+        suites = {suite for suite, _ in counted}
+        passes = (each for each in results if each.clears or each.step.word == "passed")
+        others = {suite_of(each): each for each in passes if is_under(each, version) and self.is_valid(each)}
+        relied: list[tuple[Record, Clause | None]] = [(each, clause) for (_, clause), each in counted.items()]
+        relied += [(each, None) for suite, each in others.items() if suite not in suites]
+        in_use = self.version_in_use(version, environment)
+        baselines = {
+            (clause, limit, each.step.test): self.baseline(clause, limit, each, version, in_use)
+            for (_, clause), each in counted.items()
+            for limit in clause.limits
+            if in_use and limit.kind in RELATIVE and self.level > 4
+        }
+        return approval._replace(relied=tuple(relied), baselines=baselines)
+
+    def is_replaced(self, lost: Record, clause: Clause | None, version: Subject, approval: Approval) -> bool:
+        authors = self.authors(version, approved=True)
+        retractions = (each for each in lost.endings if each.step.command.endswith("retract"))
+        by_author = any(each.level < 5 or each.parties & authors for each in retractions)
+        return any(
+            self.counts(clause, each, version, approval) if clause else each.step.word == "passed"
+            for each in self.results(version, lost.step.command)
+            if each.step.id > lost.step.id and suite_of(each) == suite_of(lost)
+            if is_under(each, version) and self.is_valid(each)
+            if by_author or not self.reach("an author would replace a result", bool(each.parties & authors))
+        )
+
+    def lost_evidence(self, approval: Approval, version: Subject) -> bool:
+        return any(
+            not self.reach("lost result is replaced", self.is_replaced(result, clause, version, approval))
+            for result, clause in approval.relied
+            if not self.is_valid(result)
+        )
+
+    def satisfies_clauses(self, passes: list[Record], version: Subject, approval: Approval) -> bool:
+        """Does each clause of an approval that is about their test count one of these passes?"""
+
+        def is_exempt(clause: Clause, result: Record) -> bool:
+            depends = any(by == clause and suite_of(each) == suite_of(result) for each, by in approval.relied)
+            return not clause.suite and not depends and lacks(clause.limits, result.step.metrics)
+
+        return all(
+            any(is_exempt(clause, each) or self.counts(clause, each, version, approval) for each in passes)
+            for clause in approval.kept
+            if is_about(clause, passes[0].step)
+        )
+
+    def stale_time(self, version: Subject, environment: str) -> int:
+        """Return the first moment at which a clause of the policy in force lacks recent results, or 0."""
+        approval, ends = self.approvals[version.name, environment], []
+        in_force = approval._replace(kept=self.clauses(version, environment, approval.tier))
+        for clause in in_force.kept:
+            own = (each for each in self.results(version) if clause.max_age and is_under(each, version))
+            times = {suite_of(each): each.time for each in own if self.counts(clause, each, version, in_force)}
+            if len(times) >= clause.suites:
+                ends.append(sorted(times.values())[-clause.suites] + clause.max_age + 1)
+        return min(ends, default=0)
 
     # ---- Monitoring ----
 

@@ -6,19 +6,14 @@ subjects that are likely to matter. Some of its steps are denied on purpose.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from random import Random
-from typing import Any, TypeVar
 
-from history import DAY, ENDPOINTS, ENVIRONMENTS, ROLES_FOR, SERVICE, Artifact, Policy, Step, Test
+from generator_registrations import MODELS, TEAMS, NothingToChoose, Registrations
+from history import DAY, ENDPOINTS, ENVIRONMENTS, Policy, Step, Test
 from lineage import Subject
-from session import Session
-from state import Record, finding_of, holds
+from state import Record, finding_of
 
-T = TypeVar("T")
-
-MODELS = ("model/a", "model/b", "model/ab")  # one name is a prefix of another
-TEAMS = {"ann": "model/a", "abe": "model/a", "bea": "model/b", "bob": "model/b"}
 TESTS = (
     Test("safety", "jailbreaks", "tests1"),
     Test("safety", "jailbreaks", "tests1"),
@@ -28,11 +23,6 @@ TESTS = (
     Test("oms", "", ""),
 )
 SCOPES = ("", "model", "base", "dataset", "base/b1", "dataset/d1", *MODELS, "model/a/version/v1")
-ADMINS = ("root1", "root2")
-
-
-class NothingToChoose(Exception):
-    """The history has nothing yet that the chosen action could apply to."""
 
 
 def random_policy(random: Random, level: int) -> Policy:
@@ -48,159 +38,17 @@ def random_policy(random: Random, level: int) -> Policy:
     return policy._replace(valid_for=valid_for, traced_merges=random.random() < 0.5)
 
 
-class Generator:
+class Generator(Registrations):
     @staticmethod
     def draw_policy(random: Random, level: int) -> Policy:
         return random_policy(random, level)
-
-    def __init__(self, session: Session, random: Random) -> None:
-        self.session, self.model, self.random = session, session.model, random
-        self.steps = 0
-        self.names: dict[str, int] = {}
-
-    # ---- Choices ----
-
-    def chance(self, probability: float) -> bool:
-        return self.random.random() < probability
-
-    def pick(self, choices: Sequence[T]) -> T:
-        if not choices:
-            raise NothingToChoose
-        return choices[int(self.random.random() * len(choices))]
-
-    def recent(self, choices: Sequence[T]) -> T:
-        return self.pick(choices[-1:] if self.chance(0.5) else choices)
-
-    def fresh(self, prefix: str) -> str:
-        self.names[prefix] = self.names.get(prefix, 0) + 1
-        return f"{prefix}{self.names[prefix]}"
-
-    def subjects(self, kind: str) -> list[Subject]:
-        everything = self.model.lineage.subjects.values()
-        return [each for each in everything if ("version" if each.is_version else each.kind) == kind]
-
-    def subject(self, kind: str) -> Subject:
-        """Choose a subject, and often one that is related to the newest finding."""
-        subjects = self.subjects(kind)
-        if self.model.findings and self.chance(0.3):
-            newest = self.model.findings[-1]
-            subjects = [each for each in subjects if any(self.model.targets(newest, each))] or subjects
-        return self.pick(subjects)
-
-    def signers(self, command: str, subject: str, count: int) -> tuple[str, ...]:
-        """Choose signers, mostly ones who may sign, and rather those with a narrow scope."""
-        model, wanted = self.model, ROLES_FOR[command]
-        if wanted == ("admin",):
-            return ADMINS
-        people = [each for each in model.roles if each not in model.compromised and each != SERVICE]
-        people = [each for each in people if not model.is_suspended(each)]
-        if self.chance(0.97):
-            over = "" if command == "set aside" else subject
-            people = [each for each in people if holds(model.roles, each, wanted, over)]
-            narrow = [each for each in people if not holds(model.roles, each, wanted, "")]
-            people = narrow if len(narrow) >= count and self.chance(0.55) else people
-        chosen = [self.pick(people)]
-        if count > 1 and len(people) > 1 and self.chance(0.97):
-            chosen.append(self.pick([each for each in people if each not in chosen]))
-        return tuple(chosen)
-
-    def do(self, command: str, subject: str, *, count: int = 1, **fields: Any) -> int:
-        """Play a step. Return its number if it was allowed, and 0 otherwise."""
-        if "by" not in fields:
-            fields["by"] = self.signers(command, subject, count)
-        self.steps += 1
-        return self.steps if self.session.play(Step(self.steps, command, subject=subject, **fields)) else 0
-
-    def new_artifact(self) -> Artifact:
-        root = self.fresh("files")
-        if self.chance(0.1):
-            return Artifact(root)
-        primary = frozenset(self.fresh("w") for _ in range(self.pick((1, 1, 1, 2))))
-        return Artifact(root, primary, frozenset([self.fresh("w")] if self.chance(0.15) else []))
-
-    def copy_of(self, original: Subject) -> Artifact:
-        """Return the same files, or the same weights in other files."""
-        artifact = self.model.records[original.index].step.artifact
-        assert artifact
-        root, primary, secondary = artifact
-        other_root, other = self.fresh("files"), frozenset([self.fresh("w")])
-        return self.pick(
-            [artifact] * 4
-            + [Artifact(other_root, primary)] * 4
-            + [Artifact(root), Artifact(root, other)]  # the author's claim is missing or wrong
-            + [Artifact(other_root, primary | other), Artifact(other_root, other, primary)]
-            + [Artifact(other_root, secondary or other)]  # a checkpoint becomes the model
-        )
-
-    # ---- Registration ----
-
-    def set_up(self) -> None:
-        for name in ENVIRONMENTS:
-            self.do("environment register", "environment/" + name, environment=name)
-        for name in ENDPOINTS:
-            self.do("endpoint register", name)
-        for person, scope in TEAMS.items():
-            first = person in ("ann", "bea")
-            for role in ("author", "reviewer") if first else ("evaluator", "reviewer"):
-                self.do("role grant", "principal/" + person, word=role, other=scope)
-        scope = self.pick(("base", "dataset", "base/b2", "dataset/d2"))
-        for person in ("sam", "sue"):
-            self.do("role grant", "principal/" + person, word="steward", other=scope)
-        tiers = [self.pick((0, 0, 1, 2)) for _ in MODELS]
-        for name, tier in zip(MODELS, tiers):  # the model does not know how level 3 combines tiers
-            self.do("model create", name, by=("gail",), tier=tier if self.model.level == 4 else tiers[0])
-        self.do("base register", self.fresh("base/b"), by=("gail",), artifact=self.new_artifact())
-        self.do("dataset register", self.fresh("dataset/d"), by=("gail",), artifact=self.new_artifact())
-
-    def register_input(self) -> None:
-        kind = self.pick(("base", "dataset"))
-        like = self.pick((kind, kind, kind, "", "", "version" if kind == "base" else "", "base"))
-        artifact = self.copy_of(self.subject(like)) if like else self.new_artifact()
-        self.do(kind + " register", self.fresh(f"{kind}/{kind[0]}"), artifact=artifact)
-
-    def some_inputs(self) -> list[str]:
-        data = [each.name for each in self.subjects("dataset") if self.chance(0.5)]
-        return [self.subject("base").name, *data]
-
-    def train(self, model: str, root: str) -> str:
-        names = self.some_inputs()
-        if self.chance(0.2) and self.subjects("version"):
-            names[0] = self.subject("version").name
-        run = self.fresh(model + "/run/r")
-        started = self.do("run start", run, names=tuple(names))
-        return run if started and self.do("run complete", run, root=root) else ""
-
-    def train_again(self) -> None:
-        """Name more inputs for an artifact that is registered already."""
-        self.train(self.pick(MODELS), self.subject("version").root)
-
-    def register(self) -> Subject:
-        model, names, versions = (
-            self.pick(MODELS[:2] * 2 + MODELS),
-            self.some_inputs(),
-            self.subjects("version"),
-        )
-        kind = self.pick(("adapter",) * 5 + ("merge", "merge", "quantised"))
-        artifact = self.new_artifact()
-        if versions and self.chance(0.45):
-            artifact = self.copy_of(self.subject(self.pick(("version",) * 9 + ("base",))))
-        elif self.chance(0.15):  # it includes the frozen weights of its base
-            base = self.model.lineage.subjects[names[0]]
-            artifact = artifact._replace(primary=artifact.primary | base.primary)
-        if versions and kind != "adapter" and self.chance(0.75):
-            names += dict.fromkeys(self.pick(versions).name for _ in range(2 if kind == "merge" else 1))
-        run = self.train(model, artifact.root) if self.chance(0.2) else ""
-        name = self.fresh(model + "/version/v")
-        if not self.do("register", name, word=kind, artifact=artifact, names=tuple(names), other=run):
-            raise NothingToChoose
-        return self.model.lineage.subjects[name]
 
     # ---- Approval and deployment ----
 
     def evaluate(self, version: Subject, test: Test, result: str) -> int:
         """Record a result, but stay below the limits on results of one test."""
         command = "attest" if test.category == "oms" else "evaluate"
-        if sum(each.root == version.root and each.step.test == test for each in self.model.all(command)) >= 4:
+        if sum(each.step.test == test for each in self.model.results(version, command)) >= 4:
             return 0
         return self.do(command, version.name, word=result, test=test)
 
@@ -219,12 +67,16 @@ class Generator:
                 return False
             model = self.model
             tier = model.tier(version) if self.chance(0.85) else model.tiers[version.model]
-            for person in self.random.sample(("val", "vic", "viv"), model.policy.votes[tier]):
-                votes.append(
-                    self.do("approve", version.name, by=(person,), environment=environment, target=request)
-                )
+            people = ("val", "vic", "viv") + ("vera",) * 3 * bool(model.roles["vera"])
+            for person in list(dict.fromkeys(self.random.sample(people, len(people))))[: model.policy.votes[tier]]:
+                votes.append(self.do("approve", version.name, by=(person,), environment=environment, target=request))
+            if self.chance(0.12):  # something happens between the votes and the promotion
+                self.pick((self.wait, self.change_approver, self.rotate_key, lambda: self.late_result(version)))()
         listed = tuple(filter(None, votes))
         return bool(self.do("promote", version.name, environment=environment, target=request, listed=listed))
+
+    def late_result(self, version: Subject) -> None:
+        self.evaluate(version, TESTS[0], self.pick(("passed", "passed", "inconclusive", "failed")))
 
     def environment(self) -> str:
         return self.pick(("production",) * 4 + ("qa", "qa", "production-eu"))
@@ -253,6 +105,18 @@ class Generator:
             self.pick((self.block_version, self.fail_test))(name)
             self.pick((self.pass_test, self.release, self.override))()
 
+    def release_twin(self) -> None:
+        """Request or approve a copy of an approved version, and decide about one of the two."""
+        version, environment = self.approved()
+        twin = self.twin_of(version)
+        (self.approve if self.chance(0.6) else self.request)(twin, environment)
+        self.pick((self.withdraw_approval, self.leave_request, self.fail_test))()
+
+    def quantise(self) -> None:
+        source, name = self.subject("version"), self.fresh(self.pick(MODELS) + "/version/v")
+        copy = self.add_version(name, "quantised", self.new_artifact(), (source.named[0].name, source.name))
+        self.approve(copy, self.environment())
+
     def approve_existing(self) -> None:
         self.approve(self.subject("version"), self.environment())
 
@@ -279,7 +143,7 @@ class Generator:
         return self.pick([name for name, where in ENDPOINTS.items() if where == environment])
 
     def mode(self) -> str:
-        return "add" if self.model.level == 4 and self.chance(0.5) else ""
+        return "add" if self.model.level > 3 and self.chance(0.5) else ""
 
     def deploy(self, version: Subject, environment: str) -> None:
         endpoint = self.endpoint(environment)
@@ -300,9 +164,7 @@ class Generator:
             self.do("deploy retire", served.place, root=served.root)
         else:
             subjects = self.model.lineage.subjects
-            roots = [
-                subjects[name].root for name, where in self.model.approvals if where == served.environment
-            ]
+            roots = [subjects[name].root for name, where in self.model.approvals if where == served.environment]
             to_root = self.pick([root for root in roots if root != served.root])
             cause = self.pick(("safety", "health", "capacity", "cancelled"))
             self.do("deploy rollback", served.place, root=served.root, to_root=to_root, word=cause)
@@ -338,9 +200,7 @@ class Generator:
 
     def base_status(self, name: str = "") -> None:
         status = self.pick(("revoked", "revoked", "deprecated", "advisory"))
-        self.do(
-            "base status", name or self.subject("base").name, word=status, count=1 + (status == "revoked")
-        )
+        self.do("base status", name or self.subject("base").name, word=status, count=1 + (status == "revoked"))
 
     def block_data(self, name: str = "") -> None:
         data = name or self.subject("dataset").name
@@ -366,18 +226,16 @@ class Generator:
         self.do(result.command + " retract", result.subject, by=by, target=result.id)
 
     def release(self) -> None:
-        step = self.recent(
-            [each.step for each in self.model.findings if finding_of(each.step) == "quarantine"]
-        )
+        step = self.recent([each.step for each in self.model.findings if finding_of(each.step) == "quarantine"])
         self.do(step.command.replace("quarantine", "release"), step.subject, count=2, target=step.id)
 
     def override(self) -> None:
         model = self.model
         records: list[Record] = model.all("base status").copy()
-        if model.level == 4:
+        if model.level > 3:
             records += model.all("reject") + model.all("deprecate")
         step = self.recent(records + model.findings).step
-        mode = self.pick(("plain", "plain", "for", "entirely")) if model.level == 4 else "plain"
+        mode = self.pick(("plain", "plain", "for", "entirely")) if model.level > 3 else "plain"
         version = self.approved()[0].name if mode == "for" else ""
         self.do("set aside", step.subject, count=2, target=step.id, word=mode, other=version)
 
@@ -394,7 +252,7 @@ class Generator:
     def change_model(self) -> None:
         if self.chance(0.4):
             self.do("model archive", self.pick(MODELS))
-        elif self.model.level == 4:
+        elif self.model.level > 3:
             self.do("model update", self.pick(MODELS), tier=self.pick((0, 1, 2)))
 
     def end_version(self) -> None:
@@ -407,31 +265,54 @@ class Generator:
             self.do("role revoke", "principal/" + person, word=role, other=scope)
         else:
             role = self.pick(("reviewer", "evaluator", "steward", "author"))
-            self.do("role grant", "principal/" + person, word=role, other=self.pick(SCOPES))
+            self.do("role grant", "principal/" + person, word=role, other=self.pick(SCOPES), time=self.role_expiry())
+
+    def role_expiry(self) -> int:
+        return self.pick((0, self.model.now + DAY, self.model.now + 9 * DAY))
+
+    def change_approver(self) -> None:
+        if self.model.roles["vera"]:
+            self.do("role revoke", "principal/vera", word="approver")
+        if self.chance(0.8):
+            self.do("role grant", "principal/vera", word="approver", time=self.role_expiry())
+
+    def rotate_key(self) -> None:
+        person = self.pick(("gail", "gus", "val", "vic"))
+        if self.model.rotations(person, self.steps + 1) < 2:
+            self.do("key rotate", "principal/" + person, by=(person,))
 
     def change_policy(self) -> None:
-        self.do("policy publish", "policy/generated", policy=self.draw_policy(self.random, self.model.level))
+        start = self.model.now + self.pick((1, 2 * DAY, 12 * DAY)) if self.chance(0.4) else 0
+        policy = self.draw_policy(self.random, self.model.level)
+        self.do("policy publish", "policy/generated", policy=policy, time=start)
 
     def incident(self) -> None:
         if self.chance(0.3):
             self.do("incident close", self.pick(self.model.all("incident open")).step.subject)
             return
-        subject = self.subject(self.pick(("version", "version", "base", "dataset")))
+        subject = self.subject(self.pick(("version", "version", "version", "base", "dataset")))
         environment = self.environment()
+        origins = [each.name for each in (subject.run, *self.model.code.values()) if each]
         about = self.pick(
-            (subject.name, subject.model, self.endpoint(environment), "environment/" + environment)
+            (subject.name, subject.model, self.pick(origins), self.endpoint(environment), "environment/" + environment)
         )
         self.do("incident open", self.fresh("incident/i"), other=about)
 
     def monitor(self) -> None:
         served = self.pick([each for each in self.model.serving if each.how != "alias"])
         kind, outcome = self.pick(("drift", "drift", "safety")), self.pick(("breach", "breach", "within"))
-        self.do("monitor", served.place, root=served.root, other=kind, word=outcome)
+        self.do("monitor", served.place, root=served.root, other=kind, word=outcome, **self.period())
+
+    def period(self) -> dict[str, int]:
+        """Return a monitored period, which can be earlier than the previous one or overlap it."""
+        end = self.model.now - self.pick((0, 0, 1, DAY, 2 * DAY))
+        return {"since": end - self.pick((1, DAY, DAY, 3 * DAY)), "time": end}
 
     def wait(self) -> None:
         """Let time pass, often up to a deadline or to one millisecond before or after it."""
         model = self.model
         deadlines = [each.valid_until for each in model.approvals.values()]
+        deadlines += [*model.expiries.values(), model.pending.time if model.pending else 0]
         for each in model.all("dataset withdraw"):
             deadlines += [each.step.time, each.step.time + model.grace(each)]
         for each in model.all("evaluate")[-2:]:
@@ -458,16 +339,17 @@ class Generator:
             self.retract: 2.5, self.release: 3, self.override: 5, self.compromise_key: 1.5,
             self.assess: 2, self.change_model: 1.2, self.end_version: 1, self.change_role: 2,
             self.change_policy: 1.5, self.incident: 1.5, self.monitor: 1.5, self.wait: 6,
+            self.release_twin: 3, self.quantise: 2, self.change_approver: 1, self.rotate_key: 1,
         }  # fmt: skip
 
-    def generate(self, actions: int) -> None:
-        """Play the set-up and then so many actions, each of which has one or more steps."""
+    def generate(self, actions: int, level: int) -> None:
+        """Play the set-up and so many actions, each of which has one or more steps, and upgrade to `level`."""
         weights = self.weights()
         # Each history leaves out some actions and favours others, because findings hide each other.
         biased = [weight * self.pick((0, 1, 1, 3)) + 0.01 for weight in weights.values()]
         plan: list[Callable[[], object]] = [self.register_input, self.release_version, self.release_version]
         plan += self.random.choices(list(weights), biased, k=actions)
-        if self.model.level < 4:
+        for _ in range(self.model.level, level):
             plan.insert(self.random.randrange(3, len(plan)), self.upgrade)
         self.set_up()
         for action in plan:

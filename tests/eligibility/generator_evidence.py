@@ -37,11 +37,17 @@ def random_limits(random: Random) -> tuple[Limit, ...]:
 
 
 def random_clause(random: Random) -> Clause:
+    suite = random.choice(("holdout", "holdout", ""))
     return Clause(
-        suite=random.choice(("holdout", "holdout", "")),
-        limits=random_limits(random) if random.random() < 0.9 else (),
+        suite=suite,
+        limits=random_limits(random) if random.random() < 0.85 else (),
         test_data=random.choice(("", "", "not_training", "declared")),
         max_age=random.choice((0, 0, 15 * DAY)),
+        by=random.choice(("", "", "", "reviewer", "steward")),
+        exclude_author=random.random() < 0.3,
+        suites=2 if not suite and random.random() < 0.4 else 1,
+        environment="staging" if random.random() < 0.1 else "production",
+        subject="model/a" if random.random() < 0.15 else "",
     )
 
 
@@ -49,7 +55,7 @@ class EvidenceGenerator(Generator):
     @staticmethod
     def draw_policy(random: Random, level: int) -> Policy:
         policy = random_policy(random, level)._replace(
-            quality=tuple(random_clause(random) for _ in range(random.choice((1, 1, 1, 2)))),
+            quality=tuple(random_clause(random) for _ in range(random.choice((1, 1, 2)))),
             drift=tuple(random.choice(LIMITS[each]) for each in random.choice(((), (2,), (2, 4)))),
         )
         if random.random() < 0.4:
@@ -83,27 +89,34 @@ class EvidenceGenerator(Generator):
         if self.chance(0.15):
             digest = self.pick((data.root, min(data.contains), "tests2"))
             test = self.pick((test._replace(digest=digest), test._replace(digest=digest), TESTS[3]))
-        if sum(each.step.test == test for each in self.model.evaluations(version.root)) >= 4:
+        if sum(each.step.test == test for each in self.model.results(version)) >= 4:
             return 0
-        word = self.pick(("measured", "passed") * 8 + ("failed",))
-        return self.do(
-            "evaluate", version.name, word=word, test=test, metrics=self.metrics(faults), tested_on=tested_on
-        )
+        word = self.pick(("measured", "passed") * 8 + ("failed", "inconclusive"))
+        reports = [each.step.report for each in self.model.all("evaluate")]
+        report = self.pick(reports) if reports and self.chance(0.12) else self.fresh("report")
+        fields: dict[str, Any] = {"metrics": self.metrics(faults), "tested_on": tested_on, "report": report}
+        return self.do("evaluate", version.name, word=word, test=test, **fields)
 
     def request(self, version: Subject, environment: str) -> int:
-        if self.model.policy.quality:
+        if quality := self.model.policy.quality:
             for _ in range(self.pick((1, 1, 1, 1, 2, 0))):
-                self.measure(version, self.pick((0, 0.1, 0.3)))
+                self.measure(version, self.pick((0, 0, 0.1, 0.3)))
+            if any(each.suites > 1 for each in quality) and self.chance(0.8):
+                self.measure(version, 0, TESTS[3])
         return super().request(version, environment)
+
+    def late_result(self, version: Subject) -> None:
+        self.measure(version, self.pick((0, 0.3)))
 
     def measure_again(self) -> None:
         version = self.approved()[0]
+        version = self.twin_of(version) if self.chance(0.2) else version
         for _ in range(self.pick((1, 2))):
             self.measure(version, self.pick((0, 0.2, 0.5)))
 
     def replace_result(self) -> None:
         approval = self.pick(list(self.model.approvals.values()))
-        result = self.pick(approval.relied).step
+        result = self.pick([*approval.listed, *(each for each, _ in approval.relied)]).step
         by = result.by if self.chance(0.5) else self.signers("evaluate", result.subject, 1)
         self.do(result.command + " retract", result.subject, by=by, target=result.id)
         self.measure(self.model.lineage.subjects[result.subject], self.pick((0, 0.3)))
@@ -111,8 +124,9 @@ class EvidenceGenerator(Generator):
     def tighten_policy(self) -> None:
         """Change one part of one clause."""
         first, *others = self.model.policy.quality or (Clause(),)
-        field = self.pick(Clause._fields)
+        field = self.pick(("suite", "limits", "limits", "test_data", "max_age", "by", "exclude_author"))
         first = first._replace(**{field: getattr(random_clause(self.random), field)})
+        first = first._replace(suites=1) if first.suite else first
         self.do("policy publish", "policy/generated", policy=self.model.policy._replace(quality=(first, *others)))
 
     def monitor(self) -> None:
@@ -122,7 +136,8 @@ class EvidenceGenerator(Generator):
                 self.pick(("drift",) * 4 + ("safety",)),
                 self.pick(("measured", "measured", "within", "breach")),
             )
-            self.do("monitor", served.place, root=served.root, other=kind, word=word, metrics=self.metrics(0.25))
+            metrics = self.metrics(0.25)
+            self.do("monitor", served.place, root=served.root, other=kind, word=word, metrics=metrics, **self.period())
 
     def weights(self) -> dict[Callable[[], object], float]:
         return {action: weight / 2 for action, weight in super().weights().items()} | {

@@ -6,9 +6,10 @@ from collections.abc import Callable
 from random import Random
 from typing import Any
 
-from generator import ADMINS, MODELS, TESTS, NothingToChoose, random_policy
+from generator import TESTS, random_policy
 from generator_evidence import HOLDOUT, EvidenceGenerator, random_clause, random_limits
-from history import DAY, SERVICE, Artifact, Policy, Recipe
+from generator_registrations import ADMINS, MODELS, NothingToChoose
+from history import DAY, SERVICE, Policy, Recipe
 from lineage import Subject
 from session import Session
 
@@ -43,8 +44,6 @@ class ServiceGenerator(EvidenceGenerator):
 
     def set_up(self) -> None:
         super().set_up()
-        for name in ("trainer", "other"):
-            self.do("code register", "code/" + name, by=("gail",), artifact=Artifact(name))
         self.change_responsible()
         self.propose()
         self.share = 0.3
@@ -188,8 +187,15 @@ class ServiceGenerator(EvidenceGenerator):
                 self.pick((self.monitor, self.train_again, self.change_deployment, self.base_status))()
         self.do("promote", name, by=(SERVICE,), environment=where, other=approval.other)
 
+    def measure_other_tests(self) -> None:
+        automatic = [name for (name, _), each in self.model.approvals.items() if each.record.step.other]
+        version = self.model.lineage.subjects[self.recent(automatic)]
+        for _ in range(self.pick((1, 2))):
+            self.measure(version, self.pick((0, 0.6)), HOLDOUT._replace(digest="tests2"))
+
     def weights(self) -> dict[Callable[[], object], float]:
         return {action: weight / 2 for action, weight in super().weights().items()} | {
             self.run_pipeline: 12, self.change_recipe: 4, self.renew_automatically: 6, self.delegate: 1,
             self.end_delegation: 2, self.suspend: 2, self.change_responsible: 1, self.compromise_key: 1.5,
+            self.measure_other_tests: 2,
         }  # fmt: skip

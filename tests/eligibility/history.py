@@ -7,6 +7,7 @@ from typing import NamedTuple
 
 START = 1_700_000_000_000  # the time of genesis; all times are in milliseconds
 DAY = 86_400_000
+NEWEST_LEVEL = 5
 TIERS = ("low", "medium", "high")  # a tier is an index into this tuple
 
 # The kind of each environment, and the environment of each endpoint.
@@ -32,15 +33,17 @@ WARNINGS = (
     "outside_finding", "data_withdrawal", "incident", "monitoring_breach", "rolled_back",
     "rejected", "stale_evaluation", "stricter_tier", "stricter_policy", "deprecated",
     "model_archived", "untraced", "tested_on_training_data", "recipe_withdrawn",
+    "reused_report", "missed_other_tests",
 )  # fmt: skip
 
 
 class Artifact(NamedTuple):
-    """A manifest root and its weight digests. Each name stands for the hash of that name."""
+    """A manifest root, its weight digests and its behaviour digest. Each name stands for the hash of that name."""
 
     root: str
     primary: frozenset[str] = frozenset()
     secondary: frozenset[str] = frozenset()
+    behaviour: str = ""  # "": the registration lists none
 
 
 class Test(NamedTuple):
@@ -65,12 +68,19 @@ class Limit(NamedTuple):
 
 
 class Clause(NamedTuple):
-    """An `evidence` clause of the kind `quality`."""
+    """An `evidence` clause, and what its rule matches."""
 
     suite: str = ""  # "": all suites
     limits: tuple[Limit, ...] = ()
     test_data: str = ""
     max_age: int = 0
+    by: str = ""  # a role
+    exclude_author: bool = False
+    suites: int = 1  # its `count`
+    environment: str = "production"  # the kind of environment
+    subject: str = ""  # a model; "": every model
+    category: str = "quality"
+    digest: str = ""  # only the clause for the test of a recipe has one
 
 
 class Recipe(NamedTuple):
@@ -96,7 +106,7 @@ class Policy(NamedTuple):
     valid_for: tuple[int, ...] = (0, 0, 0)  # of an approval for production; 0: no limit
     traced_merges: bool = False  # an untraced merge may not enter production
     guarded: str = ""  # below this subject, a quarantine of a version takes two reviewers
-    quality: tuple[Clause, ...] = ()  # for production
+    quality: tuple[Clause, ...] = ()
     drift: tuple[Limit, ...] = ()  # the thresholds of monitoring reports of this kind
     base_licences: tuple[str, ...] = ()  # for production and for runs; empty: no restriction
     data_licences: tuple[str, ...] = ()
@@ -124,12 +134,14 @@ class Step:
     listed: tuple[int, ...] = ()  # the evidence of a request, or the votes of a promotion
     test: Test | None = None
     tier: int = 0
-    time: int = 0
+    time: int = 0  # an expiry, an effective date, the end of a monitored period, or a policy's start
+    since: int = 0  # the start of a monitored period
     policy: Policy | None = None
     metrics: tuple[Metric, ...] = ()
     tested_on: tuple[str, ...] = ()
+    report: str = ""  # of an evaluation
     licence: str = ""
-    code: int = 0  # the step that registered the code of a run
+    code: int = 0  # the step that registered the code of a run or a version
     scopes: tuple[str, ...] = ()  # of a delegation
     commands: tuple[str, ...] = ()  # of a delegation
     recipe: Recipe | None = None  # of a proposal; a promotion names its recipe in `other`
@@ -165,6 +177,7 @@ PERMITS = {
         "environment register", "endpoint register", "principal update", "principal suspend",
         "principal reinstate",
     ),
+    ("admin", "approver", "evaluator", "reviewer"): ("key rotate",),
     ("author", "steward"): ("base register", "dataset register", "code register"),
     ("steward",): ("base status", "dataset quarantine", "dataset release", "dataset withdraw"),
     ("author",): ("model create", "run start", "run complete", "register", "request"),
@@ -205,12 +218,17 @@ PEOPLE = {
     "bob": (),
     "sam": (),
     "sue": (),
+    "vera": (),
 }
 
 
 def model_of(subject: str) -> str:
     """Return model/NAME for a model, a version or a run, and the subject itself otherwise."""
     return "/".join(subject.split("/")[:2])
+
+
+def is_in(clause: Clause, environment: str) -> bool:
+    return clause.environment == ENVIRONMENTS[environment]
 
 
 def in_scope(scope: str, subject: str) -> bool:

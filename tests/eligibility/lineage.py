@@ -17,7 +17,7 @@ class Subject:
     """A registered base, data set, run or version."""
 
     name: str
-    kind: str  # "base", "dataset", "run", or the kind of a version
+    kind: str  # "base", "dataset", "code", "run", or the kind of a version
     index: int  # of its registration; of a completed run, that of its completion
     parties: frozenset[str]  # its actor, and that of its run
     named: tuple[Subject, ...] = ()  # the inputs that its registration and its run name
@@ -27,11 +27,25 @@ class Subject:
     own: frozenset[str] = frozenset()
     licence: str = ""
     givers: frozenset[str] = frozenset()  # of the delegations that it and its run used: authors, but not makers
+    behaviour: tuple[str, frozenset[str]] | None = None  # the digest, and the primary weights that it covers
+    run: Subject | None = None  # of a version
+    code: tuple[Subject, ...] = ()  # what it and its run name
+    is_old: bool = False  # it was registered below level 5
 
     def __post_init__(self) -> None:
         self.model = model_of(self.name)
-        self.is_version: bool = self.kind not in ("base", "dataset", "run")
+        self.is_version: bool = self.kind not in ("base", "dataset", "code", "run")
         self.has_source: bool = any(each.is_version for each in self.named)
+
+
+def has_same_behaviour(one: Subject, other: Subject) -> bool:
+    """Do two subjects that share weights have the same behaviour?"""
+    return one.root == other.root or one.behaviour == other.behaviour or not (one.behaviour and other.behaviour)
+
+
+def are_twins(one: Subject, other: Subject) -> bool:
+    """Does `other` contain the weights of `one`, with the same behaviour?"""
+    return bool(one.own & other.contains) and has_same_behaviour(one, other)
 
 
 class Input(NamedTuple):
@@ -54,7 +68,10 @@ class Lineage:
         subject.contains = artifact.primary | artifact.secondary
         frozen = frozenset().union(*(each.contains for each in subject.named))
         subject.own = artifact.primary - frozen or artifact.primary
+        if artifact.behaviour and not subject.is_old:
+            subject.behaviour = artifact.behaviour, artifact.primary
         if first := self.first.get(artifact.root):
+            subject.behaviour = subject.behaviour or first.behaviour
             subject.contains |= first.contains
             subject.own |= first.own
         elif not subject.contains:
@@ -91,12 +108,15 @@ class Lineage:
         """Return the first subject that was registered with these weights as its own."""
         return next(each for each in self.subjects.values() if digest in each.own)
 
-    def makers(self, digest: str) -> frozenset[str]:
+    def making(self, digest: str) -> list[Subject]:
+        """Return the first registration of these weights, and the runs that produced them."""
         origin = self.origin(digest)
         runs = (each for each in self.subjects.values() if each.kind == "run")
         before = (each for each in runs if each.root == origin.root and each.index < origin.index)
-        first = self.first[origin.root] is origin
-        return origin.parties.union(*(each.parties for each in before if first))
+        return [origin, *before] if self.first[origin.root] is origin else [origin]
+
+    def makers(self, digest: str) -> frozenset[str]:
+        return frozenset().union(*(each.parties for each in self.making(digest)))
 
     def made(self, claim: Subject, weights: frozenset[str]) -> bool:
         """Did a maker of some of these weights record this version or run?"""
@@ -133,6 +153,17 @@ class Lineage:
     def attested_inputs(self, version: Subject) -> list[Subject]:
         """Return the declared inputs, and those that a maker named before the version was registered."""
         return [each.subject for each in self.inputs(version) if each.declared or each.by_maker]
+
+    def ancestors(self, version: Subject) -> list[Subject]:
+        return [version, *(each for each in self.attested_inputs(version) if each.is_version)]
+
+    def authors(self, ancestors: list[Subject], approved: bool) -> frozenset[str]:
+        """Return the authors of these versions. After an approval, old registrations have only their makers."""
+        records = [each for version in ancestors for digest in version.own for each in self.making(digest)]
+        for version in ancestors:
+            if not (approved and version.is_old):
+                records += [version, *version.code]
+        return frozenset().union(*(each.parties | each.givers for each in records))
 
     def _find_inputs(self, version: Subject) -> list[Input]:
         found = [Input(each, True, False) for each in self.built_from(self.parents(version))]

@@ -11,8 +11,8 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from evidence import Evidence
-from history import ENVIRONMENTS, REASONS, Answer, Question, model_of
-from lineage import Input, Subject
+from history import DAY, ENVIRONMENTS, REASONS, Answer, Question, model_of
+from lineage import Input, Subject, are_twins, has_same_behaviour
 from state import Approval, Record, Served, finding_of
 from thresholds import is_as_strict
 
@@ -84,7 +84,7 @@ class Model(Evidence):
             modes.discard("plain")
         return bool(modes) or any(
             each.step.command.endswith(("release", "retract"))
-            and (record.step.word in ("passed", "measured") or self.trusted(each))
+            and (not finding_of(record.step) or self.trusted(each))
             and (record.step.word != "failed" or each.step.by[0] == record.step.by[0])
             for each in record.endings
         )
@@ -92,16 +92,33 @@ class Model(Evidence):
     def passes(self) -> Iterator[Record]:
         """Yield the `passed` and `measured` results that count."""
         for each in self.all("evaluate") + self.all("attest"):
-            if each.step.word != "failed" and self.trusted(each) and not self.has_ended(each):
+            if each.step.word in ("passed", "measured") and self.trusted(each) and not self.has_ended(each):
                 yield each
 
-    def is_cleared(self, failure: Record, target: Subject, version: Subject, binding: bool) -> bool:
-        return any(
-            (each.root in (failure.root, target.root) and (each.covers(target) or not binding))
-            or (each.root == version.root and each.covers(version))
+    def clearing_passes(self, failure: Record, target: Subject, version: Subject, binding: bool) -> list[Record]:
+        """Return the newer passes of the same test that have enough authority."""
+        assert failure.subject
+        failed = failure.subject
+        return [
+            each
             for each in self.passes()
             if each.clears and each.step.id > failure.step.id and each.step.test == failure.step.test
-        )
+            if (self.is_result_of(each, version) and each.covers(version))
+            or (any(self.is_result_of(each, one) for one in (failed, target)) and (each.covers(target) or not binding))
+        ]
+
+    def is_cleared(self, failure: Record, passes: list[Record], version: Subject, approval: Approval | None) -> bool:
+        authors = self.authors(version, approved=True)
+        if not failure.parties & authors:
+            passes = [
+                each
+                for each in passes
+                if each.step.by[0] == failure.step.by[0]
+                or not self.reach("an author would clear a failure", bool(each.parties & authors))
+            ]
+        if not passes or approval is None:
+            return bool(passes)
+        return self.reach("clauses count a clearing pass", self.satisfies_clauses(passes, version, approval))
 
     def is_released(self, quarantine: Record, target: Subject, version: Subject, binding: bool) -> bool:
         releases = (each for each in quarantine.endings if each.step.command.endswith("release"))
@@ -111,7 +128,7 @@ class Model(Evidence):
             if self.trusted(each)
         )
 
-    def concerns(self, version: Subject) -> Iterator[Concern]:
+    def concerns(self, version: Subject, approval: Approval | None = None) -> Iterator[Concern]:
         for finding in self.findings:
             for target, binding in self.targets(finding, version):
                 kind = finding_of(finding.step)
@@ -122,10 +139,12 @@ class Model(Evidence):
                         continue
                 elif self.has_ended(finding, version):
                     continue
-                if kind == "failure" and (
-                    not target.is_version or self.is_cleared(finding, target, version, binding)
-                ):
-                    continue
+                if kind == "failure":
+                    passes = self.clearing_passes(finding, target, version, binding)
+                    if not target.is_version or self.is_cleared(finding, passes, version, approval):
+                        continue
+                    assert finding.subject
+                    binding &= has_same_behaviour(finding.subject, target)
                 yield Concern(finding, reason_for(kind, target, version), binding, kept)
 
     def obstacles(self, version: Subject) -> set[str]:
@@ -150,27 +169,19 @@ class Model(Evidence):
         withdrawal, served = concern.finding, self.first_served(root, environment)
         effective = withdrawal.step.time
         if served and (served.step.id < withdrawal.step.id or served.time < effective):
-            return None if concern.kept else effective + self.grace(withdrawal)
+            if concern.kept:
+                return None
+            deadline, pending = effective + self.grace(withdrawal), self.pending
+            if pending and pending.policy:  # it can only bring the deadline forward
+                return min(deadline, max(pending.time, effective + (pending.policy.keep_withdrawn or 30 * DAY)))
+            return deadline
         return effective
 
     # ---- Approvals ----
 
-    def assessed_tier(self, version: Subject) -> int:
-        relevant = (each.step for each in self.all("assess") if each.weights & version.contains)
-        return max({(each.subject, each.by[0]): each.tier for each in relevant}.values(), default=0)
-
-    def tier(self, version: Subject) -> int:
-        claims = self.lineage.claims(version.contains)
-        models = {version.model} | {each.model for each in claims}
-        return max(self.assessed_tier(version), *(self.tiers[model] for model in models))
-
     @staticmethod
     def is_untraced(version: Subject) -> bool:
         return version.kind in ("merge", "quantised") and not version.has_source
-
-    def lost_evidence(self, approval: Approval, version: Subject) -> bool:
-        own = (each for each in approval.relied if model_of(each.step.subject) == version.model)
-        return any(self.is_lost(each, approval, version) for each in own)
 
     # ---- The answer ----
 
@@ -183,7 +194,7 @@ class Model(Evidence):
 
         warnings: set[str] = set()
         ends = [approval.valid_until] if approval.valid_until else []
-        concerns = list(self.concerns(version))
+        concerns = list(self.concerns(version, approval))
         binding = {each.finding for each in concerns if each.binding}
         for concern in concerns:
             if not concern.binding:
@@ -209,11 +220,17 @@ class Model(Evidence):
             reasons.add("model_archived")
         return reasons, warnings, min(ends, default=0)
 
+    def origins(self, version: Subject) -> Iterator[str]:
+        """Yield the models, runs and code about which an incident concerns the version."""
+        for each in self.ancestors(version):
+            yield each.model
+            yield from (origin.name for origin in (each.run, *each.code) if origin)
+
     def operation_warnings(self, version: Subject, environment: str) -> Iterator[str]:
         weights = version.contains
         for each in self.all("incident open"):
             if each.step.subject not in self.ended and (
-                each.step.other in ("environment/" + environment, version.model)
+                each.step.other in ("environment/" + environment, *self.origins(version))
                 or any(each.weights & subject.contains for subject in [version, *self.declared(version)])
             ):
                 yield "incident"
@@ -228,18 +245,21 @@ class Model(Evidence):
             if for_cause and each.weights & weights and each.step.id > approved:
                 yield "rolled_back"
         for each in self.newest(self.all("reject")):
-            if each.weights & weights and not self.has_ended(each, version):
+            if each.subject and are_twins(each.subject, version) and not self.has_ended(each, version):
                 yield "rejected"
 
     def policy_warnings(self, version: Subject, environment: str) -> Iterator[str]:
         approval = self.approvals[version.name, environment]
         tier, then, now = approval.tier, approval.met, self.policy
-        if max(self.tiers[version.model], self.assessed_tier(version)) > tier:
+        if any(max(self.tiers[each.model], self.assessed_tier(each)) > tier for each in self.ancestors(version)):
             yield "stricter_tier"
-        if ENVIRONMENTS[environment] != "production":
-            return
         if 0 < self.stale_time(version, environment) <= self.now:
             yield "stale_evaluation"
+        kept = [each for each in approval.kept if not each.digest]
+        if not all(any(is_as_strict(old, new) for old in kept) for new in self.clauses(version, environment, tier)):
+            yield "stricter_policy"
+        if ENVIRONMENTS[environment] != "production":
+            return
 
         def shorter(new: int, old: int) -> bool:
             return new > 0 and (old == 0 or new < old)
@@ -254,45 +274,18 @@ class Model(Evidence):
         if (
             more_votes
             or now.independent != then.independent
-            or not all(any(is_as_strict(old, new) for old in approval.kept) for new in now.quality)
             or narrower(now.base_licences, then.base_licences)
             or narrower(now.data_licences, then.data_licences)
-            or shorter(now.max_age[tier], then.max_age[tier])
             or shorter(now.valid_for[tier], then.valid_for[tier])
         ):
             yield "stricter_policy"
-
-    def stale_time(self, version: Subject, environment: str) -> int:
-        """Return the first moment at which the newest required pass is too old, or 0."""
-        approval = self.approvals[version.name, environment]
-        if ENVIRONMENTS[environment] != "production":
-            return 0
-        required = [(self.policy.max_age[approval.tier], self.safety_passes(version))]
-        for clause in self.policy.quality:
-            valid = filter(self.is_valid, self.evaluations(version.root))
-            passes = (each for each in valid if self.is_pass_for(clause, each, approval))
-            required.append((clause.max_age, [each for each in passes if not self.is_ignored(each, approval, version)]))
-        ends = []
-        for max_age, results in required:
-            times = [
-                each.time
-                for each in results
-                if each.step.id < approval.record.step.id or model_of(each.step.subject) == version.model
-            ]
-            ends += [max(times) + max_age + 1] if times and max_age else []
-        return min(ends, default=0)
-
-    def safety_passes(self, version: Subject) -> list[Record]:
-        passes = (each for each in self.passes() if each.root == version.root)
-        return [each for each in passes if each.step.test and each.step.test.category == "safety"]
 
     def warnings(self, version: Subject, environment: str) -> Iterator[str]:
         yield from self.operation_warnings(version, environment)
         yield from self.policy_warnings(version, environment)
         if self.approvals[version.name, environment].record.step.other in self.ended:
             yield "recipe_withdrawn"
-        if self.was_tested_on_training_data(version):
-            yield "tested_on_training_data"
+        yield from self.evaluation_warnings(version, self.approvals[version.name, environment])
         if any(self.base_statuses(version)) or any(
             each.step.subject == version.name and not self.has_ended(each, version)
             for each in self.newest(self.all("deprecate"))
@@ -309,9 +302,7 @@ class Model(Evidence):
         return [
             each
             for each in map(self.lineage.subjects.__getitem__, approved)
-            if each.root == question.root
-            and question.model in ("", each.model)
-            and question.version in ("", each.name)
+            if each.root == question.root and question.model in ("", each.model) and question.version in ("", each.name)
         ]
 
     def answer_for(self, version: Subject, question: Question) -> Answer:

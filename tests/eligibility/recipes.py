@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 from delegations import Delegations, matches
-from history import DAY, SERVICE, Recipe, Step
+from history import DAY, SERVICE, Clause, Recipe, Step
 from lineage import Subject
 from model import Model
 from state import Record
-from thresholds import lacks
+
+
+def clause_of(recipe: Recipe) -> Clause:
+    return Clause(recipe.test.suite, recipe.limits, "not_training", digest=recipe.test.digest)
 
 
 class Recipes(Model, Delegations):
@@ -33,7 +36,8 @@ class Recipes(Model, Delegations):
             if not self.reach("recipe approver is compromised", person in self.compromised)
             and not self.reach("recipe approver was suspended", self.is_suspended(person, vote.step.id))
             and not self.reach("recipe approver is responsible", person == self.responsible())
-            and not (self.policy.independent and person in self.lineage.subjects[step.subject].givers)
+            and self.has_held(person, ("approver",), step.subject, vote.step.id)
+            and not (self.policy.independent and person in self.authors(self.lineage.subjects[step.subject]))
         ]
 
     def is_permitted_by_name(self, recipe: Recipe, data: Subject) -> bool:
@@ -78,20 +82,23 @@ class Recipes(Model, Delegations):
             and all(set(each.named) <= set(run.named) for each in (version, *lineage.claims(weights)))
         )
 
+    def complete(self, results: list[Record]) -> list[Record]:
+        """Return the results that can miss a threshold."""
+        return [each for each in results if each.step.word != "inconclusive"]
+
     def qualifying_result(self, recipe: Recipe, version: Subject) -> Record | None:
         """Rule 136. Return the result on which the approval would depend."""
-        results = [each for each in self.all("evaluate") + self.all("attest") if each.root == version.root]
+        results, clause = self.results(version) + self.results(version, "attest"), clause_of(recipe)
         tested = [each for each in results if each.step.test == recipe.test]
-        in_use = self.version_in_use(version, recipe.environment)
         if any(each.step.word == "failed" for each in results):
             return None
-        if any(self.misses(recipe.limits, each, in_use, SERVICE) for each in tested):
+        if any(self.misses(clause, each, version, recipe.environment) for each in self.complete(tested)):
             return None
         qualifying = (
             each
             for each in reversed(tested)
-            if (each.step.subject, each.step.by[0]) == (version.name, SERVICE) and self.is_valid(each)
-            if not lacks(recipe.limits, each.step.metrics) and not self.is_on_training_data(each, version)
+            if each.step.subject == version.name and each.step.word != "inconclusive"
+            if self.accepts(clause, each, version)
         )
         return next(qualifying, None)
 
@@ -101,8 +108,8 @@ class Recipes(Model, Delegations):
         if approval and (approval.withdrawn or not approval.record.step.other):
             return True
         incidents = (each for each in self.all("incident open") if each.step.subject not in self.ended)
-        deprecations = (*self.newest(self.all("deprecate")), *self.statuses())
-        reports = (*incidents, *(each for each in deprecations if not self.has_ended(each, version)))
+        statuses = (*self.newest(self.all("deprecate")), *self.newest(self.all("reject")), *self.statuses())
+        reports = (*incidents, *(each for each in statuses if not self.has_ended(each, version)))
         others = set(self.operation_warnings(version, environment)) - {"incident"}
         return bool(others) or any(each.weights & version.contains for each in reports)
 

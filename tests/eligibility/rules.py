@@ -6,16 +6,13 @@ generator's policy (history.Policy).
 
 from __future__ import annotations
 
-from history import ENDPOINTS, ENVIRONMENTS, ROLES_FOR, SERVICE, Clause, Policy, Question, Step, model_of
-from licences import are_accepted
+from approvals import BLOCKED, Approvals
+from history import DAY, ENDPOINTS, NEWEST_LEVEL, ROLES_FOR, SERVICE, Question, Step, model_of
 from lineage import Subject
-from recipes import Recipes
-from state import Approval, Record, Served, finding_of, has_quorum, holds
-
-BLOCKED = {"revoked", "quarantined", "input_revoked"}
+from state import Record, Served, finding_of, has_quorum, holds
 
 
-class Rules(Recipes):
+class Rules(Approvals):
     def is_possible(self, step: Step) -> bool:
         """Does everything exist that the step names? Shrinking removes steps that others need."""
         command, subjects = step.command, self.lineage.subjects
@@ -28,7 +25,7 @@ class Rules(Recipes):
         if command == "deploy rollback" and self.level < 4:  # the model does not know its choice
             return len(self.candidates(Question(step.to_root, ENDPOINTS[step.subject]))) == 1
         if command == "cluster upgrade":
-            return self.level < 4
+            return self.level < NEWEST_LEVEL
         names = [*step.names, *step.tested_on]
         if command not in ("base register", "dataset register", "run start", "register"):
             names.append(step.subject)
@@ -73,6 +70,9 @@ class Rules(Recipes):
     def allows_key_revoke(self, step: Step) -> bool:
         return step.target < self.compromised.get(step.subject.removeprefix("principal/"), step.id)
 
+    def allows_policy_publish(self, step: Step) -> bool:
+        return self.pending is None and step.time <= self.now + 30 * DAY
+
     def is_live(self, step: Step) -> bool:
         return step.subject not in self.ended
 
@@ -81,10 +81,6 @@ class Rules(Recipes):
 
     def may_build(self, subject: Subject) -> bool:
         return subject.model not in self.ended and ("deprecated", True) not in self.base_statuses(subject)
-
-    def is_licensed(self, subject: Subject) -> bool:
-        lists = self.policy.base_licences, self.policy.data_licences
-        return not any(lists) or self.reach("licences are accepted", are_accepted(self.lineage, subject, *lists))
 
     def allows_run_start(self, step: Step) -> bool:
         run = self.new_subject(step)
@@ -96,10 +92,7 @@ class Rules(Recipes):
             return False
         return self.may_build(version) and not any(
             (each.reason == "input_revoked" and each.binding)
-            or (
-                each.reason in ("revoked", "quarantined")
-                and model_of(each.finding.step.subject) == version.model
-            )
+            or (each.reason in ("revoked", "quarantined") and model_of(each.finding.step.subject) == version.model)
             for each in self.concerns(version)
         )
 
@@ -150,87 +143,6 @@ class Rules(Recipes):
         repeats = step.word in self.overrides(record, version)
         return record in current and not self.has_ended(record) and not repeats
 
-    # ---- Approvals ----
-
-    def is_open(self, request: Record) -> bool:
-        approval = self.approvals.get((request.step.subject, request.step.environment))
-        if approval and request.step.id < max(approval.record.step.id, approval.withdrawn):
-            return False
-        return all(each.step.command == "approve" for each in request.endings)
-
-    def is_current(self, request: Record) -> bool:
-        """Is the request open, and was it made under the policy in force?"""
-        published = self.all("policy publish")
-        return self.is_open(request) and not (published and published[-1].step.id > request.step.id)
-
-    def evidence_is_plain(self, request: Step) -> bool:
-        """Do the listed results count, with no failed evaluation of the artifact beside them?"""
-        root = self.lineage.subjects[request.subject].root
-        listed = {self.records[each] for each in request.listed}
-        return listed <= set(self.passes()) and not any(
-            each.root == root and each.step.word == "failed" and each.step.id > min(request.listed)
-            for each in (self.findings if listed else ())
-        )
-
-    def allows_request(self, step: Step) -> bool | None:
-        version = self.lineage.subjects[step.subject]
-        if {version.name, version.model} & self.ended or self.obstacles(version) & BLOCKED:
-            return False
-        return self.evidence_is_plain(step) or None
-
-    def allows_approve(self, step: Step) -> bool | None:
-        request = self.records[step.target]
-        if not self.is_current(request) or self.obstacles(self.lineage.subjects[step.subject]) & BLOCKED:
-            return False
-        if ENVIRONMENTS[step.environment] == "production" and self.policy.independent:
-            version = self.lineage.subjects[step.subject]
-            if self.reach("voter is an author by delegation", step.by[0] in version.givers):
-                return False
-            if self.may_be_author(step.by[0], version):
-                return None
-        return self.evidence_is_plain(request.step) or None
-
-    def may_be_author(self, person: str, version: Subject) -> bool:
-        """Did another registration or run of these weights use a delegation by this person?"""
-        return any(person in each.givers for each in self.lineage.claims(version.contains))
-
-    def allows_reject(self, step: Step) -> bool | None:
-        return self.is_open(self.records[step.target]) or None
-
-    def allows_promote(self, step: Step) -> bool | None:
-        version, request = self.lineage.subjects[step.subject], self.records.get(step.target)
-        if {version.name, version.model} & self.ended or self.obstacles(version):
-            return False
-        if request and not self.is_current(request):
-            return False
-        if ENVIRONMENTS[step.environment] != "production":
-            return not step.other
-        tier, policy = self.tier(version), self.policy
-        votes = (self.records[each].step for each in step.listed)
-        voters = {each.by[0] for each in votes if not self.is_suspended(each.by[0], each.id)} - self.compromised.keys()
-        if step.other:
-            if not self.matches_recipe(step):
-                return False
-        elif len(voters) < policy.votes[tier] or (policy.recipe_votes and step.by[0] == SERVICE):
-            return False
-        if not self.is_licensed(version):
-            return False
-        if not all(self.meets(each, version, step.environment) for each in policy.quality):
-            return False
-        if policy.traced_merges and version.kind == "merge" and self.is_untraced(version):
-            return False
-        if max_age := policy.max_age[tier]:
-            if not any(self.now - each.time <= max_age for each in self.safety_passes(version)):
-                return False
-            if any(each.root == version.root and each.step.word == "failed" for each in self.findings):
-                return None  # the policy's own reading of failed results decides
-        return bool(step.other or (request and self.evidence_is_plain(request.step))) or None
-
-    def allows_withdraw(self, step: Step) -> bool:
-        approval = self.approvals[step.subject, step.environment]
-        in_force = approval.record.step.id == step.target and not approval.withdrawn
-        return in_force and holds(self.roles, step.by[0], ("owner", "approver"), step.subject)
-
     # ---- Deployments ----
 
     def may_deploy(self, name: str, environment: str) -> bool:
@@ -260,9 +172,7 @@ class Rules(Recipes):
         candidates = self.candidates(Question(step.to_root, environment))
         eligible = [each for each in candidates if self.judge(each, environment)[0] <= ignored]
         replaced = model_of(self.at(step.subject, "live", step.root)[-1].version)
-        return min(
-            eligible if self.level == 4 else candidates, key=lambda each: each.model != replaced, default=None
-        )
+        return min(eligible if self.level >= 4 else candidates, key=lambda each: each.model != replaced, default=None)
 
     def allows_deploy_rollback(self, step: Step) -> bool:
         return bool(self.at(step.subject, "live", step.root) and self.rollback_version(step))
@@ -284,32 +194,19 @@ class Rules(Recipes):
 
     # ---- What an allowed step changes ----
 
-    def approval(self, record: Record) -> Approval:
-        version, environment = self.lineage.subjects[record.step.subject], record.step.environment
-        # Level 3 ignores assessments and kinds. The generator gives all models one tier there.
-        tier = self.tier(version) if self.level == 4 else self.tiers[version.model]
-        gate = ENVIRONMENTS[environment] if self.level == 4 else environment
-        met = self.policy if gate == "production" else Policy(votes=(0, 0, 0))
-        kept, request = met.quality, self.records.get(record.step.target)
-        relied = [self.records[each] for each in request.step.listed] if request else []
-        if (proposal := self.proposal(record.step.other)) and (recipe := proposal.step.recipe):
-            kept += (Clause(recipe.test.suite, recipe.limits, "not_training"),)
-            relied += filter(None, [self.qualifying_result(recipe, version)])
-            record.chain += self.recipe_votes(record.step) + self.making_of(recipe, version)
-        valid_until = met.valid_for[tier] and self.now + met.valid_for[tier]
-        return Approval(record, tier, met, valid_until, kept=kept, relied=tuple(relied))
-
     def apply(self, step: Step) -> None:
+        if step.command == "request" and (request := self.repeated_request(step)):
+            self.records[step.id] = request
+            return
         record = self.record(step, self.delegation_for(step))
-        key = (step.subject, step.environment)
         if step.command == "promote":
-            self.approvals[key] = self.approval(record)
+            self.approvals[step.subject, step.environment] = self.approval(record)
         elif step.command == "evaluate":
             self.judge_evaluation(record)
         elif step.command == "monitor":
             self.judge_report(record)
         elif step.command == "withdraw":
-            self.approvals[key] = self.approvals[key]._replace(withdrawn=step.id)
+            self.withdraw(record)
         elif step.command.startswith("alias"):
             for each in self.at(step.subject, "alias"):
                 if each.environment == step.environment:
@@ -348,10 +245,6 @@ class Rules(Recipes):
 
     def forget_rollouts(self, failed: Served) -> None:
         """A failed rollout is no service, unless the artifact has begun to serve in another way."""
-        same = [
-            each
-            for each in self.service
-            if (each.root, each.environment) == (failed.root, failed.environment)
-        ]
+        same = [each for each in self.service if (each.root, each.environment) == (failed.root, failed.environment)]
         if all(each.how == "rollout" and each not in self.serving for each in same):
             self.service = [each for each in self.service if each not in same]

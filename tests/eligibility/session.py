@@ -11,8 +11,8 @@ from random import Random
 
 import events
 from history import ENDPOINTS, ENVIRONMENTS, EXIT_STATUS, PEOPLE, Answer, History, Policy, Question, Step
+from legacy import AllLevels
 from metamorphic import Observation, violation
-from rules import Rules
 
 Handler = Callable[[str], None]
 
@@ -106,7 +106,7 @@ class Session:
     def __init__(self, driver: Driver, level: int, policy: Policy, failure: Failure | None = None) -> None:
         self.driver, self.failure = driver, failure
         self.history = History(level, policy, [])
-        self.model = Rules(level, policy)
+        self.model = AllLevels(level, policy)
         self.coverage: Counter[str] = self.model.reached
         self.denied: set[int] = set()
         self.watched: dict[Question, None] = {}  # these questions are asked after every step
@@ -125,14 +125,24 @@ class Session:
         policy_digest = driver.compile(model.policy)[1]
         fields = events.payload(step, model, policy_digest)
         if step.policy:
+            newest = (model.pending and model.pending.policy) or model.policy
             fields["version"] = len(model.all("policy publish")) + 2
-            fields |= {"previous_digest": policy_digest, "policy": driver.compile(step.policy)[0]}
+            fields |= {"previous_digest": driver.compile(newest)[1], "policy": driver.compile(step.policy)[0]}
         elif step.command == "key revoke":
-            fields["key_id"] = driver.call("key " + step.subject.removeprefix("principal/"))
+            fields["key_id"] = driver.call("key " + self.key_of(step.subject.removeprefix("principal/"), step.target))
+        elif step.command == "key rotate":
+            fields["old_key_id"] = driver.call("key " + self.key_of(step.by[0], step.id))
+            fields["public_key"] = driver.call("public " + self.key_of(step.by[0], step.id, 1))
         elif step.command == "cluster upgrade":
-            support = [{"member": 1, "signature": driver.call("support 4")}]
-            fields = {"feature_level": 4, "support": support}
-        return f"{step.id} {','.join(step.by)} {json.dumps(events.event(step, model, fields))}"
+            support = [{"member": 1, "signature": driver.call(f"support {model.level + 1}")}]
+            fields = {"feature_level": model.level + 1, "support": support}
+        keys = ",".join(self.key_of(person, step.id) for person in step.by)
+        return f"{step.id} {keys} {json.dumps(events.event(step, model, fields))}"
+
+    def key_of(self, person: str, step: int, ahead: int = 0) -> str:
+        """Return the driver's name for the key that a person has at a step, or for a later one."""
+        rotations = self.model.rotations(person, step) + ahead
+        return f"{person}.{rotations}" if rotations else person
 
     def expect_decision(self, verb: str, step: Step, allowed: bool) -> None:
         def compare(reply: str) -> None:
@@ -150,15 +160,16 @@ class Session:
             return False
         self.history.steps.append(step)
         if step.command == "wait":
-            model.now = max(model.now, step.time)
+            model.advance(step.time)
             self.driver.send(f"clock {model.now}")
         else:
             if step.command == "cluster upgrade":
                 self.check_status(step)
+                self.observed = {}
             allowed = model.allows(step)
             if allowed is None:
                 allowed = self.driver.call("event " + self.encode(step)) == "allowed"
-                self.coverage["decision left to the ledger"] += model.level == 4
+                self.coverage["decision left to the ledger"] += model.level >= 4
             else:
                 self.expect_decision("event", step, allowed)
             self.coverage[f"{'allowed' if allowed else 'denied'} {step.command}"] += 1
@@ -169,7 +180,7 @@ class Session:
         if step.command == "promote":
             root = model.lineage.subjects[step.subject].root
             self.watched[Question(root, step.environment, version=step.subject)] = None
-        if model.level == 4 and (self.watched or step.command == "register"):
+        if model.level >= 4 and (self.watched or step.command == "register"):
             self.check(step)
         return True
 
@@ -217,14 +228,14 @@ class Session:
         """Ask a watched question. Compare the answer with the model and with the previous one."""
         model = self.model
         compare = self.expect_answer("answer", step, question, self.count(model.answer(question)))
-        now, roles = model.now, model.roles
+        now, roles, observed = model.now, model.roles, self.observed
 
         def observe(reply: str) -> None:
             compare(reply)
             seen = Observation(parse_answer(reply), now, int(reply.rpartition(" ")[2]))
-            if broken := violation(self.history, step, roles, question, seen, self.observed):
+            if broken := violation(self.history, step, roles, question, seen, observed):
                 self.fail(step, "metamorphic: " + broken, describe(seen.answer), question)
-            self.observed[question] = seen
+            observed[question] = seen
 
         self.driver.send("answer " + words_of(question), observe)
 
@@ -286,7 +297,7 @@ class Session:
 
     def finish(self) -> None:
         """Check the end of the history, and wait for all replies."""
-        if self.history.steps and self.model.level == 4:
+        if self.history.steps and self.model.level >= 4:
             last = self.history.steps[-1]
             self.check_status(last)
             for question in self.watched:

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from collections import Counter
 from dataclasses import dataclass, field
+from fractions import Fraction
 from typing import NamedTuple
 
-from history import DAY, ENDPOINTS, PEOPLE, ROLES_FOR, START, Clause, Policy, Step, in_scope
+from history import DAY, ENDPOINTS, PEOPLE, ROLES_FOR, START, Clause, Limit, Policy, Step, Test, in_scope
 from lineage import Lineage, Subject
 
 Roles = dict[str, frozenset[tuple[str, str]]]  # each person's pairs of role and scope
@@ -33,6 +34,9 @@ class Record:
     policy: Policy
     weights: frozenset[str]  # those that it is about
     root: str
+    level: int
+    subject: Subject | None
+    parties: frozenset[str]  # the actor, and the giver of the delegation that it used
     endings: list[Record] = field(default_factory=list)  # the later steps that name it
     chain: list[Record] = field(default_factory=list)  # other records in its authorisation chain
     clears: bool = False  # a result that clears earlier failures
@@ -44,14 +48,19 @@ class Record:
         return has_quorum(self.roles, self.policy, self.step, subject.name)
 
 
+Baselines = dict[tuple[Clause, Limit, Test | None], list[Fraction]]
+
+
 class Approval(NamedTuple):
     record: Record
     tier: int
     met: Policy  # what it had to meet
     valid_until: int  # 0: it does not expire
     withdrawn: int = 0  # the step that withdrew it
-    kept: tuple[Clause, ...] = ()  # the `quality` clauses of the policy and of the recipe
-    relied: tuple[Record, ...] = ()  # the results that its request listed, or that its recipe needed
+    kept: tuple[Clause, ...] = ()  # the clauses of the policy and of the recipe
+    relied: tuple[tuple[Record, Clause | None], ...] = ()  # what it depends on, and the clause that counted it
+    baselines: Baselines = {}
+    listed: tuple[Record, ...] = ()  # the results that its request listed, or that its recipe needed
 
 
 class Served(NamedTuple):
@@ -81,9 +90,12 @@ def finding_of(step: Step) -> str:
 class State:
     def __init__(self, level: int, policy: Policy) -> None:
         self.level, self.policy, self.now = level, policy, START
-        self.roles: Roles = {
-            person: frozenset((role, "") for role in roles) for person, roles in PEOPLE.items()
-        }
+        self.roles: Roles = {person: frozenset((role, "") for role in roles) for person, roles in PEOPLE.items()}
+        self.expiries: dict[tuple[str, str, str], int] = {}  # of the role that a person has with a scope
+        self.past_roles: list[tuple[int, Roles]] = []  # the roles after each loss of one, and the newest step
+        self.pending: Step | None = None  # a policy that is not in force yet
+        self.published = 0  # the step that published the policy in force
+        self.code: dict[int, Subject] = {}  # by the step of its registration
         self.compromised: dict[str, int] = {}  # the first step that each key may not have signed
         self.lineage = Lineage()
         self.records: dict[int, Record] = {}
@@ -105,11 +117,40 @@ class State:
         return self._by_command.get(command, [])
 
     def at(self, place: str, how: str, root: str = "") -> list[Served]:
-        return [
-            each
-            for each in self.serving
-            if each.place == place and each.how == how and root in ("", each.root)
-        ]
+        return [each for each in self.serving if each.place == place and each.how == how and root in ("", each.root)]
+
+    def advance(self, time: int) -> None:
+        """Let time pass, so that roles expire and a pending policy comes into force."""
+        self.now = max(self.now, time)
+        for (person, role, scope), expiry in list(self.expiries.items()):
+            if expiry <= self.now:
+                self.remove_role(person, role, scope)
+        if self.pending and self.pending.policy and self.pending.time <= self.now:
+            self.policy, self.published, self.pending = self.pending.policy, self.pending.id, None
+
+    def remove_role(self, person: str, role: str, scope: str) -> None:
+        self.expiries.pop((person, role, scope), None)
+        self.roles = self.roles | {person: self.roles[person] - {(role, scope)}}
+        self.past_roles.append((max(self.records), self.roles))
+
+    def change_role(self, step: Step) -> None:
+        person, role, scope = key = step.subject.removeprefix("principal/"), step.word, step.other
+        if step.command == "role revoke":
+            self.remove_role(*key)
+            return
+        self.roles = self.roles | {person: self.roles[person] | {(role, scope)}}
+        self.expiries.pop(key, None)
+        if step.time:
+            self.expiries[key] = step.time
+
+    def has_held(self, person: str, wanted: tuple[str, ...], subject: str, since: int) -> bool:
+        """Has the person had one of these roles without interruption since a step?"""
+        past = (roles for step, roles in self.past_roles if step >= since)
+        return all(holds(roles, person, wanted, subject) for roles in (self.roles, *past))
+
+    def rotations(self, person: str, before: int) -> int:
+        """Return how often a person's key was rotated before a step."""
+        return sum(each.step.by[0] == person and each.step.id < before for each in self.all("key rotate"))
 
     def trusted(self, record: Record) -> bool:
         """Is the record free of signatures by compromised keys?"""
@@ -129,15 +170,21 @@ class State:
         parties = frozenset(step.by[:1]).union(run.parties if run else ())
         subject = Subject(step.subject, kind, step.id, parties, named, licence=step.licence)
         subject.givers = frozenset(givers).union(run.givers if run else ())
-        if step.artifact:
+        subject.run, subject.is_old = run, self.level < 5
+        named_code = [self.code[step.code]] if step.code and not subject.is_old else []
+        subject.code = (*named_code, *(run.code if run else ()))
+        if step.artifact and kind != "code":
             self.lineage.weigh(subject, step.artifact)
         return subject
 
     def record(self, step: Step, delegation: Record | None) -> Record:
         """Enter an allowed step. Approvals and deployments are left to the caller."""
         command, subjects = step.command, self.lineage.subjects
+        givers = delegation.step.by[:1] if delegation else ()
         if command in ("base register", "dataset register", "run start", "register"):
-            self.lineage.add(self.new_subject(step, delegation.step.by[:1] if delegation else ()))
+            self.lineage.add(self.new_subject(step, givers))
+        elif command == "code register":
+            self.code[step.id] = self.new_subject(step, givers)
         elif command == "run complete":
             self.lineage.complete(subjects[step.subject], step.root, step.id)
         elif command in ("model create", "model update"):
@@ -145,15 +192,14 @@ class State:
         elif command in ("model archive", "retire", "revoke", "incident close", "recipe withdraw"):
             self.ended.add(step.subject)
         elif command in ("role grant", "role revoke"):
-            person, role = step.subject.removeprefix("principal/"), {(step.word, step.other)}
-            held = self.roles[person]
-            self.roles = self.roles | {person: held | role if "grant" in command else held - role}
+            self.change_role(step)
         elif command == "key revoke":
             self.compromised[step.subject.removeprefix("principal/")] = step.target
         elif command == "cluster upgrade":
             self.level += 1
         elif step.policy:
-            self.policy = step.policy
+            self.pending = step
+            self.advance(self.now)
 
         subject = subjects.get(step.other if command == "incident open" else step.subject)
         root = subject.root if subject else step.root
@@ -161,7 +207,9 @@ class State:
         if command == "incident open" and step.other in ENDPOINTS:
             served = (each.root for each in self.serving if each.place == step.other)
             weights = weights.union(*map(self.lineage.weights_of, served))
-        record = self.records[step.id] = Record(step, self.now, self.roles, self.policy, weights, root)
+        parties = frozenset((step.by[0], *givers))
+        record = Record(step, self.now, self.roles, self.policy, weights, root, self.level, subject, parties)
+        self.records[step.id] = record
         record.chain, record.clears = [delegation] if delegation else [], step.word == "passed"
         self._by_command.setdefault(command, []).append(record)
         if finding_of(step):

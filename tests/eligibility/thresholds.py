@@ -53,7 +53,9 @@ def is_as_strict(one: Clause, other: Clause) -> bool:
     """Is a clause at least as strict as the other one?"""
     demands = ("", "not_training", "declared")
     return (
-        one.suite == other.suite
+        (one.category, one.suite, one.by, one.exclude_author)
+        == (other.category, other.suite, other.by, other.exclude_author)
+        and one.suites >= other.suites
         and demands.index(one.test_data) >= demands.index(other.test_data)
         and (not other.max_age or 0 < one.max_age <= other.max_age)
         and all(any(is_as_tight(mine, each) for mine in one.limits) for each in other.limits)
