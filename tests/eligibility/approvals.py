@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from evidence import is_about, suite_of
-from history import ENVIRONMENTS, SERVICE, Clause, Policy, Step
+from history import SERVICE, Clause, Policy, Step
 from licences import are_accepted
 from lineage import Subject, are_twins
 from recipes import Recipes, clause_of
@@ -81,7 +81,7 @@ class Approvals(Recipes):
     # ---- Votes and promotions ----
 
     def is_excluded(self, voter: str, step: Step) -> bool:
-        independent = ENVIRONMENTS[step.environment] == "production" and self.policy.independent
+        independent = self.is_production(step.environment) and self.policy.independent
         return independent and self.reach(
             "voter is an author", voter in self.authors(self.lineage.subjects[step.subject])
         )
@@ -107,7 +107,7 @@ class Approvals(Recipes):
 
     def is_licensed(self, subject: Subject) -> bool:
         lists = self.policy.base_licences, self.policy.data_licences
-        return not any(lists) or self.reach("licences are accepted", are_accepted(self.lineage, subject, *lists))
+        return not any(lists) or self.reach("licences are accepted", are_accepted(self, subject, *lists))
 
     def meets_production_rules(self, step: Step, version: Subject) -> bool:
         policy = self.policy
@@ -127,7 +127,7 @@ class Approvals(Recipes):
             return False
         if request and not self.is_current(request):
             return False
-        if ENVIRONMENTS[step.environment] == "production":
+        if self.is_production(step.environment):
             if not self.meets_production_rules(step, version):
                 return False
         elif step.other:
@@ -146,7 +146,7 @@ class Approvals(Recipes):
     def approval(self, record: Record) -> Approval:
         step, version = record.step, self.lineage.subjects[record.step.subject]
         tier, request = self.tier(version), self.records.get(step.target)
-        met = self.policy if ENVIRONMENTS[step.environment] == "production" else Policy(votes=(0, 0, 0))
+        met = self.policy if self.is_production(step.environment) else Policy(votes=(0, 0, 0))
         kept = self.clauses(version, step.environment, tier) + self.recipe_clauses(step)
         listed = [self.records[each] for each in request.step.listed] if request else []
         if (proposal := self.proposal(step.other)) and (recipe := proposal.step.recipe):

@@ -11,7 +11,7 @@ from history import DAY, ENDPOINTS, ENVIRONMENTS, START, TIERS, History, Questio
 # The option that takes a step's `word`, and the one that takes its `other` subject.
 WORD = {
     "role": "role", "base": "status", "register": "kind", "evaluate": "result", "attest": "verdict",
-    "deploy": "cause", "monitor": "outcome",
+    "deploy": "cause", "monitor": "outcome", "correct": "kind",
 }  # fmt: skip
 OTHER = {
     "role": "scope", "register": "run", "alias": "version", "deploy": "version", "set": "for",
@@ -44,7 +44,7 @@ def subject_options(step: Step) -> Iterator[tuple[str, str]]:
     parts = step.subject.split("/")
     if step.command == "register":
         yield from (("model", parts[1]), ("version", parts[3]))
-    elif step.command in ("set aside", "attest", "attest retract"):
+    elif step.command in ("set aside", "correct", "attest", "attest retract"):
         yield "subject", step.subject
     elif parts[0] not in ("policy", "ledger"):
         yield parts[-2], short(step.subject)
@@ -61,7 +61,10 @@ def options(step: Step) -> Iterator[tuple[str, str]]:
     if group in OTHER:
         whole = OTHER[group] in ("scope", "kind", "about", "responsible")
         yield OTHER[group], step.other if whole else short(step.other)
-    if step.names:
+    if group == "dataset":
+        yield "derived-from", ",".join(map(short, step.names))
+        yield "shares-files-with", ",".join(map(short, step.shares))
+    elif step.names:
         yield "base", step.names[0]
         for option, prefix in (("trained-on", "dataset/"), ("merges", "model/")):
             yield option, ",".join(short(each) for each in step.names[1:] if each.startswith(prefix))
@@ -105,7 +108,7 @@ def command(step: Step, denied: bool) -> str:
     text, notes = line(step.command, options(step)), [f"step {step.id}"]
     if step.artifact:
         text += " " + step.artifact.root
-        kinds = (("primary", step.artifact.primary), ("secondary", step.artifact.secondary))
+        kinds = [(kind, getattr(step.artifact, kind)) for kind in ("primary", "secondary", "files")]
         notes += [f"{kind} {' '.join(sorted(digests))}" for kind, digests in kinds if digests]
         notes += [f"behaviour {step.artifact.behaviour}"] if step.artifact.behaviour else []
     if step.listed:

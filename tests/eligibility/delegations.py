@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from history import DAY, SERVICE, Step, in_scope
+from history import DAY, ROLES_FOR, SERVICE, Step, in_scope
 from state import Record, State, holds
 
 
@@ -37,12 +37,22 @@ class Delegations(State):
             "is compromised": not self.trusted(delegation),
         }
 
+    def lapses_of(self, delegation: Record) -> dict[str, bool]:
+        """Return, for each reason for which the giver could no longer grant a delegation, whether it applies."""
+        step, giver = delegation.step, delegation.step.by[0]
+        has_role = self.has_held(giver, ROLES_FOR[step.command], step.subject, step.id)
+        return {
+            "has a suspended giver": self.is_suspended(giver, step.id),
+            "has a giver without a key": giver in self.compromised and self.trusted(delegation),
+            "has a giver without the role": not has_role,
+        }
+
     def delegation_for(self, step: Step) -> Record | None:
         """Return the delegation that an event uses."""
         subjects = [step.subject, step.other] if step.command == "deploy start" else [step.subject]
         for each in self.all("delegation grant") if step.by[0] == SERVICE else ():
-            obstacles = self.ends_of(each) | {
-                "has a suspended giver": self.is_suspended(each.step.by[0]),
+            obstacles = self.ends_of(each) | self.lapses_of(each)
+            obstacles |= {
                 "omits the type": step.command not in each.step.commands,
                 "omits the subject": not all(covers(each.step, subject) for subject in subjects),
             }

@@ -30,7 +30,7 @@ Json = dict[str, Any]
 
 TYPES = {
     "role grant": "role.granted", "role revoke": "role.revoked", "key revoke": "key.revoked",
-    "key rotate": "key.rotated",
+    "key rotate": "key.rotated", "correct": "correction.recorded",
     "policy publish": "policy.published", "cluster upgrade": "ledger.upgraded",
     "environment register": "environment.registered", "endpoint register": "endpoint.registered",
     "base register": "base_model.registered", "base status": "base_model.status",
@@ -130,7 +130,7 @@ def policy_file(policy: Policy) -> Json:
 
     def rule(effect: str, commands: tuple[str, ...], clause: Json, **match: list[str]) -> None:
         number = 1100 + len(rules)
-        events = [TYPES[command] for command in commands]
+        events = list(dict.fromkeys(TYPES[command] for command in commands))
         rules.append({"id": number, effect: f"r{number}", "events": events, "clauses": [clause]} | match)
 
     def two(role: str) -> Json:
@@ -149,6 +149,9 @@ def policy_file(policy: Policy) -> Json:
         gate({"not_state": ["untraced"]}, kinds=["merge"])
     for each in policy.quality:
         gate({"evidence": evidence_keys(each)}, each.environment, **stated(subjects=each.subject and [each.subject]))
+    if policy.current_bases:
+        deployments = ("deploy start", "deploy activate", "alias set")
+        rule("require", deployments, {"base_ok": "if_any"}, environments=["production"])
     if policy.drift:
         rule("require", ("monitor",), {"monitor": {"kind": "drift", "metrics": metrics_key(policy.drift)}})
     if licences := stated(base=policy.base_licences, data=policy.data_licences):
@@ -210,7 +213,11 @@ def payload(step: Step, state: State, policy_digest: str) -> Json:
         case "endpoint register":
             return {"environment": ENDPOINTS[step.subject], "kind": "ENDPOINT_KIND_ONLINE"}
         case "base register" | "dataset register" | "code register":
-            return {"name": step.subject, "licence": step.licence}
+            related = stated(derived_from=sorted(step.names), shares_files_with=sorted(step.shares))
+            return {"name": step.subject, "licence": step.licence} | related
+        case "correct":
+            value = {"licence": step.licence} if subject else {"kind": "ENVIRONMENT_KIND_" + word}
+            return value | {"field": next(iter(value)), "digest": digest("report")}
         case "base status":
             return root | {"status": "BASE_STATUS_" + word}
         case "quarantine" | "dataset quarantine":
@@ -291,7 +298,7 @@ def payload(step: Step, state: State, policy_digest: str) -> Json:
 def references(step: Step, state: State) -> list[tuple[str, int]]:
     """Return the relation and the step of each reference of a step's event."""
     subjects = state.lineage.subjects
-    if step.names:
+    if step.names and step.command != "dataset register":
         base, *others = (subjects[name] for name in step.names)
         rest = [("MERGES" if each.is_version else "TRAINED_ON", each.index) for each in others]
         return [("BASE", base.index), *rest] + [("PRODUCED_BY", step.code)] * bool(step.code)
@@ -299,7 +306,7 @@ def references(step: Step, state: State) -> list[tuple[str, int]]:
         return [("TESTED_ON", subjects[name].index) for name in step.tested_on]
     if step.command == "set aside" and step.other:
         return [("CORRECTS", step.target), ("APPROVES", subjects[step.other].index)]
-    if step.command.endswith(("set aside", "retract")):
+    if step.command.endswith(("set aside", "retract", "correct")):
         return [("CORRECTS", step.target)]
     if step.command == "quarantine" and step.target:
         return [("CAUSED_BY", step.target)]
@@ -325,6 +332,7 @@ def event(step: Step, state: State, fields: Json) -> Json:
             aliases = [aliases[0] | {"kind": "weights"}] + ([] if older_client else aliases)
         if artifact.behaviour:
             aliases.append({"kind": "behaviour", "digest": digest(artifact.behaviour)})
+        aliases += [{"kind": "data-file", "digest": digest(name)} for name in sorted(artifact.files)]
         files = {"role": ARTIFACT_ROLES[step.command], "size": 1, "file_count": 1}
         envelope["artifacts"] = [files | {"manifest_root": digest(artifact.root), "aliases": aliases}]
     return envelope

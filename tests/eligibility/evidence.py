@@ -10,7 +10,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from fractions import Fraction
 
-from history import ENVIRONMENTS, SERVICE, Clause, Limit, Step, is_in, model_of
+from history import ENVIRONMENTS, SERVICE, Clause, Limit, Step, model_of
 from lineage import Subject, are_twins
 from state import Approval, Baselines, Record, State, holds
 from thresholds import RELATIVE, has_absolute, is_missed, lacks, misses_absolute, values
@@ -89,18 +89,25 @@ class Evidence(State):
         models = {"", *(each.model for each in self.ancestors(version))}
         safety = Clause(category="safety", max_age=self.policy.max_age[tier])
         clauses = self.policy.quality + (safety,) * bool(safety.max_age)
-        return tuple(each for each in clauses if is_in(each, environment) and each.subject in models)
+        kind = "production" if self.is_production(environment) else "staging"
+        return tuple(each for each in clauses if each.environment == kind and each.subject in models)
 
     # ---- Test data and reports ----
 
     def is_on_training_data(self, result: Record, version: Subject) -> bool:
         assert result.step.test
         digest, lineage = result.step.test.digest, self.lineage
-        tested = {digest}.union(*(lineage.subjects[name].contains for name in result.step.tested_on))
+        named = [lineage.subjects[name] for name in result.step.tested_on]
+        tested = {digest}.union(*(each.contains for each in named))
         if digest in lineage.first and lineage.first[digest].index < result.step.id:
             tested |= lineage.first[digest].own
-        data = (each for each in lineage.attested_inputs(version) if each.kind == "dataset")
-        return any(each.root == digest or each.contains & tested for each in data)
+        for data in (each for each in lineage.attested_inputs(version) if each.kind == "dataset"):
+            listed = (each.files & data.files for each in lineage.subjects.values() if each is not data)
+            contents = data.contains.union(*listed, *(each.own for each in lineage.shared_with(data)))
+            overlaps = data.index < result.step.id and any(lineage.overlap(data, each) for each in named)
+            if data.root == digest or contents & tested or overlaps:
+                return True
+        return False
 
     def refuses_data(self, clause: Clause, result: Record, version: Subject) -> bool:
         undeclared = clause.test_data == "declared" and not result.step.tested_on
@@ -129,32 +136,43 @@ class Evidence(State):
 
     # ---- Thresholds ----
 
-    def version_in_use(self, version: Subject, environment: str) -> Subject | None:
-        serving = [
-            (each.since.step.id, each.version)
+    def serves(self, version: Subject, environment: str) -> bool:
+        observable = (version.name, environment) in self.approvals or self.lineage.first[version.root] is version
+        return any(
+            each.version == version.name or (each.how == "observed" and each.root == version.root and observable)
             for each in self.serving
-            if each.how in ("live", "alias") and each.environment == environment
-        ]
+            if each.environment == environment
+        )
+
+    def approved_last(self, version: Subject, environment: str) -> list[Subject]:
+        """Return the other version of the model that was approved most recently, if there is one."""
         approved = [
             (each.record.step.id, name)
             for (name, where), each in self.approvals.items()
             if where == environment and not each.withdrawn and name not in self.ended
+            if model_of(name) == version.model and name != version.name
         ]
-        for choices in (serving, approved):
-            others = [each for each in choices if model_of(each[1]) == version.model and each[1] != version.name]
-            if others:
-                return self.lineage.subjects[max(others)[1]]
-        return None
+        return [self.lineage.subjects[name] for _, name in sorted(approved)[-1:]]
 
-    def baseline(
-        self, clause: Clause, limit: Limit, result: Record, version: Subject, in_use: Subject
-    ) -> list[Fraction]:
-        for each in reversed(self.results(in_use)):
-            usable = not self.is_retracted(each) and (each.step.word == "failed" or self.trusted(each))
-            if usable and each.step.test == result.step.test and (found := values(limit, each.step.metrics)):
-                if self.accepts_recorder(clause, each, version):
-                    return found
-        return []
+    def versions_in_use(self, version: Subject, environment: str) -> list[Subject]:
+        versions = (each for each in self.lineage.subjects.values() if each.is_version and each.model == version.model)
+        serving = [each for each in versions if self.serves(each, environment)]
+        if not any((each.name, environment) in self.approvals for each in serving):
+            serving += self.approved_last(version, environment)
+        return [each for each in serving if each is not version]
+
+    def baselines(
+        self, clause: Clause, limit: Limit, result: Record, version: Subject, environment: str
+    ) -> Iterator[list[Fraction]]:
+        """Yield the baseline of each version in use. It is empty if that version has none."""
+        for in_use in self.versions_in_use(version, environment):
+            found = (
+                values(limit, each.step.metrics)
+                for each in reversed(self.results(in_use))
+                if each.step.test == result.step.test and not self.is_retracted(each)
+                if (each.step.word == "failed" or self.trusted(each)) and self.accepts_recorder(clause, each, version)
+            )
+            yield next(filter(None, found), [])
 
     def misses(self, clause: Clause, result: Record, version: Subject, environment: str) -> bool:
         """Does the result miss a limit for a promotion, or is the baseline for one of its metrics missing?"""
@@ -166,9 +184,7 @@ class Evidence(State):
             if limit.kind not in RELATIVE:
                 missed |= self.reach(limit.kind + " is missed", is_missed(limit, found, []))
                 continue
-            in_use = self.version_in_use(version, environment)
-            if self.reach("a version is in use", in_use is not None) and in_use:
-                baseline = self.baseline(clause, limit, result, version, in_use)
+            for baseline in self.baselines(clause, limit, result, version, environment):
                 missed |= not self.reach("baseline exists", bool(baseline)) or self.reach(
                     limit.kind + " is missed", is_missed(limit, found, baseline)
                 )
@@ -318,12 +334,11 @@ class Evidence(State):
         others = {suite_of(each): each for each in passes if is_under(each, version) and self.is_valid(each)}
         relied: list[tuple[Record, Clause | None]] = [(each, clause) for (_, clause), each in counted.items()]
         relied += [(each, None) for suite, each in others.items() if suite not in suites]
-        in_use = self.version_in_use(version, environment)
         baselines = {
-            (clause, limit, each.step.test): self.baseline(clause, limit, each, version, in_use)
+            (clause, limit, each.step.test): sum(self.baselines(clause, limit, each, version, environment), [])
             for (_, clause), each in counted.items()
             for limit in clause.limits
-            if in_use and limit.kind in RELATIVE and self.level > 4
+            if limit.kind in RELATIVE and self.level > 4
         }
         return approval._replace(relied=tuple(relied), baselines=baselines)
 
@@ -369,17 +384,3 @@ class Evidence(State):
             if len(times) >= clause.suites:
                 ends.append(sorted(times.values())[-clause.suites] + clause.max_age + 1)
         return min(ends, default=0)
-
-    # ---- Monitoring ----
-
-    def judge_report(self, record: Record) -> None:
-        """Replace the outcome of a monitoring report with its effect. `measured` has none."""
-        step, limits = record.step, self.policy.drift
-        if not limits or step.other != "drift":
-            return
-        if self.reach(
-            "report misses a threshold", misses_absolute(limits, step.metrics) or lacks(limits, step.metrics)
-        ):
-            record.step = replace(step, word="breach")
-        elif step.word == "measured":
-            record.step = replace(step, word="within")

@@ -10,7 +10,7 @@ from collections.abc import Callable
 from random import Random
 
 from generator_registrations import MODELS, TEAMS, NothingToChoose, Registrations
-from history import DAY, ENDPOINTS, ENVIRONMENTS, Policy, Step, Test
+from history import DAY, ENDPOINTS, Policy, Step, Test
 from lineage import Subject
 from state import Record, finding_of
 
@@ -31,6 +31,7 @@ def random_policy(random: Random, level: int) -> Policy:
         votes=random.choice(((1, 1, 2), (1, 1, 2), (1, 2, 3))),
         max_age=random.choice(((0, 0, 0), (0, 0, 20 * DAY), (40 * DAY, 20 * DAY, 10 * DAY))),
         guarded=random.choice(("", "", "model/a")),
+        current_bases=random.random() < 0.5,
     )
     if level < 4:
         return policy
@@ -61,7 +62,7 @@ class Generator(Registrations):
 
     def approve(self, version: Subject, environment: str, request: int = 0) -> bool:
         votes = []
-        if ENVIRONMENTS[environment] == "production":
+        if self.model.is_production(environment):
             request = request or self.request(version, environment)
             if not request:
                 return False
@@ -131,7 +132,7 @@ class Generator(Registrations):
 
     def use_old_request(self) -> None:
         request = self.pick(self.model.all("request")).step
-        if ENVIRONMENTS[request.environment] == "production":
+        if self.model.is_production(request.environment):
             self.approve(self.model.lineage.subjects[request.subject], request.environment, request.id)
 
     def withdraw_approval(self) -> None:
@@ -166,7 +167,7 @@ class Generator(Registrations):
             subjects = self.model.lineage.subjects
             roots = [subjects[name].root for name, where in self.model.approvals if where == served.environment]
             to_root = self.pick([root for root in roots if root != served.root])
-            cause = self.pick(("safety", "health", "capacity", "cancelled"))
+            cause = self.pick(("safety", "health", "fairness", "capacity", "cancelled"))
             self.do("deploy rollback", served.place, root=served.root, to_root=to_root, word=cause)
 
     def observe(self) -> None:
@@ -237,10 +238,12 @@ class Generator(Registrations):
         step = self.recent(records + model.findings).step
         mode = self.pick(("plain", "plain", "for", "entirely")) if model.level > 3 else "plain"
         version = self.approved()[0].name if mode == "for" else ""
+        if version and step.command.startswith("dataset") and self.chance(0.6):
+            version = self.recent(self.subjects("dataset")).name
         self.do("set aside", step.subject, count=2, target=step.id, word=mode, other=version)
 
     def compromise_key(self) -> None:
-        commands = ("approve", "evaluate", "set aside", "release", "dataset release", "evaluate retract")
+        commands = ("approve", "evaluate", "set aside", "release", "dataset release", "evaluate retract", "correct")
         step = self.pick(self.pick([self.model.all(each) for each in commands if self.model.all(each)])).step
         self.do("key revoke", "principal/" + self.pick(step.by), target=step.id)
 
@@ -254,6 +257,18 @@ class Generator(Registrations):
             self.do("model archive", self.pick(MODELS))
         elif self.model.level > 3:
             self.do("model update", self.pick(MODELS), tier=self.pick((0, 1, 2)))
+
+    def correct(self) -> None:
+        subject = "environment/" + self.pick(("qa", "production-eu"))
+        registration = next(each.step.id for each in self.model.all("environment register") if each.step.subject == subject)
+        self.do("correct", subject, count=2, word=self.pick(("production", "staging")), target=registration)
+
+    def train_on_export(self) -> None:
+        """Approve a version that was trained on a related data set, and record a finding against some data."""
+        if data := self.register_export():
+            name, inputs = self.fresh(self.pick(MODELS) + "/version/v"), (self.subject("base").name, data)
+            self.approve(self.add_version(name, "adapter", self.new_artifact(), inputs), self.environment())
+            self.pick((self.block_data, self.register_export, self.incident))()
 
     def end_version(self) -> None:
         self.do(self.pick(("retire", "deprecate")), self.subject("version").name)
@@ -305,7 +320,7 @@ class Generator(Registrations):
 
     def period(self) -> dict[str, int]:
         """Return a monitored period, which can be earlier than the previous one or overlap it."""
-        end = self.model.now - self.pick((0, 0, 1, DAY, 2 * DAY))
+        end = self.model.now - self.pick((0, 0, 0, 1, DAY, DAY, 2 * DAY, -300_000, -300_001))
         return {"since": end - self.pick((1, DAY, DAY, 3 * DAY)), "time": end}
 
     def wait(self) -> None:
@@ -340,6 +355,7 @@ class Generator(Registrations):
             self.assess: 2, self.change_model: 1.2, self.end_version: 1, self.change_role: 2,
             self.change_policy: 1.5, self.incident: 1.5, self.monitor: 1.5, self.wait: 6,
             self.release_twin: 3, self.quantise: 2, self.change_approver: 1, self.rotate_key: 1,
+            self.register_export: 1.5, self.train_on_export: 2, self.correct: 0.8,
         }  # fmt: skip
 
     def generate(self, actions: int, level: int) -> None:

@@ -121,6 +121,13 @@ class EvidenceGenerator(Generator):
         self.do(result.command + " retract", result.subject, by=by, target=result.id)
         self.measure(self.model.lineage.subjects[result.subject], self.pick((0, 0.3)))
 
+    def correct_licence(self) -> None:
+        subject = self.subject(self.pick(("base", "dataset")))
+        licence = self.pick(ACCEPTED[:2] + DOUBTFUL[1:2])
+        if step := self.do("correct", subject.name, count=2, licence=licence, target=subject.index):
+            if self.chance(0.2):
+                self.do("key revoke", "principal/" + self.model.records[step].step.by[1], target=step)
+
     def tighten_policy(self) -> None:
         """Change one part of one clause."""
         first, *others = self.model.policy.quality or (Clause(),)
@@ -143,4 +150,5 @@ class EvidenceGenerator(Generator):
         return {action: weight / 2 for action, weight in super().weights().items()} | {
             self.release_version: 10, self.measure_again: 8, self.replace_result: 3, self.renew: 3,
             self.monitor: 4, self.tighten_policy: 1.5, self.register_input: 4, self.wait: 5,
+            self.correct_licence: 2,
         }  # fmt: skip

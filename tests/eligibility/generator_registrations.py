@@ -95,7 +95,7 @@ class Registrations:
         """Return the same files, or the same weights in other files."""
         artifact = self.model.records[original.index].step.artifact
         assert artifact
-        root, primary, secondary, _ = artifact
+        root, primary, secondary = artifact[:3]
         other_root, other = self.fresh("files"), frozenset([self.fresh("w")])
         return self.pick(
             [artifact] * 4
@@ -125,7 +125,8 @@ class Registrations:
         for name, tier in zip(MODELS, tiers):  # the model does not know how level 3 combines tiers
             self.do("model create", name, by=("gail",), tier=tier if self.model.level > 3 else tiers[0])
         self.do("base register", self.fresh("base/b"), by=("gail",), artifact=self.new_artifact())
-        self.do("dataset register", self.fresh("dataset/d"), by=("gail",), artifact=self.new_artifact())
+        data = self.new_artifact()._replace(files=frozenset(self.fresh("file") for _ in range(2)))
+        self.do("dataset register", self.fresh("dataset/d"), by=("gail",), artifact=data)
         for name, person in (("trainer", "gail"), ("other", self.pick(("gus", "val")))):
             if person == "val":
                 self.do("role grant", "principal/val", word="steward", other="code")
@@ -140,8 +141,21 @@ class Registrations:
         artifact = self.copy_of(self.subject(like)) if like else self.new_artifact()
         self.do(kind + " register", self.fresh(f"{kind}/{kind[0]}"), artifact=artifact)
 
+    def register_export(self, prefix: str = "dataset/d") -> str:
+        """Register a data set that lists files of another one, or names it. Return its name if that is allowed."""
+        other, artifact, name = self.subject("dataset"), self.new_artifact(), self.fresh(prefix)
+        artifact = artifact._replace(files=frozenset([self.fresh("file")]))
+        related: dict[str, Any] = {}
+        match self.pick(("files", "files", "names", "names", "shares") if self.model.level > 4 else ("files",)):
+            case "files":
+                artifact = artifact._replace(files=artifact.files | {self.pick(sorted(other.files))})
+            case field:
+                related[field] = (other.name,)
+        return name if self.do("dataset register", name, artifact=artifact, **related) else ""
+
     def some_inputs(self) -> list[str]:
-        data = [each.name for each in self.subjects("dataset") if self.chance(0.5)]
+        known = self.subjects("dataset")
+        data = [each.name for each in known if self.chance(min(0.5, 1.5 / len(known)))]
         return [self.subject("base").name, *data]
 
     def train(self, model: str, root: str) -> str:

@@ -51,7 +51,10 @@ class ServiceGenerator(EvidenceGenerator):
     # ---- Delegations ----
 
     def change_responsible(self) -> None:
-        self.do("principal update", PRINCIPAL, other=self.pick(("gail", "gail", "val", "vic")))
+        person = self.pick(("gail", "gail", "val", "vic", "vera"))
+        if person == "vera":
+            self.change_approver()
+        self.do("principal update", PRINCIPAL, other=person)
         if self.share:
             self.use_service()
         self.delegate()
@@ -133,6 +136,8 @@ class ServiceGenerator(EvidenceGenerator):
             content = self.copy_of(self.subject("dataset")) if self.chance(0.4) else self.new_artifact()
             name = self.fresh("dataset/job")
             data = name if self.do("dataset register", name, artifact=content) else data
+        elif self.chance(0.2):
+            data = self.register_export("dataset/job") or data
         artifact = self.new_artifact()
         if self.chance(0.1):
             frozen = artifact._replace(primary=artifact.primary | base.primary)
@@ -155,7 +160,8 @@ class ServiceGenerator(EvidenceGenerator):
             self.deploy(version, environment)
 
     def run_pipeline(self) -> None:
-        if all(any(self.model.ends_of(each).values()) for each in self.model.all("delegation grant")):
+        obstacles = (self.model.ends_of(each) | self.model.lapses_of(each) for each in self.model.all("delegation grant"))
+        if all(any(each.values()) for each in obstacles):
             self.change_responsible()
         usual, self.share = self.share, 0.98
         try:

@@ -44,6 +44,7 @@ class Artifact(NamedTuple):
     primary: frozenset[str] = frozenset()
     secondary: frozenset[str] = frozenset()
     behaviour: str = ""  # "": the registration lists none
+    files: frozenset[str] = frozenset()  # those that a data set lists
 
 
 class Test(NamedTuple):
@@ -110,6 +111,7 @@ class Policy(NamedTuple):
     drift: tuple[Limit, ...] = ()  # the thresholds of monitoring reports of this kind
     base_licences: tuple[str, ...] = ()  # for production and for runs; empty: no restriction
     data_licences: tuple[str, ...] = ()
+    current_bases: bool = False  # `base_ok` for deployments and aliases in production
     services: bool = False  # it permits delegations and recipes
     independent: bool = False  # authors do not count as approvers
     recipe_votes: int = 0  # if not 0, a service needs a recipe with so many approvers in place of votes
@@ -125,7 +127,8 @@ class Step:
     subject: str = ""
     word: str = ""  # the role, kind, status, result, cause or mode of the command
     artifact: Artifact | None = None
-    names: tuple[str, ...] = ()  # the inputs of a run or a version; the base comes first
+    names: tuple[str, ...] = ()  # the inputs of a run or a version, with the base first; the sources of a data set
+    shares: tuple[str, ...] = ()  # the data sets with which a data set shares files
     other: str = ""  # a second subject: a run, a version, a scope, or what an incident is about
     environment: str = ""
     root: str = ""
@@ -188,7 +191,7 @@ PERMITS = {
         "model update", "model archive", "promote", "alias set", "alias remove", "deprecate",
         "retire",
     ),
-    ("reviewer",): ("quarantine", "release", "revoke", "set aside"),
+    ("reviewer",): ("quarantine", "release", "revoke", "set aside", "correct"),
     ("deployer",): (
         "deploy start", "deploy activate", "deploy fail", "deploy rollback", "deploy retire",
         "observe", "monitor", "incident open", "incident close", "breakglass open",
@@ -225,10 +228,6 @@ PEOPLE = {
 def model_of(subject: str) -> str:
     """Return model/NAME for a model, a version or a run, and the subject itself otherwise."""
     return "/".join(subject.split("/")[:2])
-
-
-def is_in(clause: Clause, environment: str) -> bool:
-    return clause.environment == ENVIRONMENTS[environment]
 
 
 def in_scope(scope: str, subject: str) -> bool:

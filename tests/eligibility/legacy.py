@@ -10,8 +10,9 @@ from dataclasses import replace
 from typing import Any
 
 from evidence import is_about, is_under, suite_of, thresholds_for
-from history import Clause, Policy, Step
+from history import Clause, Policy, Step, model_of
 from lineage import Subject
+from monitoring import Breach
 from rules import Rules
 from state import Approval, Record
 from thresholds import has_absolute, lacks, misses_absolute
@@ -34,7 +35,34 @@ class AllLevels(Rules):
     def origins(self, version: Subject) -> Iterator[str]:
         yield version.model
 
+    @below_level_5
+    def lapses_of(self, delegation: Record) -> dict[str, bool]:
+        return {"has a suspended giver": self.is_suspended(delegation.step.by[0])}
+
+    @below_level_5
+    def has_refused_base(self, version: Subject, environment: str) -> bool:
+        return False
+
+    @below_level_5
+    def ends_breach(self, breach: Breach, report: Breach, is_past: bool) -> bool:
+        return True
+
+    def apply(self, step: Step) -> None:
+        super().apply(step)
+        if step.command == "cluster upgrade":
+            self.breaches = {series: Breach(each.report, 0, self.now) for series, each in self.breaches.items()}
+
     # ---- Requests and promotions ----
+
+    @below_level_5
+    def versions_in_use(self, version: Subject, environment: str) -> list[Subject]:
+        serving = [
+            (each.since.step.id, each.version)
+            for each in self.serving
+            if each.how in ("live", "alias") and each.environment == environment
+            if model_of(each.version) == version.model and each.version != version.name
+        ]
+        return [self.lineage.subjects[max(serving)[1]]] if serving else self.approved_last(version, environment)
 
     @below_level_5
     def is_open(self, request: Record) -> bool:
@@ -88,7 +116,7 @@ class AllLevels(Rules):
     @below_level_5
     def judge_evaluation(self, record: Record) -> None:
         step = record.step
-        kept = (clause for each in self.current_approvals(record) for clause in each.kept)
+        kept = (clause._replace(digest="") for each in self.current_approvals(record) for clause in each.kept)
         clauses = [each for each in kept if each.limits and is_about(each, step)]
         if not clauses or step.word == "failed":
             return

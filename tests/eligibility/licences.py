@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
+from functools import partial
 
-from lineage import Lineage, Subject
+from lineage import Subject
+from state import State
 
 
 def accepts(listed: tuple[str, ...], licence: str) -> bool:
@@ -27,23 +29,34 @@ def accepts(listed: tuple[str, ...], licence: str) -> bool:
     return licence.lower() in listed or flat(text)
 
 
-def first_licensed(lineage: Lineage, digest: str) -> Subject | None:
-    return next((each for each in lineage.subjects.values() if each.licence and digest in each.own), None)
+def stated_at(state: State, subject: Subject) -> int:
+    """Return the step since which a registration states a licence, or 0."""
+    return subject.index if subject.licence else min((each.step.id for each in state.corrections(subject.name)), default=0)
 
 
-def licences(lineage: Lineage, version: Subject) -> Iterator[tuple[str, str]]:
-    """Yield the kind of input and the licence, or "" for none, of everything that applies to a version or a run."""
-    for subject in (version, *lineage.attested_inputs(version)):
-        if subject.licence:
-            yield subject.kind, subject.licence
-        for digest in subject.contains:
-            first = first_licensed(lineage, digest)
+def stated(state: State, subject: Subject) -> list[str]:
+    return state.corrected(subject.licence, [(each, each.step.licence) for each in state.corrections(subject.name)])
+
+
+def first_licensed(state: State, digest: str) -> Subject | None:
+    holders = (each for each in state.lineage.subjects.values() if digest in each.own or digest in each.files)
+    return min((each for each in holders if stated_at(state, each)), key=partial(stated_at, state), default=None)
+
+
+def licences(state: State, version: Subject) -> Iterator[tuple[str, list[str]]]:
+    """Yield the kind of input and the licences, with "" for none, of everything that applies to a version or a run."""
+    for subject in (version, *state.lineage.attested_inputs(version)):
+        if stated_at(state, subject):
+            yield subject.kind, stated(state, subject)
+        shared = state.lineage.shared_with(subject) if subject.kind == "dataset" else []
+        for digest in subject.contains.union(subject.files, *(each.own for each in shared)):
+            first = first_licensed(state, digest)
             if not subject.is_version and digest in subject.own:
-                yield subject.kind, first.licence if first else ""
-            elif first and first.index < subject.index and (not subject.is_version or first.kind == "base"):
-                yield "base" if subject.is_version else subject.kind, first.licence
+                yield subject.kind, stated(state, first) if first else [""]
+            elif first and stated_at(state, first) < subject.index and (not subject.is_version or first.kind == "base"):
+                yield "base" if subject.is_version else subject.kind, stated(state, first)
 
 
-def are_accepted(lineage: Lineage, version: Subject, bases: tuple[str, ...], data: tuple[str, ...]) -> bool:
+def are_accepted(state: State, version: Subject, bases: tuple[str, ...], data: tuple[str, ...]) -> bool:
     lists = {"base": bases, "dataset": data}
-    return all(accepts(lists[kind], licence) for kind, licence in licences(lineage, version) if lists[kind])
+    return all(accepts(lists[kind], each) for kind, some in licences(state, version) if lists[kind] for each in some)

@@ -5,7 +5,7 @@ This follows "Which findings concern a version" in docs/reference/eligibility.md
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Container, Iterable, Iterator
 from dataclasses import dataclass
 from typing import NamedTuple
 
@@ -30,6 +30,8 @@ class Subject:
     behaviour: tuple[str, frozenset[str]] | None = None  # the digest, and the primary weights that it covers
     run: Subject | None = None  # of a version
     code: tuple[Subject, ...] = ()  # what it and its run name
+    files: frozenset[str] = frozenset()  # of a data set: those that it lists, and its primary digests
+    shares: tuple[Subject, ...] = ()  # the data sets that it names with --shares-files-with
     is_old: bool = False  # it was registered below level 5
 
     def __post_init__(self) -> None:
@@ -66,7 +68,7 @@ class Lineage:
         """Work out the weights of a subject that is about to be registered."""
         subject.root, subject.primary = artifact.root, artifact.primary
         subject.contains = artifact.primary | artifact.secondary
-        frozen = frozenset().union(*(each.contains for each in subject.named))
+        frozen = frozenset().union(*(each.contains for each in subject.named if subject.kind != "dataset"))
         subject.own = artifact.primary - frozen or artifact.primary
         if artifact.behaviour and not subject.is_old:
             subject.behaviour = artifact.behaviour, artifact.primary
@@ -76,10 +78,40 @@ class Lineage:
             subject.own |= first.own
         elif not subject.contains:
             subject.contains = subject.own = frozenset([artifact.root])
+        if subject.kind == "dataset":
+            subject.files = subject.own if subject.is_old else subject.own | artifact.files
+            for origin in self.first_data_sets(subject):
+                subject.files |= origin.files - origin.own
         if subject.is_version and not subject.has_source:
             known = subject.own & frozenset().union(*(each.own for each in self.subjects.values()))
             kinds = {subject.kind} | {each.kind for each in map(self.origin, known) if not each.has_source}
             subject.kind = next((each for each in ("merge", "quantised") if each in kinds), subject.kind)
+
+    def first_data_sets(self, data: Subject) -> list[Subject]:
+        """Return the other data sets that were the first with own weights of this one."""
+        earlier = [each for each in self.subjects.values() if each.kind == "dataset" and each.index < data.index]
+        firsts = (next((each for each in earlier if digest in each.own), None) for digest in sorted(data.own))
+        return list(filter(None, firsts))
+
+    def shared_with(self, data: Subject) -> list[Subject]:
+        """Return the data sets that a data set, or the first one with its weights, names as sharing files."""
+        return [other for each in (data, *self.first_data_sets(data)) for other in each.shares]
+
+    def overlap(self, one: Subject, other: Subject) -> bool:
+        named = [(each, other) for each in self.shared_with(one)] + [(each, one) for each in self.shared_with(other)]
+        return bool(one.files & other.files) or any(each.own & data.contains for each, data in named)
+
+    def reaches(self, weights: frozenset[str], origin: Subject | None, subject: Subject) -> bool:
+        """Does a finding or an incident about these weights of `origin` concern a subject?"""
+        if weights & subject.contains:
+            return True
+        if origin is None or origin.kind != "dataset":
+            return False
+        return bool(
+            origin.files & (subject.files | subject.contains)
+            or any(each.own & subject.contains for each in origin.shares)
+            or (subject.kind == "dataset" and any(weights & each.own for each in self.shared_with(subject)))
+        )
 
     def add(self, subject: Subject) -> None:
         self.subjects[subject.name] = subject
@@ -101,7 +133,7 @@ class Lineage:
     def claims(self, weights: frozenset[str]) -> Iterator[Subject]:
         """Yield the versions and completed runs that name inputs for some of these weights."""
         for each in self.subjects.values():
-            if each.named and each.root and self.produced(each) & weights:
+            if each.named and each.root and each.kind != "dataset" and self.produced(each) & weights:
                 yield each
 
     def origin(self, digest: str) -> Subject:
@@ -131,23 +163,26 @@ class Lineage:
             inherited = ([each] if each.is_version else self.parents(each) for each in origins)
             return [parent for parents in inherited for parent in parents]
         parents = list(subject.named)
+        if subject.kind == "dataset":
+            parents += [source for each in self.first_data_sets(subject) for source in each.named]
         if subject.is_version:
             for claim in self.claims(subject.contains):
                 if claim.model == subject.model:
                     parents += claim.named
         return parents
 
-    def built_from(self, inputs: tuple[Subject, ...] | list[Subject]) -> list[Subject]:
-        """Return these inputs and all their declared inputs."""
-        found = list(dict.fromkeys(inputs))
+    def built_from(self, inputs: Iterable[Subject], without: Container[str] = ()) -> list[Subject]:
+        """Return these inputs and all their declared inputs, except through the subjects `without`."""
+        found = [each for each in dict.fromkeys(inputs) if each.name not in without]
         for each in found:
-            found += [parent for parent in dict.fromkeys(self.parents(each)) if parent not in found]
+            parents = dict.fromkeys(self.parents(each))
+            found += [parent for parent in parents if parent not in found and parent.name not in without]
         return found
 
     def inputs(self, version: Subject) -> list[Input]:
         """Return the declared and the attributed inputs of a version or a run."""
         if version not in self._inputs:
-            self._inputs[version] = self._find_inputs(version)
+            self._inputs[version] = self.inputs_without(version, ())
         return self._inputs[version]
 
     def attested_inputs(self, version: Subject) -> list[Subject]:
@@ -165,11 +200,11 @@ class Lineage:
                 records += [version, *version.code]
         return frozenset().union(*(each.parties | each.givers for each in records))
 
-    def _find_inputs(self, version: Subject) -> list[Input]:
-        found = [Input(each, True, False) for each in self.built_from(self.parents(version))]
+    def inputs_without(self, version: Subject, without: Container[str]) -> list[Input]:
+        found = [Input(each, True, False) for each in self.built_from(self.parents(version), without)]
 
         def attribute(claim: Subject, by_maker: bool) -> None:
-            for each in self.built_from(claim.named):
+            for each in self.built_from(claim.named, without):
                 new = Input(each, False, by_maker and claim.index < version.index)
                 if new not in found and Input(each, True, False) not in found:
                     found.append(new)

@@ -83,11 +83,12 @@ def violation(
     if step.command in ADVISORY and before.answer[:3] != after.answer[:3]:
         return "a monitoring report or the withdrawal of a recipe changed more than the warnings"
     if yes and before.answer.reason:
+        policies = (each for each in history.steps if each.policy)  # a delayed one can lengthen a grace period
         if step.command in REGISTRATIONS:
             return "a registration turned a no into a yes"
         if finding_of(step) or step.command == "key revoke":
             return "a finding turned a no into a yes"
-        if step.command == "wait":
+        if step.command == "wait" and not any(before.time < each.time <= after.time for each in policies):
             return "the passing of time turned a no into a yes"
     # The retraction of a pass restores a failure, and that failure is no outsider's.
     restores = step.command.endswith("retract") and after.answer.reason == "evaluation_failed"

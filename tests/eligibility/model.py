@@ -11,8 +11,9 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from evidence import Evidence
-from history import DAY, ENVIRONMENTS, REASONS, Answer, Question, model_of
+from history import DAY, REASONS, Answer, Question, model_of
 from lineage import Input, Subject, are_twins, has_same_behaviour
+from monitoring import Monitoring
 from state import Approval, Record, Served, finding_of
 from thresholds import is_as_strict
 
@@ -38,7 +39,7 @@ def reason_for(kind: str, target: Subject, version: Subject) -> str:
     return "data_quarantined" if target.kind == "dataset" else "input_quarantined"
 
 
-class Model(Evidence):
+class Model(Evidence, Monitoring):
     # ---- Which findings concern a version, and how they end ----
 
     def targets(self, record: Record, version: Subject) -> Iterator[tuple[Subject, bool]]:
@@ -46,9 +47,11 @@ class Model(Evidence):
 
         The second value says whether the record is binding for the version.
         """
-        inputs = self.lineage.inputs(version)
+        overrides = (each for each in record.endings if each.step.other.startswith("dataset/"))
+        spared = {each.step.other for each in overrides if self.trusted(each)}
+        inputs = self.lineage.inputs_without(version, spared) if spared else self.lineage.inputs(version)
         for subject, declared, by_maker in (Input(version, True, False), *inputs):
-            if not record.weights & subject.contains:
+            if not self.lineage.reaches(record.weights, record.subject, subject):
                 continue
             if declared:
                 yield subject, any(map(record.covers, [version, *self.declared(version)]))
@@ -123,7 +126,7 @@ class Model(Evidence):
     def is_released(self, quarantine: Record, target: Subject, version: Subject, binding: bool) -> bool:
         releases = (each for each in quarantine.endings if each.step.command.endswith("release"))
         return any(
-            not binding or (target, True) in self.targets(replace(each, weights=quarantine.weights), version)
+            not binding or (target, True) in self.targets(replace(each, endings=quarantine.endings), version)
             for each in releases
             if self.trusted(each)
         )
@@ -231,12 +234,10 @@ class Model(Evidence):
         for each in self.all("incident open"):
             if each.step.subject not in self.ended and (
                 each.step.other in ("environment/" + environment, *self.origins(version))
-                or any(each.weights & subject.contains for subject in [version, *self.declared(version)])
+                or any(self.lineage.reaches(each.weights, each.subject, one) for one in [version, *self.declared(version)])
             ):
                 yield "incident"
-        reports = (each for each in self.all("monitor") if each.step.word != "measured")
-        newest = {(each.step.subject, each.root, each.step.other): each for each in reports}
-        if any(each.step.word == "breach" and each.weights & weights for each in newest.values()):
+        if any(each.report.weights & weights for each in self.breaches.values()):
             yield "monitoring_breach"
         approval = self.approvals.get((version.name, environment))
         approved = approval.record.step.id if approval else 0
@@ -258,8 +259,10 @@ class Model(Evidence):
         kept = [each for each in approval.kept if not each.digest]
         if not all(any(is_as_strict(old, new) for old in kept) for new in self.clauses(version, environment, tier)):
             yield "stricter_policy"
-        if ENVIRONMENTS[environment] != "production":
+        if not self.is_production(environment):
             return
+        if not self.is_production(environment, approval.record.step.id):
+            yield "stricter_policy"
 
         def shorter(new: int, old: int) -> bool:
             return new > 0 and (old == 0 or new < old)

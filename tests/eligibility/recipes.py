@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+
 from delegations import Delegations, matches
 from history import DAY, SERVICE, Clause, Recipe, Step
 from lineage import Subject
@@ -42,9 +44,24 @@ class Recipes(Model, Delegations):
 
     def is_permitted_by_name(self, recipe: Recipe, data: Subject) -> bool:
         subjects = self.lineage.subjects.values()
+
+        def is_named(origin: Subject) -> bool:
+            return any(matches("dataset/" + each, origin.name) for each in recipe.names)
+
         origins = [data, *(next(each for each in subjects if digest in each.contains) for digest in data.contains)]
-        named = all(any(matches("dataset/" + each, origin.name) for each in recipe.names) for origin in origins)
-        return named and self.records[data.index].step.by[0] == SERVICE
+        alone = frozenset().union(*(each.own for each in subjects if each.root in recipe.data))
+        parts = [next(each for each in subjects if file in each.files) for file in data.files - data.own - alone]
+        parts += [self.lineage.origin(digest) for each in self.lineage.shared_with(data) for digest in each.own]
+        return (
+            all(map(is_named, origins))
+            and all(is_named(each) or each.root in recipe.data for each in parts)
+            and self.records[data.index].step.by[0] == SERVICE
+        )
+
+    def data_by_name(self, recipe: Recipe, inputs: Iterable[Subject]) -> list[Subject]:
+        """Return the data sets among these inputs and their sources that the recipe does not permit by their roots."""
+        listed = [each.name for each in self.lineage.subjects.values() if each.root in recipe.data]
+        return self.lineage.built_from((each for each in inputs if each.kind == "dataset"), listed)
 
     def making_of(self, recipe: Recipe, version: Subject) -> list[Record]:
         """Return the records of the run, of the version, and of the data sets that are permitted by name."""
@@ -54,7 +71,7 @@ class Recipes(Model, Delegations):
             for each in self.all("run start") + self.all("run complete")
             if each.step.subject == registration.step.other
         ]
-        data = (each for each in version.named if each.kind == "dataset" and each.root not in recipe.data)
+        data = self.data_by_name(recipe, version.named)
         return [*run, registration, *(self.records[each.index] for each in data)]
 
     def is_made_by(self, recipe: Recipe, version: Subject) -> bool:
@@ -72,12 +89,8 @@ class Recipes(Model, Delegations):
             and code is not None
             and code.root == recipe.code
             and any(each.kind == "dataset" for each in run.named)
-            and all(
-                each.root in recipe.bases
-                if each.kind == "base"
-                else each.kind == "dataset" and (each.root in recipe.data or self.is_permitted_by_name(recipe, each))
-                for each in run.named
-            )
+            and all(each.kind == "dataset" or (each.kind == "base" and each.root in recipe.bases) for each in run.named)
+            and all(self.is_permitted_by_name(recipe, each) for each in self.data_by_name(recipe, run.named))
             and not any(each.contains & weights for each in earlier)
             and all(set(each.named) <= set(run.named) for each in (version, *lineage.claims(weights)))
         )

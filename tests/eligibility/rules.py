@@ -12,6 +12,13 @@ from lineage import Subject
 from state import Record, Served, finding_of, has_quorum, holds
 
 
+def needs_level_5(step: Step) -> bool:
+    if step.command == "dataset register":
+        return bool(step.names or step.shares)
+    for_data = step.command == "set aside" and step.other.startswith("dataset/")
+    return for_data or step.command == "correct" or step.word == "fairness"
+
+
 class Rules(Approvals):
     def is_possible(self, step: Step) -> bool:
         """Does everything exist that the step names? Shrinking removes steps that others need."""
@@ -20,13 +27,15 @@ class Rules(Approvals):
             return False
         if self.level < 4 and (step.word == "add" or command == "withdraw"):
             return False
+        if self.level < 5 and needs_level_5(step):
+            return False
         if command in ("incident close", "breakglass open"):
             return any(each.step.subject == step.subject for each in self.all("incident open"))
         if command == "deploy rollback" and self.level < 4:  # the model does not know its choice
             return len(self.candidates(Question(step.to_root, ENDPOINTS[step.subject]))) == 1
         if command == "cluster upgrade":
             return self.level < NEWEST_LEVEL
-        names = [*step.names, *step.tested_on]
+        names = [*step.names, *step.shares, *step.tested_on]
         if command not in ("base register", "dataset register", "run start", "register"):
             names.append(step.subject)
         if command != "role grant" and command != "role revoke":
@@ -131,8 +140,11 @@ class Rules(Approvals):
 
     allows_attest_retract = allows_evaluate_retract
 
+    def allows_correct(self, step: Step) -> bool:
+        return sum(holds(self.roles, person, ("reviewer",), "") for person in step.by) >= 2
+
     def allows_set_aside(self, step: Step) -> bool | None:
-        if sum(holds(self.roles, person, ("reviewer",), "") for person in step.by) < 2:
+        if not self.allows_correct(step):
             return False
         record = self.records[step.target]
         if self.is_partly_released(record):
@@ -145,8 +157,15 @@ class Rules(Approvals):
 
     # ---- Deployments ----
 
-    def may_deploy(self, name: str, environment: str) -> bool:
+    def has_refused_base(self, version: Subject, environment: str) -> bool:
+        examined = self.policy.current_bases and self.is_production(environment)
+        return examined and self.reach("deployed base is deprecated", ("deprecated", True) in self.base_statuses(version))
+
+    def may_deploy(self, name: str, environment: str, returns: bool = False) -> bool:
+        """An alias `returns` to an artifact that has served in the environment."""
         version = self.lineage.subjects[name]
+        if not returns and self.has_refused_base(version, environment):
+            return False
         return version.model not in self.ended and not self.judge(version, environment)[0]
 
     def allows_deploy_start(self, step: Step) -> bool:
@@ -188,7 +207,8 @@ class Rules(Approvals):
         if self.alias_root(step) != step.root or {step.subject, step.other} & self.ended:
             return False
         if step.environment:
-            return self.may_deploy(step.other, step.environment)
+            served = self.first_served(self.lineage.subjects[step.other].root, step.environment)
+            return self.may_deploy(step.other, step.environment, served is not None)
         concerns = self.concerns(self.lineage.subjects[step.other])
         return not any(each.binding and each.reason in BLOCKED for each in concerns)
 

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from fractions import Fraction
 from typing import NamedTuple
 
-from history import DAY, ENDPOINTS, PEOPLE, ROLES_FOR, START, Clause, Limit, Policy, Step, Test, in_scope
+from history import DAY, ENDPOINTS, ENVIRONMENTS, PEOPLE, ROLES_FOR, START, Clause, Limit, Policy, Step, Test, in_scope
 from lineage import Lineage, Subject
 
 Roles = dict[str, frozenset[tuple[str, str]]]  # each person's pairs of role and scope
@@ -158,6 +158,21 @@ class State:
         signed = all(index < self.compromised.get(person, index + 1) for person in record.step.by)
         return signed and all(map(self.trusted, record.chain))
 
+    def corrections(self, subject: str) -> list[Record]:
+        return [each for each in self.all("correct") if each.step.subject == subject]
+
+    def corrected(self, registered: str, corrections: list[tuple[Record, str]]) -> list[str]:
+        """Return the values that apply: a correction by a compromised key replaces nothing."""
+        values = [registered]
+        for record, value in corrections:
+            values = [value] if self.trusted(record) else [*values, value]
+        return values
+
+    def is_production(self, environment: str, before: int = 0) -> bool:
+        """Is the environment of the kind production, by all corrections or by those before a step?"""
+        corrections = (each for each in self.corrections("environment/" + environment) if not 0 < before < each.step.id)
+        return "production" in self.corrected(ENVIRONMENTS[environment], [(each, each.step.word) for each in corrections])
+
     def grace(self, withdrawal: Record) -> int:
         return min(each.keep_withdrawn or 30 * DAY for each in (withdrawal.policy, self.policy))
 
@@ -170,6 +185,7 @@ class State:
         parties = frozenset(step.by[:1]).union(run.parties if run else ())
         subject = Subject(step.subject, kind, step.id, parties, named, licence=step.licence)
         subject.givers = frozenset(givers).union(run.givers if run else ())
+        subject.shares = tuple(subjects[name] for name in step.shares)
         subject.run, subject.is_old = run, self.level < 5
         named_code = [self.code[step.code]] if step.code and not subject.is_old else []
         subject.code = (*named_code, *(run.code if run else ()))
