@@ -67,7 +67,7 @@ func main() {
 		post("/v1/drafts", &draft, object{
 			"command": "register", "actor": actor,
 			"options": object{"model": model, "version": version, "base": base},
-			"artifact": object{"manifest_root": files.Root, "pickle": pickle,
+			"artifact": object{"manifest_root": files.Root, "pickle": pickle, "behaviour": files.Behaviour,
 				"weights": object{"primary": primary, "secondary": secondary}},
 			"signers": []object{{"public_key": hex.EncodeToString(publicKey)}},
 		})
@@ -86,7 +86,8 @@ func main() {
 		Actor:           "principal/" + actor,
 		RequiredSigners: []*pb.RequiredSigner{{KeyId: keyID[:], Meaning: pb.Meaning_MEANING_AUTHOR}},
 		Artifacts: []*pb.Artifact{{Role: "adapter", ManifestRoot: must(hex.DecodeString(files.Root)),
-			Aliases: slices.Concat(aliases("weights-primary", primary), aliases("weights-secondary", secondary))}},
+			Aliases: slices.Concat(aliases("weights-primary", primary), aliases("weights-secondary", secondary),
+				aliases("behaviour", []string{files.Behaviour}))}},
 		Refs: []*pb.Ref{{Rel: pb.Rel_REL_BASE, EventHash: draft.Refs[0].EventHash}},
 		Payload: &pb.Event_VersionRegistered{VersionRegistered: &pb.VersionRegistered{
 			Kind: pb.VersionKind_VERSION_KIND_ADAPTER, BaseModel: "base/" + base, Pickle: pickle,
@@ -129,9 +130,10 @@ func main() {
 
 // folder is the output of `tally adapter root --json --files`.
 type folder struct {
-	Root    string `json:"manifest_root"`
-	Weights struct{ Primary, Secondary []string }
-	Files   []struct{ Path string }
+	Root      string `json:"manifest_root"`
+	Weights   struct{ Primary, Secondary []string }
+	Behaviour string
+	Files     []struct{ Path string }
 }
 
 // describe returns a folder's digests, and whether a file in it is named like a pickle.

@@ -22,7 +22,7 @@ async function main(args: string[]): Promise<void> {
   assert(seed, `${keyFile} is not an unencrypted Ed25519 key file`);
   const key = createPrivateKey({ key: Buffer.from(PKCS8_PREFIX + seed, 'hex'), format: 'der', type: 'pkcs8' });
   const publicKey = createPublicKey(key).export({ format: 'der', type: 'spki' }).subarray(-32);
-  const { manifest_root, weights, files } = describe(dir);
+  const { manifest_root, weights, behaviour, files } = describe(dir);
   const pickle = files.some(({ path }) => /\.(bin|ckpt|pickle|pkl|pt|pth)$/.test(path));
 
   // 1. Get a draft, unless an earlier attempt stored one.
@@ -34,7 +34,7 @@ async function main(args: string[]): Promise<void> {
       command: 'register',
       actor,
       options: { model, version, base },
-      artifact: { manifest_root, weights, pickle },
+      artifact: { manifest_root, weights, behaviour, pickle },
       signers: [{ public_key: publicKey.toString('hex') }],
     });
     assert(draft.expected.verdict === 'allow', `the ledger would deny the event: ${draft.expected.why}`);
@@ -47,6 +47,7 @@ async function main(args: string[]): Promise<void> {
   // come from the draft: the id, the time, and a hash that the ledger checks against the base.
   const { eventId, claimedTimeMs, refs } = fromBinary(EventSchema, event);
   const aliases = RANKS.flatMap((rank) => weights[rank].map((hex) => ({ kind: `weights-${rank}`, digest: Buffer.from(hex, 'hex') })));
+  aliases.push({ kind: 'behaviour', digest: Buffer.from(behaviour, 'hex') });
   const intent = create(EventSchema, {
     schema: 1,
     ledgerId: trust.ledgerId,
@@ -84,7 +85,7 @@ async function main(args: string[]): Promise<void> {
 }
 
 /** Returns the manifest root, the weight digests and the files of a folder. */
-function describe(dir: string): { manifest_root: string; weights: Record<Rank, string[]>; files: { path: string }[] } {
+function describe(dir: string): { manifest_root: string; weights: Record<Rank, string[]>; behaviour: string; files: { path: string }[] } {
   const args = ['adapter', 'root', '--json', '--files', '--', dir];
   return JSON.parse(execFileSync('tally', args, { encoding: 'utf8', maxBuffer: Infinity }));
 }

@@ -47,7 +47,7 @@ public final class Register {
     String vkey = Files.readString(Path.of(keyFile + ".pub")).strip(); // name+id+base64(type, public key)
     byte[] publicKey = Arrays.copyOfRange(Bytes.base64(vkey.split("\\+", 3)[2]), 1, 33);
     JsonObject folder = describe(args[5]), weights = folder.getAsJsonObject("weights");
-    String root = folder.get("manifest_root").getAsString();
+    String root = folder.get("manifest_root").getAsString(), behaviour = folder.get("behaviour").getAsString();
     boolean pickle = folder.getAsJsonArray("files").asList().stream().anyMatch(
         file -> file.getAsJsonObject().get("path").getAsString().matches(".*\\.(bin|ckpt|pickle|pkl|pt|pth)"));
 
@@ -59,7 +59,7 @@ public final class Register {
     if (fresh) {
       JsonObject response = post("/v1/drafts", Map.of("command", "register", "actor", actor,
           "options", Map.of("model", model, "version", version, "base", base),
-          "artifact", Map.of("manifest_root", root, "weights", weights, "pickle", pickle),
+          "artifact", Map.of("manifest_root", root, "weights", weights, "behaviour", behaviour, "pickle", pickle),
           "signers", List.of(Map.of("public_key", HEX.formatHex(publicKey)))));
       JsonObject expected = response.getAsJsonObject("expected");
       Trust.require(expected.get("verdict").getAsString().equals("allow"),
@@ -79,6 +79,7 @@ public final class Register {
         artifact.addAliases(Alias.newBuilder().setKind("weights-" + rank).setDigest(ByteString.fromHex(digest.getAsString())));
       }
     }
+    artifact.addAliases(Alias.newBuilder().setKind("behaviour").setDigest(ByteString.fromHex(behaviour)));
     Event intent = Event.newBuilder()
         .setSchema(1).setLedgerId(ByteString.copyFrom(trust.ledgerId))
         .setEventId(draft.getEventId()).setClaimedTimeMs(draft.getClaimedTimeMs())
