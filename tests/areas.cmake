@@ -38,7 +38,7 @@ tally_area(formats
   TESTS unit/base/ unit/crypto/ unit/event/ unit/merkle/ unit/note/ unit/receipt/ unit/record/ unit/state_tree/
     "fuzz/(block|canon|checkpoint|event|fork|genesis|ledger_config|note|receipt|tlogproof|trust)" process/test_offline)
 tally_area(artifacts
-  TESTS unit/artifact/ "unit/test_cli_(adapters|attest|folder|metrics|register)"
+  TESTS unit/artifact/ process/test_behaviour_digest "unit/test_cli_(adapters|attest|folder|metrics|register)"
     "fuzz/(adapter|attest|results|safetensors|weights)" process/test_result_files)
 tally_area(rules
   TESTS unit/rules/ unit/policy/ unit/proof/ "unit/[a-z]+_policy(_persons|_one_away|_rules)?" eligibility/histories
