@@ -38,6 +38,14 @@ TALLY_NODISCARD enum tally_err weights_of_model(const char *directory,
                                                 struct tensors *tensors,
                                                 struct weight_digests *ret_weights,
                                                 struct tally_diag *diag);
+/* Read a model's manifest and its digests in one pass. The caller frees the manifest. Errors:
+ * those of tally_manifest_read_model(). */
+TALLY_NODISCARD enum tally_err weights_read_folder(const char *directory,
+                                                   tally_manifest_progress *progress,
+                                                   void *context,
+                                                   struct tally_manifest *ret_manifest,
+                                                   struct weight_digests *ret_weights,
+                                                   struct tally_diag *diag);
 /* Compute the digest of a data set. No file is read. Errors: TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err weights_of_data(const struct tally_manifest *manifest,
                                                struct weight_digests *ret_weights);

@@ -15,11 +15,13 @@ static enum tally_err may_load(struct tally_client *client, struct tally_gate ga
     struct tally_gate_result *result = NULL;
     struct tally_manifest manifest = {0};
 
-    enum tally_err err = tally_manifest_read_model(directory, NULL, NULL, &manifest, why);
+    enum tally_err err =
+        tally_gate_read(directory, NULL, NULL, &manifest, &gate.artifact.behaviour, why);
     if (err != TALLY_OK) return err;
     const struct tally_question question = {
         .check = {.manifest_root = manifest.root.bytes, .environment = environment}};
-    gate.artifact = (struct tally_gate_files){.directory = directory, .manifest = &manifest};
+    gate.artifact.directory = directory;
+    gate.artifact.manifest = &manifest;
     err = tally_gate_check(client, &gate, &question, &result, why);
     if (err == TALLY_OK) {
         const struct tally_check_result *answer = &result->answer->check;

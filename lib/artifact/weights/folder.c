@@ -332,6 +332,27 @@ enum tally_err weights_read(const char *directory, const struct tally_manifest *
     return err;
 }
 
+enum tally_err weights_read_folder(const char *directory, tally_manifest_progress *progress,
+                                   void *context, struct tally_manifest *ret_manifest,
+                                   struct weight_digests *ret_weights, struct tally_diag *diag)
+{
+    struct tally_manifest manifest = {0};
+    struct tensors *tensors = NULL;
+    enum tally_err err = tensors_open(&tensors);
+
+    if (err != TALLY_OK) return err;
+    err = manifest_read_with(directory, tensors_reader(tensors), progress, context, &manifest,
+                             diag);
+    if (err == TALLY_OK)
+        err = weights_of_model(directory, &manifest, tensors, ret_weights, diag);
+    tensors_close(tensors);
+    if (err == TALLY_OK)
+        *ret_manifest = manifest;
+    else
+        tally_manifest_free(&manifest);
+    return err;
+}
+
 enum tally_err weights_of_data(const struct tally_manifest *manifest,
                                struct weight_digests *ret_weights)
 {

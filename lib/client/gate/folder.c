@@ -49,6 +49,26 @@ static enum tally_err count_differences(struct gate_folder *folder,
     return TALLY_OK;
 }
 
+static enum tally_err read_files(struct gate_folder *folder, struct weight_digests *weights,
+                                 struct tally_diag *diag)
+{
+    const enum tally_err err = weights_read(folder->files->directory, folder->files->manifest,
+                                            NULL, NULL, weights, diag);
+
+    if (err == TALLY_OK)
+        behaviour_key(&weights->behaviour, weights->digests, weights->primary_count,
+                      &folder->behaviour);
+    return err;
+}
+
+enum tally_err gate_folder_find_behaviour(struct gate_folder *folder, struct tally_diag *diag)
+{
+    struct weight_digests weights;
+
+    if (folder->files->manifest == NULL || !hash_is_zero(&folder->behaviour)) return TALLY_OK;
+    return read_files(folder, &weights, diag);
+}
+
 enum tally_err gate_folder_compare(struct gate_folder *folder, struct tally_contents listed,
                                    bool strict, bool *ret_unlisted, struct tally_diag *diag)
 {
@@ -67,7 +87,7 @@ enum tally_err gate_folder_compare(struct gate_folder *folder, struct tally_cont
     const size_t others = listed.count - names - roots;
 
     if (!folder->read && (strict || roots > 0 || others == 0)) {
-        err = weights_read(folder->files->directory, manifest, NULL, NULL, weights, diag);
+        err = read_files(folder, weights, diag);
         folder->read = err == TALLY_OK;
     }
     if (folder->read) err = count_differences(folder, listed, others, &found);

@@ -7,11 +7,12 @@
 
 #include "artifact/weights.h"
 
-/* The files of the artifact or of its base, during one call. Zero all but `files`. */
+/* The files of the artifact or of its base, during one call. Set `files` and `behaviour`. */
 struct gate_folder {
     const struct tally_gate_files *files;
     bool read; /* `weights` has every digest, and not only `name` */
     struct weight_digests weights;
+    struct tally_hash behaviour; /* the key of the files; zeros: it is not known */
     /* The most digests that a registration omitted, and that it listed but the files lack. */
     size_t omitted, invented;
 };
@@ -22,6 +23,11 @@ struct gate_folder {
 TALLY_NODISCARD enum tally_err gate_folder_compare(struct gate_folder *folder,
                                                    struct tally_contents listed, bool strict,
                                                    bool *ret_unlisted, struct tally_diag *diag);
+
+/* Reads the files to set `behaviour`, unless it is known or there are no files. Errors: those
+ * of weights_read(). */
+TALLY_NODISCARD enum tally_err gate_folder_find_behaviour(struct gate_folder *folder,
+                                                          struct tally_diag *diag);
 
 /* Returns the path of an ignored file that a loader may use although no digest covers it, or
  * NULL. A copy has no such files. */

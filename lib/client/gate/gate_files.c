@@ -160,12 +160,13 @@ static enum tally_err ask(struct checking *checking, struct tally_diag *diag)
 
 static int folders_read(const struct checking *checking)
 {
-    return checking->folders[ARTIFACT].read + checking->folders[BASE].read;
+    const struct gate_folder *artifact = &checking->folders[ARTIFACT];
+
+    return artifact->read + !hash_is_zero(&artifact->behaviour) + checking->folders[BASE].read;
 }
 
-/* Each round reads a folder, adds digests or is the last. A folder is read once, and its
- * digests are added twice at most. Reading can take minutes, so the yes before it is not used.
- */
+/* Each round reads a folder, adds digests or is the last. A folder is read, and its digests
+ * are added, twice at most. Reading can take minutes, so the yes before it is not used. */
 static enum tally_err ask_until_complete(struct checking *checking, struct tally_diag *diag)
 {
     for (;;) {
@@ -178,6 +179,8 @@ static enum tally_err ask_until_complete(struct checking *checking, struct tally
 
         err = add_unlisted(checking, ARTIFACT, yes->contents, diag);
         if (err == TALLY_OK) err = add_unlisted(checking, BASE, yes->base_contents, diag);
+        if (err == TALLY_OK && !hash_is_zero(&yes->behaviour))
+            err = gate_folder_find_behaviour(&checking->folders[ARTIFACT], diag);
         const bool added = checking->question.weights_count != asked;
 
         if (err != TALLY_OK || (!added && folders_read(checking) == read)) return err;
@@ -186,6 +189,34 @@ static enum tally_err ask_until_complete(struct checking *checking, struct tally
         else if (added)
             checking->gate.source = TALLY_CACHE_ONLINE;
     }
+}
+
+/* ---- the behaviour key ---- */
+
+static const char from_files[] = "this no follows from the files, and not from the ledger";
+
+/* Versions with one key share their results, so a false key may have borrowed the passes. */
+static enum tally_err judge_behaviour(struct gate_result *result, const struct tally_hash *key)
+{
+    struct tally_answer *answer = &result->answer;
+    struct tally_diag text = {""};
+
+    result->public.behaviour = *key;
+    if (!gate_is_yes(result) || hash_is_zero(key) || hash_is_zero(&answer->behaviour) ||
+        hash_equal(key, &answer->behaviour))
+        return TALLY_OK;
+    tally_diag_set(&text,
+                   "%.90s was registered with another behaviour digest or other primary weight "
+                   "digests than its files have, so its approval may rest on another "
+                   "artifact's results",
+                   answer->check.version);
+    answer->check.why =
+        (const char *)arena_copy(result->arena, bytes_of(text.text, strlen(text.text))).data;
+    answer->check.answer = TALLY_E_NOT_APPROVED;
+    answer->reason = "wrong_behaviour";
+    answer->valid_until_ms = 0;
+    gate_result_doubt(result, TALLY_E_NOT_APPROVED, from_files);
+    return answer->check.why == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
 
 /* ---- a strict check ---- */
@@ -208,8 +239,7 @@ static enum tally_err add_warning(struct gate_result *result, const char *type,
     answer->check.answer = TALLY_E_WARNING;
     answer->check.why = "the artifact is approved, but its files fail a strict check";
     answer->check.warning = warnings[0].text;
-    gate_result_doubt(result, TALLY_E_WARNING,
-                      "this no follows from the files, and not from the ledger");
+    gate_result_doubt(result, TALLY_E_WARNING, from_files);
     return TALLY_OK;
 }
 
@@ -255,7 +285,8 @@ enum tally_err gate_files_decide(struct gate_source source, const struct tally_g
         .source = source,
         .gate = *gate,
         .question = *question,
-        .folders = {{.files = &gate->artifact}, {.files = &gate->base}}};
+        .folders = {{.files = &gate->artifact, .behaviour = gate->artifact.behaviour},
+                    {.files = &gate->base}}};
 
     if (!is_behind(&gate->artifact, question->check.manifest_root) ||
         !is_behind(&gate->base, question->base_root)) {
@@ -274,6 +305,7 @@ enum tally_err gate_files_decide(struct gate_source source, const struct tally_g
     enum tally_err err = ask_until_complete(&checking, diag);
     struct gate_result *result = checking.result;
 
+    if (err == TALLY_OK) err = judge_behaviour(result, &checking.folders[ARTIFACT].behaviour);
     if (err == TALLY_OK && question->strict && gate_is_yes(result)) {
         err = judge_folder(result, &checking.folders[ARTIFACT], result->answer.check.version);
         if (err == TALLY_OK)

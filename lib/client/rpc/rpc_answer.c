@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "crypto/hash.h"
 #include "rpc.pb-c.h"
 
 enum { CODE_MAX = 255 }; /* an exit status */
@@ -102,6 +103,8 @@ void *rpc_answer_message(const struct tally_answer *answer, struct arena *arena)
     to->recipe = text_of(answer->recipe);
     to->contents = data_of_contents(answer->contents);
     to->base_contents = data_of_contents(answer->base_contents);
+    if (!hash_is_zero(&answer->behaviour))
+        to->behaviour = data_of(answer->behaviour.bytes, TALLY_HASH_BYTES);
     return fill_check(&answer->check, arena, to) && fill_inputs(answer, arena, to) &&
                    fill_warnings(answer, arena, to)
                ? to
@@ -197,6 +200,15 @@ static enum tally_err take_contents(ProtobufCBinaryData from, struct tally_conte
     return TALLY_E_MALFORMED;
 }
 
+static enum tally_err take_behaviour(ProtobufCBinaryData from, struct tally_hash *to,
+                                     struct tally_diag *diag)
+{
+    if (from.len == sizeof to->bytes) memcpy(to->bytes, from.data, from.len);
+    if (from.len == sizeof to->bytes || from.len == 0) return TALLY_OK;
+    tally_diag_set(diag, "a behaviour key must be 32 bytes long");
+    return TALLY_E_MALFORMED;
+}
+
 enum tally_err rpc_answer_of_check(const struct tally_check_result *check, struct arena *arena,
                                    struct tally_answer *ret_answer)
 {
@@ -246,6 +258,7 @@ enum tally_err rpc_answer_read(const void *message, struct arena *arena,
     err = take_contents(from->contents, &ret_answer->contents, diag);
     if (err == TALLY_OK)
         err = take_contents(from->base_contents, &ret_answer->base_contents, diag);
+    if (err == TALLY_OK) err = take_behaviour(from->behaviour, &ret_answer->behaviour, diag);
     if (err == TALLY_OK && from->base_model != NULL)
         err = take_input(from->base_model, &ret_answer->base, diag);
     for (size_t i = 0; i < from->n_inputs && err == TALLY_OK; i++)

@@ -161,6 +161,7 @@ enum tally_err tally_watch_open(const struct tally_watch_options *options,
     clock_condition_init(&watch->changed);
     lease_begin(&watch->lease, &first, max_age_ms == 0 ? TALLY_WATCH_MAX_AGE_MS : max_age_ms,
                 yes->cached ? &yes->age_ms : NULL, clock_boot_ms());
+    watch->behaviour = yes->behaviour;
     (void)sigfillset(&all);
     (void)pthread_sigmask(SIG_SETMASK, &all, &before); /* the threads inherit the mask */
     err = keep_inputs(watch, options, yes->question) ? start_workers(watch, options, diag)

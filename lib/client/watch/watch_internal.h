@@ -28,6 +28,7 @@ struct tally_watch {
     struct tally_question question;
     const char *cache, *trust_file;
     bool needs_proof;
+    struct tally_hash behaviour; /* the key of the files behind the first yes, or zeros */
     struct watch_worker workers[2];
     size_t started; /* threads */
 

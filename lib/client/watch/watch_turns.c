@@ -61,8 +61,10 @@ static bool sleep_until(struct tally_watch *watch, uint64_t until_ms)
 /* Returns the gate for one call. The caller must release *ret_trust. */
 static struct tally_gate gate_of(struct tally_watch *watch, struct buffer **ret_trust)
 {
-    struct tally_gate gate = {
-        .needs_proof = watch->needs_proof, .cache = watch->cache, .source = TALLY_CACHE_ONLINE};
+    struct tally_gate gate = {.artifact.behaviour = watch->behaviour,
+                              .needs_proof = watch->needs_proof,
+                              .cache = watch->cache,
+                              .source = TALLY_CACHE_ONLINE};
 
     pthread_mutex_lock(&watch->lock);
     gate.max_age_ms = watch->lease.max_age_ms;

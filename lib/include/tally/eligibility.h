@@ -99,6 +99,9 @@ struct tally_answer {
      * artifacts and in the response of a node that ignores `weights`. A proof of feature level
      * 3 shows only the manifest root of a version that has no digest. */
     struct tally_contents contents, base_contents;
+    /* For a yes, the behaviour key that follows from the version's registration. It is zero
+     * below feature level 5, without a behaviour digest, and in a list of serving artifacts. */
+    struct tally_hash behaviour;
 };
 
 /* Selects one page of the artifacts that are serving. A zeroed structure selects the first page

@@ -31,7 +31,19 @@ struct tally_gate_files {
     const struct tally_manifest *manifest;
     /* True if the caller loads a copy from tally_manifest_copy(), which has no other files. */
     bool copied;
+    /* The behaviour key of the artifact's files, from tally_gate_read() or from an earlier
+     * result. It needs no `directory`. If it is zero, the gate reads the files to compute it. */
+    struct tally_hash behaviour;
 };
+
+/* Works like tally_manifest_read_model(), and computes the files' behaviour key in the same
+ * pass, so that a gate need not read them again for it. The function is thread-safe. */
+TALLY_API TALLY_NODISCARD enum tally_err tally_gate_read(const char *directory,
+                                                         tally_manifest_progress *progress,
+                                                         void *context,
+                                                         struct tally_manifest *ret_manifest,
+                                                         struct tally_hash *ret_behaviour,
+                                                         struct tally_diag *diag);
 
 /* What a gate trusts and where it keeps its proofs. Everything is borrowed for the call. */
 struct tally_gate {
@@ -79,6 +91,9 @@ struct tally_gate_result {
     /* True if tally_gate_check() took a node's no without a valid proof, although the trust
      * file requires verified answers. A caller must not let anything run after such a no. */
     bool lacks_required_proof;
+    /* The behaviour key of the artifact's files, or zero if the gate neither was given it nor
+     * had to compute it. A watch compares it with the key in each later yes. */
+    struct tally_hash behaviour;
 };
 
 /* Decides whether an artifact may run now. TALLY_OK means that there is an answer, which may be
@@ -96,6 +111,9 @@ struct tally_gate_result {
  * whose proof cannot cover them is unverified, unless the trust file forbids that. A strict
  * question also gets TALLY_E_WARNING if the registration lists other digests than the files
  * have, or if a directory that is not copied has ignored files that a loader may use.
+ *
+ * Strict or not, the answer is TALLY_E_NOT_APPROVED with the reason "wrong_behaviour" if the
+ * approved version has a behaviour key and the artifact's files have another.
  *
  * The errors are those of tally_client_answer() and tally_status_verify_at(), and these:
  *   TALLY_E_QUORUM    Too few members or outside witnesses cosigned the yes in time.

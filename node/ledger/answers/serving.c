@@ -86,6 +86,7 @@ static const struct tally_answer *keep_answer(struct listing *listing,
     to->inputs = inputs;
     to->warnings = warnings;
     to->contents = to->base_contents = (struct tally_contents){.count = 0};
+    to->behaviour = (struct tally_hash){{0}};
     const char **const texts[] = {
         &to->check.why,     &to->check.warning, &to->check.environment,
         &to->check.version, &to->reason,        &to->model,

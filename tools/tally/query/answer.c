@@ -224,6 +224,8 @@ static const struct {
      "to renew the approval, run 'tally request', 'tally approve' and 'tally promote' again"},
     {TALLY_E_NOT_APPROVED, "model_archived",
      "an archived model cannot be newly deployed; use a version of another model"},
+    {TALLY_E_NOT_APPROVED, "wrong_behaviour",
+     "register the folder as a new version with 'tally register', and have that approved"},
     {TALLY_E_NOT_APPROVED, "other_base",
      "load the base model that the answer names; a different base requires a new version and a "
      "new approval"},

@@ -69,8 +69,11 @@ class Manifest:
 
     def __init__(self, folder: str | os.PathLike[str], read: Any) -> None:
         manifest = ffi.new("struct tally_manifest *")
+        key = ffi.new("struct tally_hash *")
+        results = (manifest, key) if read is lib.tally_gate_read else (manifest,)
         with Progress() as context:
-            call(read, chars(folder, []), lib.on_progress, context, manifest)
+            call(read, chars(folder, []), lib.on_progress, context, *results)
+        self.behaviour = bytes(key.bytes)  # zeros if it was not computed
         self._manifest = ffi.gc(manifest, lib.tally_manifest_free)
         self._folder = folder
         self.left_out = manifest.ignored_count
@@ -114,10 +117,11 @@ class Files:
     copied: bool = False  # the caller loads a copy
     directory: str | None = None  # where the files are now, if not where they were hashed
     weights: bytes = b""  # the digests that a gate computed, so that it need not read them again
+    behaviour: bytes = bytes(32)  # their behaviour key, or zeros if it is not known
 
     @classmethod
     def of(cls, manifest: Manifest, *, copied: bool = False) -> Files:
-        return cls(manifest.root, manifest, copied)
+        return cls(manifest.root, manifest, copied, behaviour=manifest.behaviour)
 
     def fill(self, to: Any, keep: list[Any]) -> None:
         """Set a struct tally_gate_files."""
@@ -126,12 +130,13 @@ class Files:
             to.manifest, to.copied = self.manifest._manifest, self.copied
 
 
-def manifests(folder: str | os.PathLike[str]) -> Iterator[Manifest]:
+def manifests(folder: str | os.PathLike[str], *, for_gate: bool = False) -> Iterator[Manifest]:
     """Yield the folder's manifest, then one that includes files left by other programs, if any.
 
     Roots that the first release of Tally recorded include such files, so a lookup tries both.
+    With `for_gate`, the same pass computes the behaviour key that a gate needs of an artifact.
     """
-    manifest = Manifest(folder, lib.tally_manifest_read_model)
+    manifest = Manifest(folder, lib.tally_gate_read if for_gate else lib.tally_manifest_read_model)
     yield manifest
     if manifest.left_out:
         yield Manifest(folder, lib.tally_manifest_read)

@@ -120,7 +120,7 @@ class Gate:
         with question.files_in(self.struct):
             call(lib.tally_gate_check, client, self.struct, question.struct, found)
         result = ffi.gc(found[0], lib.tally_gate_result_free)
-        question.learn(result.question)
+        question.learn(result)
         answer = self.answer_of(result, question.struct.check.proof)
         if self.struct.cache:
             # A repeated question must not read the cache after a node answered, or wait again.

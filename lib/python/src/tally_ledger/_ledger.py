@@ -273,7 +273,7 @@ class Ledger:
             decisions.append(self._answer(gate, question))
             return decisions[-1].answer
 
-        for manifest in manifests(folder):
+        for manifest in manifests(folder, for_gate=not question.struct.strict):
             if question.ask(manifest, base, decide).code != lib.TALLY_E_ABSENT:
                 return decisions[-1]
             unknown.append((decisions[-1], manifest))

@@ -29,6 +29,7 @@ REMEDIES = {
     "approval_expired": "renew the approval with ledger.renew(version, environment=...)",
     "model_archived": "use a version of a model that is not archived",
     "other_base": "load the base model on which the artifact was approved",
+    "wrong_behaviour": "register the folder as a new version with ledger.register()",
     "evidence_retracted": "record a newer pass of the same suite with ledger.evaluate()",
 }
 SAME_WEIGHTS = "restore the files of that version, or register a new version with ledger.register()"
@@ -230,6 +231,8 @@ class Question:
                 known[n] = files.weights
             elif files:
                 files.fill(to, self._keep)
+        if self.artifact:
+            gate.artifact.behaviour.bytes = self.artifact.behaviour
         weights = known[0] + (NO_DIGEST + known[1] if known[1] else b"")
         self.struct.weights = ffi.cast("struct tally_hash *", self._bytes(weights))
         self.struct.weights_count = len(weights) // len(NO_DIGEST)
@@ -238,8 +241,11 @@ class Question:
         finally:
             gate.artifact = gate.base = ffi.new("struct tally_gate_files *")[0]
 
-    def learn(self, answered: Any) -> None:
-        """Keep the weight digests of the struct tally_question that a gate has answered."""
+    def learn(self, result: Any) -> None:
+        """Keep the weight digests and the behaviour key of a struct tally_gate_result."""
+        answered = result.question
+        if self.artifact:
+            self.artifact.behaviour = bytes(result.behaviour.bytes)
         found = [bytes(ffi.buffer(answered.weights + n)) for n in range(answered.weights_count)]
         middle = found.index(NO_DIGEST) if NO_DIGEST in found else len(found)
         for files, digests in ((self.artifact, found[:middle]), (self.base, found[middle + 1 :])):
@@ -327,7 +333,7 @@ def check_proof(
         call(lib.tally_status_check_age, status, int(now * 1000), max_age_ms)
         return replace(answer_of(result), ignored=question.ignored())
 
-    candidates = manifests(folder)
+    candidates = manifests(folder, for_gate=not strict)
     try:
         return question.ask(next(candidates), base, verified)
     except MismatchError:

@@ -171,7 +171,7 @@ def candidates_of(folder_or_root: str) -> list[Files]:
     """Return the forms in which a folder may have been registered."""
     if is_root(folder_or_root):
         return [Files(folder_or_root.lower())]
-    return [Files.of(manifest) for manifest in manifests(folder_or_root)]
+    return [Files.of(manifest) for manifest in manifests(folder_or_root, for_gate=True)]
 
 
 def roots_of(folder_or_root: str) -> list[str]:
@@ -365,7 +365,7 @@ class Gate:
                 f"{folder} is not an adapter, because it has no adapter_config.json",
                 "name the folder that contains that file",
             )
-        found = [Files.of(manifest, copied=True) for manifest in manifests(folder)]
+        found = [Files.of(one, copied=True) for one in manifests(folder, for_gate=True)]
         lease, decision = self._ask(folder, found, self._new_gate())
         files = next(one for one in found if one.root == lease.root)
         known = self._adapters.get(files.root)

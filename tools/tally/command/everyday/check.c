@@ -174,6 +174,7 @@ static enum tally_err renew(struct check *check)
     struct tally_diag diag = {""};
 
     if (check->result->cached) gate.source = TALLY_CACHE_OFFLINE;
+    gate.artifact.behaviour = check->result->behaviour;
     const enum tally_err err =
         gate_check(cluster_of(check->client), &gate, check->result->question, &result, &diag);
 

@@ -85,12 +85,27 @@ static enum tally_err take_base(struct cli *cli, const char *text, bool accept_n
                       "accepts a name");
 }
 
-static enum tally_err read_folder(struct cli *cli, struct question_artifact *artifact)
+static enum tally_err read_with_behaviour(struct cli *cli, struct question_artifact *artifact)
+{
+    const struct command_context *context = &cli->context;
+    struct tally_diag diag = {""};
+    const enum tally_err err =
+        tally_gate_read(artifact->directory, context->progress, context->context,
+                        &artifact->manifest, &artifact->behaviour, &diag);
+
+    if (context->progress != NULL) context->progress(context->context, 0, 0);
+    return err == TALLY_OK ? TALLY_OK : context_fail(context, err, &diag);
+}
+
+static enum tally_err read_folder(struct cli *cli, struct question_artifact *artifact,
+                                  bool with_behaviour)
 {
     enum tally_err err;
 
     if (artifact->directory == NULL) return TALLY_OK;
-    err = folder_read(&cli->context, artifact->directory, NULL, &artifact->manifest);
+    err = with_behaviour
+              ? read_with_behaviour(cli, artifact)
+              : folder_read(&cli->context, artifact->directory, NULL, &artifact->manifest);
     if (err == TALLY_OK && !cli_flag(cli, "quiet"))
         folder_tell(&cli->context, &artifact->manifest);
     return err;
@@ -116,8 +131,9 @@ enum tally_err question_read(struct cli *cli, const char *directory, bool accept
     if (base != NULL) question->asked.base_root = question->base.manifest.root.bytes;
     err = take_names(cli, question);
     if (err == TALLY_OK && base != NULL) err = take_base(cli, base, accept_name, question);
-    if (err == TALLY_OK) err = read_folder(cli, &question->artifact);
-    return err == TALLY_OK ? read_folder(cli, &question->base) : err;
+    /* A strict gate reads the tensors itself, and a base has no behaviour to compare. */
+    if (err == TALLY_OK) err = read_folder(cli, &question->artifact, !question->asked.strict);
+    return err == TALLY_OK ? read_folder(cli, &question->base, false) : err;
 }
 
 enum tally_err question_find_base(struct cli *cli, struct tally_client *client,
@@ -158,23 +174,27 @@ void question_free(struct question *question)
 struct tally_gate_files question_files(const struct question_artifact *artifact, bool copied)
 {
     if (artifact->directory == NULL) return (struct tally_gate_files){0};
-    return (struct tally_gate_files){artifact->directory, &artifact->manifest, copied};
+    return (struct tally_gate_files){artifact->directory, &artifact->manifest, copied,
+                                     artifact->behaviour};
 }
 
 void question_with_leftovers(struct question_artifact *artifact, question_retry *retry,
                              void *context)
 {
     struct tally_manifest without = artifact->manifest, with = {0};
+    const struct tally_hash behaviour = artifact->behaviour;
 
     if (artifact->directory == NULL ||
         !folder_with_leftovers(artifact->directory, &without, &with))
         return;
     artifact->manifest = with;
+    artifact->behaviour = (struct tally_hash){{0}};
     if (retry(context)) {
         tally_manifest_free(&without);
         return;
     }
     artifact->manifest = without;
+    artifact->behaviour = behaviour;
     tally_manifest_free(&with);
 }
 

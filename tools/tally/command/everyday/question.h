@@ -14,6 +14,7 @@
 /* An artifact that was named by its folder or by its manifest root. */
 struct question_artifact {
     const char *directory;          /* NULL: only manifest.root is set */
+    struct tally_hash behaviour;    /* the key of `manifest`; zeros: it was not computed */
     struct tally_manifest manifest; /* the question points to its root */
     char snapshot[DISK_PATH_MAX];   /* holds `directory` if a hub id was given */
 };

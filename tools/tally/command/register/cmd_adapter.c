@@ -72,17 +72,11 @@ static enum tally_err read_model(struct cli *cli, struct tally_manifest *ret_man
                                  struct weight_digests *ret_weights, struct tally_diag *diag)
 {
     const struct command_context *context = &cli->context;
-    const char *directory = cli->arguments[0];
-    struct tensors *tensors = NULL;
-    enum tally_err err = tensors_open(&tensors);
+    const enum tally_err err =
+        weights_read_folder(cli->arguments[0], context->progress, context->context,
+                            ret_manifest, ret_weights, diag);
 
-    if (err != TALLY_OK) return err;
-    err = manifest_read_with(directory, tensors_reader(tensors), context->progress,
-                             context->context, ret_manifest, diag);
     if (context->progress != NULL) context->progress(context->context, 0, 0);
-    if (err == TALLY_OK)
-        err = weights_of_model(directory, ret_manifest, tensors, ret_weights, diag);
-    tensors_close(tensors);
     return err;
 }
 

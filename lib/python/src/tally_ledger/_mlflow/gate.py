@@ -38,6 +38,7 @@ from ..errors import (
 from .names import environments, stages
 
 if TYPE_CHECKING:
+    import os
     from collections.abc import Callable
 
     from .._gate import Decision
@@ -63,6 +64,10 @@ BANNING = {  # the rules that deny an event for these reasons
     "bytes_quarantined": ("quarantined", "the version's artifact is in quarantine"),
     "bytes_tainted": ("input_revoked", "the version's artifact is built from a revoked input"),
 }
+WRONG_BEHAVIOUR = (
+    "it was registered with another behaviour digest or other primary weight digests than its "
+    "files have (wrong_behaviour); create a new version"
+)
 HOW_TO_REGISTER = "set its tag tally.base, or run `python -m tally_ledger.mlflow_import`"
 
 
@@ -100,6 +105,7 @@ class Verdict(NamedTuple):
     refusal: str  # the reason for a no, or ""
     ban: str = ""  # the key in BANS, if the reason is one of them
     undigested: bool = False  # the registration has no weight digests
+    behaviour: bytes = b""  # the registration's behaviour key, if it has one
 
     def demand(self, title: str) -> None:
         """Raise the refusal, if there is one."""
@@ -120,6 +126,7 @@ class Gate:
         self._ledger: Ledger = connect(key=str(setting("TALLY_KEY")), timeout=TIMEOUT_S)
         self._failure = (0.0, "")  # the end of the pause, and the cause
         self._weights: dict[str, bytes] = {}  # the digests that registrations lack, by root
+        self._behaviours: dict[str, bytes] = {}  # the behaviour keys of files, by root
 
     def demand(
         self, version: Any, model: str | None, uri: str, environment: str | None, *, again: bool
@@ -153,7 +160,23 @@ class Gate:
                 )
             if verdict.undigested and self._weights.get(root) != b"":  # b"": it has no weights
                 verdict = self._with_weights(environment, subject, root, uri)
+            if verdict.behaviour and verdict.behaviour != self._behaviour(root, uri):
+                raise IneligibleError(f"{title}: {WRONG_BEHAVIOUR}")
         verdict.demand(title)
+
+    def _behaviour(self, root: str, uri: str) -> bytes:
+        """Return the behaviour key of the files, which are read once in each process."""
+        if root not in self._behaviours:
+            with self._files.folder(uri) as folder:
+                self._read(folder, root, uri)
+        return self._behaviours[root]
+
+    def _read(self, folder: str | os.PathLike[str], root: str, uri: str) -> Known:
+        files = Known.of(next(manifests(folder, for_gate=True)))
+        if files.root != root:
+            raise MismatchError(f"the files at {uri} have changed", "restore them")
+        self._behaviours[root] = files.behaviour
+        return files
 
     def _with_weights(
         self, environment: str | None, version: str | None, root: str, uri: str
@@ -162,9 +185,7 @@ class Gate:
         if root in self._weights:
             return self._verdict(environment, version, Known(root, weights=self._weights[root]))
         with self._files.folder(uri) as folder:
-            files = Known.of(next(manifests(folder)))
-            if files.root != root:
-                raise MismatchError(f"the files at {uri} have changed", "restore them")
+            files = self._read(folder, root, uri)
             verdict = self._verdict(environment, version, files)
         if files.weights or (verdict.root and not verdict.refusal):  # the gate has read them
             self._weights[root] = files.weights
@@ -279,7 +300,8 @@ def _stops(answer: Answer) -> bool:
 def _yes(decision: Decision) -> Verdict:
     root, listed = decision.answer.manifest_root, decision.result.answer.contents
     undigested = any(digest(listed.keys[n].bytes) == root for n in range(listed.count))
-    return Verdict(root, "", undigested=undigested)
+    key = bytes(decision.result.answer.behaviour.bytes)
+    return Verdict(root, "", undigested=undigested, behaviour=key if any(key) else b"")
 
 
 def _refusal(answer: Answer) -> Verdict:
