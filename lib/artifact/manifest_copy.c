@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <fts.h>
+#include <libgen.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -205,6 +206,24 @@ static enum tally_err claim_and_copy(struct copying *copying,
     return errno == ENOENT ? refuse_taken_over(copying) : refuse_target(copying);
 }
 
+/* Is the target, which need not exist yet, the source or a folder below it? */
+static bool is_in_source(const struct copying *copying)
+{
+    char given[PATH_MAX], path[PATH_MAX];
+    struct stat source, folder;
+
+    (void)snprintf(given, sizeof given, "%s", copying->to_name);
+    if (fstat(copying->from, &source) != 0 ||
+        (realpath(given, path) == NULL && realpath(dirname(given), path) == NULL))
+        return false; /* such a target cannot be opened either */
+    for (char *at = path;; at = dirname(at)) {
+        if (stat(at, &folder) == 0 && folder.st_dev == source.st_dev &&
+            folder.st_ino == source.st_ino)
+            return true;
+        if (strcmp(at, "/") == 0) return false;
+    }
+}
+
 static enum tally_err copy_all(struct copying *copying, const struct tally_manifest *manifest)
 {
     bool unfinished = false;
@@ -236,6 +255,14 @@ enum tally_err tally_manifest_copy(const struct tally_manifest *manifest, const 
     }
     copying.from = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (copying.from < 0) return refuse(&copying, TALLY_E_IO, directory, "", strerror(errno));
+    if (is_in_source(&copying)) {
+        tally_diag_set(diag,
+                       "%.100s: the target is the source folder or inside it, so it would not "
+                       "be a separate copy; choose a folder outside the source",
+                       to);
+        (void)close(copying.from);
+        return TALLY_E_INVALID;
+    }
     copying.part = malloc(PART_SIZE);
     if (copying.part != NULL) {
         err = copy_all(&copying, manifest);

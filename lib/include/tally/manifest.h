@@ -77,6 +77,7 @@ TALLY_API TALLY_NODISCARD enum tally_err tally_manifest_read_model(
  *
  * Errors:
  *   TALLY_E_MISMATCH   A file has changed since the manifest was read. `to` is left empty.
+ *   TALLY_E_INVALID    `to` is `directory` or a folder inside it.
  *   TALLY_E_CONFLICT   `to` contains other files.
  *   TALLY_E_BUSY       The file system does not share locks, and another copy took `to` over.
  *   TALLY_E_IO         A file cannot be read or written.

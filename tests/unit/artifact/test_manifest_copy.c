@@ -84,6 +84,26 @@ START_TEST(copied)
 }
 END_TEST
 
+START_TEST(a_target_in_the_source_is_refused)
+{
+    static const char *const targets[] = {
+        "from",  "from/",     "from/new",         "from/a/b/new/",
+        "alias", "alias/new", "from/a/../../from"};
+    struct tally_diag diag = {""};
+
+    ck_assert_int_eq(symlink("from", in(folder, "alias")), 0);
+    ck_assert_int_eq(unlink(in(from, ".DS_Store")), 0);
+    for (size_t i = 0; i < sizeof targets / sizeof targets[0]; i++) {
+        (void)snprintf(to, sizeof to, "%s/%s", folder, targets[i]);
+        ck_assert_int_eq(copy(&diag), TALLY_E_INVALID);
+        ck_assert_ptr_nonnull(strstr(diag.text, "is the source folder or inside it"));
+    }
+    ck_assert_int_ne(access(in(from, "new"), F_OK), 0);
+    (void)snprintf(to, sizeof to, "%s/from/../from-copy", folder);
+    ck_assert_int_eq(copy(&diag), TALLY_OK);
+}
+END_TEST
+
 START_TEST(changed)
 {
     struct tally_diag diag = {""};
@@ -198,6 +218,7 @@ int main(void)
 
     tcase_add_checked_fixture(all, begin, end);
     tcase_add_test(all, copied);
+    tcase_add_test(all, a_target_in_the_source_is_refused);
     tcase_add_test(all, changed);
     tcase_add_test(all, unfinished);
     tcase_add_test(all, empty_folders_and_lost_and_found);
