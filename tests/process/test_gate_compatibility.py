@@ -122,8 +122,9 @@ def test_newest(cluster: Cluster, others: Path) -> None:
         for artifact in "good", "revoked":
             expect(WRONG_LEDGER, f"--trust={others / trust}", PRODUCTION, artifact)
     check("does not exist" in expect(UNVERIFIED, "--trust=missing", PRODUCTION, "good").text, "there is no warning")
-    for words in ["--out=proof"], CACHE, ["--watch"]:
-        expect(NOT_FOUND, "--trust=missing", *words, PRODUCTION, "good")
+    for words in ["--out=proof"], CACHE, ["--watch"], ["--strict"]:
+        said = expect(NOT_FOUND, "--trust=missing", *words, PRODUCTION, "good").text
+        check("the trust file 'missing' does not exist" in said, said)
 
     with world.fake_clock() as ahead:
         for minutes in -20, 20, -2, 2:

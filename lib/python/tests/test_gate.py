@@ -64,6 +64,13 @@ def test_an_unverified_yes_is_logged_once(adapter, trust, monkeypatch, caplog):
     assert caplog.text.count(answer.unverified) == 1
 
 
+def test_strict_needs_the_trust_file_that_was_named(adapter):
+    with tally_ledger.connect(trust="missing.trust") as ledger:
+        for method in (ledger.check, ledger.approved):
+            with pytest.raises(FileNotFoundError, match=r"trust file.*missing\.trust"):
+                method(adapter.folder, strict=True, **PRODUCTION)
+
+
 def test_strict_refuses_bytecode_unless_it_copies(adapter, ledger, tmp_path):
     folder = shutil.copytree(adapter.folder, tmp_path / "adapter")
     (folder / "__pycache__").mkdir()

@@ -139,7 +139,8 @@ class Ledger:
             base: The folder, manifest root or cached hub id of the base model that the artifact
                 will be loaded on. Any base other than the approved one is refused.
             strict: Refuse the artifact if there is a warning, or if a folder that is not copied
-                has unchecked files such as `__pycache__`. By default, warnings are logged.
+                has unchecked files such as `__pycache__`, and fail if the trust file that was named
+                does not exist. By default, warnings are logged.
             copy: A new or empty folder that receives exactly the files that were checked. Use it if
                 others can write to `folder`.
             copy_base: The same for the folder of `base`.
@@ -154,7 +155,8 @@ class Ledger:
         question = Question(
             environment=environment, endpoint=endpoint, model=model, version=version, strict=strict
         )
-        self._demand(question, folder, base, Gate(self._trust, cache, max_age), copy, copy_base)
+        gate = Gate(self._trust, cache, max_age, tolerant=not strict)
+        self._demand(question, folder, base, gate, copy, copy_base)
         _copy(question, copy, copy_base)
         return folder if copy is None else copy
 
@@ -230,7 +232,8 @@ class Ledger:
         """
         names = {"environment": environment, "endpoint": endpoint, "model": model}
         question = Question(**names, version=version, strict=strict, proof=proof)
-        return self._check(question, folder, base, Gate(self._trust, cache, max_age)).answer
+        gate = Gate(self._trust, cache, max_age, tolerant=not strict)
+        return self._check(question, folder, base, gate).answer
 
     def _answer(
         self, gate: Gate, question: Question, permits: Callable[[Answer], bool] | None = None

@@ -145,7 +145,12 @@ def trusted(trust: str | os.PathLike[str] | None) -> bytes:
     path = trust or setting("TALLY_TRUST")
     if not path:
         raise InvalidError("no trust file was given", "pass trust=FILE, or set TALLY_TRUST")
-    return read(path)
+    try:
+        return read(path)
+    except FileNotFoundError as error:
+        raise FileNotFoundError(
+            error.errno, "the trust file does not exist", error.filename
+        ) from None
 
 
 def ledger_id(trust: str | os.PathLike[str] | None) -> str | None:

@@ -227,8 +227,8 @@ static enum tally_err check_options(struct cli *cli, const char *directory)
     return TALLY_OK;
 }
 
-/* For compatibility, a check that keeps no proof continues without a file that does not exist.
- * A watch is newer than that rule. */
+/* For compatibility, a plain check that keeps no proof continues without a file that does not
+ * exist. */
 static enum tally_err read_trust(struct check *check, bool watches)
 {
     const char *path = cli_text(check->cli, "trust");
@@ -239,7 +239,13 @@ static enum tally_err read_trust(struct check *check, bool watches)
     if (path == NULL) return TALLY_OK;
     const enum tally_err err =
         disk_read_trust(path, LIMIT_TRUST_FILE_SIZE, check->arena, &trust, &diag);
-    if (err == TALLY_E_NOT_FOUND && check->gate.cache == NULL && !writes && !watches) {
+    if (err == TALLY_E_NOT_FOUND) {
+        if (check->gate.cache != NULL || writes || watches || cli_flag(check->cli, "strict"))
+            return cli_failf(
+                check->cli, err,
+                "the trust file '%s' does not exist, so no answer can be verified; "
+                "correct --trust or TALLY_TRUST",
+                path);
         cli_note(check->cli,
                  "warning: the trust file '%s' does not exist, so the answer is unverified",
                  path);
