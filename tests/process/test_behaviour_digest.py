@@ -86,7 +86,8 @@ def test_vector() -> None:
     ]
     digest = h(b"tally/behaviour/v1\0", *sorted(entries))
     model = safetensors({"w": bytes(8)}, format="pt", alpha="16")
-    check(behaviour({"README.md": b"A card.", MODEL: model, "prompt.txt": b"Be brief."}) == digest.hex(), "Tally differs")
+    files = {"README.md": b"A card.", MODEL: model, "prompt.txt": b"Be brief."}
+    check(behaviour(files) == digest.hex(), "Tally differs")
     page = Path(SOURCE, "docs/reference/formats.md").read_text(encoding="utf-8")
     for value in digest, h(b"tally/behaviour-key/v1\0", digest, weights):
         check(value.hex() in page, f"the page lacks {value.hex()}")
@@ -98,7 +99,7 @@ def test_documentation() -> None:
     names = "README.md README_zh.md LICENSE LICENSE-MIT licence.txt NOTICE card.png assets/loss.svg peft/README.md"
     check_same(plain, plain | dict.fromkeys(names.split(), b"text"))
     names = """system_prompt.md prompt.txt merges.txt chat_template.jinja config.json modeling.py readme_prompt.md
-        README.py license_plates.txt authors.txt prompts/notice.txt prompts/readme.txt examples/cat.png docs/faq.md"""
+        README.py license_plates.txt authors.txt prompts/notice.txt prompts/readme.txt examples/cat.png corpus/faq.md"""
     added = [plain | {name: b"text"} for name in names.split()]
     check_distinct(plain, *added, plain | {"prompt.txt": b""}, plain | {"README.md": safetensors(B)})
     check_distinct(plain | {"a.txt": b"1", "b.txt": b"2"}, plain | {"a.txt": b"2", "b.txt": b"1"})

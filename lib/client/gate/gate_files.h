@@ -3,7 +3,8 @@
  * Invariant: a gate that has the files never says yes to barred weights only because their
  * registration lists no digests; and a strict one not because it lists the wrong ones. If the
  * digests cannot be proven, the yes is unverified or an error. No such gate says yes to a
- * version whose behaviour key is not that of the files. The client's rules for threads apply. */
+ * version whose behaviour key is not that of the files. The client's rules for threads
+ * apply. */
 #ifndef GATE_GATE_FILES_H
 #define GATE_GATE_FILES_H
 

@@ -32,7 +32,7 @@ struct tally_gate_files {
     /* True if the caller loads a copy from tally_manifest_copy(), which has no other files. */
     bool copied;
     /* The behaviour key of the artifact's files, from tally_gate_read() or from an earlier
-     * result. It needs no `directory`. If it is zero, the gate reads the files to compute it. */
+     * result. It needs no `directory`. If it is zero, the gate computes it when needed. */
     struct tally_hash behaviour;
 };
 
