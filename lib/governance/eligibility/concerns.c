@@ -3,12 +3,16 @@
 #include <inttypes.h>
 
 #include "crypto/hash.h"
+#include "governance/eligibility/failures.h"
+#include "governance/eligibility/legacy/passes.h"
 #include "governance/policy/policy_words.h"
 
 struct search {
     struct inquiry *inquiry;
     struct concerns *concerns;
     const struct provenance_item *version; /* the first item of the provenance */
+    const struct terms *terms;
+    struct evidence evidence; /* opened for the first failure */
 };
 
 /* ---- the effect of a finding on an item ---- */
@@ -34,6 +38,9 @@ static bool applies(const struct search *search, const struct provenance_item *i
         return item->link == LINK_DECLARED;
     case FINDING_ASSESSMENT:
     case FINDING_REJECTION:
+        return itself || (inquiry_at_level_5(search->inquiry) && provenance_is_ancestor(item));
+    case FINDING_APPROVAL_WITHDRAWN:
+        return false;
     case FINDING_ROLLBACK:
     case FINDING_BREACH:
         break;
@@ -71,39 +78,19 @@ static bool is_binding(const struct search *search, const struct provenance_item
 
 /* ---- how a finding ends ---- */
 
-/* Is there a newer pass of this artifact whose authority covers `subject` (NULL: any pass)? */
-static enum tally_err find_pass(struct search *search, const struct finding *failure,
-                                const struct tally_hash *root, const char *subject,
-                                bool *ret_found)
-{
-    const struct test test = {failure->detail, failure->label, failure->test_digest};
-    struct passes passes;
-    enum tally_err err = passes_get(search->inquiry->entries, root, &test, &passes);
-
-    for (uint32_t i = passes.count; i > 0 && err == TALLY_OK && !*ret_found; i--) {
-        const struct pass *pass = &passes.items[i - 1];
-
-        if (pass->index > failure->index &&
-            (subject == NULL || authority_covers(&pass->authority, subject)))
-            err = inquiry_pass_counts(search->inquiry, &pass->event, pass->index, ret_found);
-    }
-    return err;
-}
-
-static enum tally_err is_cleared(struct search *search, const struct concern *concern,
+static enum tally_err is_cleared(struct search *search, struct concern *concern,
                                  bool *ret_cleared)
 {
-    const struct finding *failure = concern->finding;
-    const struct provenance_item *target = concern->item, *version = search->version;
-    const char *subject = concern->binding ? target->subject : NULL;
-    enum tally_err err = find_pass(search, failure, &failure->root, subject, ret_cleared);
+    enum tally_err err = TALLY_OK;
 
-    if (err == TALLY_OK && !*ret_cleared &&
-        !hash_equal(&target->registration.root, &failure->root))
-        err = find_pass(search, failure, &target->registration.root, subject, ret_cleared);
-    if (err == TALLY_OK && !*ret_cleared && target != version)
-        err = find_pass(search, failure, &version->registration.root, version->subject,
-                        ret_cleared);
+    if (!inquiry_at_level_5(search->inquiry))
+        return legacy_failure_cleared(search->inquiry, search->version, concern, ret_cleared);
+    if (search->evidence.inquiry == NULL)
+        err = evidence_open(search->inquiry, &search->concerns->provenance, search->terms,
+                            &search->evidence);
+    if (err == TALLY_OK) err = failure_find_remedy(&search->evidence, concern);
+    *ret_cleared = concern->remedy.found;
+    search->concerns->cleared |= concern->remedy.found;
     return err;
 }
 
@@ -149,6 +136,25 @@ static enum tally_err has_ended(struct search *search, struct concern *concern, 
 
 /* ---- collecting concerns ---- */
 
+/* A result or a rejection is about behaviour; every other finding is about weights. */
+static enum tally_err compare_behaviour(const struct search *search, struct concern *concern)
+{
+    const struct finding *finding = concern->finding;
+    struct registration other;
+
+    if (!inquiry_at_level_5(search->inquiry) ||
+        (finding->kind != FINDING_FAILURE && finding->kind != FINDING_REJECTION))
+        return TALLY_OK;
+    const enum tally_err err =
+        registration_get(search->inquiry->entries, finding->subject, &other);
+
+    concern->of_other_behaviour =
+        registration_behaves_differently(&other, &concern->item->registration) ||
+        (finding->kind == FINDING_REJECTION && concern->item != search->version);
+    if (concern->of_other_behaviour) concern->binding = false;
+    return err;
+}
+
 static enum tally_err add_concern(struct search *search, const struct provenance_item *item,
                                   const struct finding *finding)
 {
@@ -159,8 +165,9 @@ static enum tally_err add_concern(struct search *search, const struct provenance
                               .binding = is_binding(search, item, &finding->authority)};
     struct concern *items;
     bool ended = false;
-    const enum tally_err err = has_ended(search, &concern, &ended);
+    enum tally_err err = has_ended(search, &concern, &ended);
 
+    if (err == TALLY_OK && !ended) err = compare_behaviour(search, &concern);
     inquiry_note(search->inquiry, finding->index);
     if (err != TALLY_OK || ended) return err;
     items = arena_grow(search->inquiry->entries->arena, concerns->items, concerns->count,
@@ -202,7 +209,16 @@ enum tally_err concerns_find(struct inquiry *inquiry, const char *subject,
                              const struct registration *registration,
                              struct concerns *ret_concerns)
 {
-    struct search search = {.inquiry = inquiry, .concerns = ret_concerns};
+    static const struct terms none;
+
+    return concerns_find_for(inquiry, subject, registration, &none, ret_concerns);
+}
+
+enum tally_err concerns_find_for(struct inquiry *inquiry, const char *subject,
+                                 const struct registration *registration,
+                                 const struct terms *terms, struct concerns *ret_concerns)
+{
+    struct search search = {.inquiry = inquiry, .concerns = ret_concerns, .terms = terms};
     const struct provenance *provenance = &ret_concerns->provenance;
     enum tally_err err;
 
@@ -265,8 +281,16 @@ const char *concern_text(struct inquiry *inquiry, const struct concerns *concern
                                ? ", which it is built from,"
                                : ", which another model names as an input of these weights,";
 
-    return inquiry_text(inquiry, "%s%s %s (record %" PRIu64 "%s%s)",
+    if (concern->of_other_behaviour)
+        return inquiry_text(
+            inquiry,
+            "%s, which has the weights of %s and other files, %s (record %" PRIu64 ")%s",
+            finding->subject, itself ? "this artifact" : item->subject,
+            predicate_of(inquiry, finding), finding->index,
+            remedy_text(inquiry, &concern->remedy));
+    return inquiry_text(inquiry, "%s%s %s (record %" PRIu64 "%s%s)%s",
                         itself ? "this artifact" : item->subject, itself ? "" : relation,
                         predicate_of(inquiry, finding), finding->index,
-                        same_name ? "" : ", about ", same_name ? "" : finding->subject);
+                        same_name ? "" : ", about ", same_name ? "" : finding->subject,
+                        remedy_text(inquiry, &concern->remedy));
 }

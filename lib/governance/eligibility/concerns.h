@@ -4,8 +4,7 @@
 #ifndef GOVERNANCE_ELIGIBILITY_CONCERNS_H
 #define GOVERNANCE_ELIGIBILITY_CONCERNS_H
 
-#include "governance/eligibility/inquiry.h"
-#include "governance/eligibility/provenance.h"
+#include "governance/eligibility/evidence.h"
 
 /* In the order of their precedence; docs/reference/eligibility.md defines them. */
 enum reason {
@@ -42,17 +41,27 @@ struct concern {
     enum reason reason; /* if the finding counts; REASON_NONE: it is only a warning */
     bool binding;
     bool spares_served; /* a withdrawal that was overridden for artifacts that had served */
+    /* A failure or a rejection of another artifact that is not known to behave the same. Such
+     * a failure is never binding. */
+    bool of_other_behaviour;
+    struct remedy remedy; /* of a failure */
 };
 
 struct concerns {
     struct provenance provenance;
     uint32_t count;
     struct concern *items;
+    bool cleared; /* a pass cleared a failure, which other clauses might not allow */
 };
 /* The registration need not be stored yet. */
 TALLY_NODISCARD enum tally_err concerns_find(struct inquiry *inquiry, const char *subject,
                                              const struct registration *registration,
                                              struct concerns *ret_concerns);
+/* The same for a version with an approval, whose clauses decide which passes clear failures. */
+TALLY_NODISCARD enum tally_err concerns_find_for(struct inquiry *inquiry, const char *subject,
+                                                 const struct registration *registration,
+                                                 const struct terms *terms,
+                                                 struct concerns *ret_concerns);
 
 /* Is it in effect at this time? Only a withdrawal can have a date in the future. */
 static inline bool concern_in_effect(const struct concern *concern, uint64_t time_ms)

@@ -465,7 +465,8 @@ enum tally_err eligibility_answer(const struct entries *entries,
     enum tally_err err = inquiry_open(entries, question->time_ms, &inquiry);
 
     if (err != TALLY_OK) return err;
-    if (inquiry.governance.level < LEVEL_ELIGIBILITY && !question->next_level) {
+    if (question->next_level) inquiry.governance.level = LEVEL_NEWEST;
+    if (inquiry.governance.level < LEVEL_ELIGIBILITY) {
         err = choose_legacy(&inquiry, question, &best, &found.answer.check);
     } else {
         err = choose(&inquiry, question, &best);

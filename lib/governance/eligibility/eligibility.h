@@ -29,7 +29,7 @@ struct eligibility_question {
     /* Weight digests of the artifact and its base, as in struct tally_question. */
     const struct tally_hash *weights;
     uint32_t weights_count;
-    /* Answer by the rules of level 4 although the ledger is at a lower level. */
+    /* Answer by the rules of the newest level although the ledger is at a lower level. */
     bool next_level;
     /* Read only entries that a status proof can contain. At level 4 this changes nothing but
      * `same_weights`. At level 3 the answer then names no inputs and has at most one warning,

@@ -25,6 +25,11 @@ struct inquiry inquiry_of(const struct entries *entries, const struct governance
 /* The same with the stored governance. Errors: those of the entries. */
 TALLY_NODISCARD enum tally_err inquiry_open(const struct entries *entries, uint64_t time_ms,
                                             struct inquiry *ret_inquiry);
+/* Do the evidence rules of feature level 5 apply? */
+static inline bool inquiry_at_level_5(const struct inquiry *inquiry)
+{
+    return inquiry->governance.level >= LEVEL_EVIDENCE;
+}
 /* The answer depends on this record. */
 void inquiry_note(struct inquiry *inquiry, uint64_t index);
 /* The answer can change at this time. Times that are not in the future are ignored. */

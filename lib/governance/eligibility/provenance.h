@@ -48,6 +48,12 @@ static inline bool provenance_by_makers(const struct provenance_item *item)
     return item->link != LINK_BY_OTHERS;
 }
 
+/* Is it the version itself, or a version that it is derived from? */
+static inline bool provenance_is_ancestor(const struct provenance_item *item)
+{
+    return item->what == ITEM_VERSION && provenance_by_makers(item);
+}
+
 static inline bool provenance_is_training_data(const struct provenance_item *item)
 {
     return item->what == ITEM_DATA && provenance_by_makers(item);

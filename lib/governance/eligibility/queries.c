@@ -25,6 +25,7 @@ enum tally_err eligibility_review(const struct entries *entries, const char *ver
 
     if (err == TALLY_OK) err = verdict_find(&inquiry, version, environment, &verdict);
     if (err == TALLY_OK) err = warnings_of_history(&inquiry, &verdict, &warnings);
+    if (err == TALLY_OK) warnings_of_relatives(&inquiry, &verdict, &warnings);
     if (err == TALLY_OK && verdict.registration.keys.count == 1 &&
         hashes_have(&verdict.registration.keys, &verdict.registration.root))
         warnings_add(&inquiry, &warnings, "no_weight_digests", verdict.registration.index,

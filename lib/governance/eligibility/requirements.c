@@ -47,6 +47,9 @@ static void take_evidence(const struct policy *policy,
     to->suite = clause->suite;
     to->thresholds = clause->thresholds;
     to->test_data = (uint8_t)clause->test_data;
+    to->at_least = (uint8_t)clause->at_least;
+    to->exclude_author = clause->exclude_author;
+    to->need = clause;
 }
 
 static void take_recipe(const struct policy *policy, const struct policy_recipe_need *clause,
@@ -125,8 +128,12 @@ enum tally_err requirements_add(const struct policy *policy, const struct policy
 
         return err == TALLY_OK ? add_licences(&clause->licences.data, true, arena, to) : err;
     }
-    return take_clause(policy, clause, &requirement) ? append(arena, to, requirement)
-                                                     : TALLY_OK;
+    if (!take_clause(policy, clause, &requirement)) return TALLY_OK;
+    for (uint32_t i = 0; requirement.need != NULL && i < policy->roles_count; i++)
+        if ((requirement.need->by_roles >> i & 1) != 0 &&
+            names_add(arena, &requirement.by, policy->roles[i]) != TALLY_OK)
+            return TALLY_E_NO_MEMORY;
+    return append(arena, to, requirement);
 }
 
 enum tally_err requirements_of(const struct policy *policy, const struct policy_view *view,
@@ -148,8 +155,8 @@ enum tally_err requirements_of(const struct policy *policy, const struct policy_
 }
 
 enum tally_err requirements_add_permit(const struct policy *policy,
-                                       const struct policy_view *view, struct arena *arena,
-                                       struct requirements *requirements)
+                                       const struct policy_view *view, bool only_thresholds,
+                                       struct arena *arena, struct requirements *requirements)
 {
     struct policy_decision decision;
 
@@ -157,21 +164,33 @@ enum tally_err requirements_add_permit(const struct policy *policy,
     const struct policy_rule *rule = policy_rule_of(policy, decision.permitted_by);
 
     for (uint32_t i = 0; rule != NULL && i < rule->clauses_count; i++) {
-        struct requirement requirement;
+        const struct policy_clause *clause = &rule->clauses[i];
 
-        if (!take_clause(policy, &rule->clauses[i], &requirement) ||
-            requirement.thresholds.count == 0)
+        if (clause->type != POLICY_CLAUSE_EVIDENCE ||
+            (only_thresholds && clause->evidence.thresholds.count == 0))
             continue;
-        if (append(arena, requirements, requirement) != TALLY_OK) return TALLY_E_NO_MEMORY;
+        if (requirements_add(policy, clause, arena, requirements) != TALLY_OK)
+            return TALLY_E_NO_MEMORY;
     }
     return TALLY_OK;
 }
 
-bool requirement_limits(const struct requirement *requirement, uint8_t kind, struct bytes suite)
+bool requirement_about(const struct requirement *requirement, uint8_t kind, struct bytes suite)
 {
-    return requirement->thresholds.count > 0 && requirement->evidence_kind == kind &&
+    return requirement->evidence_kind == kind &&
            (requirement->suite[0] == '\0' ||
             bytes_equal(suite, text_bytes(requirement->suite)));
+}
+
+bool requirement_limits(const struct requirement *requirement, uint8_t kind, struct bytes suite)
+{
+    return requirement->thresholds.count > 0 && requirement_about(requirement, kind, suite);
+}
+
+bool requirement_accepts_tests(const struct requirement *requirement,
+                               const struct tally_hash *digest)
+{
+    return hash_is_zero(&requirement->tests) || hash_equal(&requirement->tests, digest);
 }
 
 static const char *next_line(const char *line)

@@ -12,12 +12,18 @@ TALLY_NODISCARD enum tally_err requirements_of(const struct policy *policy,
                                                const struct policy_view *view,
                                                struct arena *arena,
                                                struct requirements *ret_requirements);
-/* Add the evidence clauses with thresholds of the permit rule that allows the view's event. An
- * approval had to meet those, too. Errors: TALLY_E_NO_MEMORY. */
+/* Add the evidence clauses of the permit rule that allows the view's event, or only those with
+ * thresholds. An approval had to meet them, too. Errors: TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err requirements_add_permit(const struct policy *policy,
                                                        const struct policy_view *view,
+                                                       bool only_thresholds,
                                                        struct arena *arena,
                                                        struct requirements *requirements);
+/* Is it an evidence clause about results of this kind and suite? */
+bool requirement_about(const struct requirement *requirement, uint8_t kind, struct bytes suite);
+/* Does it name this test digest, or none? */
+bool requirement_accepts_tests(const struct requirement *requirement,
+                               const struct tally_hash *digest);
 /* Does the requirement have thresholds for evaluations of this kind and suite? */
 bool requirement_limits(const struct requirement *requirement, uint8_t kind,
                         struct bytes suite);

@@ -2,8 +2,6 @@
 
 #include <inttypes.h>
 
-#include "governance/policy/policy_clauses.h"
-
 const char *training_data_of(const struct provenance *provenance,
                              const struct test_data_list *list, uint32_t number)
 {
@@ -19,32 +17,6 @@ const char *training_data_of(const struct provenance *provenance,
     return NULL;
 }
 
-enum tally_err training_data_accepted(const struct entries *entries,
-                                      const struct verdict *verdict,
-                                      const struct result *result, uint32_t number,
-                                      bool *ret_accepted)
-{
-    const struct requirements *met = &verdict->terms.requirements;
-    struct test_data_list list = {.count = 0};
-    uint8_t need = 0;
-
-    for (uint32_t i = 0; i < met->count; i++) {
-        const struct requirement *clause = &met->items[i];
-
-        if (clause->test_data > need && clause->evidence_kind == result->kind &&
-            (clause->suite[0] == '\0' || bytes_equal(result->suite, text_bytes(clause->suite))))
-            need = clause->test_data;
-    }
-    const enum tally_err err =
-        need == 0 ? TALLY_OK : test_data_get(entries, &result->root, &list);
-    const struct policy_result data = {
-        .training_data = training_data_of(&verdict->concerns.provenance, &list, number),
-        .names_data = number < list.count && list.items[number].named};
-
-    *ret_accepted = policy_test_data_accepted((enum policy_test_data)need, &data);
-    return err;
-}
-
 /* ---- the warning ---- */
 
 /* Is there a newer result of the same model, category and suite that counts? If that is on
@@ -58,7 +30,7 @@ static enum tally_err is_replaced(struct inquiry *inquiry, const struct test_dat
     for (uint32_t i = list->count; i > 0 && err == TALLY_OK && !*ret_replaced; i--) {
         struct result newer;
 
-        err = result_get(inquiry->entries, &older->root, i - 1, &newer);
+        err = result_get(inquiry->entries, &older->list, i - 1, &newer);
         if (err == TALLY_OK && newer.index > older->index && newer.kind == older->kind &&
             newer.owning_subject == older->owning_subject &&
             bytes_equal(newer.suite, older->suite))
@@ -77,7 +49,8 @@ static enum tally_err warn_of(struct inquiry *inquiry, const struct verdict *ver
     enum tally_err err;
 
     if (data == NULL) return TALLY_OK;
-    err = result_get(inquiry->entries, &verdict->registration.root, number, &result);
+    err = result_get(inquiry->entries, registration_results(&verdict->registration), number,
+                     &result);
     if (err == TALLY_OK)
         err = inquiry_pass_counts(inquiry, &result.event, result.index, &counts);
     if (err == TALLY_OK && counts) err = is_replaced(inquiry, list, &result, &replaced);
@@ -102,7 +75,9 @@ enum tally_err training_data_warn(struct inquiry *inquiry, const struct verdict 
 
     for (uint32_t i = 0; i < provenance->count; i++)
         trained = trained || provenance_is_training_data(&provenance->items[i]);
-    if (trained) err = test_data_get(inquiry->entries, &verdict->registration.root, &list);
+    if (trained)
+        err = test_data_get(inquiry->entries, registration_results(&verdict->registration),
+                            &list);
     for (uint32_t i = 0; i < list.count && err == TALLY_OK; i++)
         err = warn_of(inquiry, verdict, &list, i, warnings);
     return err;

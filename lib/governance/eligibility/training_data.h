@@ -11,12 +11,6 @@
  * was measured on, or NULL. */
 const char *training_data_of(const struct provenance *provenance,
                              const struct test_data_list *list, uint32_t number);
-/* Do the terms of the verdict's approval accept the data on which a result of its artifact was
- * measured? `number` is the result's. */
-TALLY_NODISCARD enum tally_err training_data_accepted(const struct entries *entries,
-                                                      const struct verdict *verdict,
-                                                      const struct result *result,
-                                                      uint32_t number, bool *ret_accepted);
 /* Add the warnings of the type tested_on_training_data. */
 TALLY_NODISCARD enum tally_err training_data_warn(struct inquiry *inquiry,
                                                   const struct verdict *verdict,

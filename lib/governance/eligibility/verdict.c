@@ -3,7 +3,8 @@
 #include <inttypes.h>
 
 #include "governance/authority/in_force.h"
-#include "governance/eligibility/training_data.h"
+#include "governance/eligibility/legacy/passes.h"
+#include "governance/eligibility/legacy/terms.h"
 
 enum { VERSION_SIZE_MAX = sizeof "model//version/" - 1 + 2 * LIMIT_NAME_SIZE };
 
@@ -79,67 +80,26 @@ static enum tally_err judge_concern(struct inquiry *inquiry, struct verdict *ver
 
 /* ---- the approval ---- */
 
-/* Relative limits are judged only by the approval itself, so they alone cannot make a later
- * measured result a pass. */
-static bool may_pass(const struct verdict *verdict, const struct result *result,
-                     const struct thresholds *thresholds)
-{
-    if (!result->measured) return result->verdict == POLICY_VERDICT_PASSED;
-    return thresholds != NULL && thresholds->count > 0 &&
-           (result->index < verdict->stage.index || thresholds_have_absolute(thresholds));
-}
-
-enum tally_err verdict_newest_pass(struct inquiry *inquiry, const struct verdict *verdict,
-                                   uint8_t kind, const char *suite,
-                                   const struct thresholds *thresholds, uint64_t others_before,
-                                   struct result *ret_pass)
-{
-    const struct entries *entries = inquiry->entries;
-    const struct tally_hash *root = &verdict->registration.root;
-    const bool limited = thresholds != NULL && thresholds->count > 0;
-    uint32_t count = 0;
-    uint64_t model = 0;
-    enum tally_err err = owning_subject_of(entries, verdict->version, &model);
-
-    *ret_pass = (struct result){.index = 0};
-    if (err == TALLY_OK) err = results_count(entries, root, &count);
-    for (uint32_t i = count; i > 0 && err == TALLY_OK; i--) {
-        struct result result;
-        bool counts = false;
-
-        err = result_get(entries, root, i - 1, &result);
-        if (err != TALLY_OK || !may_pass(verdict, &result, thresholds) || result.kind != kind ||
-            result.index < ret_pass->index ||
-            (suite != NULL && !bytes_equal(result.suite, text_bytes(suite))) ||
-            (result.owning_subject != model && result.index >= others_before))
-            continue;
-        err = inquiry_pass_counts(inquiry, &result.event, result.index, &counts);
-        if (err == TALLY_OK && counts && limited)
-            err = measurement_meets(entries, &result, i - 1, thresholds, &counts);
-        if (err == TALLY_OK && counts)
-            err = training_data_accepted(entries, verdict, &result, i - 1, &counts);
-        if (counts) *ret_pass = result;
-    }
-    return err;
-}
-
-/* A pass that the approvers relied on must still count, or have a successor. */
+/* A result that the approval depends on must still count, or have a replacement. */
 static enum tally_err judge_pass(struct inquiry *inquiry, struct verdict *verdict,
                                  const struct approval_pass *ground)
 {
-    const struct thresholds *met =
-        ground->requirement == 0
-            ? NULL
-            : &verdict->terms.requirements.items[ground->requirement - 1].thresholds;
-    struct result newest;
+    struct remedy remedy = {.found = false};
+    struct evidence evidence;
     bool counts = false;
     enum tally_err err = inquiry_pass_counts(inquiry, &ground->event, ground->index, &counts);
 
     if (err != TALLY_OK || counts) return err;
-    err = verdict_newest_pass(inquiry, verdict, ground->kind, ground->suite, met, 0, &newest);
-    if (err != TALLY_OK || newest.index > ground->index) return err;
+    if (inquiry_at_level_5(inquiry)) {
+        err = evidence_open(inquiry, &verdict->concerns.provenance, &verdict->terms, &evidence);
+        if (err == TALLY_OK) err = evidence_replaces(&evidence, ground, &remedy);
+    } else {
+        err = legacy_pass_replaced(inquiry, verdict, ground, &remedy.found);
+    }
+    if (err != TALLY_OK || remedy.found || verdict->lost_ground != NULL) return err;
     verdict->reasons |= REASON(EVIDENCE_RETRACTED);
-    if (verdict->lost_ground == NULL) verdict->lost_ground = ground;
+    verdict->lost_ground = ground;
+    verdict->remedy = remedy;
     return TALLY_OK;
 }
 
@@ -201,6 +161,9 @@ static enum tally_err read_state(struct inquiry *inquiry, struct verdict *verdic
     err = stage_get(entries, verdict->version, environment, &verdict->stage);
     if (err == TALLY_OK)
         err = terms_get(entries, verdict->version, environment, &verdict->terms);
+    if (err == TALLY_OK && inquiry_at_level_5(inquiry) && verdict->stage.approved)
+        err = legacy_terms_complete(entries, verdict->version, &verdict->registration,
+                                    verdict->stage.policy, &verdict->terms);
     if (err == TALLY_OK)
         err = service_get(entries, &verdict->registration.root, environment, &verdict->service);
     inquiry_note(inquiry, verdict->stage.index);
@@ -220,7 +183,8 @@ enum tally_err verdict_find(struct inquiry *inquiry, const char *version,
         return entry_damaged(inquiry->entries, "name of a version");
     err = read_state(inquiry, verdict);
     if (err == TALLY_OK)
-        err = concerns_find(inquiry, version, &verdict->registration, &verdict->concerns);
+        err = concerns_find_for(inquiry, version, &verdict->registration, &verdict->terms,
+                                &verdict->concerns);
     if (err != TALLY_OK) return err;
     verdict->deadlines_ms = arena_zalloc(inquiry->entries->arena, verdict->concerns.count,
                                          sizeof *verdict->deadlines_ms);
@@ -304,9 +268,9 @@ const char *verdict_text(struct inquiry *inquiry, const struct verdict *verdict,
     case REASON_EVIDENCE_RETRACTED:
         return inquiry_text(inquiry,
                             "a %s test that the approvers of %s relied on (record %" PRIu64
-                            ") was retracted, or depends on a compromised key",
+                            ") was retracted, or depends on a compromised key%s",
                             policy_word_text(POLICY_WORD_EVIDENCE, ground->kind), version,
-                            ground->index);
+                            ground->index, remedy_text(inquiry, &verdict->remedy));
     case REASON_MODEL_ARCHIVED:
         return inquiry_text(inquiry,
                             "the model of %s is archived, and the artifact has never served in "

@@ -24,6 +24,7 @@ struct verdict {
     uint32_t reasons;                          /* REASON(); 0: it may run */
     const struct concern *causes[REASON_NONE]; /* the first concern that gives each reason */
     const struct approval_pass *lost_ground;   /* of REASON_EVIDENCE_RETRACTED */
+    struct remedy remedy;                      /* for that result */
     uint64_t *deadlines_ms;  /* for each concern: when a withdrawal ends the approval; or 0 */
     uint64_t valid_until_ms; /* 0: no end is known */
 };
@@ -46,13 +47,5 @@ uint32_t verdict_against_rollback(const struct verdict *verdict);
 /* A sentence for people about one of its reasons, or about a yes for REASON_NONE. */
 const char *verdict_text(struct inquiry *inquiry, const struct verdict *verdict,
                          enum reason reason);
-
-/* The newest pass of the verdict's artifact of this kind and suite (NULL: of any suite) that
- * counts. A pass under another model counts only if its record is before `others_before`.
- * With thresholds (NULL: none), a pass is a passed or measured result that meets the absolute
- * ones. ret_pass->index is 0 if there is none. */
-TALLY_NODISCARD enum tally_err verdict_newest_pass(
-    struct inquiry *inquiry, const struct verdict *verdict, uint8_t kind, const char *suite,
-    const struct thresholds *thresholds, uint64_t others_before, struct result *ret_pass);
 
 #endif

@@ -2,9 +2,10 @@
 
 #include <inttypes.h>
 
-#include "base/text/duration.h"
 #include "governance/authority/in_force.h"
+#include "governance/eligibility/ancestry.h"
 #include "governance/eligibility/requirements.h"
+#include "governance/eligibility/result_warnings.h"
 #include "governance/eligibility/training_data.h"
 
 void warnings_add(struct inquiry *inquiry, struct warnings *warnings, const char *type,
@@ -129,6 +130,7 @@ static void add_concern(struct inquiry *inquiry, const struct verdict *verdict,
 
     if (concern->reason != REASON_NONE || finding->kind == FINDING_ASSESSMENT) return;
     if (finding->kind == FINDING_ROLLBACK && finding->index < verdict->stage.index) return;
+    if (concern->of_other_behaviour) return;
     if (finding->kind == FINDING_ADVISORY || finding->kind == FINDING_DEPRECATION)
         warnings_add(inquiry, warnings, "deprecated", finding->index,
                      concern_text(inquiry, &verdict->concerns, concern));
@@ -136,34 +138,39 @@ static void add_concern(struct inquiry *inquiry, const struct verdict *verdict,
         add_report(inquiry, finding, warnings);
 }
 
-/* The settings of the version's model and environment. */
-static enum tally_err read_settings(const struct inquiry *inquiry,
-                                    const struct verdict *verdict, struct setting *ret_model,
-                                    struct setting *ret_environment)
+void warnings_of_relatives(struct inquiry *inquiry, const struct verdict *verdict,
+                           struct warnings *warnings)
 {
-    const struct entries *entries = inquiry->entries;
-    const char *model = subject_top(entries->arena, verdict->version);
-    const enum tally_err err =
-        model == NULL ? TALLY_E_NO_MEMORY : setting_get(entries, model, ret_model);
+    for (uint32_t i = 0; i < verdict->concerns.count; i++) {
+        const struct concern *concern = &verdict->concerns.items[i];
 
-    return err == TALLY_OK
-               ? setting_of_environment(entries, verdict->environment, ret_environment)
-               : err;
+        if (concern->of_other_behaviour && concern->finding->kind == FINDING_REJECTION)
+            add_report(inquiry, concern->finding, warnings);
+    }
+}
+
+static void add_incidents(struct inquiry *inquiry, const struct setting *setting,
+                          struct warnings *warnings)
+{
+    for (uint32_t i = 0; i < setting->incidents.count; i++)
+        add_report(inquiry, &setting->incidents.items[i], warnings);
 }
 
 enum tally_err warnings_of_history(struct inquiry *inquiry, const struct verdict *verdict,
                                    struct warnings *warnings)
 {
-    struct setting model, environment;
-    const enum tally_err err = read_settings(inquiry, verdict, &model, &environment);
+    struct setting *settings, environment;
+    uint32_t count = 0;
+    enum tally_err err =
+        ancestry_settings(inquiry, &verdict->concerns.provenance, true, &settings, &count);
 
+    if (err == TALLY_OK)
+        err = setting_of_environment(inquiry->entries, verdict->environment, &environment);
     if (err != TALLY_OK) return err;
     for (uint32_t i = 0; i < verdict->concerns.count; i++)
         add_concern(inquiry, verdict, &verdict->concerns.items[i], warnings);
-    for (uint32_t i = 0; i < model.incidents.count; i++)
-        add_report(inquiry, &model.incidents.items[i], warnings);
-    for (uint32_t i = 0; i < environment.incidents.count; i++)
-        add_report(inquiry, &environment.incidents.items[i], warnings);
+    for (uint32_t i = 0; i < count; i++) add_incidents(inquiry, &settings[i], warnings);
+    add_incidents(inquiry, &environment, warnings);
     if (verdict->archived_index != 0)
         warnings_add(inquiry, warnings, "model_archived", verdict->archived_index,
                      "the model is archived, so no new deployment of it is allowed");
@@ -171,31 +178,43 @@ enum tally_err warnings_of_history(struct inquiry *inquiry, const struct verdict
         warnings_add(inquiry, warnings, "untraced", verdict->registration.index,
                      "the version is a merge or a quantised copy that names no source version, "
                      "so findings against its sources cannot be traced to it");
-    return training_data_warn(inquiry, verdict, warnings);
+    err = training_data_warn(inquiry, verdict, warnings);
+    return err == TALLY_OK ? result_warnings_add(inquiry, verdict, warnings) : err;
 }
 
 /* ---- the terms of the approval ---- */
 
-static void add_tier(struct inquiry *inquiry, const struct verdict *verdict, uint8_t tier,
-                     struct warnings *warnings)
+static enum tally_err add_tier(struct inquiry *inquiry, const struct verdict *verdict,
+                               struct warnings *warnings)
 {
+    const char *cause = "its model now has the tier";
+    struct setting *models;
+    uint32_t count = 0;
     uint64_t index = 0;
+    uint8_t tier = 0;
+    const enum tally_err err =
+        ancestry_settings(inquiry, &verdict->concerns.provenance, false, &models, &count);
 
+    for (uint32_t i = 0; i < count && err == TALLY_OK; i++) {
+        if (models[i].grade <= tier) continue;
+        tier = models[i].grade;
+        if (i > 0) cause = "the model of a source version has the tier";
+    }
     for (uint32_t i = 0; i < verdict->concerns.count; i++) {
         const struct finding *finding = verdict->concerns.items[i].finding;
 
         if (finding->kind != FINDING_ASSESSMENT || finding->detail <= tier) continue;
         tier = finding->detail;
         index = finding->index;
+        cause = "a risk assessment gives it the tier";
     }
-    if (tier <= verdict->terms.tier) return;
+    if (tier <= verdict->terms.tier) return err;
     warnings_add(inquiry, warnings, "stricter_tier", index,
                  inquiry_text(inquiry,
                               "the version was approved at the risk tier %s, but %s %s",
-                              policy_word_text(POLICY_WORD_TIER, verdict->terms.tier),
-                              index == 0 ? "its model now has the tier"
-                                         : "a risk assessment gives it the tier",
+                              policy_word_text(POLICY_WORD_TIER, verdict->terms.tier), cause,
                               policy_word_text(POLICY_WORD_TIER, tier)));
+    return err;
 }
 
 /* Read the requirements that this version of the policy would set for the same approval. */
@@ -208,7 +227,7 @@ static enum tally_err read_requirements(const struct inquiry *inquiry,
         .kind = terms_automatic(&verdict->terms) ? POLICY_ACTOR_SERVICE : POLICY_ACTOR_HUMAN};
     struct arena *arena = inquiry->entries->arena;
     const uint8_t kind = verdict->registration.kind;
-    const struct policy_view view = {
+    struct policy_view view = {
         .event = policy_event_of(EVENT_STAGE_TRANSITIONED),
         .subject = verdict->version,
         .environment = (const char *)arena_copy(arena, verdict->environment).data,
@@ -224,6 +243,7 @@ static enum tally_err read_requirements(const struct inquiry *inquiry,
     enum tally_err err = policy_get(inquiry->entries, policy_version, &digest, &encoded);
 
     if (view.environment == NULL) return TALLY_E_NO_MEMORY;
+    if (err == TALLY_OK) err = ancestry_view(inquiry, &verdict->concerns.provenance, &view);
     if (err != TALLY_OK) return err;
     err = policy_decode(encoded, arena, &policy, NULL);
     if (err == TALLY_OK) return requirements_of(&policy, &view, arena, ret_requirements);
@@ -308,37 +328,6 @@ static enum tally_err add_policy(struct inquiry *inquiry, const struct verdict *
     return TALLY_OK;
 }
 
-static enum tally_err add_stale(struct inquiry *inquiry, const struct verdict *verdict,
-                                const struct requirement *requirement,
-                                struct warnings *warnings)
-{
-    const char *suite = requirement->suite[0] == '\0' ? NULL : requirement->suite;
-    char limit[DURATION_TEXT_SIZE];
-    struct result pass;
-    uint64_t stale_ms;
-    enum tally_err err;
-
-    if (requirement->type != POLICY_CLAUSE_EVIDENCE || requirement->span_ms == 0)
-        return TALLY_OK;
-    err = verdict_newest_pass(inquiry, verdict, requirement->evidence_kind, suite,
-                              &requirement->thresholds, verdict->stage.index, &pass);
-    if (err != TALLY_OK || pass.index == 0) return err;
-    stale_ms = time_after(pass.time_ms + 1, requirement->span_ms); /* exactly max_age counts */
-    if (stale_ms > inquiry->time_ms) {
-        warnings->stale_ms = time_earlier(warnings->stale_ms, stale_ms);
-        inquiry_expect(inquiry, stale_ms);
-        return TALLY_OK;
-    }
-    warnings_add(inquiry, warnings, "stale_evaluation", pass.index,
-                 inquiry_text(inquiry,
-                              "the newest passing %s test is from %s, but the policy requires "
-                              "one that is at most %s old",
-                              policy_word_text(POLICY_WORD_EVIDENCE, pass.kind),
-                              inquiry_date(inquiry, pass.time_ms),
-                              duration_format(requirement->span_ms, limit)));
-    return TALLY_OK;
-}
-
 static enum tally_err add_recipe(struct inquiry *inquiry, const char *recipe,
                                  struct warnings *warnings)
 {
@@ -362,15 +351,16 @@ enum tally_err warnings_of_terms(struct inquiry *inquiry, const struct verdict *
                                  struct warnings *warnings)
 {
     struct requirements requirements = verdict->terms.requirements;
-    struct setting model, environment;
-    enum tally_err err = read_settings(inquiry, verdict, &model, &environment);
+    struct setting environment;
+    enum tally_err err =
+        setting_of_environment(inquiry->entries, verdict->environment, &environment);
 
-    if (err != TALLY_OK) return err;
-    add_tier(inquiry, verdict, model.grade, warnings);
-    err = add_policy(inquiry, verdict, environment.grade, &requirements, warnings);
+    if (err == TALLY_OK) err = add_tier(inquiry, verdict, warnings);
+    if (err == TALLY_OK)
+        err = add_policy(inquiry, verdict, environment.grade, &requirements, warnings);
     if (err == TALLY_OK && terms_automatic(&verdict->terms))
         err = add_recipe(inquiry, verdict->terms.recipe, warnings);
-    for (uint32_t i = 0; i < requirements.count && err == TALLY_OK; i++)
-        err = add_stale(inquiry, verdict, &requirements.items[i], warnings);
-    return err;
+    return err == TALLY_OK
+               ? result_warnings_add_stale(inquiry, verdict, &requirements, warnings)
+               : err;
 }

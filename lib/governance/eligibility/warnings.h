@@ -23,6 +23,9 @@ void warnings_of_recovery(struct inquiry *inquiry, struct warnings *warnings);
 /* Add the findings that do not end the approval: outside_finding and data_withdrawal. */
 void warnings_of_findings(struct inquiry *inquiry, const struct verdict *verdict,
                           struct warnings *warnings);
+/* Add, for approvers, the rejections of its sources and of its weights with other files. */
+void warnings_of_relatives(struct inquiry *inquiry, const struct verdict *verdict,
+                           struct warnings *warnings);
 /* Add what was reported about the version: incidents, breaches, rollbacks, rejections and so
  * on. The version need not be approved. */
 TALLY_NODISCARD enum tally_err warnings_of_history(struct inquiry *inquiry,

@@ -65,8 +65,7 @@ uint64_t policy_clause_eligible(const struct policy_approvals *clause,
 static bool concerns(const struct policy_evidence_need *need,
                      const struct policy_result *result)
 {
-    return (!result->retracted || result->may_fail) && result->kind == need->kind &&
-           (need->suite[0] == '\0' || strcmp(result->suite, need->suite) == 0);
+    return (!result->retracted || result->may_fail) && policy_evidence_about(need, result);
 }
 
 static bool in_suite(const struct policy_evidence_need *need,
@@ -82,25 +81,61 @@ bool policy_test_data_accepted(enum policy_test_data need, const struct policy_r
            (need != POLICY_TEST_DATA_DECLARED || result->names_data);
 }
 
-/* What one result means for a clause. */
-enum reading { READING_NOTHING, READING_LACKING, READING_PASS, READING_FAILURE };
-
-static enum reading read_result(const struct policy_evidence_need *need,
-                                const struct policy_view *view,
-                                const struct policy_result *result)
+/* A behaviour digest is an author's statement. It therefore connects only evaluations, and only
+ * for a clause that trusts authors. */
+static bool artifact_accepted(const struct policy_evidence_need *need,
+                              const struct policy_result *result)
 {
-    const bool by_thresholds = result->measured && need->thresholds.count > 0;
+    return !result->of_other_model &&
+           (!result->of_copy ||
+            (need->kind <= POLICY_EVIDENCE_ROBUSTNESS && !need->exclude_author));
+}
 
-    if (!by_thresholds && result->verdict < need->at_least) return READING_FAILURE;
+enum policy_reading policy_evidence_read(const struct policy_evidence_need *need,
+                                         const struct policy_view *view,
+                                         const struct policy_result *result)
+{
+    const bool by_thresholds =
+        result->measured && (need->thresholds.count > 0 || result->limits == POLICY_LIMITS_MET);
+
+    if (!by_thresholds && result->verdict < need->at_least)
+        return result->verdict == POLICY_VERDICT_FAILED || view->inconclusive_fails
+                   ? READING_FAILURE
+                   : READING_LACKING;
     const enum threshold_outcome outcome = policy_thresholds_judge(need, view, result, NULL);
 
     if (outcome == THRESHOLD_LACKING) return READING_LACKING;
     if (outcome != THRESHOLD_MET) return READING_FAILURE;
     return !result->retracted && fresh(view->now_ms, result->time_ms, need->max_age_ms) &&
+                   artifact_accepted(need, result) &&
                    policy_test_data_accepted(need->test_data, result) &&
                    policy_recorder_accepted(need, view, result)
                ? READING_PASS
                : READING_NOTHING;
+}
+
+bool policy_evidence_about(const struct policy_evidence_need *need,
+                           const struct policy_result *result)
+{
+    return result->kind == need->kind &&
+           (need->suite[0] == '\0' || strcmp(result->suite, need->suite) == 0);
+}
+
+void policy_evidence_limit(const struct policy_evidence_need *need,
+                           const struct policy_view *view, struct policy_result *result)
+{
+    static const enum policy_limits limits[] = {[THRESHOLD_MET] = POLICY_LIMITS_MET,
+                                                [THRESHOLD_LACKING] = POLICY_LIMITS_LACKING,
+                                                [THRESHOLD_NO_BASELINE] = POLICY_LIMITS_LACKING,
+                                                [THRESHOLD_MISSED] = POLICY_LIMITS_MISSED};
+
+    if (need->thresholds.count == 0 || !policy_evidence_about(need, result) ||
+        policy_result_incomplete(result))
+        return;
+    const enum threshold_outcome outcome = policy_thresholds_judge(need, view, result, NULL);
+
+    if (outcome == THRESHOLD_LACKING && need->suite[0] == '\0') return;
+    if (limits[outcome] > result->limits) result->limits = limits[outcome];
 }
 
 static void keep_newest(const struct policy_result **newest, const struct policy_result *result)
@@ -121,12 +156,13 @@ static const struct policy_result *remaining_miss(const struct policy_evidence_n
     ASSERT(view->results_count <= POLICY_RESULTS_MAX);
     for (uint32_t i = 0; i < view->results_count; i++)
         if (in_suite(need, &view->results[i], suite) &&
-            read_result(need, view, &view->results[i]) == READING_PASS)
+            policy_evidence_read(need, view, &view->results[i]) == READING_PASS)
             passes[passes_count++] = &view->results[i];
     for (uint32_t i = 0; i < view->results_count; i++) {
         const struct policy_result *result = &view->results[i];
-        bool remains =
-            in_suite(need, result, suite) && policy_misses_absolute(need, view, result);
+        bool remains = in_suite(need, result, suite) &&
+                       policy_misses_absolute(need, view, result) &&
+                       (view->inconclusive_fails || !policy_result_incomplete(result));
 
         for (uint32_t k = 0; remains && k < passes_count; k++)
             remains = !policy_result_newer(passes[k], result) ||
@@ -152,7 +188,7 @@ static void ask_suite(const struct policy_evidence_need *need, const struct poli
             (*pass != NULL && policy_result_newer(*pass, result)) ||
             (*failure != NULL && policy_result_newer(*failure, result)))
             continue;
-        keep_newest(&ret_newest[read_result(need, view, result)], result);
+        keep_newest(&ret_newest[policy_evidence_read(need, view, result)], result);
     }
     if (*pass != NULL && *failure != NULL)
         *(policy_result_newer(*pass, *failure) ? failure : pass) = NULL;

@@ -11,6 +11,30 @@ bool policy_clause_holds(const struct policy_clause *clause, enum policy_effect 
 /* The persons with an approval that counts for the clause. */
 uint64_t policy_clause_eligible(const struct policy_approvals *clause,
                                 const struct policy_view *view);
+
+/* What one result means for an evidence clause. */
+enum policy_reading {
+    READING_NOTHING, /* the clause does not accept its recorder, age, artifact or data */
+    READING_LACKING, /* it lacks a metric or a verdict */
+    READING_PASS,    /* the clause counts it */
+    READING_FAILURE,
+};
+/* Is the result of the clause's kind and suite? */
+bool policy_evidence_about(const struct policy_evidence_need *need,
+                           const struct policy_result *result);
+/* Judge a result that the clause is about. This function decides both before an approval and
+ * after it (eligibility/evidence.h). */
+enum policy_reading policy_evidence_read(const struct policy_evidence_need *need,
+                                         const struct policy_view *view,
+                                         const struct policy_result *result);
+/* Add the clause's thresholds to result->limits, if they apply to the result. */
+void policy_evidence_limit(const struct policy_evidence_need *need,
+                           const struct policy_view *view, struct policy_result *result);
+/* Was it typed as inconclusive? Such a run can neither meet nor miss a threshold. */
+static inline bool policy_result_incomplete(const struct policy_result *result)
+{
+    return result->verdict == POLICY_VERDICT_INCONCLUSIVE && !result->measured;
+}
 /* Does an evidence clause with this `test_data` accept the data of the result? */
 bool policy_test_data_accepted(enum policy_test_data need, const struct policy_result *result);
 

@@ -95,6 +95,20 @@ static bool subject_matches(const struct policy_match *match, const char *subjec
     return match->subjects_count == 0;
 }
 
+static bool ancestor_matches(const struct policy_rule *rule, const struct policy_view *view)
+{
+    for (uint32_t i = 0; i < view->ancestors_count && rule->effect != POLICY_EFFECT_PERMIT; i++)
+        if (subject_matches(&rule->match, view->ancestors[i])) return true;
+    return false;
+}
+
+static bool kind_matches(const struct policy_rule *rule, const struct policy_view *view)
+{
+    return in_set(rule->match.kinds, view->kind) ||
+           (rule->effect != POLICY_EFFECT_PERMIT &&
+            (rule->match.kinds & view->ancestor_kinds) != 0);
+}
+
 /* The environments of the policy that name the event's environment or its kind. */
 static uint64_t environments_of(const struct policy *policy, const struct policy_view *view)
 {
@@ -120,8 +134,7 @@ bool policy_matches(const struct policy *policy, const struct policy_rule *rule,
         !fact_matches(rule, view, FACT_ENVIRONMENT,
                       (match->environments & environments_of(policy, view)) != 0))
         return false;
-    if (match->kinds != 0 &&
-        !fact_matches(rule, view, FACT_KIND, in_set(match->kinds, view->kind)))
+    if (match->kinds != 0 && !fact_matches(rule, view, FACT_KIND, kind_matches(rule, view)))
         return false;
     if (match->classes != 0 &&
         !fact_matches(rule, view, FACT_DATA_CLASS, in_set(match->classes, view->data_class)))
@@ -130,7 +143,7 @@ bool policy_matches(const struct policy *policy, const struct policy_rule *rule,
         !fact_matches(rule, view, FACT_ACTOR_KIND,
                       in_set(match->actors, view->persons[view->actor].kind)))
         return false;
-    return subject_matches(match, view->subject);
+    return subject_matches(match, view->subject) || ancestor_matches(rule, view);
 }
 
 uint64_t policy_valid_for_ms(const struct policy *policy, const struct policy_view *view)

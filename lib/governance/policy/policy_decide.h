@@ -59,6 +59,14 @@ struct policy_recipe_approval {
     uint64_t time_ms;
 };
 
+/* How a result fares with all thresholds that apply to it; the later value prevails. */
+enum policy_limits {
+    POLICY_LIMITS_NONE, /* no threshold applies */
+    POLICY_LIMITS_MET,
+    POLICY_LIMITS_LACKING, /* it lacks a metric or a baseline */
+    POLICY_LIMITS_MISSED,
+};
+
 /* A result for the artifact that the decision is about. */
 struct policy_result {
     enum policy_evidence_kind kind;
@@ -76,6 +84,10 @@ struct policy_result {
     uint64_t time_ms, index;   /* ordered by time, then by record index */
     const char *training_data; /* the training data that it was measured on; NULL: none */
     bool names_data;           /* the evaluation names a data set that it was measured on */
+    /* From feature level 5 on: */
+    bool of_other_model;       /* it was recorded under another model */
+    bool of_copy;              /* it is about another artifact with an equal behaviour digest */
+    enum policy_limits limits; /* policy_evidence_limit() */
 };
 
 /* A licence that applies to an input. An input can have several, and all must be accepted. */
@@ -106,6 +118,11 @@ struct policy_view {
     enum policy_kind kind;
     enum policy_class data_class;
     uint32_t unknown; /* enum event_fact */
+    /* The versions that a promoted version is derived from, and their kinds as 1 << kind. A
+     * REQUIRE or FORBID that names one of them matches too. */
+    uint32_t ancestors_count, ancestor_kinds;
+    const char *const *ancestors;
+    bool inconclusive_fails; /* an inconclusive result is a failure, as below feature level 5 */
 
     uint32_t persons_count, approvals_count, results_count, fields_count;
     const struct policy_person *persons;

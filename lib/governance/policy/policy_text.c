@@ -290,6 +290,25 @@ static void put_test_data_lack(struct text *text, const struct policy_evidence_n
         text_put(text, "names no data set, so evaluate with --tested-on");
 }
 
+/* Mention a result that would count if it had been recorded for this very version. */
+static void put_artifact_lack(struct text *text, const struct policy_evidence_need *need,
+                              const struct policy_view *view)
+{
+    for (uint32_t i = 0; i < view->results_count; i++) {
+        struct policy_result own = view->results[i];
+
+        own.of_other_model = own.of_copy = false;
+        if (!policy_evidence_about(need, &own) ||
+            policy_evidence_read(need, view, &own) != READING_PASS ||
+            policy_evidence_read(need, view, &view->results[i]) == READING_PASS)
+            continue;
+        text_put(text, "; the result in record %llu is of %s, so record one for this version",
+                 (unsigned long long)own.index,
+                 view->results[i].of_other_model ? "another model" : "a copy with other files");
+        return;
+    }
+}
+
 /* Explain why this result fails the clause, or lacks a metric. */
 static void put_result_lack(struct text *text, const struct policy_evidence_need *need,
                             const struct policy_view *view, const struct policy_result *result)
@@ -298,7 +317,10 @@ static void put_result_lack(struct text *text, const struct policy_evidence_need
     char one[THRESHOLD_TEXT_SIZE];
 
     if (result != NULL) (void)policy_thresholds_judge(need, view, result, &miss);
-    if (result != NULL && result->measured && need->thresholds.count == 0) {
+    if (result != NULL && policy_result_incomplete(result) && !view->inconclusive_fails &&
+        result->verdict < need->at_least) {
+        text_put(text, "the newest result of suite %s is inconclusive", result->suite);
+    } else if (result != NULL && result->measured && need->thresholds.count == 0) {
         text_put(text,
                  "the newest result of suite %s has no verdict, and this clause has no "
                  "thresholds; evaluate with --result",
@@ -358,6 +380,7 @@ const char *policy_text_lack(const struct policy_clause *clause, const struct po
     case POLICY_LACK_EVIDENCE:
         put_count(&text, miss, "found");
         put_test_data_lack(&text, &clause->evidence, view);
+        put_artifact_lack(&text, &clause->evidence, view);
         if (miss->result == NULL) break;
         text_put(&text, "; ");
         put_result_lack(&text, &clause->evidence, view, miss->result);

@@ -5,6 +5,7 @@
 #include "governance/rules/artifacts/findings.h"
 #include "governance/rules/authorisation.h"
 #include "governance/rules/people/passkeys.h"
+#include "governance/rules/release/approval_terms.h"
 #include "governance/rules/release/endpoints.h"
 #include "governance/rules/release/votes.h"
 
@@ -128,6 +129,7 @@ static enum tally_err gather_modules(struct govern *govern, const struct batch *
     if (err == TALLY_OK) err = votes_gather(govern, batch, event, facts);
     if (err == TALLY_OK) err = policies_gather(govern, batch, event, facts);
     if (err == TALLY_OK) err = recipes_gather_match(govern, event, facts);
+    if (err == TALLY_OK) err = approval_terms_gather(govern, event, facts);
     return err == TALLY_OK ? findings_gather(govern, batch, event, facts) : err;
 }
 
@@ -146,7 +148,9 @@ enum tally_err govern_gather(struct govern *govern, const struct batch *batch,
     facts->version = NULL;
     facts->recheck = RECHECK_NONE;
     facts->recheck_text = "";
+    facts->failure_text = NULL;
     facts->recipe = NULL;
+    facts->withdraws = WITHDRAWS_VOTE;
     facts->usage = (struct usage){.known = false};
     facts->authority = (struct authority){.count = 0};
     if (err != TALLY_OK) return err;
@@ -213,7 +217,7 @@ enum tally_err govern_change(struct govern *govern, const struct event *event,
     if (err == TALLY_OK) err = artifacts_change(govern, event, facts);
     if (err == TALLY_OK && evidence_adds(event)) err = evidence_change(govern, event, facts);
     if (err == TALLY_OK) err = delegations_change(govern, event, facts);
-    if (err == TALLY_OK && event->type == EVENT_EVALUATION_RETRACTED)
+    if (err == TALLY_OK && event_type_info(event->type)->effect == EFFECT_RETRACTS)
         err = evidence_retract(govern, event, facts);
     if (err == TALLY_OK) err = people_change(govern, event, facts);
     return err == TALLY_OK ? change_ledger(govern, event, facts) : err;

@@ -45,6 +45,8 @@ struct facts_view {
     struct policy_field fields[POLICY_FIELDS_MAX];
     struct policy_result results[RESULTS_MAX];
     struct tally_hash result_events[RESULTS_MAX]; /* of each result */
+    uint64_t result_retractions[RESULTS_MAX];     /* the record that retracted each; or 0 */
+    bool result_reuses[RESULTS_MAX];              /* result_reuses_report() */
     struct principal person;                      /* the one that is being looked up */
 };
 _Static_assert((int)RESULTS_MAX == (int)POLICY_RESULTS_MAX, "a policy can look at all of them");
@@ -57,8 +59,9 @@ struct usage {
     enum policy_input base, data; /* the worst status of each kind; 0: no such input */
     uint32_t states;              /* 1 << enum policy_state */
     uint8_t kind;                 /* VersionKind of an untraced version; otherwise 0 */
-    uint8_t tier;                 /* of an approval: by assessments and other models; or 0 */
-    struct names makers;          /* of an approval: of the weights */
+    uint8_t tier;                 /* of an approval: ancestry_tier() */
+    struct names authors;         /* of an approval: ancestry_authors() */
+    bool cleared;                 /* as in struct concerns */
 };
 
 /* Everything that was looked up for one event. decide() reads only `facts`; the other fields
@@ -78,9 +81,14 @@ struct facts {
     struct auth_chain *auth_chain; /* its authorisation chain; NULL if it will not be needed */
     struct parties parties;        /* of the event */
     struct tally_hash actor_key;   /* that signed with the meaning that the type requires */
-    enum recheck recheck; /* evaluation.recorded: by the thresholds of current approvals */
+    enum recheck recheck;          /* evaluation.recorded: by the thresholds that apply to it */
     const char *recheck_text;
-    uint32_t result_slot; /* the number of the new result among those of its artifact */
+    bool recheck_by_policy; /* no current approval judged it */
+    const char
+        *failure_text;     /* stage.transitioned: a failure that its clauses leave; or NULL */
+    struct result result;  /* that the event records */
+    const char *report_of; /* the version for which its report was first recorded; or NULL */
+    uint32_t result_slot;  /* its number in its list */
 
     struct registration registration; /* that the event creates */
     struct usage usage;

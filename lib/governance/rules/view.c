@@ -7,6 +7,7 @@
 #include "formats/event/event_values.h"
 #include "formats/event/level.h"
 #include "governance/authority/person.h"
+#include "governance/eligibility/ancestry.h"
 #include "governance/eligibility/input_licences.h"
 #include "governance/rules/artifacts/usage.h"
 #include "governance/rules/legacy/view.h"
@@ -181,9 +182,13 @@ static enum tally_err put_weights(struct view_maker *maker)
     if (maker->facts->governance.level < LEVEL_ELIGIBILITY) return legacy_view_weights(maker);
     if (view->tier != 0 && usage->tier > (uint32_t)view->tier)
         view->tier = (enum policy_tier)usage->tier;
-    for (uint32_t i = 0; i < usage->makers.count && err == TALLY_OK; i++)
-        err = view_party(maker, usage->makers.items[i], &view->authors);
-    return err;
+    for (uint32_t i = 0; i < usage->authors.count && err == TALLY_OK; i++)
+        err = view_party(maker, usage->authors.items[i], &view->authors);
+    if (err != TALLY_OK || maker->event->type != EVENT_STAGE_TRANSITIONED) return err;
+    const struct inquiry inquiry =
+        inquiry_of(maker->entries, &maker->facts->governance, view->now_ms);
+
+    return ancestry_view(&inquiry, &usage->provenance, view);
 }
 
 static enum tally_err gather_persons(struct view_maker *maker, const struct batch *batch)
@@ -431,14 +436,16 @@ enum tally_err view_gather(const struct govern *govern, const struct batch *batc
                                .to = to};
     enum tally_err err;
 
-    to->view = (struct policy_view){.event = policy_event_of(event->type),
-                                    .subject = event->subject,
-                                    .environment = "",
-                                    .persons = to->persons,
-                                    .approvals = to->approvals,
-                                    .fields = to->fields,
-                                    .results = to->results,
-                                    .now_ms = govern->time_ms};
+    to->view =
+        (struct policy_view){.event = policy_event_of(event->type),
+                             .subject = event->subject,
+                             .environment = "",
+                             .persons = to->persons,
+                             .approvals = to->approvals,
+                             .fields = to->fields,
+                             .results = to->results,
+                             .inconclusive_fails = facts->governance.level < LEVEL_EVIDENCE,
+                             .now_ms = govern->time_ms};
     if (event->type == EVENT_MONITORING_REPORTED) {
         to->view.report_kind = (enum policy_monitoring)event->monitoring.kind;
         to->view.report_metrics = event->metrics;
@@ -450,6 +457,7 @@ enum tally_err view_gather(const struct govern *govern, const struct batch *batc
         err = view_results(&maker);
     if (err == TALLY_OK) err = view_request(&maker);
     if (err == TALLY_OK) err = view_baselines(&maker);
+    if (err == TALLY_OK) view_apply_limits(&maker);
     if (err != TALLY_OK || event->bytes.size == 0 ||
         !asks(govern->policy.fields, to->view.event))
         return err;

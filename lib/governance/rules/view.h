@@ -21,11 +21,13 @@ struct view_maker {
     const struct policy *policy;
     struct facts *facts;
     struct facts_view *to;
-    const char *version; /* the one that the event is about; NULL: none */
-    struct about about;  /* of the subject */
-    struct about judged; /* of the version */
-    struct about model;  /* of the model that subject or version belongs to */
-    bool crowded;        /* a principal did not fit into the list of persons */
+    const char *version;                   /* the one that the event is about; NULL: none */
+    struct about about;                    /* of the subject */
+    struct about judged;                   /* of the version */
+    struct about model;                    /* of the model that subject or version belongs to */
+    uint64_t votes[REQUEST_APPROVALS_MAX]; /* the records of the view's last approvals */
+    uint32_t votes_count;
+    bool crowded; /* a principal did not fit into the list of persons */
 };
 
 /* Copy a string into the arena. If memory runs out, set *err and return "". */
@@ -42,8 +44,11 @@ TALLY_NODISCARD enum tally_err view_parties(struct view_maker *maker, const stru
                                             uint32_t count, uint64_t *set);
 
 /* Do all results that the request lists still count? Approvers judged them together, so if one
- * stops counting, their votes do too. Call it after view_results(). */
+ * stops counting, their votes do too. Call it on a complete view. */
 bool view_evidence_stands(const struct facts *facts);
+/* Has everything that the ledger knew at the vote in this record remained as it was? Below
+ * feature level 5 only the listed results matter, and it is always true. */
+bool view_vote_stands(const struct facts *facts, uint64_t vote_index);
 
 /* Add the results for the version's artifact, and the principals that recorded them
  * (view_request.c). */
@@ -54,5 +59,8 @@ TALLY_NODISCARD enum tally_err view_baselines(struct view_maker *maker);
 /* Add the facts about the request, and the votes that a transition relies on. Call it after
  * view_results(). */
 TALLY_NODISCARD enum tally_err view_request(struct view_maker *maker);
+/* Judge the results by the thresholds of the matching rules, and mark the votes that have lapsed
+ * with their evidence. Call it after view_baselines(). */
+void view_apply_limits(struct view_maker *maker);
 
 #endif

@@ -1,6 +1,7 @@
 #include "crypto/hash.h"
 #include "formats/event/level.h"
 #include "governance/eligibility/training_data.h"
+#include "governance/policy/policy_clauses.h"
 #include "governance/rules/release/votes.h"
 #include "governance/rules/view.h"
 #include "governance/state/in_use.h"
@@ -30,7 +31,7 @@ static enum tally_err put_metrics(const struct view_maker *maker, const struct r
 /* Read result `number` of an artifact, and add the principals that recorded it. */
 static enum tally_err read_result(struct view_maker *maker, const struct tally_hash *root,
                                   uint32_t number, struct policy_result *to,
-                                  struct tally_hash *ret_event)
+                                  struct result *ret_stored)
 {
     struct result result;
     bool retracted;
@@ -47,7 +48,7 @@ static enum tally_err read_result(struct view_maker *maker, const struct tally_h
                                  .retracted = retracted,
                                  .time_ms = result.time_ms,
                                  .index = result.index};
-    *ret_event = result.event;
+    *ret_stored = result;
     maker->crowded = false;
     if (err == TALLY_OK) err = view_person(maker, by, &to->by);
     if (err == TALLY_OK)
@@ -57,13 +58,27 @@ static enum tally_err read_result(struct view_maker *maker, const struct tally_h
     return put_metrics(maker, &result, number, to);
 }
 
+/* From feature level 5 on, artifacts with the same behaviour share a list of results. */
+static enum tally_err find_list(const struct view_maker *maker, const char *version,
+                                const struct tally_hash *root, struct tally_hash *ret_list)
+{
+    struct registration registration = {.root = *root};
+    const enum tally_err err = maker->facts->governance.level < LEVEL_EVIDENCE
+                                   ? TALLY_OK
+                                   : registration_get(maker->entries, version, &registration);
+
+    *ret_list = *registration_results(&registration);
+    return err;
+}
+
 enum tally_err view_baselines(struct view_maker *maker)
 {
     const struct entries *entries = maker->entries;
     struct policy_view *view = &maker->to->view;
     struct policy_result *baselines;
     struct subject_state state;
-    struct tally_hash event;
+    struct tally_hash list;
+    struct result stored;
     uint32_t count = 0;
     bool found;
     enum tally_err err;
@@ -75,11 +90,13 @@ enum tally_err view_baselines(struct view_maker *maker)
     if (err != TALLY_OK || view->version_in_use == NULL) return err;
     err = subject_state_find(entries, view->version_in_use, strlen(view->version_in_use),
                              &found, &state);
-    if (err == TALLY_OK) err = results_count(entries, &state.manifest_root, &count);
+    if (err == TALLY_OK)
+        err = find_list(maker, view->version_in_use, &state.manifest_root, &list);
+    if (err == TALLY_OK) err = results_count(entries, &list, &count);
     baselines = arena_zalloc(entries->arena, count, sizeof *baselines);
     if (baselines == NULL) return TALLY_E_NO_MEMORY;
     for (uint32_t i = 0; i < count && err == TALLY_OK; i++)
-        err = read_result(maker, &state.manifest_root, count - 1 - i, &baselines[i], &event);
+        err = read_result(maker, &list, count - 1 - i, &baselines[i], &stored);
     view->baselines = baselines;
     view->baselines_count = count;
     return err;
@@ -95,49 +112,100 @@ static void put_test_data(struct view_maker *maker, const struct test_data_list 
     to->names_data = number < list->count && list->items[number].named;
 }
 
+/* Add what feature level 5 asks about the result that was added last. */
+static enum tally_err put_origin(struct view_maker *maker, const struct result *stored,
+                                 uint64_t model)
+{
+    struct facts_view *view = maker->to;
+    const uint32_t at = view->view.results_count - 1;
+    struct policy_result *to = &view->results[at];
+    bool retracted = false;
+    enum tally_err err = result_reuses_report(maker->entries, stored, &view->result_reuses[at]);
+
+    view->result_retractions[at] = 0;
+    if (maker->facts->governance.level < LEVEL_EVIDENCE) return err;
+    to->of_other_model = stored->owning_subject != model;
+    to->of_copy = !hash_equal(&stored->root, &maker->facts->facts.subject.manifest_root);
+    if (err != TALLY_OK || !to->retracted) return err;
+    return retracted_get(maker->entries, &stored->event, &retracted,
+                         &view->result_retractions[at]);
+}
+
 enum tally_err view_results(struct view_maker *maker)
 {
     const struct decide_subject *subject = &maker->facts->facts.subject;
+    const char *version = maker->event->subject;
     struct test_data_list tested;
+    struct tally_hash list;
     uint32_t count = 0;
+    uint64_t model = 0;
     enum tally_err err;
 
-    if (event_subject_kind(maker->event->subject, NULL) != SUBJECT_VERSION ||
-        !subject->registered)
+    if (event_subject_kind(version, NULL) != SUBJECT_VERSION || !subject->registered)
         return TALLY_OK;
-    err = results_count(maker->entries, &subject->manifest_root, &count);
-    if (err == TALLY_OK) err = test_data_get(maker->entries, &subject->manifest_root, &tested);
+    err = find_list(maker, version, &subject->manifest_root, &list);
+    if (err == TALLY_OK) err = results_count(maker->entries, &list, &count);
+    if (err != TALLY_OK || count == 0) return err;
+    err = test_data_get(maker->entries, &list, &tested);
+    if (err == TALLY_OK) err = owning_subject_of(maker->entries, version, &model);
     for (uint32_t i = 0; i < count && err == TALLY_OK; i++) {
         const bool newest_first = maker->facts->governance.level >= LEVEL_STATUS_PROOFS;
         const uint32_t number = newest_first ? count - 1 - i : i;
+        struct result stored;
 
-        err = read_result(maker, &subject->manifest_root, number, &maker->to->results[i],
-                          &maker->to->result_events[i]);
+        err = read_result(maker, &list, number, &maker->to->results[i], &stored);
+        if (err != TALLY_OK) return err;
+        maker->to->result_events[i] = stored.event;
         maker->to->view.results_count++;
-        if (err == TALLY_OK) maker->to->view.evaluators |= maker->to->results[i].behind;
-        if (err == TALLY_OK) put_test_data(maker, &tested, number);
+        maker->to->view.evaluators |= maker->to->results[i].behind;
+        put_test_data(maker, &tested, number);
+        err = put_origin(maker, &stored, model);
     }
     return err;
 }
 
 /* ---- requests ---- */
 
-/* Does this result of the request's evidence still count? It does not if it was retracted, or
- * if a newer result of the same kind and suite failed. From feature level 3 on, retracting that
- * failure does not help: a vote never regains its evidence. */
-static bool stands(const struct facts *facts, uint32_t position)
+/* Did a result of the same kind and suite fail after record `index`? From feature level 3 on,
+ * retracting that failure does not help: a vote never regains its evidence. */
+static bool failed_since(const struct facts *facts, const struct policy_result *result,
+                         uint64_t index)
 {
     const struct facts_view *view = &facts->view;
-    const struct policy_result *result = &view->results[position];
     const bool for_good = facts->governance.level >= LEVEL_STATUS_PROOFS;
 
-    if (result->retracted) return false;
     for (uint32_t i = 0; i < view->view.results_count; i++) {
         const struct policy_result *other = &view->results[i];
 
-        if (other->index > result->index && (for_good || !other->retracted) &&
-            other->kind == result->kind && other->verdict == POLICY_VERDICT_FAILED &&
+        if (other->index > index && (for_good || !other->retracted) &&
+            other->kind == result->kind &&
+            (other->verdict == POLICY_VERDICT_FAILED ||
+             other->limits == POLICY_LIMITS_MISSED) &&
             strcmp(other->suite, result->suite) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* Does this result of the request's evidence still count? */
+static bool stands(const struct facts *facts, uint32_t position)
+{
+    const struct policy_result *result = &facts->view.results[position];
+
+    return !result->retracted && !failed_since(facts, result, result->index);
+}
+
+bool view_vote_stands(const struct facts *facts, uint64_t vote_index)
+{
+    const struct facts_view *view = &facts->view;
+
+    for (uint32_t i = 0; i < view->view.results_count; i++) {
+        const struct policy_result *result = &view->results[i];
+
+        if (facts->governance.level < LEVEL_EVIDENCE || result->index > vote_index ||
+            result->of_other_model || result->verdict == POLICY_VERDICT_FAILED)
+            continue;
+        if (view->result_retractions[i] > vote_index || failed_since(facts, result, vote_index))
             return false;
     }
     return true;
@@ -158,8 +226,7 @@ bool view_evidence_stands(const struct facts *facts)
     return true;
 }
 
-static enum tally_err add_approval(struct view_maker *maker, const struct approval *approval,
-                                   bool stale)
+static enum tally_err add_approval(struct view_maker *maker, const struct approval *approval)
 {
     struct facts_view *to = maker->to;
     enum tally_err err = TALLY_OK;
@@ -177,10 +244,11 @@ static enum tally_err add_approval(struct view_maker *maker, const struct approv
         maker->facts->governance.level >= LEVEL_STATUS_PROOFS)
         err = votes_kept(maker, approval, position, &kept);
     if (err != TALLY_OK || position == POLICY_NOBODY) return err;
+    maker->votes[maker->votes_count++] = approval->index;
     to->approvals[to->view.approvals_count++] = (struct policy_approval){
         .person = position,
         .meaning = POLICY_MEANING_APPROVE,
-        .stale = stale || compromised || !kept || !found || (key.revoked && !key.rotated),
+        .stale = compromised || !kept || !found || (key.revoked && !key.rotated),
         .time_ms = approval->time_ms};
     return TALLY_OK;
 }
@@ -192,14 +260,42 @@ enum tally_err view_request(struct view_maker *maker)
     const bool named = facts->facts.stage.request == DECIDE_REQUEST_OPEN;
     const struct parties *by = &facts->request.by;
     enum tally_err err = TALLY_OK;
-    bool stale;
 
     if (maker->event->type != EVENT_STAGE_TRANSITIONED || !named) return TALLY_OK;
     view->requested_ms = facts->request.time_ms;
     view->requesters = 0; /* set from the request; the executors are the deployers */
     err = view_parties(maker, by->items, by->count, &view->requesters);
-    stale = !view_evidence_stands(facts);
     for (uint32_t i = 0; i < facts->approvals_count && err == TALLY_OK; i++)
-        err = add_approval(maker, &facts->approvals[i], stale);
+        err = add_approval(maker, &facts->approvals[i]);
     return err;
+}
+
+static void apply_rule(struct facts_view *to, const struct policy_rule *rule)
+{
+    for (uint32_t i = 0; i < rule->clauses_count; i++) {
+        if (rule->clauses[i].type != POLICY_CLAUSE_EVIDENCE) continue;
+        for (uint32_t k = 0; k < to->view.results_count; k++)
+            policy_evidence_limit(&rule->clauses[i].evidence, &to->view, &to->results[k]);
+    }
+}
+
+void view_apply_limits(struct view_maker *maker)
+{
+    struct facts_view *to = maker->to;
+    struct policy_approval *votes =
+        &to->approvals[to->view.approvals_count - maker->votes_count];
+    const bool applies =
+        maker->facts->governance.level >= LEVEL_EVIDENCE && to->view.results_count > 0;
+
+    for (uint32_t i = 0; applies && i < maker->policy->rules_count; i++) {
+        const struct policy_rule *rule = &maker->policy->rules[i];
+
+        if (rule->effect == POLICY_EFFECT_REQUIRE &&
+            policy_matches(maker->policy, rule, &to->view))
+            apply_rule(to, rule);
+    }
+    const bool listed_stand = maker->votes_count == 0 || view_evidence_stands(maker->facts);
+
+    for (uint32_t i = 0; i < maker->votes_count; i++)
+        votes[i].stale |= !listed_stand || !view_vote_stands(maker->facts, maker->votes[i]);
 }

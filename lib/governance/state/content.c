@@ -1,5 +1,7 @@
 #include "governance/state/content.h"
 
+#include "crypto/hash.h"
+
 static void decode_content(struct value_reader *reader, void *ret)
 {
     struct content *content = ret;
@@ -58,6 +60,20 @@ enum tally_err content_put(const struct entries *entries, const struct tally_has
     return value_put(entries, &name, encode_content, content);
 }
 
+enum tally_err content_registration(const struct entries *entries, const char *subject,
+                                    const struct tally_hash *root,
+                                    struct registration *ret_registration)
+{
+    struct content content;
+    enum tally_err err = registration_get(entries, subject, ret_registration);
+
+    if (err != TALLY_OK || hash_equal(&ret_registration->root, root)) return err;
+    *ret_registration = (struct registration){.root = *root};
+    err = content_get(entries, root, &content);
+    if (err != TALLY_OK || content.first[0] == '\0') return err;
+    return registration_get(entries, content.first, ret_registration);
+}
+
 /* ---- tests ---- */
 
 /* `root` is NULL for the key of the test alone. */
@@ -109,6 +125,15 @@ static void decode_passes(struct value_reader *reader, void *ret)
         pass->actor = value_string(reader);
         value_authority(reader, &pass->authority);
     }
+    if (value_ends(reader)) return;
+    for (uint32_t i = 0; i < passes->count; i++) {
+        struct pass *pass = &passes->items[i];
+
+        if (!value_flag(reader)) continue;
+        value_result(reader, &pass->result);
+        value_metrics(reader, &pass->metrics);
+        value_test_data(reader, &pass->data);
+    }
 }
 
 static void encode_passes(struct bytes_writer *writer, const void *from)
@@ -123,6 +148,16 @@ static void encode_passes(struct bytes_writer *writer, const void *from)
         bytes_put_u64(writer, pass->index);
         value_put_string(writer, pass->actor);
         value_put_authority(writer, &pass->authority);
+    }
+    if (passes->count == 0 || !passes->items[passes->count - 1].result.has_roles) return;
+    for (uint32_t i = 0; i < passes->count; i++) {
+        const struct pass *pass = &passes->items[i];
+
+        bytes_put_u8(writer, pass->result.has_roles);
+        if (!pass->result.has_roles) continue;
+        value_put_result(writer, &pass->result);
+        value_put_metrics(writer, &pass->metrics);
+        value_put_test_data(writer, &pass->data);
     }
 }
 

@@ -6,12 +6,15 @@
  *   key                                              value
  *   'W' content key                                  struct content
  *   'F' test digest, evidence kind u8, suite         1 u8: this test has failed somewhere
- *   'P' manifest root, the same three parts          struct passes */
+ *   'P' list of results, the same three parts        struct passes */
 #ifndef GOVERNANCE_STATE_CONTENT_H
 #define GOVERNANCE_STATE_CONTENT_H
 
 #include "formats/event/content_key.h"
 #include "governance/state/finding.h"
+#include "governance/state/measurements.h"
+#include "governance/state/registration.h"
+#include "governance/state/test_data.h"
 
 enum {
     CONTENT_VERSIONS_MAX = 4,
@@ -44,6 +47,13 @@ TALLY_NODISCARD enum tally_err content_put(const struct entries *entries,
                                            const struct tally_hash *key,
                                            const struct content *content);
 
+/* The registration of an artifact as `subject`, or else its first one. If there is none, only
+ * the root is set. */
+TALLY_NODISCARD enum tally_err content_registration(const struct entries *entries,
+                                                    const char *subject,
+                                                    const struct tally_hash *root,
+                                                    struct registration *ret_registration);
+
 /* The identity of a test. Two results are of the same test if these fields are equal. */
 struct test {
     uint8_t kind;             /* enum policy_evidence_kind */
@@ -66,6 +76,11 @@ struct passes {
         uint64_t index;
         const char *actor;
         struct authority authority;
+        /* From feature level 5 on, what clauses ask about it. The list of results cannot
+         * provide that, because newer results may take its slot. */
+        struct result result; /* without roles: the pass is older, and these are empty */
+        struct metrics metrics;
+        struct test_data data;
     } *items;
 };
 TALLY_NODISCARD enum tally_err passes_get(const struct entries *entries,

@@ -16,6 +16,7 @@
  *   D              delegation.h       delegations to services
  *   E              endpoint_index.h   the environments and deployed models of endpoints
  *   F P W          content.h          findings about weights and data, and passes
+ *   J              approved_artifacts.h, results.h  approvals by behaviour; reports
  *   C T            terms.h            the terms of approvals
  *   K              licences.h         the licences of bases and data sets
  *   L              in_use.h, terms.h  versions in use; environments with thresholds

@@ -34,7 +34,10 @@ enum finding_kind {
     FINDING_ROLLBACK,    /* detail: DeploymentFault */
     FINDING_BREACH,      /* detail: MonitoringKind; label: the missed threshold, or "" */
     FINDING_INCIDENT,    /* label: the subject that it is about */
-    FINDING_KIND_LAST = FINDING_INCIDENT,
+    /* From feature level 5 on; label: the environment. It gives no warning, but closes the
+     * requests of versions with the same behaviour and stops their recipes. */
+    FINDING_APPROVAL_WITHDRAWN,
+    FINDING_KIND_LAST = FINDING_APPROVAL_WITHDRAWN,
 };
 
 /* A release, retraction or override. It stays stored beside its finding, because it stops

@@ -114,6 +114,17 @@ enum tally_err in_use_remove(const struct entries *entries, enum in_use_list whi
     return err == TALLY_OK ? link_put(&list, version, (struct link){0, "", ""}) : err;
 }
 
+enum tally_err in_use_next(const struct entries *entries, enum in_use_list which,
+                           const char *version, struct bytes environment, const char **cursor)
+{
+    const struct list list = list_of(entries, which, version, environment);
+    struct link link;
+    const enum tally_err err = link_get(&list, *cursor, &link);
+
+    *cursor = link.older;
+    return err;
+}
+
 static enum tally_err find_newest(const struct list *list, const char *except,
                                   const char **ret_version)
 {

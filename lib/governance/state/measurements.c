@@ -13,21 +13,36 @@ static void put_decimal(struct bytes_writer *writer, struct decimal number)
     bytes_put_u32(writer, (uint32_t)number.exponent);
 }
 
-static void decode_measurement(struct value_reader *reader, void *ret)
+void value_metrics(struct value_reader *reader, struct metrics *ret_metrics)
 {
-    struct measurement *measurement = ret;
-    struct metric *items;
+    struct metric *items = value_list(reader, sizeof *items, &ret_metrics->count);
 
-    measurement->index = bytes_get_u64(&reader->bytes);
-    value_hash(reader, &measurement->test_digest);
-    measurement->contested = value_flag(reader);
-    items = value_list(reader, sizeof *items, &measurement->metrics.count);
-    for (uint32_t i = 0; i < measurement->metrics.count; i++) {
+    for (uint32_t i = 0; i < ret_metrics->count; i++) {
         items[i].name = value_string(reader);
         items[i].group = value_string(reader);
         items[i].value = get_decimal(&reader->bytes);
     }
-    measurement->metrics.items = items;
+    ret_metrics->items = items;
+}
+
+void value_put_metrics(struct bytes_writer *writer, const struct metrics *metrics)
+{
+    value_put_count(writer, metrics->count);
+    for (uint32_t i = 0; i < metrics->count; i++) {
+        value_put_string(writer, metrics->items[i].name);
+        value_put_string(writer, metrics->items[i].group);
+        put_decimal(writer, metrics->items[i].value);
+    }
+}
+
+static void decode_measurement(struct value_reader *reader, void *ret)
+{
+    struct measurement *measurement = ret;
+
+    measurement->index = bytes_get_u64(&reader->bytes);
+    value_hash(reader, &measurement->test_digest);
+    measurement->contested = value_flag(reader);
+    value_metrics(reader, &measurement->metrics);
 }
 
 static void encode_measurement(struct bytes_writer *writer, const void *from)
@@ -37,12 +52,7 @@ static void encode_measurement(struct bytes_writer *writer, const void *from)
     bytes_put_u64(writer, measurement->index);
     value_put_hash(writer, &measurement->test_digest);
     bytes_put_u8(writer, measurement->contested);
-    value_put_count(writer, measurement->metrics.count);
-    for (uint32_t i = 0; i < measurement->metrics.count; i++) {
-        value_put_string(writer, measurement->metrics.items[i].name);
-        value_put_string(writer, measurement->metrics.items[i].group);
-        put_decimal(writer, measurement->metrics.items[i].value);
-    }
+    value_put_metrics(writer, &measurement->metrics);
 }
 
 enum tally_err measurement_get(const struct entries *entries, const struct result *result,
@@ -51,7 +61,7 @@ enum tally_err measurement_get(const struct entries *entries, const struct resul
     struct measurement stored = {.index = 0};
     struct entry_key key;
 
-    entry_key_numbered('M', result->root.bytes, sizeof result->root.bytes, number, 2, &key);
+    entry_key_numbered('M', result->list.bytes, sizeof result->list.bytes, number, 2, &key);
     const enum tally_err err =
         value_get(entries, &key, "list of metrics", decode_measurement, &stored);
 

@@ -1,7 +1,7 @@
 /* measurements - Stores the metrics of evaluations beside their results (entry.h, results.h).
  *
  *   key                             value
- *   'M' manifest root, number u16   struct measurement of the result with this number */
+ *   'M' list, number u16            struct measurement of the result with this number */
 #ifndef GOVERNANCE_STATE_MEASUREMENTS_H
 #define GOVERNANCE_STATE_MEASUREMENTS_H
 
@@ -28,6 +28,9 @@ TALLY_NODISCARD enum tally_err measurement_meets(const struct entries *entries,
                                                  const struct thresholds *thresholds,
                                                  bool *ret_meets);
 
+/* Metrics inside another entry. */
+void value_metrics(struct value_reader *reader, struct metrics *ret_metrics);
+void value_put_metrics(struct bytes_writer *writer, const struct metrics *metrics);
 /* Thresholds inside another entry. An invalid list puts the reader into its error state. */
 void value_thresholds(struct value_reader *reader, struct thresholds *ret_thresholds);
 void value_put_thresholds(struct bytes_writer *writer, const struct thresholds *thresholds);

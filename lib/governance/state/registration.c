@@ -1,5 +1,7 @@
 #include "governance/state/registration.h"
 
+#include "crypto/hash.h"
+
 static void decode_registration(struct value_reader *reader, void *ret)
 {
     struct registration *registration = ret;
@@ -11,6 +13,11 @@ static void decode_registration(struct value_reader *reader, void *ret)
     registration->own_count = bytes_get_u16(&reader->bytes);
     if (registration->own_count > registration->keys.count) reader->bytes.bad = true;
     value_names(reader, &registration->inputs);
+    if (value_ends(reader)) return;
+    value_hash(reader, &registration->behaviour);
+    registration->shares_results = value_flag(reader);
+    value_names(reader, &registration->authors);
+    value_names(reader, &registration->origins);
 }
 
 static void encode_registration(struct bytes_writer *writer, const void *from)
@@ -23,6 +30,11 @@ static void encode_registration(struct bytes_writer *writer, const void *from)
     value_put_hashes(writer, &registration->keys);
     bytes_put_u16(writer, (uint16_t)registration->own_count);
     value_put_names(writer, &registration->inputs);
+    if (hash_is_zero(&registration->behaviour) && registration->authors.count == 0) return;
+    value_put_hash(writer, &registration->behaviour);
+    bytes_put_u8(writer, registration->shares_results);
+    value_put_names(writer, &registration->authors);
+    value_put_names(writer, &registration->origins);
 }
 
 enum tally_err registration_get(const struct entries *entries, const char *path,
@@ -42,6 +54,23 @@ enum tally_err registration_put(const struct entries *entries, const char *path,
 
     entry_key_make('O', path, strlen(path), &key);
     return value_put(entries, &key, encode_registration, registration);
+}
+
+bool registration_behaves_differently(const struct registration *a,
+                                      const struct registration *b)
+{
+    return !hash_equal(&a->root, &b->root) && !hash_is_zero(&a->behaviour) &&
+           !hash_is_zero(&b->behaviour) && !hash_equal(&a->behaviour, &b->behaviour);
+}
+
+bool registration_same_behaviour(const struct registration *a, const struct registration *b)
+{
+    const struct hashes own = registration_own(b);
+
+    for (uint32_t i = 0; i < a->own_count; i++)
+        if (hashes_have(&own, &a->keys.items[i]))
+            return !registration_behaves_differently(a, b);
+    return false;
 }
 
 bool registration_has_source(const struct registration *registration)

@@ -2,9 +2,9 @@
  * (entry.h).
  *
  *   key              value
- *   'O' path         struct registration of a base, data set, version or run
- *   'B' event hash   the path of the base, data set or version that this event registered
- *   'N' path         struct setting of a model or an environment
+ *   'O' path         struct registration of a base, data set, version, run or code
+ *   'B' event hash   the path of the base, data set, version or code that this event registered
+ *   'N' path         struct setting of a model, an environment, a run or code
  *   'I' path         struct incident_links */
 #ifndef GOVERNANCE_STATE_REGISTRATION_H
 #define GOVERNANCE_STATE_REGISTRATION_H
@@ -23,6 +23,11 @@ struct registration {
     struct hashes keys;
     uint32_t own_count;
     struct names inputs; /* named by it and its run; a version's base comes first */
+    /* Empty if it was recorded below feature level 5: */
+    struct tally_hash behaviour; /* behaviour_key(); zeros: it lists no behaviour digest */
+    bool shares_results;         /* its results are stored under `behaviour` */
+    struct names authors;        /* the parties of it and of its origins */
+    struct names origins;        /* the run of a version, and the code that the run names */
 };
 TALLY_NODISCARD enum tally_err registration_get(const struct entries *entries, const char *path,
                                                 struct registration *ret_registration);
@@ -33,6 +38,17 @@ static inline struct hashes registration_own(const struct registration *registra
 {
     return (struct hashes){registration->own_count, registration->keys.items};
 }
+/* The key of its results and passes (results.h, content.h); it borrows from the registration. */
+static inline const struct tally_hash *
+registration_results(const struct registration *registration)
+{
+    return registration->shares_results ? &registration->behaviour : &registration->root;
+}
+/* Are they known to behave differently? Without both behaviour digests that is not known. */
+bool registration_behaves_differently(const struct registration *a,
+                                      const struct registration *b);
+/* Do they share own weights, and are they not known to behave differently? */
+bool registration_same_behaviour(const struct registration *a, const struct registration *b);
 /* Does it, or its run, name a version as an input? */
 bool registration_has_source(const struct registration *registration);
 /* Is it a merge or a quantised copy that names no source version? */

@@ -1,6 +1,7 @@
 #include "governance/state/results.h"
 
 #include "base/assert.h"
+#include "crypto/hash.h"
 
 enum { RESULT_VERSION = 3 };
 enum { INCONCLUSIVE = 2, MEASURED = 4 }; /* stored verdicts: enum policy_verdict, or MEASURED */
@@ -24,45 +25,72 @@ enum tally_err results_count(const struct entries *entries, const struct tally_h
     return entry_read(entries, &key, "count of results", decode_count, ret_count, NULL);
 }
 
-static bool decode_result(struct bytes value, void *ret)
+void value_result(struct value_reader *reader, void *ret)
 {
-    struct bytes_reader reader = bytes_reader(value.data, value.size);
-    const uint8_t version = bytes_get_u8(&reader);
+    struct bytes_reader *bytes = &reader->bytes;
+    const uint8_t version = bytes_get_u8(bytes);
     struct result *result = ret;
 
-    bytes_get_copy(&reader, result->event.bytes, sizeof result->event.bytes);
-    bytes_get_copy(&reader, result->root.bytes, sizeof result->root.bytes);
-    result->kind = bytes_get_u8(&reader);
-    result->verdict = bytes_get_u8(&reader);
+    value_hash(reader, &result->event);
+    value_hash(reader, &result->root);
+    result->kind = bytes_get_u8(bytes);
+    result->verdict = bytes_get_u8(bytes);
     result->measured = result->verdict == MEASURED;
     if (result->measured) result->verdict = INCONCLUSIVE;
-    result->time_ms = bytes_get_u64(&reader);
-    result->index = bytes_get_u64(&reader);
-    result->owning_subject = bytes_get_u64(&reader);
-    parties_decode(&reader, &result->by);
-    result->suite = entry_text_get(&reader);
-    return bytes_reader_done(&reader) && version == RESULT_VERSION && result->verdict >= 1 &&
-           result->verdict <= 3;
+    result->time_ms = bytes_get_u64(bytes);
+    result->index = bytes_get_u64(bytes);
+    result->owning_subject = bytes_get_u64(bytes);
+    parties_decode(bytes, &result->by);
+    result->suite = entry_text_get(bytes);
+    if (version != RESULT_VERSION || result->verdict < 1 || result->verdict > 3)
+        bytes->bad = true;
+    if (value_ends(reader)) return;
+    result->has_roles = value_flag(reader);
+    value_names(reader, &result->roles);
+    result->retractor = value_string(reader);
+    if (value_flag(reader)) value_hash(reader, &result->reuses);
+}
+
+void value_put_result(struct bytes_writer *writer, const void *from)
+{
+    const struct result *result = from;
+    const char *retractor = result->retractor == NULL ? "" : result->retractor;
+
+    bytes_put_u8(writer, RESULT_VERSION);
+    value_put_hash(writer, &result->event);
+    value_put_hash(writer, &result->root);
+    bytes_put_u8(writer, result->kind);
+    bytes_put_u8(writer, result->measured ? (uint8_t)MEASURED : result->verdict);
+    bytes_put_u64(writer, result->time_ms);
+    bytes_put_u64(writer, result->index);
+    bytes_put_u64(writer, result->owning_subject);
+    parties_encode(writer, &result->by);
+    entry_text_put(writer, result->suite);
+    if (!result->has_roles && retractor[0] == '\0') return;
+    bytes_put_u8(writer, result->has_roles);
+    value_put_names(writer, &result->roles);
+    value_put_string(writer, retractor);
+    bytes_put_u8(writer, !hash_is_zero(&result->reuses));
+    if (!hash_is_zero(&result->reuses)) value_put_hash(writer, &result->reuses);
 }
 
 enum tally_err result_get(const struct entries *entries, const struct tally_hash *root,
                           uint32_t number, struct result *ret_result)
 {
+    static const char what[] = "result for an artifact";
     struct entry_key key;
-    bool found;
-    enum tally_err err;
 
     entry_key_numbered('v', root->bytes, sizeof root->bytes, number, 2, &key);
-    err =
-        entry_read(entries, &key, "result for an artifact", decode_result, ret_result, &found);
-    return err != TALLY_OK || found ? err : entry_damaged(entries, "result for an artifact");
+    *ret_result = (struct result){.list = *root, .retractor = ""};
+    const enum tally_err err = value_get(entries, &key, what, value_result, ret_result);
+
+    return err != TALLY_OK || ret_result->verdict != 0 ? err : entry_damaged(entries, what);
 }
 
 enum tally_err result_put(const struct entries *entries, const struct tally_hash *root,
                           uint32_t number, const struct result *result)
 {
-    uint8_t value[2 * 32 + 3 + 3 * 8 + PARTIES_SIZE_MAX + 2 + LIMIT_NAME_SIZE], count[2];
-    struct bytes_writer writer = bytes_writer(value, sizeof value);
+    uint8_t count[2];
     struct bytes_writer counter = bytes_writer(count, sizeof count);
     struct entry_key key;
     uint32_t known = 0;
@@ -70,21 +98,67 @@ enum tally_err result_put(const struct entries *entries, const struct tally_hash
 
     if (err != TALLY_OK) return err;
     ASSERT(number <= known && number < RESULTS_MAX);
-    bytes_put_u8(&writer, RESULT_VERSION);
-    bytes_put(&writer, result->event.bytes, sizeof result->event.bytes);
-    bytes_put(&writer, result->root.bytes, sizeof result->root.bytes);
-    bytes_put_u8(&writer, result->kind);
-    bytes_put_u8(&writer, result->measured ? (uint8_t)MEASURED : result->verdict);
-    bytes_put_u64(&writer, result->time_ms);
-    bytes_put_u64(&writer, result->index);
-    bytes_put_u64(&writer, result->owning_subject);
-    parties_encode(&writer, &result->by);
-    entry_text_put(&writer, result->suite);
-    ASSERT(!writer.bad);
     entry_key_numbered('v', root->bytes, sizeof root->bytes, number, 2, &key);
-    err = entry_put(entries, &key, bytes_of(value, writer.at));
+    err = value_put(entries, &key, value_put_result, result);
     if (number < known) return err;
     bytes_put_u16(&counter, (uint16_t)(number + 1));
     entry_key_make('v', root->bytes, sizeof root->bytes, &key);
     return err == TALLY_OK ? entry_put(entries, &key, bytes_of(count, sizeof count)) : err;
+}
+
+/* ---- reports ---- */
+
+static void report_key(const struct tally_hash *digest, struct entry_key *ret_key)
+{
+    const struct bytes parts[] = {text_bytes("r"),
+                                  bytes_of(digest->bytes, sizeof digest->bytes)};
+
+    entry_key_parts('J', parts, 2, ret_key);
+}
+
+static void decode_report(struct value_reader *reader, void *ret)
+{
+    struct first_report *first = ret;
+
+    first->version = value_string(reader);
+    value_hash(reader, &first->event);
+}
+
+static void encode_report(struct bytes_writer *writer, const void *from)
+{
+    const struct first_report *first = from;
+
+    value_put_string(writer, first->version);
+    value_put_hash(writer, &first->event);
+}
+
+enum tally_err first_report_get(const struct entries *entries, const struct tally_hash *digest,
+                                struct first_report *ret_first)
+{
+    struct entry_key key;
+
+    *ret_first = (struct first_report){.version = NULL};
+    report_key(digest, &key);
+    return value_get(entries, &key, "first use of a report", decode_report, ret_first);
+}
+
+enum tally_err first_report_put(const struct entries *entries, const struct tally_hash *digest,
+                                const struct first_report *first)
+{
+    struct entry_key key;
+
+    report_key(digest, &key);
+    return value_put(entries, &key, encode_report, first);
+}
+
+enum tally_err result_reuses_report(const struct entries *entries, const struct result *result,
+                                    bool *ret_reuses)
+{
+    bool retracted = true;
+    const enum tally_err err = hash_is_zero(&result->reuses)
+                                   ? TALLY_OK
+                                   : retracted_get(entries, &result->reuses, &retracted, NULL);
+
+    *ret_reuses = !retracted;
+    return err;
 }

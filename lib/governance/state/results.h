@@ -2,15 +2,20 @@
  * Policies require them as evidence.
  *
  *   key                     value
- *   'v' manifest root       u16: the number of results
- *   'v' root, number u16    struct result; subject.h stores whether it is retracted */
+ *   'v' list                u16: the number of results
+ *   'v' list, number u16    struct result; subject.h stores whether it is retracted
+ *   'J' 'r', report digest  struct first_report
+ *
+ * A list is named by a manifest root, or by what registration_results() returns. */
 #ifndef GOVERNANCE_STATE_RESULTS_H
 #define GOVERNANCE_STATE_RESULTS_H
 
 #include "governance/state/subject.h"
+#include "governance/state/value.h"
 
 /* A result for an artifact, under whichever name it was recorded. */
 struct result {
+    struct tally_hash list;        /* set by result_get() */
     struct tally_hash event, root; /* root: the exact artifact that was evaluated */
     uint8_t kind, verdict;         /* enum policy_evidence_kind, enum policy_verdict */
     bool measured; /* nobody typed a verdict, so it is inconclusive; from feature level 4 on */
@@ -18,6 +23,12 @@ struct result {
     uint64_t owning_subject; /* the model of the evaluated version; see owning_subject_of() */
     struct parties by;
     struct bytes suite; /* empty: none */
+    /* From feature level 5 on: */
+    bool has_roles;        /* it was recorded at such a level */
+    struct names roles;    /* that the recorder had over the subject at that time */
+    const char *retractor; /* NULL or "": nobody retracted it at such a level */
+    struct tally_hash
+        reuses; /* the event that named its report for other behaviour; or zeros */
 };
 enum { RESULTS_MAX = 256 };
 TALLY_NODISCARD enum tally_err results_count(const struct entries *entries,
@@ -31,5 +42,25 @@ TALLY_NODISCARD enum tally_err result_get(const struct entries *entries,
 TALLY_NODISCARD enum tally_err result_put(const struct entries *entries,
                                           const struct tally_hash *root, uint32_t number,
                                           const struct result *result);
+
+/* A struct result. Inside another entry it must have roles. */
+value_decode value_result;
+value_encode value_put_result;
+
+/* The evaluation that first named a report. */
+struct first_report {
+    const char *version; /* NULL: there is none */
+    struct tally_hash event;
+};
+TALLY_NODISCARD enum tally_err first_report_get(const struct entries *entries,
+                                                const struct tally_hash *digest,
+                                                struct first_report *ret_first);
+TALLY_NODISCARD enum tally_err first_report_put(const struct entries *entries,
+                                                const struct tally_hash *digest,
+                                                const struct first_report *first);
+/* Does the result reuse the report of an evaluation that is not retracted? */
+TALLY_NODISCARD enum tally_err result_reuses_report(const struct entries *entries,
+                                                    const struct result *result,
+                                                    bool *ret_reuses);
 
 #endif

@@ -1,10 +1,81 @@
 #include "governance/state/terms.h"
 
+#include "crypto/hash.h"
+
 static void key_of(const char *version, struct bytes environment, struct entry_key *ret_key)
 {
     const struct bytes parts[] = {text_bytes(version), environment};
 
     entry_key_parts('T', parts, 2, ret_key);
+}
+
+enum tally_err terms_add_pass(struct arena *arena, struct terms *terms,
+                              const struct approval_pass *pass)
+{
+    struct approval_pass *passes =
+        arena_grow(arena, terms->passes, terms->passes_count, sizeof *passes);
+
+    if (passes == NULL || pass->suite == NULL) return TALLY_E_NO_MEMORY;
+    passes[terms->passes_count++] = *pass;
+    terms->passes = passes;
+    return TALLY_OK;
+}
+
+bool terms_depend_on(const struct terms *terms, uint8_t kind, struct bytes suite)
+{
+    for (uint32_t i = 0; i < terms->passes_count; i++)
+        if (terms->passes[i].kind == kind &&
+            bytes_equal(suite, text_bytes(terms->passes[i].suite)))
+            return true;
+    return false;
+}
+
+/* The part that only complete terms have. */
+static void decode_completion(struct value_reader *reader, struct terms *terms)
+{
+    terms->complete = value_flag(reader);
+    for (uint32_t i = 0; i < terms->requirements.count; i++) {
+        struct requirement *clause = &terms->requirements.items[i];
+
+        if (clause->evidence_kind == 0) continue;
+        clause->at_least = bytes_get_u8(&reader->bytes);
+        clause->exclude_author = value_flag(reader);
+        value_names(reader, &clause->by);
+        clause->recorder = value_string(reader);
+        if (value_flag(reader)) value_hash(reader, &clause->tests);
+    }
+    for (uint32_t i = 0; i < terms->passes_count; i++) {
+        struct approval_pass *pass = &terms->passes[i];
+
+        pass->compared = value_flag(reader);
+        if (!pass->compared) continue;
+        value_hash(reader, &pass->tests);
+        value_metrics(reader, &pass->baseline);
+    }
+}
+
+static void encode_completion(struct bytes_writer *writer, const struct terms *terms)
+{
+    bytes_put_u8(writer, terms->complete);
+    for (uint32_t i = 0; i < terms->requirements.count; i++) {
+        const struct requirement *clause = &terms->requirements.items[i];
+
+        if (clause->evidence_kind == 0) continue;
+        bytes_put_u8(writer, clause->at_least);
+        bytes_put_u8(writer, clause->exclude_author);
+        value_put_names(writer, &clause->by);
+        value_put_string(writer, clause->recorder == NULL ? "" : clause->recorder);
+        bytes_put_u8(writer, !hash_is_zero(&clause->tests));
+        if (!hash_is_zero(&clause->tests)) value_put_hash(writer, &clause->tests);
+    }
+    for (uint32_t i = 0; i < terms->passes_count; i++) {
+        const struct approval_pass *pass = &terms->passes[i];
+
+        bytes_put_u8(writer, pass->compared);
+        if (!pass->compared) continue;
+        value_put_hash(writer, &pass->tests);
+        value_put_metrics(writer, &pass->baseline);
+    }
 }
 
 static void decode_terms(struct value_reader *reader, void *ret)
@@ -44,6 +115,7 @@ static void decode_terms(struct value_reader *reader, void *ret)
     }
     for (uint32_t i = 0; i < terms->passes_count; i++)
         if (terms->passes[i].requirement > required->count) bytes->bad = true;
+    if (!value_ends(reader)) decode_completion(reader, terms);
 }
 
 static void encode_terms(struct bytes_writer *writer, const void *from)
@@ -80,6 +152,7 @@ static void encode_terms(struct bytes_writer *writer, const void *from)
         bytes_put_u8(writer, required->items[i].test_data);
         value_put_thresholds(writer, &required->items[i].thresholds);
     }
+    if (terms->complete) encode_completion(writer, terms);
 }
 
 enum tally_err terms_get(const struct entries *entries, const char *version,

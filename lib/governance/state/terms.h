@@ -3,11 +3,14 @@
  *   key                          value
  *   'T' version, 0, environment  struct terms of its newest approval
  *   'C' event hash               the environment of this stage.transitioned
- *   'L' 'e', 0, manifest root    the environments where an approval of it had thresholds */
+ *   'L' 'e', 0, manifest root    below feature level 5, the environments where an approval of
+ *                                it had thresholds */
 #ifndef GOVERNANCE_STATE_TERMS_H
 #define GOVERNANCE_STATE_TERMS_H
 
 #include "governance/state/measurements.h"
+
+struct policy_evidence_need;
 
 /* One clause that a policy requires of an approval, in a form that can be compared with the
  * clauses of another policy. */
@@ -20,6 +23,13 @@ struct requirement {
     const char *suite;     /* of an evidence clause, "": any; or a list of licences */
     uint8_t test_data;     /* of an evidence clause: enum policy_test_data, or 0 */
     struct thresholds thresholds; /* of an evidence clause */
+    /* The rest of an evidence clause; it is stored only in complete terms. */
+    uint8_t at_least; /* enum policy_verdict */
+    bool exclude_author;
+    struct names by;         /* roles */
+    const char *recorder;    /* the evaluator of a recipe's test; NULL or "": anyone */
+    struct tally_hash tests; /* the digest of a recipe's test; zeros: any tests */
+    const struct policy_evidence_need *need; /* that it was made from; never stored */
 };
 struct requirements {
     uint32_t count;
@@ -30,7 +40,8 @@ struct terms {
     uint64_t changed_index; /* record of the last approval or withdrawal; 0: there is none */
     uint64_t expires_ms;    /* the approval ends at this time; 0: never */
     uint8_t tier;           /* the risk tier that selected the policy rules */
-    bool by_kind; /* rules matched the environment by its kind, too: from feature level 4 on */
+    bool by_kind;  /* rules matched the environment by its kind, too: from feature level 4 on */
+    bool complete; /* it has everything that its clauses ask: from feature level 5 on */
     uint32_t voters_count, passes_count;
     /* recipe/<name> if the approval was automatic; the voters then approved that recipe. */
     const char *recipe; /* "" or NULL: none */
@@ -38,15 +49,20 @@ struct terms {
         const char *principal;
         uint64_t index; /* of the vote */
     } *voters;
-    /* The passes that the request listed, if they were recorded under the same model. */
+    /* The results that the approval depends on. */
     struct approval_pass {
         struct tally_hash event;
         uint64_t index;
         uint8_t kind; /* enum policy_evidence_kind */
         const char *suite;
-        /* 1 + the position of a requirement whose thresholds it met; 0: none. A pass that met
-         * several is listed once for each. */
+        /* 1 + the position of a requirement that it met; 0: none. A pass that met several is
+         * listed once for each. Below feature level 5 only those with thresholds are named. */
         uint16_t requirement;
+        /* Only in complete terms: was it compared with a version in use, on which tests, and
+         * what were the values of that version for the relative limits? */
+        bool compared;
+        struct tally_hash tests;
+        struct metrics baseline;
     } *passes;
     struct requirements requirements; /* that the approval met */
 };
@@ -54,6 +70,11 @@ static inline bool terms_automatic(const struct terms *terms)
 {
     return terms->recipe != NULL && terms->recipe[0] != '\0';
 }
+/* Errors: TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err terms_add_pass(struct arena *arena, struct terms *terms,
+                                              const struct approval_pass *pass);
+/* Does the approval depend on a result of this kind and suite? */
+bool terms_depend_on(const struct terms *terms, uint8_t kind, struct bytes suite);
 /* Zeros if the version was never approved there. */
 TALLY_NODISCARD enum tally_err terms_get(const struct entries *entries, const char *version,
                                          struct bytes environment, struct terms *ret_terms);

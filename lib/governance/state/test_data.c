@@ -30,20 +30,29 @@ enum tally_err test_data_add(struct arena *arena, struct test_data *data,
     return TALLY_OK;
 }
 
+void value_test_data(struct value_reader *reader, struct test_data *ret_data)
+{
+    ret_data->named = value_flag(reader);
+    ret_data->truncated = value_flag(reader);
+    ret_data->prefixes = value_list(reader, sizeof *ret_data->prefixes, &ret_data->count);
+    for (uint32_t i = 0; i < ret_data->count; i++)
+        ret_data->prefixes[i] = bytes_get_u64(&reader->bytes);
+}
+
+void value_put_test_data(struct bytes_writer *writer, const struct test_data *data)
+{
+    bytes_put_u8(writer, data->named ? 1 : 0);
+    bytes_put_u8(writer, data->truncated ? 1 : 0);
+    value_put_count(writer, data->count);
+    for (uint32_t i = 0; i < data->count; i++) bytes_put_u64(writer, data->prefixes[i]);
+}
+
 static void decode_list(struct value_reader *reader, void *ret)
 {
     struct test_data_list *list = ret;
 
     list->items = value_list(reader, sizeof *list->items, &list->count);
-    for (uint32_t i = 0; i < list->count; i++) {
-        struct test_data *data = &list->items[i];
-
-        data->named = value_flag(reader);
-        data->truncated = value_flag(reader);
-        data->prefixes = value_list(reader, sizeof *data->prefixes, &data->count);
-        for (uint32_t k = 0; k < data->count; k++)
-            data->prefixes[k] = bytes_get_u64(&reader->bytes);
-    }
+    for (uint32_t i = 0; i < list->count; i++) value_test_data(reader, &list->items[i]);
 }
 
 static void encode_list(struct bytes_writer *writer, const void *from)
@@ -51,14 +60,7 @@ static void encode_list(struct bytes_writer *writer, const void *from)
     const struct test_data_list *list = from;
 
     value_put_count(writer, list->count);
-    for (uint32_t i = 0; i < list->count; i++) {
-        const struct test_data *data = &list->items[i];
-
-        bytes_put_u8(writer, data->named ? 1 : 0);
-        bytes_put_u8(writer, data->truncated ? 1 : 0);
-        value_put_count(writer, data->count);
-        for (uint32_t k = 0; k < data->count; k++) bytes_put_u64(writer, data->prefixes[k]);
-    }
+    for (uint32_t i = 0; i < list->count; i++) value_put_test_data(writer, &list->items[i]);
 }
 
 enum tally_err test_data_get(const struct entries *entries, const struct tally_hash *root,

@@ -1,7 +1,7 @@
 /* test_data - Stores the data on which each result of an artifact was measured (entry.h).
  *
  *   key                 value
- *   'S' manifest root   a list of struct test_data; item n belongs to result n (results.h)
+ *   'S' list of results a list of struct test_data; item n belongs to result n (results.h)
  *
  * Whether these are training data is decided when it is needed, because the inputs of an
  * artifact can be declared after its evaluation. Status proofs contain the entry, so it keeps
@@ -25,6 +25,8 @@ struct test_data {
 TALLY_NODISCARD enum tally_err test_data_add(struct arena *arena, struct test_data *data,
                                              const struct tally_hash *hash);
 bool test_data_has(const struct test_data *data, const struct tally_hash *hash);
+void value_test_data(struct value_reader *reader, struct test_data *ret_data);
+void value_put_test_data(struct bytes_writer *writer, const struct test_data *data);
 
 /* The list can be shorter than that of the results; the missing items are zeros. */
 struct test_data_list {

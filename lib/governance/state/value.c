@@ -117,6 +117,15 @@ enum tally_err names_add(struct arena *arena, struct names *names, const char *n
     return TALLY_OK;
 }
 
+enum tally_err names_add_all(struct arena *arena, struct names *names, const struct names *from)
+{
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < from->count && err == TALLY_OK; i++)
+        err = names_add(arena, names, from->items[i]);
+    return err;
+}
+
 void value_names(struct value_reader *reader, struct names *ret_names)
 {
     ret_names->items = value_list(reader, sizeof *ret_names->items, &ret_names->count);

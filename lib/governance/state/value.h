@@ -31,6 +31,11 @@ TALLY_NODISCARD enum tally_err value_put(const struct entries *entries,
 const char *value_string(struct value_reader *reader);
 void value_hash(struct value_reader *reader, struct tally_hash *ret_hash);
 bool value_flag(struct value_reader *reader);
+/* Is nothing left to read? Fields that a later feature level appends are absent then. */
+static inline bool value_ends(const struct value_reader *reader)
+{
+    return reader->bytes.bad || bytes_reader_done(&reader->bytes);
+}
 /* Read a count, and allocate a zeroed list of that many items of `size` bytes. */
 void *value_list(struct value_reader *reader, size_t size, uint32_t *ret_count);
 
@@ -48,6 +53,8 @@ bool names_have(const struct names *names, const char *name);
 /* Add a name unless it is there. It is borrowed. Errors: TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err names_add(struct arena *arena, struct names *names,
                                          const char *name);
+TALLY_NODISCARD enum tally_err names_add_all(struct arena *arena, struct names *names,
+                                             const struct names *from);
 void value_names(struct value_reader *reader, struct names *ret_names);
 void value_put_names(struct bytes_writer *writer, const struct names *names);
 

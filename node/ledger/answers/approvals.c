@@ -259,7 +259,7 @@ static enum tally_err add_all(struct asking *asking, struct tally_approvals_resu
 /* ---- one version ---- */
 
 /* Add the newest valid result of each kind and suite. */
-static enum tally_err put_results(struct asking *asking, const struct tally_hash *root,
+static enum tally_err put_results(struct asking *asking, const struct tally_hash *list,
                                   struct tally_approvals_result *result)
 {
     const struct entries *entries = &asking->gate.govern.entries;
@@ -267,14 +267,14 @@ static enum tally_err put_results(struct asking *asking, const struct tally_hash
     struct result *results = arena_alloc(entries->arena, RESULTS_MAX * sizeof *results);
     struct tally_bytes *events = arena_alloc(entries->arena, RESULTS_MAX * sizeof *events);
     uint32_t count = 0, kept = 0;
-    enum tally_err err = results_count(entries, root, &count);
+    enum tally_err err = results_count(entries, list, &count);
 
     if (results == NULL || events == NULL) return TALLY_E_NO_MEMORY;
     for (uint32_t i = count; i > 0 && err == TALLY_OK; i--) {
         struct result *one = &results[kept];
         bool retracted = false;
 
-        err = compromise_check_result(entries, &compromises, root, i - 1, one, &retracted);
+        err = compromise_check_result(entries, &compromises, list, i - 1, one, &retracted);
         for (uint32_t k = 0; k < kept && !retracted; k++) /* a newer one supersedes it */
             retracted =
                 results[k].kind == one->kind && bytes_equal(results[k].suite, one->suite);
@@ -364,7 +364,10 @@ static enum tally_err add_version(struct asking *asking, struct tally_approvals_
                        LIMIT_NAME_SIZE);
         return TALLY_E_NOT_FOUND;
     }
-    err = put_results(asking, &subject.subject_state.manifest_root, result);
+    struct registration registration;
+
+    err = registration_get(entries, version, &registration);
+    if (err == TALLY_OK) err = put_results(asking, registration_results(&registration), result);
     if (err == TALLY_OK) err = version_inputs_put(entries, version, result);
     if (err == TALLY_OK)
         err = asking->gate.governance.level >= LEVEL_EVIDENCE ? add_current(asking, version)

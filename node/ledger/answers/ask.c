@@ -48,12 +48,14 @@ static bool put_causes(struct text *text, const char *joined,
 }
 
 /* Join the causes that the failed rules report. Returns NULL if out of memory. */
-static const char *why_of(const struct decide_facts *facts,
-                          const struct decide_verdict *verdict, struct arena *arena)
+static const char *why_of(const struct facts *all, const struct decide_verdict *verdict,
+                          struct arena *arena)
 {
     char joined[2048];
     struct text text = text_begin(joined, sizeof joined);
+    const struct decide_facts *facts = &all->facts;
 
+    if (all->failure_text != NULL) text_put(&text, "%s", all->failure_text);
     for (uint32_t i = 0; i < verdict->failed_count; i++) {
         const char *fault = recipes_fault(&facts->recipe, verdict->failed[i]);
 
@@ -77,11 +79,16 @@ static const char *overruling_of(const struct event *event, const struct facts *
     struct threshold_miss miss;
 
     if (event->type == EVENT_EVALUATION_RECORDED && facts->recheck == RECHECK_MISSED)
-        text_put(
-            &text,
-            "this result misses a threshold of a current approval, so the ledger counts it "
-            "as a failed evaluation: %s",
-            facts->recheck_text);
+        text_put(&text,
+                 "this result misses a threshold of %s, so the ledger counts it "
+                 "as a failed evaluation: %s",
+                 facts->recheck_by_policy ? "the policy" : "a current approval",
+                 facts->recheck_text);
+    else if (event->type == EVENT_EVALUATION_RECORDED && !hash_is_zero(&facts->result.reuses))
+        text_put(&text,
+                 "this report was already recorded for %s, which behaves differently, so the "
+                 "result gives a warning and does not count for a recipe",
+                 facts->report_of);
     else if (event->type == EVENT_MONITORING_REPORTED && governed->policy != NULL &&
              policy_monitor(governed->policy, governed->view, &miss) == POLICY_REPORT_BREACH)
         text_put(&text, "the ledger counts this report as a %s breach: %s",
@@ -110,7 +117,7 @@ static enum tally_err decide_now(struct govern *govern, const struct batch *batc
     result->failed_rules_count = verdict->failed_count;
     result->policy_version = govern->policy.version;
     result->why = verdict->allowed ? overruling_of(batch->events, facts, arena)
-                                   : why_of(&facts->facts, verdict, arena);
+                                   : why_of(facts, verdict, arena);
     if (result->why == NULL) return TALLY_E_NO_MEMORY;
     return precondition_failure_alone(&facts->facts, verdict, arena, ret_precondition_failure);
 }

@@ -1,36 +1,30 @@
 #include "ledger/apply/endpoint_upgrade.h"
 
-#include <stdlib.h>
-
 #include "base/alloc.h"
+#include "governance/state/approved_artifacts.h"
 #include "governance/state/endpoint_index.h"
 #include "ledger/ledger_internal.h"
 
-/* Every registered endpoint has a struct about (governance/state/subject.h). */
-static const char prefix[] = "wendpoint/";
-
-/* The state cannot be changed while its keys are visited, so the paths are collected first. A
- * path may occur twice. */
-struct paths {
-    char **items;
-    size_t count, capacity;
+/* The state cannot be changed while its keys are visited, so they are collected first. A key may
+ * occur twice. */
+struct keys {
+    struct bytes prefix;
+    struct arena *arena;
+    struct bytes *items; /* each is followed by a NUL */
+    uint32_t count;
 };
 
 static void add_pending(void *context, struct bytes key, struct bytes value)
 {
-    struct paths *paths = context;
+    struct keys *keys = context;
 
     (void)value;
-    if (!bytes_begin_with(key, text_bytes(prefix))) return;
-    if (paths->count == paths->capacity) {
-        paths->capacity = paths->capacity == 0 ? 64 : 2 * paths->capacity;
-        paths->items =
-            (char **)realloc((void *)paths->items, paths->capacity * sizeof *paths->items);
-        ALLOCATED(paths->items != NULL);
-    }
-    paths->items[paths->count] = strndup((const char *)key.data + 1, key.size - 1);
-    ALLOCATED(paths->items[paths->count] != NULL);
-    paths->count++;
+    if (!bytes_begin_with(key, keys->prefix)) return;
+    keys->items = arena_grow(keys->arena, keys->items, keys->count, sizeof *keys->items);
+    ALLOCATED(keys->items != NULL);
+    keys->items[keys->count] = arena_copy(keys->arena, key);
+    ALLOCATED(keys->items[keys->count].data != NULL);
+    keys->count++;
 }
 
 static bool add_stored(void *context, struct bytes key, struct bytes value)
@@ -39,27 +33,50 @@ static bool add_stored(void *context, struct bytes key, struct bytes value)
     return true;
 }
 
-enum tally_err endpoint_upgrade(struct ledger *ledger, struct tally_diag *diag)
+static enum tally_err visit(struct ledger *ledger, struct bytes prefix,
+                            enum tally_err (*add)(const struct entries *, struct bytes key),
+                            struct tally_diag *diag)
 {
-    struct paths paths = {.count = 0};
+    struct keys keys = {.prefix = prefix};
     struct arena *arena = NULL;
     enum tally_err err = arena_open(0, &arena);
     struct entries entries = entries_pending(ledger->state, arena);
 
     entries.diag = diag;
+    if (err == TALLY_OK) err = arena_open(0, &keys.arena);
     /* A forward scan could skip damaged data without an error. */
     if (err == TALLY_OK)
-        err = store_scan_back(ledger->store, STORE_STATE, text_bytes(prefix), add_stored,
-                              &paths, diag);
-    state_pending(ledger->state, add_pending, &paths);
-    for (size_t i = 0; i < paths.count; i++) {
-        if (err == TALLY_OK) {
-            arena_reset(arena, 0);
-            err = endpoint_index_build(&entries, paths.items[i]);
-        }
-        free(paths.items[i]);
+        err = store_scan_back(ledger->store, STORE_STATE, prefix, add_stored, &keys, diag);
+    if (err == TALLY_OK) state_pending(ledger->state, add_pending, &keys);
+    for (uint32_t i = 0; i < keys.count && err == TALLY_OK; i++) {
+        arena_reset(arena, 0);
+        err = add(&entries, keys.items[i]);
     }
-    free((void *)paths.items);
+    arena_close(keys.arena);
     arena_close(arena);
     return err;
+}
+
+/* Every registered endpoint has a struct about (governance/state/subject.h). */
+static enum tally_err add_endpoint(const struct entries *entries, struct bytes key)
+{
+    return endpoint_index_build(entries, (const char *)key.data + 1);
+}
+
+/* The key is 'x', 0, a manifest root and an environment (governance/state/stage.h). */
+static enum tally_err add_approved(const struct entries *entries, struct bytes key)
+{
+    struct tally_hash root;
+
+    if (key.size <= 2 + sizeof root.bytes) return entry_damaged(entries, "approved artifact");
+    memcpy(root.bytes, key.data + 2, sizeof root.bytes);
+    return approved_artifacts_add(entries, &root, &root,
+                                  (const char *)key.data + 2 + sizeof root.bytes);
+}
+
+enum tally_err endpoint_upgrade(struct ledger *ledger, struct tally_diag *diag)
+{
+    const enum tally_err err = visit(ledger, text_bytes("wendpoint/"), add_endpoint, diag);
+
+    return err == TALLY_OK ? visit(ledger, bytes_of("x", 2), add_approved, diag) : err;
 }

@@ -4,6 +4,7 @@
 #include "governance/policy/policy_gate.h"
 #include "governance/rules/artifacts/findings.h"
 #include "governance/rules/artifacts/incidents.h"
+#include "governance/rules/artifacts/origins.h"
 #include "governance/rules/artifacts/registrations.h"
 #include "governance/rules/artifacts/usage.h"
 #include "governance/rules/failures.h"
@@ -101,6 +102,8 @@ enum tally_err artifacts_gather(struct govern *govern, const struct batch *batch
     enum tally_err err = TALLY_OK;
 
     if (registrations_about(event->type)) err = registrations_gather(govern, event, facts);
+    if (err == TALLY_OK && registrations_about(event->type))
+        err = origins_gather(&govern->entries, event, facts);
     if (err != TALLY_OK) return err;
     if (facts->governance.level >= LEVEL_ELIGIBILITY) {
         err = usage_gather(govern, event, facts);
@@ -229,6 +232,8 @@ enum tally_err artifacts_change(struct govern *govern, const struct event *event
                              : change_legacy(govern, event, facts);
 
     if (err == TALLY_OK) err = registrations_change(govern, event, facts);
+    if (err == TALLY_OK && event->type == EVENT_CODE_REGISTERED)
+        err = origins_put_code(govern, event, facts);
     if (err == TALLY_OK) err = findings_change(govern, event, facts);
-    return err == TALLY_OK ? incidents_change(govern, event) : err;
+    return err == TALLY_OK ? incidents_change(govern, event, facts->governance.level) : err;
 }

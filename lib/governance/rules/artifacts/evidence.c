@@ -2,10 +2,11 @@
 
 #include "crypto/hash.h"
 #include "formats/event/level.h"
+#include "governance/authority/person.h"
 #include "governance/rules/artifacts/tested_data.h"
 #include "governance/rules/govern.h"
+#include "governance/state/content.h"
 #include "governance/state/legacy/weights.h"
-#include "governance/state/measurements.h"
 
 enum { CATEGORY_LAST = 6, KIND_MODEL_CARD = 6, KIND_ANNEX_IV = 8, KIND_DPIA = 9 };
 
@@ -153,92 +154,181 @@ static enum tally_err find_slot(const struct entries *entries, const struct tall
 
 /* ---- a result ---- */
 
-static enum tally_err make_result(const struct govern *govern, const struct event *event,
-                                  const struct facts *facts, struct result *ret_result)
+static enum tally_err find_list(const struct entries *entries, const struct facts *facts,
+                                const char *subject, const struct tally_hash *root,
+                                struct registration *ret_artifact)
 {
-    *ret_result = (struct result){.event = event->hash,
-                                  .root = event->judged.manifest_root,
-                                  .kind = evidence_kind(event),
-                                  .verdict = evidence_verdict(event, facts),
-                                  .measured = is_measured(event, facts),
-                                  .time_ms = govern->time_ms,
-                                  .index = govern->index,
-                                  .by = facts->parties,
-                                  .suite = text_bytes(event->judged.suite)};
-    return owning_subject_of(&govern->entries, event->subject, &ret_result->owning_subject);
+    *ret_artifact = (struct registration){.root = *root};
+    if (facts->governance.level < LEVEL_EVIDENCE) return TALLY_OK;
+    return content_registration(entries, subject, root, ret_artifact);
+}
+
+static enum tally_err add_roles(const struct govern *govern, const struct event *event,
+                                const struct principal *actor, struct result *result)
+{
+    struct arena *arena = govern->entries.arena;
+    enum tally_err err = TALLY_OK;
+
+    result->has_roles = true;
+    for (uint32_t i = 0; i < actor->roles_count && err == TALLY_OK; i++) {
+        const struct held_role *role = &actor->roles[i];
+
+        if ((role->expires_ms != 0 && govern->time_ms >= role->expires_ms) ||
+            !role_covers(role->scope, event->subject))
+            continue;
+        const char *name = (const char *)arena_copy(arena, role->name).data;
+
+        err = name == NULL ? TALLY_E_NO_MEMORY : names_add(arena, &result->roles, name);
+    }
+    return err;
+}
+
+/* Find the evaluation that first named the event's report, unless it was retracted. */
+static enum tally_err find_first_report(const struct entries *entries,
+                                        const struct event *event,
+                                        struct first_report *ret_first)
+{
+    bool retracted = false;
+    enum tally_err err = first_report_get(entries, &event->judged.report_digest, ret_first);
+
+    if (err == TALLY_OK && ret_first->version != NULL)
+        err = retracted_get(entries, &ret_first->event, &retracted, NULL);
+    if (retracted) ret_first->version = NULL;
+    return err;
+}
+
+static bool names_report(const struct event *event, const struct facts *facts)
+{
+    return facts->governance.level >= LEVEL_EVIDENCE &&
+           event->type == EVENT_EVALUATION_RECORDED &&
+           !hash_is_zero(&event->judged.report_digest);
+}
+
+static enum tally_err compare_report(const struct entries *entries, const struct event *event,
+                                     const struct registration *artifact, struct facts *facts)
+{
+    struct first_report first;
+    struct registration other;
+    enum tally_err err = find_first_report(entries, event, &first);
+
+    facts->report_of = first.version;
+    if (err != TALLY_OK || first.version == NULL) return err;
+    err = registration_get(entries, first.version, &other);
+    if (!registration_same_behaviour(artifact, &other)) facts->result.reuses = first.event;
+    return err;
+}
+
+static enum tally_err make_result(const struct govern *govern, const struct event *event,
+                                  struct facts *facts)
+{
+    const struct entries *entries = &govern->entries;
+    const uint32_t level = facts->governance.level;
+    struct registration artifact;
+    enum tally_err err =
+        find_list(entries, facts, event->subject, &event->judged.manifest_root, &artifact);
+
+    if (err == TALLY_OK && event->type == EVENT_EVALUATION_RECORDED &&
+        level >= LEVEL_ELIGIBILITY)
+        err = recheck_evaluation(govern, event, &artifact, facts);
+    facts->result = (struct result){.list = *registration_results(&artifact),
+                                    .event = event->hash,
+                                    .root = event->judged.manifest_root,
+                                    .kind = evidence_kind(event),
+                                    .verdict = evidence_verdict(event, facts),
+                                    .measured = is_measured(event, facts),
+                                    .time_ms = govern->time_ms,
+                                    .index = govern->index,
+                                    .by = facts->parties,
+                                    .suite = text_bytes(event->judged.suite)};
+    if (err == TALLY_OK && level >= LEVEL_EVIDENCE)
+        err = add_roles(govern, event, &facts->actor, &facts->result);
+    if (err == TALLY_OK && names_report(event, facts))
+        err = compare_report(entries, event, &artifact, facts);
+    if (err != TALLY_OK) return err;
+    return owning_subject_of(entries, event->subject, &facts->result.owning_subject);
 }
 
 enum tally_err evidence_gather(const struct govern *govern, const struct event *event,
                                struct facts *facts)
 {
     const struct entries *entries = &govern->entries;
-    const struct tally_hash *root = &event->judged.manifest_root;
-    const bool legacy_result = facts->governance.level >= LEVEL_STATUS_PROOFS;
+    const struct result *result = &facts->result;
+    const bool replaces = facts->governance.level >= LEVEL_STATUS_PROOFS;
     struct tally_hash weights;
-    struct result result;
     uint32_t number;
     bool full = false;
-    enum tally_err err = TALLY_OK;
+    enum tally_err err = make_result(govern, event, facts);
 
-    if (event->type == EVENT_EVALUATION_RECORDED &&
-        facts->governance.level >= LEVEL_ELIGIBILITY)
-        err = recheck_evaluation(govern, event, &facts->recheck, &facts->recheck_text);
-    if (err == TALLY_OK) err = make_result(govern, event, facts, &result);
     if (err == TALLY_OK)
-        err = find_slot(entries, root, &result, legacy_result, &facts->result_slot,
+        err = find_slot(entries, &result->list, result, replaces, &facts->result_slot,
                         &facts->facts.results_full);
     if (err != TALLY_OK || facts->governance.level != LEVEL_STATUS_PROOFS) return err;
-    err = weights_in(entries, root, &weights);
-    if (err == TALLY_OK) err = find_slot(entries, &weights, &result, true, &number, &full);
+    err = weights_in(entries, &result->root, &weights);
+    if (err == TALLY_OK) err = find_slot(entries, &weights, result, true, &number, &full);
     if (full) facts->facts.results_full = true;
     return err;
 }
 
 /* Up to level 3 a result is also stored with the weights; below level 3 nothing is denied for
- * lack of space there. At level 4 findings.h stores what follows the weights. */
+ * lack of space there. From level 4 on findings.h stores what follows the weights. */
 enum tally_err evidence_change(struct govern *govern, const struct event *event,
                                const struct facts *facts)
 {
     const struct entries *entries = &govern->entries;
-    const struct tally_hash *root = &event->judged.manifest_root;
+    const struct result result = facts->result;
     struct tally_hash weights;
-    struct result result;
+    struct test_data data;
     uint32_t number;
     bool full;
-    enum tally_err err = make_result(govern, event, facts, &result);
+    enum tally_err err = result_put(entries, &result.list, facts->result_slot, &result);
 
-    if (err == TALLY_OK) err = result_put(entries, root, facts->result_slot, &result);
     if (err == TALLY_OK && event->metrics.count > 0)
-        err = measurement_put(entries, root, facts->result_slot,
+        err = measurement_put(entries, &result.list, facts->result_slot,
                               &(struct measurement){govern->index, event->judged.suite_digest,
                                                     false, event->metrics});
-    if (err == TALLY_OK) err = tested_data_change(entries, event, facts->result_slot);
+    if (err == TALLY_OK) err = tested_data_of(entries, event, &data);
+    if (err == TALLY_OK) err = test_data_put(entries, &result.list, facts->result_slot, &data);
+    if (err == TALLY_OK && names_report(event, facts) && facts->report_of == NULL)
+        err = first_report_put(entries, &event->judged.report_digest,
+                               &(struct first_report){event->subject, event->hash});
     if (err != TALLY_OK || facts->governance.level >= LEVEL_ELIGIBILITY) return err;
-    err = weights_in(entries, root, &weights);
-    if (err != TALLY_OK || hash_equal(&weights, root)) return err;
+    err = weights_in(entries, &result.root, &weights);
+    if (err != TALLY_OK || hash_equal(&weights, &result.root)) return err;
     err = find_slot(entries, &weights, &result, true, &number, &full);
     return err != TALLY_OK || full ? err : result_put(entries, &weights, number, &result);
+}
+
+static enum tally_err note_retraction(const struct entries *entries, const struct event *event,
+                                      uint32_t level, struct result *result, uint32_t number)
+{
+    struct measurement measurement;
+    enum tally_err err = measurement_get(entries, result, number, &measurement);
+
+    result->retractor = event->actor;
+    if (err == TALLY_OK && level >= LEVEL_EVIDENCE)
+        err = result_put(entries, &result->list, number, result);
+    if (err != TALLY_OK || measurement.metrics.count == 0) return err;
+    measurement.contested = !bytes_equal(result->by.items[0], text_bytes(event->actor));
+    return measurement_put(entries, &result->list, number, &measurement);
 }
 
 enum tally_err evidence_retract(const struct govern *govern, const struct event *event,
                                 const struct facts *facts)
 {
     const struct entries *entries = &govern->entries;
-    const struct tally_hash *root = &facts->subject.manifest_root;
     const struct tally_hash *retracted = &event_ref(event, REL_CORRECTS)->event_hash;
+    struct registration artifact;
     uint32_t count = 0;
-    enum tally_err err = results_count(entries, root, &count);
+    enum tally_err err =
+        find_list(entries, facts, event->subject, &facts->subject.manifest_root, &artifact);
 
+    if (err == TALLY_OK) err = results_count(entries, registration_results(&artifact), &count);
     for (uint32_t i = 0; i < count && err == TALLY_OK; i++) {
-        struct measurement measurement;
         struct result result;
 
-        err = result_get(entries, root, i, &result);
-        if (err != TALLY_OK || !hash_equal(&result.event, retracted)) continue;
-        err = measurement_get(entries, &result, i, &measurement);
-        if (err != TALLY_OK || measurement.metrics.count == 0) return err;
-        measurement.contested = !bytes_equal(result.by.items[0], text_bytes(event->actor));
-        return measurement_put(entries, root, i, &measurement);
+        err = result_get(entries, registration_results(&artifact), i, &result);
+        if (err == TALLY_OK && hash_equal(&result.event, retracted))
+            return note_retraction(entries, event, facts->governance.level, &result, i);
     }
     return err;
 }

@@ -26,8 +26,8 @@ TALLY_NODISCARD enum tally_err evidence_gather(const struct govern *govern,
                                                const struct event *event, struct facts *facts);
 TALLY_NODISCARD enum tally_err evidence_change(struct govern *govern, const struct event *event,
                                                const struct facts *facts);
-/* Note whether an evaluation.retracted event comes from the recorder of the metrics. As with a
- * typed failure, nobody else can remove a result that misses a threshold. */
+/* Note who retracts a result. As with a typed failure, only its recorder can remove a result
+ * that misses a threshold. */
 TALLY_NODISCARD enum tally_err evidence_retract(const struct govern *govern,
                                                 const struct event *event,
                                                 const struct facts *facts);

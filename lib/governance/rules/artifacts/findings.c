@@ -5,6 +5,7 @@
 #include "governance/rules/artifacts/evidence.h"
 #include "governance/rules/artifacts/registrations.h"
 #include "governance/rules/artifacts/scopes.h"
+#include "governance/rules/artifacts/tested_data.h"
 #include "governance/state/content.h"
 
 enum {
@@ -107,6 +108,9 @@ static struct finding finding_of(const struct govern *govern, const struct event
                               .authority = facts->authority};
 
     if (evidence_adds(event)) describe_result(event, facts, &finding);
+    if (event->type == EVENT_APPROVAL_WITHDRAWN && facts->withdraws == WITHDRAWS_APPROVAL &&
+        facts->governance.level >= LEVEL_EVIDENCE)
+        finding.kind = FINDING_APPROVAL_WITHDRAWN;
     return finding;
 }
 
@@ -219,8 +223,8 @@ static enum tally_err add_finding(const struct govern *govern, const struct even
 
         err = test_put_failed(entries, &test);
     }
-    if (finding->kind == FINDING_REJECTION) {
-        finding->detail = (uint8_t)event->transition.cause;
+    if (finding->kind == FINDING_REJECTION) finding->detail = (uint8_t)event->transition.cause;
+    if (finding->kind == FINDING_REJECTION || finding->kind == FINDING_APPROVAL_WITHDRAWN) {
         finding->label =
             (const char *)arena_copy(entries->arena, facts->request.environment).data;
         if (finding->label == NULL) return TALLY_E_NO_MEMORY;
@@ -233,11 +237,19 @@ static enum tally_err add_pass(const struct govern *govern, const struct event *
 {
     const struct entries *entries = &govern->entries;
     const struct test test = test_of(event);
+    struct pass pass = {.event = event->hash,
+                        .index = govern->index,
+                        .actor = event->actor,
+                        .authority = facts->authority};
     struct passes passes;
     uint32_t own = 0, oldest = 0;
-    const enum tally_err err =
-        passes_get(entries, &event->judged.manifest_root, &test, &passes);
+    enum tally_err err = passes_get(entries, &facts->result.list, &test, &passes);
 
+    if (err == TALLY_OK && facts->result.has_roles) {
+        pass.result = facts->result;
+        pass.metrics = event->metrics;
+        err = tested_data_of(entries, event, &pass.data);
+    }
     if (err != TALLY_OK) return err;
     for (uint32_t i = 0; i < passes.count; i++)
         if (strcmp(passes.items[i].actor, event->actor) == 0 && own++ == 0) oldest = i;
@@ -248,9 +260,8 @@ static enum tally_err add_pass(const struct govern *govern, const struct event *
     }
     passes.items = arena_grow(entries->arena, passes.items, passes.count, sizeof *passes.items);
     if (passes.items == NULL) return TALLY_E_NO_MEMORY;
-    passes.items[passes.count++] =
-        (struct pass){event->hash, govern->index, event->actor, facts->authority};
-    return passes_put(entries, &event->judged.manifest_root, &test, &passes);
+    passes.items[passes.count++] = pass;
+    return passes_put(entries, &facts->result.list, &test, &passes);
 }
 
 /* ---- ending ---- */

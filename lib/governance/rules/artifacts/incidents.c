@@ -19,14 +19,15 @@ static enum tally_err link_endpoint(const struct entries *entries, const char *p
 }
 
 static enum tally_err find_links(const struct entries *entries, const char *about,
-                                 struct incident_links *links)
+                                 uint32_t level, struct incident_links *links)
 {
     const enum event_subject_kind kind = event_subject_kind(about, NULL);
     struct registration registration;
     enum tally_err err;
 
     if (kind == SUBJECT_ENDPOINT) return link_endpoint(entries, about, links);
-    if (kind == SUBJECT_MODEL || kind == SUBJECT_ENVIRONMENT) {
+    if (kind == SUBJECT_MODEL || kind == SUBJECT_ENVIRONMENT ||
+        (level >= LEVEL_EVIDENCE && (kind == SUBJECT_RUN || kind == SUBJECT_CODE))) {
         links->setting = about;
         return TALLY_OK;
     }
@@ -68,7 +69,8 @@ static enum tally_err update_lists(const struct entries *entries,
     return err == TALLY_OK ? setting_put(entries, links->setting, &setting) : err;
 }
 
-static enum tally_err open_incident(const struct govern *govern, const struct event *event)
+static enum tally_err open_incident(const struct govern *govern, const struct event *event,
+                                    uint32_t level)
 {
     const struct entries *entries = &govern->entries;
     const struct finding incident = {.kind = FINDING_INCIDENT,
@@ -77,19 +79,20 @@ static enum tally_err open_incident(const struct govern *govern, const struct ev
                                      .actor = event->actor,
                                      .label = event->incident.about};
     struct incident_links links = {.index = govern->index, .setting = ""};
-    enum tally_err err = find_links(entries, event->incident.about, &links);
+    enum tally_err err = find_links(entries, event->incident.about, level, &links);
 
     if (err == TALLY_OK) err = incident_links_put(entries, event->subject, &links);
     return err == TALLY_OK ? update_lists(entries, &links, &incident) : err;
 }
 
-enum tally_err incidents_change(const struct govern *govern, const struct event *event)
+enum tally_err incidents_change(const struct govern *govern, const struct event *event,
+                                uint32_t level)
 {
     struct incident_links links;
     enum tally_err err;
 
     if (event->type == EVENT_INCIDENT_OPENED && event->incident.about[0] != '\0')
-        return open_incident(govern, event);
+        return open_incident(govern, event, level);
     if (event->type != EVENT_INCIDENT_CLOSED) return TALLY_OK;
     err = incident_links_get(&govern->entries, event->subject, &links);
     return err == TALLY_OK ? update_lists(&govern->entries, &links, NULL) : err;

@@ -7,6 +7,6 @@
 
 /* For any allowed event. Errors are those of the entries. */
 TALLY_NODISCARD enum tally_err incidents_change(const struct govern *govern,
-                                                const struct event *event);
+                                                const struct event *event, uint32_t level);
 
 #endif

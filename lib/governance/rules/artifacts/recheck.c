@@ -1,17 +1,26 @@
 #include "governance/rules/artifacts/recheck.h"
 
+#include "governance/eligibility/ancestry.h"
+#include "governance/eligibility/legacy/terms.h"
 #include "governance/eligibility/requirements.h"
 #include "governance/eligibility/verdict.h"
+#include "governance/policy/policy_thresholds.h"
 #include "governance/rules/artifacts/evidence.h"
 #include "governance/rules/govern.h"
+#include "governance/state/approved_artifacts.h"
 
 struct work {
     const struct govern *govern;
     const struct event *event;
+    const struct registration *artifact;
+    struct inquiry inquiry;
     uint8_t kind; /* enum policy_evidence_kind */
+    bool approved;
     enum recheck found;
     const char *text;
 };
+
+/* ---- one clause ---- */
 
 /* A requirement for any suite does not demand its metrics of every suite, but only of those
  * that have reported them for this artifact. */
@@ -19,15 +28,15 @@ static enum tally_err was_reported(const struct work *work,
                                    const struct requirement *requirement, bool *ret_reported)
 {
     const struct entries *entries = &work->govern->entries;
-    const struct tally_hash *root = &work->event->judged.manifest_root;
+    const struct tally_hash *list = registration_results(work->artifact);
     uint32_t count = 0;
-    enum tally_err err = results_count(entries, root, &count);
+    enum tally_err err = results_count(entries, list, &count);
 
     for (uint32_t i = 0; i < count && err == TALLY_OK && !*ret_reported; i++) {
         struct measurement earlier;
         struct result result;
 
-        err = result_get(entries, root, i, &result);
+        err = result_get(entries, list, i, &result);
         if (err != TALLY_OK || result.kind != work->kind ||
             !bytes_equal(result.suite, text_bytes(work->event->judged.suite)))
             continue;
@@ -39,23 +48,46 @@ static enum tally_err was_reported(const struct work *work,
     return err;
 }
 
-static enum tally_err by_requirement(struct work *work, const struct requirement *requirement)
+/* Compare the metrics with the thresholds, and with the baselines that the terms keep. */
+static enum tally_err compare(const struct work *work, const struct terms *terms,
+                              const struct requirement *requirement,
+                              struct threshold_miss *ret_miss)
 {
+    const struct policy_evidence_need need = {.thresholds = requirement->thresholds};
+    const struct policy_result result = {.kind = (enum policy_evidence_kind)work->kind,
+                                         .suite = work->event->judged.suite,
+                                         .test_digest = work->event->judged.suite_digest,
+                                         .metrics = work->event->metrics};
+    struct policy_view view = {.baselines_count = 0};
+    const enum tally_err err =
+        evidence_baselines(work->govern->entries.arena, terms, requirement, &view);
+
+    (void)policy_thresholds_judge(&need, &view, &result, ret_miss);
+    return err;
+}
+
+static enum tally_err by_requirement(struct work *work, const struct terms *terms,
+                                     const struct requirement *requirement)
+{
+    const struct event *event = work->event;
     struct threshold_miss miss;
     char text[THRESHOLD_TEXT_SIZE];
     bool demanded = requirement->suite[0] != '\0';
-    /* Relative limits are not judged here, so they alone cannot make a result a pass. */
-    enum recheck found =
-        thresholds_have_absolute(&requirement->thresholds) ? RECHECK_MET : RECHECK_NONE;
-    enum tally_err err = TALLY_OK;
+    /* Only complete terms can judge relative limits. */
+    enum recheck found = terms->complete || thresholds_have_absolute(&requirement->thresholds)
+                             ? RECHECK_MET
+                             : RECHECK_NONE;
 
-    if (!requirement_limits(requirement, work->kind, text_bytes(work->event->judged.suite)))
+    if (!requirement_limits(requirement, work->kind, text_bytes(event->judged.suite)) ||
+        !requirement_accepts_tests(requirement, &event->judged.suite_digest))
         return TALLY_OK;
-    (void)thresholds_judge(&requirement->thresholds, &work->event->metrics, NULL, &miss);
-    if (miss.outcome == THRESHOLD_LACKING) {
+    enum tally_err err = compare(work, terms, requirement, &miss);
+
+    if (err == TALLY_OK && miss.outcome == THRESHOLD_LACKING) {
         if (!demanded) err = was_reported(work, requirement, &demanded);
         found = demanded ? RECHECK_LACKING : RECHECK_NONE;
     }
+    if (miss.outcome == THRESHOLD_NO_BASELINE) found = RECHECK_NONE;
     if (miss.outcome == THRESHOLD_MISSED && work->found != RECHECK_MISSED) {
         found = RECHECK_MISSED;
         work->text = (const char *)arena_copy(work->govern->entries.arena,
@@ -67,43 +99,179 @@ static enum tally_err by_requirement(struct work *work, const struct requirement
     return err;
 }
 
-/* A withdrawn approval has no terms. An approval that has expired, or whose version has ended,
- * is not current either. */
+static enum tally_err by_terms(struct work *work, const struct terms *terms)
+{
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < terms->requirements.count && err == TALLY_OK; i++)
+        err = by_requirement(work, terms, &terms->requirements.items[i]);
+    return err;
+}
+
+/* ---- approvals ---- */
+
+/* An approval that was withdrawn or has expired, or whose version has ended, is not current. */
 static enum tally_err by_approval(struct work *work, const char *version,
                                   struct bytes environment)
 {
     const struct entries *entries = &work->govern->entries;
     struct subject_state state = {.ended = false};
+    struct stage stage = {.approved = false};
     struct terms terms;
     bool found;
     enum tally_err err = terms_get(entries, version, environment, &terms);
 
+    if (err == TALLY_OK) err = stage_get(entries, version, environment, &stage);
     if (err == TALLY_OK)
         err = subject_state_find(entries, version, strlen(version), &found, &state);
-    if (err != TALLY_OK || state.ended ||
+    if (err != TALLY_OK || !stage.approved || state.ended ||
         (terms.expires_ms != 0 && terms.expires_ms <= work->govern->time_ms))
         return err;
-    for (uint32_t i = 0; i < terms.requirements.count && err == TALLY_OK; i++)
-        err = by_requirement(work, &terms.requirements.items[i]);
+    work->approved = true;
+    if (inquiry_at_level_5(&work->inquiry) && terms_automatic(&terms))
+        err = legacy_terms_complete(entries, version, work->artifact, stage.policy, &terms);
+    return err == TALLY_OK ? by_terms(work, &terms) : err;
+}
+
+static enum tally_err by_approvals(struct work *work, const struct tally_hash *root,
+                                   const struct names *environments)
+{
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < environments->count && err == TALLY_OK; i++) {
+        const struct bytes environment = text_bytes(environments->items[i]);
+        struct names versions;
+
+        err = verdict_versions(&work->govern->entries, root, environment, &versions);
+        for (uint32_t k = 0; k < versions.count && err == TALLY_OK; k++)
+            err = by_approval(work, versions.items[k], environment);
+    }
     return err;
 }
 
-enum tally_err recheck_evaluation(const struct govern *govern, const struct event *event,
-                                  enum recheck *ret_recheck, const char **ret_text)
+/* ---- the policy ---- */
+
+static bool is_limit(const struct work *work, const struct policy_rule *rule,
+                     const struct policy_clause *clause)
 {
-    const struct tally_hash *root = &event->judged.manifest_root;
-    struct work work = {govern, event, evidence_kind(event), RECHECK_NONE, ""};
-    struct names environments, versions;
-    enum tally_err err = limited_environments_get(&govern->entries, root, &environments);
+    return clause->type == POLICY_CLAUSE_EVIDENCE && rule->effect == POLICY_EFFECT_REQUIRE &&
+           rule->match.actors == 0 && clause->evidence.thresholds.count > 0 &&
+           clause->evidence.kind == work->kind;
+}
 
-    for (uint32_t i = 0; i < environments.count && err == TALLY_OK; i++) {
-        const struct bytes environment = text_bytes(environments.items[i]);
+/* Collect the policy's clauses with thresholds for the evaluation's kind: those of the rules that
+ * match the view, or all if it is NULL. */
+static enum tally_err find_limits(const struct work *work, const struct policy_view *view,
+                                  struct terms *ret_terms)
+{
+    const struct policy *policy = &work->govern->policy.policy;
+    enum tally_err err = TALLY_OK;
 
-        err = verdict_versions(&govern->entries, root, environment, &versions);
-        for (uint32_t k = 0; k < versions.count && err == TALLY_OK; k++)
-            err = by_approval(&work, versions.items[k], environment);
+    *ret_terms = (struct terms){.complete = false};
+    for (uint32_t i = 0; i < policy->rules_count; i++) {
+        const struct policy_rule *rule = &policy->rules[i];
+
+        for (uint32_t k = 0; k < rule->clauses_count && err == TALLY_OK; k++)
+            if (is_limit(work, rule, &rule->clauses[k]) &&
+                (view == NULL || policy_matches(policy, rule, view)))
+                err = requirements_add(policy, &rule->clauses[k], work->govern->entries.arena,
+                                       &ret_terms->requirements);
     }
-    *ret_recheck = work.found;
-    *ret_text = work.text;
+    return err;
+}
+
+/* The facts by which rules would match a promotion of the evaluated version. */
+static enum tally_err view_promotion(struct work *work, struct policy_view *ret_view)
+{
+    const char *version = work->event->subject;
+    const uint8_t kind = work->artifact->kind;
+    struct concerns concerns;
+    struct setting *models = NULL;
+    uint32_t count = 0;
+    uint8_t tier = 0;
+    enum tally_err err = concerns_find(&work->inquiry, version, work->artifact, &concerns);
+
+    if (err == TALLY_OK) err = ancestry_tier(&work->inquiry, &concerns, &tier);
+    if (err == TALLY_OK)
+        err = ancestry_settings(&work->inquiry, &concerns.provenance, false, &models, &count);
+    if (err != TALLY_OK) return err;
+    *ret_view = (struct policy_view){
+        .event = policy_event_of(EVENT_STAGE_TRANSITIONED),
+        .subject = version,
+        .tier = (enum policy_tier)(models[0].grade > tier ? models[0].grade : tier),
+        .kind = (enum policy_kind)(kind > POLICY_KIND_QUANTISED ? 0 : kind),
+        .unknown = kind > POLICY_KIND_QUANTISED ? FACT_KIND : 0};
+    return ancestry_view(&work->inquiry, &concerns.provenance, ret_view);
+}
+
+/* A failure counts in every environment, so a result is one only if no environment with
+ * thresholds for it would accept it. */
+static enum tally_err by_policy(struct work *work)
+{
+    const struct policy *policy = &work->govern->policy.policy;
+    enum recheck best = RECHECK_NONE;
+    const char *text = "";
+    struct policy_view view;
+    struct terms limits;
+    enum tally_err err = find_limits(work, NULL, &limits);
+
+    if (err != TALLY_OK || limits.requirements.count == 0) return err;
+    err = view_promotion(work, &view);
+    for (uint32_t i = 0; i <= policy->environments_count && err == TALLY_OK; i++) {
+        view.environment = i < policy->environments_count ? policy->environments[i] : "";
+        work->found = RECHECK_NONE;
+        err = find_limits(work, &view, &limits);
+        if (err == TALLY_OK) err = by_terms(work, &limits);
+        if (work->found == RECHECK_NONE || (best != RECHECK_NONE && best <= work->found))
+            continue;
+        best = work->found;
+        text = best == RECHECK_MISSED ? work->text : "";
+    }
+    work->found = best;
+    work->text = text;
+    return err;
+}
+
+/* ---- the evaluation ---- */
+
+static enum tally_err judge(struct work *work, const struct facts *facts)
+{
+    const struct entries *entries = &work->govern->entries;
+    const struct registration *artifact = work->artifact;
+    struct approved_artifacts approved;
+    enum tally_err err;
+
+    if (!inquiry_at_level_5(&work->inquiry)) {
+        err = limited_environments_get(entries, &artifact->root, &approved.environments);
+        return err == TALLY_OK ? by_approvals(work, &artifact->root, &approved.environments)
+                               : err;
+    }
+    if (evidence_verdict(work->event, facts) != POLICY_VERDICT_PASSED &&
+        work->event->judged.verdict != METRIC_MEASURED)
+        return TALLY_OK;
+    err = approved_artifacts_get(entries, registration_results(artifact), &approved);
+    for (uint32_t i = 0; i < approved.roots.count && err == TALLY_OK; i++)
+        err = by_approvals(work, &approved.roots.items[i], &approved.environments);
+    if (err != TALLY_OK || work->approved || work->govern->policy.version == 0 ||
+        artifact->index == 0)
+        return err;
+    return by_policy(work);
+}
+
+enum tally_err recheck_evaluation(const struct govern *govern, const struct event *event,
+                                  const struct registration *artifact, struct facts *facts)
+{
+    struct work work = {.govern = govern,
+                        .event = event,
+                        .artifact = artifact,
+                        .inquiry =
+                            inquiry_of(&govern->entries, &facts->governance, govern->time_ms),
+                        .kind = evidence_kind(event),
+                        .text = ""};
+    const enum tally_err err = judge(&work, facts);
+
+    facts->recheck = work.found;
+    facts->recheck_text = work.text;
+    facts->recheck_by_policy = !work.approved;
     return err;
 }

@@ -1,12 +1,15 @@
-/* recheck - Judges a new evaluation by the thresholds that the current approvals of its
- * artifact had to meet, so that a typed verdict cannot hide a miss after an approval. */
+/* recheck - Judges a new evaluation by the thresholds that apply to it: those of the current
+ * approvals of its artifact or, from feature level 5 on, else those of the policy. A typed
+ * verdict therefore cannot hide a miss. */
 #ifndef GOVERN_RECHECK_H
 #define GOVERN_RECHECK_H
 
 #include "governance/state/entry.h"
 
 struct event;
+struct facts;
 struct govern;
+struct registration;
 
 /* Ordered so that the later value prevails. */
 enum recheck {
@@ -16,11 +19,12 @@ enum recheck {
     RECHECK_MISSED,  /* it is a failed evaluation */
 };
 
-/* Judge an evaluation.recorded event. With RECHECK_MISSED, *ret_text (in the arena) names the
- * metric, its value and the limit; otherwise it is "". */
+/* Judge an evaluation.recorded event about this artifact, and set facts->recheck. With
+ * RECHECK_MISSED, facts->recheck_text (in the arena) names the metric, its value and the limit.
+ * Errors are those of the entries. */
 TALLY_NODISCARD enum tally_err recheck_evaluation(const struct govern *govern,
                                                   const struct event *event,
-                                                  enum recheck *ret_recheck,
-                                                  const char **ret_text);
+                                                  const struct registration *artifact,
+                                                  struct facts *facts);
 
 #endif

@@ -42,18 +42,15 @@ static enum tally_err add_named(const struct entries *entries, const struct even
     return err == TALLY_OK ? add_keys(entries->arena, &registration.keys, data) : err;
 }
 
-enum tally_err tested_data_change(const struct entries *entries, const struct event *event,
-                                  uint32_t number)
+enum tally_err tested_data_of(const struct entries *entries, const struct event *event,
+                              struct test_data *ret_data)
 {
-    struct test_data data = {.count = 0};
-    enum tally_err err = TALLY_OK;
+    *ret_data = (struct test_data){.count = 0};
+    if (event->type != EVENT_EVALUATION_RECORDED) return TALLY_OK;
+    enum tally_err err = add_tests(entries, &event->judged.suite_digest, ret_data);
 
-    if (event->type == EVENT_EVALUATION_RECORDED) {
-        err = add_tests(entries, &event->judged.suite_digest, &data);
-        for (uint32_t i = 0; i < event->refs_count && err == TALLY_OK; i++)
-            if (event->refs[i].rel == REL_TESTED_ON)
-                err = add_named(entries, &event->refs[i], &data);
-    }
-    return err == TALLY_OK ? test_data_put(entries, &event->judged.manifest_root, number, &data)
-                           : err;
+    for (uint32_t i = 0; i < event->refs_count && err == TALLY_OK; i++)
+        if (event->refs[i].rel == REL_TESTED_ON)
+            err = add_named(entries, &event->refs[i], ret_data);
+    return err;
 }

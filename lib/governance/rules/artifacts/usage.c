@@ -1,5 +1,7 @@
 #include "governance/rules/artifacts/usage.h"
 
+#include "governance/eligibility/ancestry.h"
+
 /* ---- facts for the policy ---- */
 
 static enum policy_input input_of(enum finding_kind kind)
@@ -39,39 +41,14 @@ static void see_concern(const struct concerns *concerns, const struct concern *c
     if (concern->reason == REASON_INPUT_REVOKED) usage->states |= 1U << POLICY_STATE_TAINTED;
 }
 
-/* The weights may have been made by others, and for a model with a higher tier. */
-static enum tally_err see_origin(const struct entries *entries,
-                                 const struct provenance_item *version, struct usage *usage)
-{
-    struct names models = {.count = 0};
-    enum tally_err err = TALLY_OK;
-
-    for (uint32_t i = 0; i < version->registration.keys.count; i++) {
-        const struct content *content = &version->contents[i];
-        const uint32_t makers = i < version->registration.own_count ? content->makers.count : 0;
-
-        for (uint32_t k = 0; k < makers && err == TALLY_OK; k++)
-            err = names_add(entries->arena, &usage->makers, content->makers.items[k]);
-        for (uint32_t k = 0; k < content->claims_count && err == TALLY_OK; k++)
-            if (!subject_same_top(content->claims[k].model, version->subject))
-                err = names_add(entries->arena, &models, content->claims[k].model);
-    }
-    for (uint32_t i = 0; i < models.count && err == TALLY_OK; i++) {
-        struct setting model;
-
-        err = setting_get(entries, models.items[i], &model);
-        if (model.grade > usage->tier) usage->tier = model.grade;
-    }
-    return err;
-}
-
 enum tally_err usage_describe(const struct govern *govern, const struct concerns *concerns,
                               enum usage_sees sees, struct facts *facts)
 {
     const struct provenance *provenance = &concerns->provenance;
     struct usage *usage = &facts->usage;
 
-    *usage = (struct usage){.known = true, .provenance = *provenance};
+    *usage =
+        (struct usage){.known = true, .provenance = *provenance, .cleared = concerns->cleared};
     if (registration_untraced(&provenance->items[0].registration)) {
         usage->states = 1U << POLICY_STATE_UNTRACED;
         usage->kind = provenance->items[0].registration.kind;
@@ -80,16 +57,16 @@ enum tally_err usage_describe(const struct govern *govern, const struct concerns
         worsen(usage, &provenance->items[i], POLICY_INPUT_FINE);
     for (uint32_t i = 0; i < concerns->count; i++) {
         const struct concern *concern = &concerns->items[i];
-        const struct finding *finding = concern->finding;
 
         if (sees == USAGE_SEES_NONE || !concern_in_effect(concern, govern->time_ms)) continue;
         if (sees == USAGE_SEES_ALL || concern->binding) see_concern(concerns, concern, usage);
-        if (sees == USAGE_SEES_ALL && finding->kind == FINDING_ASSESSMENT &&
-            finding->detail > usage->tier)
-            usage->tier = finding->detail;
     }
-    return sees == USAGE_SEES_ALL ? see_origin(&govern->entries, provenance->items, usage)
-                                  : TALLY_OK;
+    if (sees != USAGE_SEES_ALL) return TALLY_OK;
+    const struct inquiry inquiry =
+        inquiry_of(&govern->entries, &facts->governance, govern->time_ms);
+    const enum tally_err err = ancestry_tier(&inquiry, concerns, &usage->tier);
+
+    return err == TALLY_OK ? ancestry_authors(&inquiry, provenance, &usage->authors) : err;
 }
 
 static enum tally_err find_concerns(const struct govern *govern, const struct facts *facts,

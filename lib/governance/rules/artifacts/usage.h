@@ -1,4 +1,5 @@
-/* usage - Decides whether an event may use a version or a set of inputs, at feature level 4.
+/* usage - Decides whether an event may use a version or a set of inputs, from feature level
+ * 4 on.
  *
  * It applies the concerns and verdicts of lib/governance/eligibility to runs, registrations,
  * approvals and deployments, and derives the facts that the policy sees. Errors are those of

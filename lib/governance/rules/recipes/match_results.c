@@ -3,9 +3,11 @@
 
 #include "crypto/hash.h"
 #include "governance/eligibility/requirements.h"
+#include "governance/policy/policy_clauses.h"
 #include "governance/policy/policy_thresholds.h"
 #include "governance/rules/artifacts/evidence.h"
 #include "governance/rules/recipes/match.h"
+#include "governance/rules/release/counted_results.h"
 
 #define FAULT(match, ...) MATCH_FAULT(match, RULE_RECIPE_RESULTS, __VA_ARGS__)
 
@@ -54,6 +56,8 @@ static const char *judge(struct match *match, const struct recipe_suite *suite,
     struct threshold_miss miss;
     char text[THRESHOLD_TEXT_SIZE];
 
+    if (policy_result_incomplete(result) && !view->inconclusive_fails)
+        return "the result is inconclusive";
     if (policy_thresholds_judge(&need, view, result, &miss) == THRESHOLD_MISSED)
         FAULT(match, "in the suite %s, %s (record %" PRIu64 ")", suite->suite,
               threshold_miss_text(&miss, text), result->index);
@@ -70,32 +74,36 @@ static const char *judge(struct match *match, const struct recipe_suite *suite,
 static enum tally_err check_suite(struct match *match, const struct recipe_suite *suite,
                                   struct approval_pass *pass)
 {
-    const struct facts *facts = match->facts;
+    const struct policy_evidence_need need = need_of(suite);
+    struct facts *facts = match->facts;
     const char *lack = NULL;
     struct policy_view view = {.results_count = 0};
     enum tally_err err = narrow(match, suite, &view);
 
     for (uint32_t i = 0; i < view.results_count && err == TALLY_OK; i++) {
-        const struct policy_result *result = &view.results[i];
+        struct policy_result *result = &facts->view.results[i];
         const struct tally_hash *event = &facts->view.result_events[i];
         struct event_position position = {.list = 0};
         bool found;
 
-        if ((uint32_t)result->kind != suite->category ||
-            strcmp(result->suite, suite->suite) != 0 ||
+        if (!policy_evidence_about(&need, result) ||
             !hash_equal(&result->test_digest, &suite->digest))
             continue;
+        if (inquiry_at_level_5(&match->inquiry)) policy_evidence_limit(&need, &view, result);
         const char *why = judge(match, suite, &view, result);
+        if (why == NULL && facts->view.result_reuses[i])
+            why = "the report was already recorded for a model that behaves differently";
         err = event_position_get(match->entries, event, &found, &position);
         if (result->retracted || position.list != facts->subject.list ||
             !is_by(&view, result, suite->evaluator))
             continue;
         if (lack == NULL) lack = why;
-        if (why == NULL && result->index > pass->index)
-            *pass = (struct approval_pass){.event = *event,
-                                           .index = result->index,
-                                           .kind = (uint8_t)result->kind,
-                                           .suite = suite->suite};
+        if (err != TALLY_OK || why != NULL || result->index < pass->index) continue;
+        *pass = (struct approval_pass){.event = *event,
+                                       .index = result->index,
+                                       .kind = (uint8_t)result->kind,
+                                       .suite = suite->suite};
+        err = counted_results_keep_baselines(match->entries->arena, &need, &view, result, pass);
     }
     if (pass->index != 0) return err;
     if (lack != NULL) FAULT(match, "in the suite %s, %s", suite->suite, lack);
@@ -135,6 +143,12 @@ enum tally_err match_requirements(const struct govern *govern, const struct reci
 
         err = requirements_add(&govern->policy.policy, &clause, govern->entries.arena,
                                requirements);
+        if (err != TALLY_OK) return err;
+        struct requirement *added = &requirements->items[requirements->count - 1];
+
+        added->recorder = recipe->suites[i].evaluator;
+        added->tests = recipe->suites[i].digest;
+        added->need = NULL; /* match_results() has found its result */
     }
     return err;
 }

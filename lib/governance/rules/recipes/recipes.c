@@ -8,6 +8,7 @@
 #include "governance/rules/authorisation.h"
 #include "governance/rules/failures.h"
 #include "governance/rules/recipes/match.h"
+#include "governance/rules/release/twins.h"
 #include "governance/rules/release/votes.h"
 
 static struct match match_of(const struct govern *govern, const struct event *event,
@@ -243,14 +244,24 @@ static enum tally_err check_history(struct match *match, const struct concerns *
         [FINDING_INCIDENT] = "an open incident"};
     const struct event *event = match->event;
     struct terms terms;
-    const enum tally_err err =
+    uint64_t withdrawal = 0;
+    enum tally_err err =
         terms_get(match->entries, event->subject, text_bytes(event->environment), &terms);
 
+    if (err == TALLY_OK)
+        err =
+            twins_newest_finding(match->entries, event->subject, text_bytes(event->environment),
+                                 1U << FINDING_APPROVAL_WITHDRAWN, &withdrawal);
     if (err == TALLY_OK && terms.changed_index != 0 && !terms_automatic(&terms))
         MATCH_FAULT(match, RULE_RECIPE_HISTORY,
                     "the version's approval was %s (record %" PRIu64 ")",
                     match->facts->stage.approved ? "given without a recipe" : "withdrawn",
                     terms.changed_index);
+    if (withdrawal != 0)
+        MATCH_FAULT(match, RULE_RECIPE_HISTORY,
+                    "the approval of a version with the same behaviour was withdrawn (record "
+                    "%" PRIu64 ")",
+                    withdrawal);
     for (uint32_t i = 0; i < concerns->count; i++) {
         const struct finding *finding = concerns->items[i].finding;
 
@@ -294,6 +305,13 @@ enum tally_err recipes_gather_match(const struct govern *govern, const struct ev
     return TALLY_OK;
 }
 
+bool recipes_matched(const struct decide_recipe *recipe)
+{
+    for (uint32_t i = 0; i < RECIPE_RULES; i++)
+        if (recipe->faults[i] != NULL) return false;
+    return true;
+}
+
 void recipes_decide(const struct decide_recipe *recipe, struct failures *failures)
 {
     for (uint32_t i = 0; i < RECIPE_RULES; i++)
@@ -309,8 +327,6 @@ enum tally_err recipes_terms(const struct govern *govern, const struct facts *fa
 
     if (recipe == NULL) return TALLY_OK;
     terms->recipe = recipe->path;
-    terms->passes = recipe->passes;
-    terms->passes_count = recipe->proposal.recipe.suites_count;
     terms->voters =
         arena_zalloc(govern->entries.arena, RECIPE_APPROVALS_MAX, sizeof *terms->voters);
     if (terms->voters == NULL) return TALLY_E_NO_MEMORY;
@@ -321,8 +337,12 @@ enum tally_err recipes_terms(const struct govern *govern, const struct facts *fa
             terms->voters[terms->voters_count++] =
                 (struct voter){(const char *)approval->by.data, approval->index};
     }
-    for (uint32_t i = 0; i < terms->passes_count; i++) /* each suite adds one requirement */
+    for (uint32_t i = 0; i < recipe->proposal.recipe.suites_count; i++) {
+        /* Each suite adds one requirement. */
         recipe->passes[i].requirement = (uint16_t)(terms->requirements.count + i + 1);
+        if (terms_add_pass(govern->entries.arena, terms, &recipe->passes[i]) != TALLY_OK)
+            return TALLY_E_NO_MEMORY;
+    }
     return match_requirements(govern, &recipe->proposal.recipe, &terms->requirements);
 }
 

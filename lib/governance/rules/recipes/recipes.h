@@ -47,6 +47,8 @@ TALLY_NODISCARD enum tally_err recipes_view(struct view_maker *maker);
 TALLY_NODISCARD enum tally_err recipes_gather_match(const struct govern *govern,
                                                     const struct event *event,
                                                     struct facts *facts);
+/* Did the event fail none of the rules for recipes? */
+bool recipes_matched(const struct decide_recipe *recipe);
 void recipes_decide(const struct decide_recipe *recipe, struct failures *failures);
 
 /* Add the recipe, its approvers, and its tests and their results to the terms of an allowed

@@ -2,41 +2,20 @@
 
 #include "crypto/hash.h"
 #include "formats/event/level.h"
-#include "governance/state/content.h"
+#include "governance/rules/release/twins.h"
 #include "governance/state/terms.h"
-
-/* Was a request of the version for this environment rejected after record `index`? */
-static enum tally_err is_rejected_since(const struct entries *entries, const char *version,
-                                        struct bytes environment, uint64_t index,
-                                        bool *ret_rejected)
-{
-    struct registration registration;
-    struct content content = {.first = ""};
-    enum tally_err err = registration_get(entries, version, &registration);
-
-    if (err == TALLY_OK && registration.own_count > 0)
-        err = content_get(entries, &registration.keys.items[0], &content);
-    *ret_rejected = false;
-    for (uint32_t i = 0; i < content.findings.count && err == TALLY_OK; i++) {
-        const struct finding *finding = &content.findings.items[i];
-
-        if (finding->kind == FINDING_REJECTION && finding->index > index &&
-            strcmp(finding->subject, version) == 0 &&
-            bytes_equal(text_bytes(finding->label), environment))
-            *ret_rejected = true;
-    }
-    return err;
-}
 
 /* From feature level 4 on, an approval or its withdrawal ends every older request. Otherwise
  * the votes on a second old request could renew the approval or bring it back. From level 5 on,
- * so do a request that replaces it and a rejection. `index` is that of the request's record. */
+ * so do a request that replaces it, and a rejection or a withdrawal for a version with the same
+ * behaviour. `index` is that of the request's record. */
 static enum tally_err is_superseded(const struct entries *entries, uint32_t level,
                                     const char *version, const struct request *request,
                                     uint64_t index, bool *ret_superseded)
 {
     struct terms terms = {.changed_index = 0};
     struct stage stage = {.approved = false};
+    uint64_t refusal = 0;
     enum tally_err err;
 
     *ret_superseded = false;
@@ -50,7 +29,11 @@ static enum tally_err is_superseded(const struct entries *entries, uint32_t leve
     err = stage_get(entries, version, request->environment, &stage);
     *ret_superseded = !hash_equal(&stage.request, &request->name);
     if (err != TALLY_OK || *ret_superseded) return err;
-    return is_rejected_since(entries, version, request->environment, index, ret_superseded);
+    err = twins_newest_finding(entries, version, request->environment,
+                               1U << FINDING_REJECTION | 1U << FINDING_APPROVAL_WITHDRAWN,
+                               &refusal);
+    *ret_superseded = refusal > index;
+    return err;
 }
 
 /* A policy that was published after the request invalidates it, even if it has the same content

@@ -8,6 +8,7 @@
 #include "governance/rules/govern.h"
 #include "governance/rules/release/approval_terms.h"
 #include "governance/rules/release/requests.h"
+#include "governance/rules/release/twins.h"
 #include "governance/rules/subjects.h"
 #include "governance/state/in_use.h"
 #include "governance/state/terms.h"
@@ -174,14 +175,19 @@ static enum tally_err gather_evidence(const struct entries *entries, const struc
 {
     const struct event_transition *payload = &event->transition;
     uint32_t count = 0, known = 0;
-    enum tally_err err = results_count(entries, &payload->manifest_root, &count);
+    struct registration version = {.root = payload->manifest_root};
+    enum tally_err err = facts->governance.level < LEVEL_EVIDENCE
+                             ? TALLY_OK
+                             : registration_get(entries, event->subject, &version);
+    const struct tally_hash *list = registration_results(&version);
 
+    if (err == TALLY_OK) err = results_count(entries, list, &count);
     for (uint32_t i = 0; i < count && err == TALLY_OK && known < payload->named_count; i++) {
         struct result result;
         bool retracted = false;
 
-        err = compromise_check_result(entries, &facts->compromises, &payload->manifest_root, i,
-                                      &result, &retracted);
+        err =
+            compromise_check_result(entries, &facts->compromises, list, i, &result, &retracted);
         for (uint32_t k = 0; err == TALLY_OK && k < payload->named_count; k++) {
             if (!retracted && hash_equal(&payload->named[k], &result.event)) known++;
         }
@@ -401,20 +407,33 @@ static enum tally_err approve(struct govern *govern, const struct event *event,
     return approved_put(entries, &event->transition.manifest_root, environment, event->subject);
 }
 
+static enum tally_err end_approval(const struct govern *govern, const char *version,
+                                   struct bytes environment)
+{
+    const struct entries *entries = &govern->entries;
+    const struct terms none = {.changed_index = govern->index};
+    struct stage stage;
+    enum tally_err err = stage_get(entries, version, environment, &stage);
+
+    stage.approved = false;
+    stage.transition = stage.request = (struct tally_hash){{0}};
+    if (err == TALLY_OK) err = terms_put(entries, version, environment, &none);
+    if (err == TALLY_OK) err = in_use_remove(entries, IN_USE_APPROVED, version, environment);
+    return err == TALLY_OK ? stage_put(entries, version, environment, &stage) : err;
+}
+
 static enum tally_err withdraw_approval(const struct govern *govern, const struct event *event,
-                                        struct facts *facts)
+                                        const struct facts *facts)
 {
     const struct bytes environment = facts->request.environment;
-    const struct terms none = {.changed_index = govern->index};
-    enum tally_err err = terms_put(&govern->entries, event->subject, environment, &none);
+    struct names twins = {.count = 0};
+    enum tally_err err = end_approval(govern, event->subject, environment);
 
-    if (err == TALLY_OK)
-        err = in_use_remove(&govern->entries, IN_USE_APPROVED, event->subject, environment);
-    facts->stage.approved = false;
-    facts->stage.transition = facts->stage.request = (struct tally_hash){{0}};
-    return err == TALLY_OK
-               ? stage_put(&govern->entries, event->subject, environment, &facts->stage)
-               : err;
+    if (err == TALLY_OK && facts->governance.level >= LEVEL_EVIDENCE)
+        err = twins_approved(&govern->entries, event->subject, environment, &twins);
+    for (uint32_t i = 0; i < twins.count && err == TALLY_OK; i++)
+        err = end_approval(govern, twins.items[i], environment);
+    return err;
 }
 
 enum tally_err stages_change(struct govern *govern, const struct event *event,

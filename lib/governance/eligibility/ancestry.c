@@ -1,0 +1,125 @@
+#include "governance/eligibility/ancestry.h"
+
+static bool is_ancestor(const struct inquiry *inquiry, const struct provenance *provenance,
+                        uint32_t position)
+{
+    return position == 0 || (inquiry_at_level_5(inquiry) &&
+                             provenance_is_ancestor(&provenance->items[position]));
+}
+
+enum tally_err ancestry_authors(const struct inquiry *inquiry,
+                                const struct provenance *provenance, struct names *ret_authors)
+{
+    struct arena *arena = inquiry->entries->arena;
+    enum tally_err err = TALLY_OK;
+
+    *ret_authors = (struct names){.count = 0};
+    for (uint32_t i = 0; i < provenance->count && err == TALLY_OK; i++) {
+        const struct provenance_item *item = &provenance->items[i];
+
+        if (!is_ancestor(inquiry, provenance, i)) continue;
+        err = names_add_all(arena, ret_authors, &item->registration.authors);
+        for (uint32_t k = 0; k < item->registration.own_count && err == TALLY_OK; k++)
+            err = names_add_all(arena, ret_authors, &item->contents[k].makers);
+    }
+    return err;
+}
+
+static enum tally_err add_model(struct arena *arena, struct names *models, const char *version)
+{
+    const char *model = subject_top(arena, version);
+
+    return model == NULL ? TALLY_E_NO_MEMORY : names_add(arena, models, model);
+}
+
+enum tally_err ancestry_settings(const struct inquiry *inquiry,
+                                 const struct provenance *provenance, bool origins,
+                                 struct setting **ret_settings, uint32_t *ret_count)
+{
+    struct arena *arena = inquiry->entries->arena;
+    struct names paths = {.count = 0};
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < provenance->count && err == TALLY_OK; i++) {
+        if (!is_ancestor(inquiry, provenance, i)) continue;
+        err = add_model(arena, &paths, provenance->items[i].subject);
+        if (err == TALLY_OK && origins)
+            err = names_add_all(arena, &paths, &provenance->items[i].registration.origins);
+    }
+    struct setting *settings = arena_zalloc(arena, paths.count, sizeof *settings);
+
+    if (settings == NULL) return TALLY_E_NO_MEMORY;
+    for (uint32_t i = 0; i < paths.count && err == TALLY_OK; i++)
+        err = setting_get(inquiry->entries, paths.items[i], &settings[i]);
+    *ret_settings = settings;
+    *ret_count = paths.count;
+    return err;
+}
+
+/* Add the models, other than that of `version`, for which the item's weights were registered or
+ * trained. */
+static enum tally_err add_claimants(struct arena *arena, const struct provenance_item *item,
+                                    const char *version, struct names *models)
+{
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < item->registration.keys.count; i++) {
+        const struct content *content = &item->contents[i];
+
+        for (uint32_t k = 0; k < content->claims_count && err == TALLY_OK; k++)
+            if (!subject_same_top(content->claims[k].model, version))
+                err = names_add(arena, models, content->claims[k].model);
+    }
+    return err;
+}
+
+enum tally_err ancestry_tier(const struct inquiry *inquiry, const struct concerns *concerns,
+                             uint8_t *ret_tier)
+{
+    const struct provenance *provenance = &concerns->provenance;
+    struct arena *arena = inquiry->entries->arena;
+    struct names models = {.count = 0};
+    enum tally_err err = TALLY_OK;
+
+    *ret_tier = 0;
+    for (uint32_t i = 0; i < provenance->count && err == TALLY_OK; i++) {
+        if (!is_ancestor(inquiry, provenance, i)) continue;
+        err =
+            add_claimants(arena, &provenance->items[i], provenance->items[0].subject, &models);
+        if (err == TALLY_OK && i > 0)
+            err = add_model(arena, &models, provenance->items[i].subject);
+    }
+    for (uint32_t i = 0; i < models.count && err == TALLY_OK; i++) {
+        struct setting model;
+
+        err = setting_get(inquiry->entries, models.items[i], &model);
+        if (model.grade > *ret_tier) *ret_tier = model.grade;
+    }
+    for (uint32_t i = 0; i < concerns->count; i++) {
+        const struct finding *finding = concerns->items[i].finding;
+
+        if (finding->kind == FINDING_ASSESSMENT && finding->detail > *ret_tier)
+            *ret_tier = finding->detail;
+    }
+    return err;
+}
+
+enum tally_err ancestry_view(const struct inquiry *inquiry, const struct provenance *provenance,
+                             struct policy_view *view)
+{
+    struct names sources = {.count = 0};
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 1; i < provenance->count && err == TALLY_OK; i++) {
+        const struct provenance_item *item = &provenance->items[i];
+
+        if (!is_ancestor(inquiry, provenance, i)) continue;
+        view->ancestor_kinds |= item->registration.kind > POLICY_KIND_QUANTISED
+                                    ? UINT32_MAX /* an unknown kind may be any */
+                                    : UINT32_C(1) << item->registration.kind;
+        err = names_add(inquiry->entries->arena, &sources, item->subject);
+    }
+    view->ancestors = sources.items;
+    view->ancestors_count = sources.count;
+    return err;
+}

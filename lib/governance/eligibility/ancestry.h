@@ -1,0 +1,31 @@
+/* ancestry - Collects what a version inherits from the versions that it is derived from: its
+ * authors, its risk tier, and the names and kinds by which a policy's rules match it.
+ *
+ * Below feature level 5 a version is its own only ancestor. Results live in the inquiry's
+ * arena; errors are those of the entries. */
+#ifndef GOVERNANCE_ELIGIBILITY_ANCESTRY_H
+#define GOVERNANCE_ELIGIBILITY_ANCESTRY_H
+
+#include "governance/eligibility/concerns.h"
+
+/* Set the ancestors of a policy's view. Reads no entry. */
+TALLY_NODISCARD enum tally_err ancestry_view(const struct inquiry *inquiry,
+                                             const struct provenance *provenance,
+                                             struct policy_view *view);
+/* The highest RiskTier of a source's model, of an assessment, and of the other models that have
+ * the same weights; 0 if there is none. */
+TALLY_NODISCARD enum tally_err ancestry_tier(const struct inquiry *inquiry,
+                                             const struct concerns *concerns,
+                                             uint8_t *ret_tier);
+/* The parties that count as authors. Reads no entry. */
+TALLY_NODISCARD enum tally_err ancestry_authors(const struct inquiry *inquiry,
+                                                const struct provenance *provenance,
+                                                struct names *ret_authors);
+/* The setting of each ancestor's model, starting with the version's own, and if `origins` is
+ * true also those of their runs and their code. */
+TALLY_NODISCARD enum tally_err ancestry_settings(const struct inquiry *inquiry,
+                                                 const struct provenance *provenance,
+                                                 bool origins, struct setting **ret_settings,
+                                                 uint32_t *ret_count);
+
+#endif
