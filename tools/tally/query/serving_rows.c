@@ -5,8 +5,8 @@
 
 #include "cli/out.h"
 #include "client/workflow/history.h"
+#include "governance/eligibility/mismatch.h"
 #include "log/cluster.h"
-#include "query/mismatch.h"
 #include "query/serving_list.h"
 
 struct listing {

@@ -5,7 +5,7 @@
 #include "cli/count.h"
 #include "cli/out.h"
 #include "crypto/hash.h"
-#include "query/mismatch.h"
+#include "governance/eligibility/mismatch.h"
 #include "report/serving.h"
 
 /* In report->maps: "endpoint root" -> the version that its newest observation claims. */

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "cli/out.h"
-#include "query/mismatch.h"
+#include "governance/eligibility/mismatch.h"
 #include "server/runtime/plain.h"
 
 /* The comparison of one endpoint after a batch. */

@@ -1,4 +1,4 @@
-#include "query/mismatch.h"
+#include "governance/eligibility/mismatch.h"
 
 bool mismatch_is(const struct endpoint *endpoint, bool ever_deployed, const struct served *item)
 {

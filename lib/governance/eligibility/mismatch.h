@@ -3,8 +3,8 @@
  * 'tally status', and with it the console and the API, 'tally report live' and the notifier all
  * ask this function. It needs only the endpoint's items, so it applies at every feature level.
  * Pure; thread-safe. */
-#ifndef QUERY_MISMATCH_H
-#define QUERY_MISMATCH_H
+#ifndef GOVERNANCE_ELIGIBILITY_MISMATCH_H
+#define GOVERNANCE_ELIGIBILITY_MISMATCH_H
 
 #include "governance/state/serving.h"
 
