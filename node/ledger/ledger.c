@@ -255,6 +255,11 @@ struct state_tree *ledger_state_tree(const struct ledger *ledger)
     return ledger->state_tree;
 }
 
+struct answer_reads *ledger_answer_reads(const struct ledger *ledger)
+{
+    return state_answer_reads(ledger->state);
+}
+
 struct batch_cache *ledger_batch_cache(const struct ledger *ledger)
 {
     return ledger->batch_cache;

@@ -20,6 +20,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <tally/effects.h>
 #include <tally/err.h>
 #include <tally/verify.h>
 
@@ -131,6 +132,8 @@ TALLY_NODISCARD enum tally_err ledger_apply(struct ledger *ledger, struct bytes 
                                             struct tally_diag *diag);
 /* Return the decoded-batch cache that apply uses for verified blocks. Thread-safe. */
 struct batch_cache *ledger_batch_cache(const struct ledger *ledger);
+/* The cache for ledger_effects(), which lives as long as the ledger. Thread-safe. */
+struct answer_reads *ledger_answer_reads(const struct ledger *ledger);
 /* Write all changes since the last flush in one store_put(). Errors: as store_put. */
 TALLY_NODISCARD enum tally_err ledger_flush(struct ledger *ledger, struct tally_diag *diag);
 /* The same, but the results of ledger_apply() stay valid. */
@@ -369,6 +372,23 @@ TALLY_NODISCARD enum tally_err ledger_ask(struct store *store, struct bytes even
                                           struct ledger_event_result *ret_result,
                                           bool *ret_precondition_failure,
                                           struct tally_diag *diag);
+
+struct ledger_effects_options {
+    struct answer_reads *answer_reads; /* from ledger_answer_reads(); NULL: use no cache */
+    /* Called now and then; true ends the search with an incomplete result. NULL: no limit. */
+    bool (*expired)(void *context);
+    void *context;
+};
+
+/* Find what the event of a dry run would change in the result of ledger_serving(), as
+ * tally/effects.h describes. `options` may be NULL. The other parameters and the errors are
+ * those of ledger_ask(). */
+TALLY_NODISCARD enum tally_err ledger_effects(struct store *store, struct bytes event,
+                                              uint64_t time_ms,
+                                              const struct ledger_effects_options *options,
+                                              struct arena *arena,
+                                              struct tally_effects *ret_effects,
+                                              struct tally_diag *diag);
 
 /* Check whether a batch that passed batch_check may be proposed. This sees only applied state,
  * so apply may still decide differently.

@@ -15,6 +15,7 @@ enum schedule_class schedule_class_of(enum rpc_kind kind, size_t size)
     case RPC_SERVING:
     case RPC_APPROVALS:
     case RPC_CONFIGS:
+    case RPC_EFFECTS:
         return SCHEDULE_READS;
     case RPC_APPEND:
     case RPC_ASK:

@@ -45,6 +45,7 @@ BODIES = {
     "transfer": field(2, 1) + field(3, bytes(32)) + field(4, bytes(64)),
     "check": field(1, bytes(32)) + field(2, b"production"),
     "ask": field(1, b"x"),
+    "effects": field(1, b"x"),
     "configs": field(1, 1),
 }
 

@@ -155,11 +155,15 @@ static void fill_approvals(const struct tally_approvals_query *approvals,
     to->after = text_of(approvals->after);
 }
 
-static Tally__AskRequest *fill_ask(struct bytes event, Tally__AskRequest *to)
+/* `ask` and `effects` are the same member of the union. */
+static void fill_ask(const struct rpc_request *from, Tally__AskRequest *body,
+                     Tally__Request *to)
 {
-    tally__ask_request__init(to);
-    to->event = data_of(event.data, event.size);
-    return to;
+    tally__ask_request__init(body);
+    body->event = data_of(from->event.data, from->event.size);
+    to->body_case =
+        from->kind == RPC_ASK ? TALLY__REQUEST__BODY_ASK : TALLY__REQUEST__BODY_EFFECTS;
+    to->ask = body;
 }
 
 static Tally__KeyRequest *fill_key(const uint8_t key_id[32], Tally__KeyRequest *to)
@@ -246,8 +250,8 @@ static void fill(const struct rpc_request *request, struct bodies *bodies, Tally
         to->approvals = &bodies->approvals;
         break;
     case RPC_ASK:
-        to->body_case = TALLY__REQUEST__BODY_ASK;
-        to->ask = fill_ask(request->event, &bodies->ask);
+    case RPC_EFFECTS:
+        fill_ask(request, &bodies->ask, to);
         break;
     case RPC_CONFIGS:
         to->body_case = TALLY__REQUEST__BODY_CONFIGS;
@@ -437,7 +441,8 @@ static enum tally_err take(const Tally__Request *from, struct arena *arena,
             from->approvals->after};
         return TALLY_OK;
     case TALLY__REQUEST__BODY_ASK:
-        to->kind = RPC_ASK;
+    case TALLY__REQUEST__BODY_EFFECTS:
+        to->kind = from->body_case == TALLY__REQUEST__BODY_ASK ? RPC_ASK : RPC_EFFECTS;
         to->event = bytes_of(from->ask->event.data, from->ask->event.len);
         return TALLY_OK;
     case TALLY__REQUEST__BODY_CONFIGS:
@@ -448,28 +453,6 @@ static enum tally_err take(const Tally__Request *from, struct arena *arena,
     default:
         return refuse(diag, "the request has no body");
     }
-}
-
-/* A kind's value is its field number in Request, and a canonical encoding starts with that
- * field. */
-bool rpc_request_begins_fresh(struct bytes bytes)
-{
-    enum { FRESH_TAG = 9 << 3 };
-
-    return bytes.size >= 2 && bytes.data[0] == FRESH_TAG && bytes.data[1] == 1;
-}
-
-enum rpc_kind rpc_request_kind_claimed(struct bytes bytes)
-{
-    enum { WIRE_BYTES = 2 };
-    const size_t at = rpc_request_begins_fresh(bytes) ? 2 : 0;
-
-    if (bytes.size == at || (bytes.data[at] & 7) != WIRE_BYTES) return RPC_NONE;
-    const int field = bytes.data[at] >> 3;
-    const bool known = (field >= RPC_APPEND && field <= RPC_TRANSFER) ||
-                       (field >= RPC_CHECK && field <= RPC_SERVING);
-
-    return known ? (enum rpc_kind)field : RPC_NONE;
 }
 
 enum tally_err rpc_request_decode(struct bytes bytes, struct arena *arena,

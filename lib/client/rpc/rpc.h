@@ -43,6 +43,7 @@ enum rpc_kind {
     RPC_ASK,
     RPC_CONFIGS,
     RPC_SERVING,
+    RPC_EFFECTS, /* with the members of RPC_ASK */
 };
 
 /* A request to transfer leadership. An admin's key signs rpc_transfer_text(). */

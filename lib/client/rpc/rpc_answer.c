@@ -149,6 +149,32 @@ void *rpc_serving_message(const struct tally_serving_result *result, struct aren
     return to;
 }
 
+void *rpc_effects_message(const struct tally_effects *effects, struct arena *arena)
+{
+    const size_t count = effects->items_count;
+    Tally__Effect *items = arena_zalloc(arena, count, sizeof *items);
+    Tally__Serving *served = arena_zalloc(arena, count, sizeof *served);
+    Tally__Effects *to = arena_alloc(arena, sizeof *to);
+
+    if (items == NULL || served == NULL || to == NULL) return NULL;
+    tally__effects__init(to);
+    to->total = effects->total;
+    to->refused = effects->refused;
+    to->complete = effects->complete;
+    to->items = arena_zalloc(arena, count, sizeof *to->items);
+    if (to->items == NULL) return NULL;
+    to->n_items = count;
+    for (size_t i = 0; i < count; i++) {
+        to->items[i] = &items[i];
+        tally__effect__init(&items[i]);
+        items[i].kind = (uint32_t)effects->items[i].kind;
+        items[i].from_ms = effects->items[i].from_ms;
+        items[i].item = &served[i];
+        if (!fill_item(&effects->items[i].item, arena, &served[i])) return NULL;
+    }
+    return to;
+}
+
 /* ---- reading ---- */
 
 static enum tally_err take_root(ProtobufCBinaryData from, uint8_t to[32],
@@ -278,6 +304,23 @@ static enum tally_err take_answer(const Tally__CheckResponse *from, struct arena
     return answer == NULL ? TALLY_E_NO_MEMORY : rpc_answer_read(from, arena, answer, diag);
 }
 
+static enum tally_err take_item(const Tally__Serving *from, struct arena *arena,
+                                struct tally_serving *to, struct tally_diag *diag)
+{
+    *to = (struct tally_serving){.how = (enum tally_serving_how)from->how,
+                                 .subject = from->subject,
+                                 .name = from->name,
+                                 .environment = from->environment,
+                                 .version = from->version,
+                                 .index = from->index,
+                                 .time_ms = from->time_ms};
+    enum tally_err err = take_root(from->manifest_root, to->manifest_root, diag);
+
+    if (err == TALLY_OK) err = take_answer(from->answer, arena, &to->answer, diag);
+    return err == TALLY_OK ? take_answer(from->next_answer, arena, &to->next_answer, diag)
+                           : err;
+}
+
 enum tally_err rpc_serving_read(const void *message, struct arena *arena,
                                 struct tally_serving_result *ret_result,
                                 struct tally_diag *diag)
@@ -286,22 +329,45 @@ enum tally_err rpc_serving_read(const void *message, struct arena *arena,
     struct tally_serving *items = arena_zalloc(arena, from->n_items, sizeof *items);
     enum tally_err err = items == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 
-    for (size_t i = 0; i < from->n_items && err == TALLY_OK; i++) {
-        const Tally__Serving *item = from->items[i];
-
-        items[i] = (struct tally_serving){.how = (enum tally_serving_how)item->how,
-                                          .subject = item->subject,
-                                          .name = item->name,
-                                          .environment = item->environment,
-                                          .version = item->version,
-                                          .index = item->index,
-                                          .time_ms = item->time_ms};
-        err = take_root(item->manifest_root, items[i].manifest_root, diag);
-        if (err == TALLY_OK) err = take_answer(item->answer, arena, &items[i].answer, diag);
-        if (err == TALLY_OK)
-            err = take_answer(item->next_answer, arena, &items[i].next_answer, diag);
-    }
+    for (size_t i = 0; i < from->n_items && err == TALLY_OK; i++)
+        err = take_item(from->items[i], arena, &items[i], diag);
     *ret_result = (struct tally_serving_result){
         .items = items, .items_count = from->n_items, .next = from->next, .size = from->size};
+    return err;
+}
+
+static bool has_its_answers(const Tally__Effect *effect)
+{
+    const Tally__Serving *item = effect->item;
+
+    return item != NULL && (item->answer == NULL) == (effect->kind == TALLY_EFFECT_STARTS) &&
+           (item->next_answer == NULL) == (effect->kind == TALLY_EFFECT_STOPS);
+}
+
+enum tally_err rpc_effects_read(const void *message, struct arena *arena,
+                                const struct tally_effects **ret_effects,
+                                struct tally_diag *diag)
+{
+    const Tally__Effects *from = message;
+    struct tally_effects *to = arena_alloc(arena, sizeof *to);
+    struct tally_effect *items = arena_zalloc(arena, from->n_items, sizeof *items);
+    enum tally_err err = TALLY_OK;
+
+    if (to == NULL || items == NULL) return TALLY_E_NO_MEMORY;
+    for (size_t i = 0; i < from->n_items && err == TALLY_OK; i++) {
+        if (!has_its_answers(from->items[i]) || from->total <= i) {
+            tally_diag_set(diag, "an effect in the response lacks an answer or is not counted");
+            return TALLY_E_MALFORMED;
+        }
+        items[i].kind = (enum tally_effect_kind)from->items[i]->kind;
+        items[i].from_ms = from->items[i]->from_ms;
+        err = take_item(from->items[i]->item, arena, &items[i].item, diag);
+    }
+    *to = (struct tally_effects){.items = items,
+                                 .items_count = from->n_items,
+                                 .total = from->total,
+                                 .refused = from->refused,
+                                 .complete = from->complete != 0};
+    *ret_effects = to;
     return err;
 }

@@ -1,18 +1,21 @@
-/* rpc_answer - Converts between the structures of tally/eligibility.h and their protobuf
- * messages.
+/* rpc_answer - Converts between the structures of tally/eligibility.h and tally/effects.h and
+ * their protobuf messages.
  *
  * Messages are `void` pointers, as in proto.h. Results are allocated in `arena` and borrow from
  * the input. The functions are thread-safe. */
 #ifndef RPC_RPC_ANSWER_H
 #define RPC_RPC_ANSWER_H
 
+#include <tally/effects.h>
 #include <tally/eligibility.h>
 
 #include "base/arena.h"
 
-/* Build a CheckResponse and a ServingResponse. Both return NULL if an allocation fails. */
+/* Build a CheckResponse, a ServingResponse and an Effects message. They return NULL if an
+ * allocation fails. */
 void *rpc_answer_message(const struct tally_answer *answer, struct arena *arena);
 void *rpc_serving_message(const struct tally_serving_result *result, struct arena *arena);
+void *rpc_effects_message(const struct tally_effects *effects, struct arena *arena);
 
 /* Convert these messages back. Errors: TALLY_E_MALFORMED, TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err rpc_answer_read(const void *message, struct arena *arena,
@@ -20,6 +23,9 @@ TALLY_NODISCARD enum tally_err rpc_answer_read(const void *message, struct arena
                                                struct tally_diag *diag);
 TALLY_NODISCARD enum tally_err rpc_serving_read(const void *message, struct arena *arena,
                                                 struct tally_serving_result *ret_result,
+                                                struct tally_diag *diag);
+TALLY_NODISCARD enum tally_err rpc_effects_read(const void *message, struct arena *arena,
+                                                const struct tally_effects **ret_effects,
                                                 struct tally_diag *diag);
 
 /* Builds an answer from the response of an older node, which has only the `check` part. Errors:

@@ -113,6 +113,7 @@ enum tally_err rpc_request_check(const struct rpc_request *request, struct tally
             return refuse(diag, "a name in the request is longer than 256 bytes");
         return TALLY_OK;
     case RPC_ASK:
+    case RPC_EFFECTS:
         if (request->event.size == 0) return refuse(diag, "the event is empty");
         if (request->event.size <= LIMIT_EVENT_SIZE) return TALLY_OK;
         tally_diag_set(diag, "the event has %zu bytes, but the limit is %d",

@@ -333,6 +333,19 @@ static bool fill_prove(struct parts *parts, const struct tally_prove_result *fro
            fill_hashes(parts, from->growth, from->growth_count, &to->n_growth, &to->growth);
 }
 
+static bool fill_ask(struct parts *parts, const struct tally_ask_result *from)
+{
+    Tally__AskResponse *to = &parts->ask.body;
+
+    tally__ask_response__init(to);
+    to->outcome = &parts->ask.outcome;
+    to->slip = from->slip;
+    if (from->why != NULL) to->why = (char *)(uintptr_t)from->why;
+    if (from->effects != NULL) to->effects = rpc_effects_message(from->effects, parts->arena);
+    return (from->effects == NULL || to->effects != NULL) &&
+           fill_outcome(parts, &from->outcome, to->outcome);
+}
+
 static bool fill(const struct rpc_response *from, struct parts *parts, Tally__Response *to)
 {
     switch (from->kind) {
@@ -392,11 +405,11 @@ static bool fill(const struct rpc_response *from, struct parts *parts, Tally__Re
     case RPC_ASK:
         to->body_case = TALLY__RESPONSE__BODY_ASK;
         to->ask = &parts->ask.body;
-        tally__ask_response__init(to->ask);
-        to->ask->outcome = &parts->ask.outcome;
-        to->ask->slip = from->ask.slip;
-        if (from->ask.why != NULL) to->ask->why = (char *)(uintptr_t)from->ask.why;
-        return fill_outcome(parts, &from->ask.outcome, to->ask->outcome);
+        return fill_ask(parts, &from->ask);
+    case RPC_EFFECTS:
+        to->body_case = TALLY__RESPONSE__BODY_EFFECTS;
+        to->effects = &parts->ask.body;
+        return fill_ask(parts, &from->ask);
     case RPC_CONFIGS:
         to->body_case = TALLY__RESPONSE__BODY_CONFIGS;
         to->configs = &parts->configs;

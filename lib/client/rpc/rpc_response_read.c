@@ -294,6 +294,17 @@ static enum tally_err take_prove(struct arena *arena, const Tally__ProveResponse
     return take_data(arena, from->more, from->n_more, &to->more, &to->more_count);
 }
 
+static enum tally_err take_ask(struct arena *arena, const Tally__AskResponse *from,
+                               struct tally_ask_result *to, struct tally_diag *diag)
+{
+    *to = (struct tally_ask_result){.slip = from->slip != 0, .why = from->why};
+    if (from->outcome == NULL) return refuse(diag, "the response has no outcome");
+    const enum tally_err err = take_outcome(arena, from->outcome, &to->outcome, diag);
+
+    if (err != TALLY_OK || from->effects == NULL) return err;
+    return rpc_effects_read(from->effects, arena, &to->effects, diag);
+}
+
 static enum tally_err take_body(struct arena *arena, const Tally__Response *from,
                                 struct rpc_response *to, struct tally_diag *diag)
 {
@@ -338,10 +349,10 @@ static enum tally_err take_body(struct arena *arena, const Tally__Response *from
         return take_approvals(arena, from->approvals, &to->approvals, diag);
     case TALLY__RESPONSE__BODY_ASK:
         to->kind = RPC_ASK;
-        to->ask.slip = from->ask->slip != 0;
-        to->ask.why = from->ask->why;
-        if (from->ask->outcome == NULL) return refuse(diag, "the response has no outcome");
-        return take_outcome(arena, from->ask->outcome, &to->ask.outcome, diag);
+        return take_ask(arena, from->ask, &to->ask, diag);
+    case TALLY__RESPONSE__BODY_EFFECTS:
+        to->kind = RPC_EFFECTS;
+        return take_ask(arena, from->effects, &to->ask, diag);
     case TALLY__RESPONSE__BODY_CONFIGS:
         to->kind = RPC_CONFIGS;
         return take_data(arena, from->configs->proofs, from->configs->n_proofs,

@@ -45,6 +45,7 @@ const struct cluster_calls cluster_client_calls = {
     .serving = tally_client_serving,
     .approvals = approvals,
     .ask = tally_client_ask,
+    .effects = tally_client_effects,
     .free_result = tally_client_result_free,
     .answer_cosigned = client_answer_cosigned,
     .terms = client_terms,

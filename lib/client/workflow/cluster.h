@@ -5,6 +5,7 @@
 #define WORKFLOW_CLUSTER_H
 
 #include <tally/client.h>
+#include <tally/effects.h>
 #include <tally/eligibility.h>
 #include <tally/err.h>
 
@@ -53,6 +54,9 @@ struct cluster_calls {
                                 struct tally_diag *diag);
     enum tally_err (*ask)(struct tally_client *client, const uint8_t *event, size_t event_size,
                           const struct tally_ask_result **ret_result, struct tally_diag *diag);
+    enum tally_err (*effects)(struct tally_client *client, const uint8_t *event,
+                              size_t event_size, const struct tally_ask_result **ret_result,
+                              struct tally_diag *diag);
     void (*free_result)(const void *result);
     /* Those of client/terms.h. A substitute may leave them NULL. */
     enum tally_err (*answer_cosigned)(struct tally_client *client,

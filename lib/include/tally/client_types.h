@@ -485,13 +485,13 @@ struct tally_ask_result {
     /* The decision that the event would get now. Its `index` is 0, because it has no record. */
     struct tally_outcome outcome;
     /* The event would be denied, but only for precondition failures. The caller can fix these,
-     * for example with a different order of events, another name or one more signature
-     * (docs/reference/rules.md). */
+     * for example with another name or one more signature (docs/reference/rules.md). */
     bool slip;
     /* The facts behind a denial, such as a metric and its limit; "" if the failed rules are all
      * that the node reports. For an allowed event, the threshold that would make it a failed
      * evaluation or a monitoring breach, or "". */
     const char *why;
+    const struct tally_effects *effects; /* See tally_client_effects(); NULL if unknown. */
 };
 
 #ifdef __cplusplus

@@ -1,4 +1,6 @@
 /* Evaluates a client's event against the rules as a dry run. */
+#include "ledger/answers/ask.h"
+
 #include "base/text/text.h"
 #include "crypto/hash.h"
 #include "governance/policy/policy_clauses.h"
@@ -148,8 +150,8 @@ static enum tally_err ask(struct store *store, const struct batch *batch,
     return err;
 }
 
-static enum tally_err decode(struct store *store, struct bytes bytes, struct arena *arena,
-                             struct event *event, struct tally_diag *diag)
+enum tally_err ask_decode(struct store *store, struct bytes bytes, struct arena *arena,
+                          struct event *event, struct tally_diag *diag)
 {
     struct ledger_identity identity;
     enum tally_err err = event_decode(bytes, arena, event, diag);
@@ -168,7 +170,7 @@ enum tally_err ledger_ask(struct store *store, struct bytes event, uint64_t time
     struct applied before = {0}, after = {0};
     struct event decoded;
     struct batch batch;
-    enum tally_err err = decode(store, event, arena, &decoded, diag);
+    enum tally_err err = ask_decode(store, event, arena, &decoded, diag);
 
     if (err != TALLY_OK) return err;
     batch_if_signed(&decoded, signers, &batch);

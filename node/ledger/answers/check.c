@@ -27,6 +27,15 @@ enum tally_err check_environment_of(const struct entries *entries, const char *e
     return *ret_environment == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
 
+enum tally_err check_model_of(const struct entries *entries, const struct endpoint *endpoint,
+                              const struct served *served, const char **ret_model)
+{
+    if (served->how == SERVED_OBSERVED)
+        return endpoint_model(entries, endpoint, &served->manifest_root, ret_model);
+    *ret_model = subject_top(entries->arena, served->version);
+    return *ret_model == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+}
+
 /* Use the query's manifest root, or else that of its version. */
 static enum tally_err find_root(const struct entries *entries,
                                 const struct tally_check_query *query,

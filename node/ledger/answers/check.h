@@ -4,6 +4,7 @@
 #define LEDGER_ANSWERS_CHECK_H
 
 #include "governance/eligibility/eligibility.h"
+#include "governance/state/serving.h"
 #include "store/store.h"
 
 /* Return NULL for a string that the request omitted, which decodes as "". */
@@ -17,6 +18,12 @@ static inline const char *check_named(const char *text)
 TALLY_NODISCARD enum tally_err check_environment_of(const struct entries *entries,
                                                     const char *endpoint,
                                                     const char **ret_environment);
+
+/* The model to which the question about an endpoint's item is limited; NULL means any model. */
+TALLY_NODISCARD enum tally_err check_model_of(const struct entries *entries,
+                                              const struct endpoint *endpoint,
+                                              const struct served *served,
+                                              const char **ret_model);
 
 /* Answer from a consistent state, at question->time_ms or the time of the newest record,
  * whichever is later. The answer lives in `arena`. Errors: as consistent_read(). */

@@ -13,6 +13,7 @@
 #include <stdlib.h>
 
 #include "base/text/decimal.h"
+#include "ledger/answers/answer_copy.h"
 #include "ledger/answers/check.h"
 #include "ledger/ledger.h"
 #include "ledger/storage/codec.h"
@@ -35,66 +36,15 @@ struct listing {
     struct store *store;
     const struct tally_serving_query *query;
     uint64_t now_ms;
-    struct arena *arena;   /* of the result */
+    struct answer_copier result;
     struct entries target; /* its arena holds one endpoint or alias */
     struct entries item;   /* its arena holds the data of one item */
     struct tally_serving *items;
     uint32_t count, examined;
     size_t answers_size;
-    bool full;      /* the page ends at `position` */
-    bool no_memory; /* a copy failed */
+    bool full; /* the page ends at `position` */
     char position[LIMIT_SUBJECT_SIZE + 32];
 };
-
-/* ---- copies in the result ---- */
-
-static const char *keep(struct listing *listing, const char *text)
-{
-    const struct bytes copy = arena_copy(listing->arena, text_bytes(text));
-
-    listing->no_memory |= copy.data == NULL;
-    return copy.data == NULL ? "" : (const char *)copy.data;
-}
-
-static const struct tally_answer *keep_answer(struct listing *listing,
-                                              const struct tally_answer *from)
-{
-    struct arena *arena = listing->arena;
-    struct tally_answer *to = arena_alloc(arena, sizeof *to);
-    const char **approvers =
-        arena_zalloc(arena, from->check.approvers_count, sizeof *approvers);
-    struct tally_input *inputs = arena_zalloc(arena, from->inputs_count, sizeof *inputs);
-    struct tally_warning *warnings =
-        arena_zalloc(arena, from->warnings_count, sizeof *warnings);
-
-    if (to == NULL || approvers == NULL || inputs == NULL || warnings == NULL) {
-        listing->no_memory = true;
-        return NULL;
-    }
-    for (size_t i = 0; i < from->check.approvers_count; i++)
-        approvers[i] = keep(listing, from->check.approvers[i]);
-    for (size_t i = 0; i < from->inputs_count; i++) {
-        inputs[i] = from->inputs[i];
-        inputs[i].subject = keep(listing, inputs[i].subject);
-    }
-    for (size_t i = 0; i < from->warnings_count; i++)
-        warnings[i] = (struct tally_warning){keep(listing, from->warnings[i].type),
-                                             keep(listing, from->warnings[i].text),
-                                             from->warnings[i].index};
-    *to = *from;
-    to->check.approvers = approvers;
-    to->inputs = inputs;
-    to->warnings = warnings;
-    to->contents = to->base_contents = (struct tally_contents){.count = 0};
-    to->behaviour = (struct tally_hash){{0}};
-    const char **const texts[] = {
-        &to->check.why,     &to->check.warning, &to->check.environment,
-        &to->check.version, &to->reason,        &to->model,
-        &to->base.subject,  &to->same_weights,  &to->recipe};
-    for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++)
-        *texts[i] = keep(listing, *texts[i]);
-    return to;
-}
 
 /* ---- one item ---- */
 
@@ -107,18 +57,18 @@ static enum tally_err add_answers(struct listing *listing, const struct served *
                                             .strict = listing->query->strict,
                                             .time_ms = listing->now_ms};
     const struct entries *scratch = &listing->item;
-    const size_t used = arena_used(listing->arena);
+    const size_t used = arena_used(listing->result.arena);
     struct tally_answer answer;
     enum tally_err err =
         check_answer(listing->store, scratch->arena, &question, &answer, scratch->diag);
 
-    if (err == TALLY_OK) item->answer = keep_answer(listing, &answer);
+    if (err == TALLY_OK) item->answer = answer_copy(&listing->result, &answer);
     if (err == TALLY_OK && listing->query->next_level) {
         question.next_level = true;
         err = check_answer(listing->store, scratch->arena, &question, &answer, scratch->diag);
-        if (err == TALLY_OK) item->next_answer = keep_answer(listing, &answer);
+        if (err == TALLY_OK) item->next_answer = answer_copy(&listing->result, &answer);
     }
-    listing->answers_size += arena_used(listing->arena) - used;
+    listing->answers_size += arena_used(listing->result.arena) - used;
     return err;
 }
 
@@ -140,17 +90,18 @@ static enum tally_err add_item(struct listing *listing, const struct served *ser
     }
     if (err != TALLY_OK || !wanted) return err;
     item.how = (enum tally_serving_how)served->how;
-    item.subject = keep(listing, item.subject);
-    item.name = keep(listing, item.name);
-    item.environment = keep(listing, item.environment);
-    item.version = keep(listing, served->version);
+    item.subject = answer_copy_text(&listing->result, item.subject);
+    item.name = answer_copy_text(&listing->result, item.name);
+    item.environment = answer_copy_text(&listing->result, item.environment);
+    item.version = answer_copy_text(&listing->result, served->version);
     memcpy(item.manifest_root, served->manifest_root.bytes, sizeof item.manifest_root);
     item.index = served->index;
     item.time_ms = served->time_ms;
     if (!listing->query->without_answers) err = add_answers(listing, served, model, &item);
     if (err != TALLY_OK) return err;
-    listing->items = arena_grow(listing->arena, listing->items, listing->count, sizeof item);
-    if (listing->items == NULL || listing->no_memory) return TALLY_E_NO_MEMORY;
+    listing->items =
+        arena_grow(listing->result.arena, listing->items, listing->count, sizeof item);
+    if (listing->items == NULL || listing->result.no_memory) return TALLY_E_NO_MEMORY;
     listing->items[listing->count++] = item;
     return TALLY_OK;
 }
@@ -183,10 +134,10 @@ struct keys {
 static bool add_key(void *context, struct bytes key, struct bytes value)
 {
     struct keys *keys = context;
-    char *text = arena_zalloc(keys->listing->arena, key.size, 1);
+    char *text = arena_zalloc(keys->listing->result.arena, key.size, 1);
 
     (void)value;
-    keys->listing->no_memory |= text == NULL;
+    keys->listing->result.no_memory |= text == NULL;
     if (text == NULL) return false;
     for (size_t i = 1; i < key.size; i++)
         text[i - 1] = (char)(key.data[i] == 0 ? ' ' : key.data[i]);
@@ -213,7 +164,7 @@ static enum tally_err visit_keys(struct listing *listing, char tag, const char *
         if (from.data[i] == ' ') from.data[i] = 0;
     err = store_scan(listing->store, STORE_STATE, codec_bytes(&first), codec_bytes(&from),
                      add_key, &keys, listing->target.diag);
-    if (listing->no_memory) return TALLY_E_NO_MEMORY;
+    if (listing->result.no_memory) return TALLY_E_NO_MEMORY;
     for (size_t i = 0; i < keys.count && err == TALLY_OK; i++) {
         listing->full |= i == KEYS_MAX;
         if (!has_space(listing)) break;
@@ -230,16 +181,6 @@ static int compare_served(const void *a, const void *b)
 
     if (x->index != y->index) return x->index < y->index ? -1 : 1;
     return (int)x->how - (int)y->how;
-}
-
-/* Find the model for an item's eligibility question; NULL means any model. */
-static enum tally_err model_of(const struct entries *entries, const struct endpoint *endpoint,
-                               const struct served *served, const char **ret_model)
-{
-    if (served->how == SERVED_OBSERVED)
-        return endpoint_model(entries, endpoint, &served->manifest_root, ret_model);
-    *ret_model = subject_top(entries->arena, served->version);
-    return *ret_model == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
 
 /* Add the items of an endpoint from the record `first` on. */
@@ -266,7 +207,7 @@ static enum tally_err add_endpoint_from(struct listing *listing, const char *nam
         if ((i == 0 || served->index != served[-1].index) && !has_space(listing))
             return TALLY_OK;
         item.name = served->name;
-        err = model_of(entries, &endpoint, served, &model);
+        err = check_model_of(entries, &endpoint, served, &model);
         if (err == TALLY_OK) err = add_item(listing, served, model, item);
         (void)snprintf(listing->position, sizeof listing->position, "%s %llu", name,
                        (unsigned long long)served->index);
@@ -349,7 +290,7 @@ enum tally_err ledger_serving(struct store *store, struct arena *arena,
     struct listing listing = {.store = store,
                               .query = query,
                               .now_ms = now_ms,
-                              .arena = arena,
+                              .result.arena = arena,
                               .target = entries_stored(store, NULL, diag),
                               .item = entries_stored(store, NULL, diag)};
     uint64_t size = 0;
@@ -367,7 +308,7 @@ enum tally_err ledger_serving(struct store *store, struct arena *arena,
     *ret_result = (struct tally_serving_result){
         .items = listing.items,
         .items_count = listing.count,
-        .next = listing.full ? keep(&listing, listing.position) : "",
+        .next = listing.full ? answer_copy_text(&listing.result, listing.position) : "",
         .size = size};
-    return listing.no_memory ? TALLY_E_NO_MEMORY : TALLY_OK;
+    return listing.result.no_memory ? TALLY_E_NO_MEMORY : TALLY_OK;
 }

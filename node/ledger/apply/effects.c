@@ -69,6 +69,7 @@ static enum tally_err list_above(struct ledger *ledger, const struct event *even
 
 /* ---- one event ---- */
 
+/* A dry run repeats the steps that answers depend on, in ledger/effects/overlay.c. */
 enum tally_err effects_put(struct ledger *ledger, const struct event *event,
                            struct facts *facts, bool allowed, struct tally_diag *diag)
 {

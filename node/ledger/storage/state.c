@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "ledger/storage/answer_reads.h"
 #include "ledger/storage/recent_ids.h"
 #include "ledger/storage/subject_cache.h"
 
@@ -45,6 +46,7 @@ struct ledger_state {
     struct recent_ids ids;
     state_observer *observe; /* may be NULL */
     void *observer;
+    struct answer_reads *answer_reads;
 };
 
 static bool is_event_id(enum store_family family, struct bytes key)
@@ -103,6 +105,7 @@ enum tally_err state_open(struct store *store, struct ledger_state **ret_state)
     state->cache = calloc(CACHE_SLOTS, sizeof *state->cache);
     if (state->puts == NULL || state->slots == NULL || state->cache == NULL ||
         arena_open(0, &state->arena) != TALLY_OK ||
+        answer_reads_open(&state->answer_reads) != TALLY_OK ||
         subject_cache_open(&state->subject_cache) != TALLY_OK) {
         state_close(state);
         return TALLY_E_NO_MEMORY;
@@ -134,6 +137,11 @@ void state_report(const struct ledger_state *state, struct bytes key)
     if (state->observe != NULL) state->observe(state->observer, key);
 }
 
+struct answer_reads *state_answer_reads(const struct ledger_state *state)
+{
+    return state->answer_reads;
+}
+
 static bool dropped(const struct ledger_state *state, enum store_family family)
 {
     return state->decisions_only && family != STORE_STATE && family != STORE_META;
@@ -144,6 +152,7 @@ void state_close(struct ledger_state *state)
     if (state == NULL) return;
     arena_close(state->arena);
     subject_cache_close(state->subject_cache);
+    answer_reads_close(state->answer_reads);
     free(state->puts);
     free(state->slots);
     free(state->written);
@@ -414,8 +423,10 @@ enum tally_err state_flush(struct ledger_state *state, struct tally_diag *diag)
 
     if (err != TALLY_OK || state->puts_count == 0) return err;
     qsort(state->puts, state->puts_count, sizeof *state->puts, compare_puts);
+    answer_reads_mark(state->answer_reads, state->puts, state->puts_count);
     err = store_put(state->store, state->puts, state->puts_count, diag);
     if (err != TALLY_OK) return err;
+    answer_reads_flushed(state->answer_reads);
     subject_cache_flushed(state->subject_cache);
     state->puts_count = state->written_count = 0;
     memset(state->slots, 0, state->slots_count * sizeof *state->slots);

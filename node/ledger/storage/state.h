@@ -27,6 +27,8 @@ TALLY_NODISCARD enum tally_err state_open(struct store *store, struct ledger_sta
 /* From now on, discard writes to families other than STORE_STATE and STORE_META. A replay uses
  * this because it serves no receipts or lists. */
 void state_decisions_only(struct ledger_state *state);
+/* The cache that the flushes of this state keep valid (answer_reads.h). Thread-safe. */
+struct answer_reads *state_answer_reads(const struct ledger_state *state);
 void state_close(struct ledger_state *state); /* drops pending writes; NULL is accepted */
 
 /* The value of a key now; the copy lives in `arena`.

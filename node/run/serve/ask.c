@@ -1,16 +1,46 @@
 /* Serves dry runs of events. A dry run reveals nothing that a client could not compute from the
- * records, and costs one decision, without a block, disk write or signature. */
+ * records, and costs one decision, without a block, disk write or signature. The search for its
+ * effects has a time limit. */
 #include "base/os/clock.h"
 #include "run/run_internal.h"
 
+enum { EFFECTS_MS = 2000 };
+
+static bool expired(void *deadline_ms)
+{
+    return clock_monotonic_ms() >= *(const uint64_t *)deadline_ms;
+}
+
+/* *ret_effects stays NULL if the ledger kept changing, because the decision is still useful. */
+static enum tally_err find_effects(struct run *run, struct served_request *request,
+                                   const struct tally_effects **ret_effects,
+                                   struct tally_diag *diag)
+{
+    uint64_t deadline_ms = clock_monotonic_ms() + EFFECTS_MS;
+    const struct ledger_effects_options options = {.answer_reads =
+                                                       ledger_answer_reads(run->ledger),
+                                                   .expired = expired,
+                                                   .context = &deadline_ms};
+    struct tally_effects *effects = arena_alloc(request->arena, sizeof *effects);
+
+    if (effects == NULL) return TALLY_E_NO_MEMORY;
+    const enum tally_err err = ledger_effects(run->store, request->rpc.event, clock_wall_ms(),
+                                              &options, request->arena, effects, diag);
+
+    if (err == TALLY_OK) *ret_effects = effects;
+    return err == TALLY_E_BUSY ? TALLY_OK : err;
+}
+
 void serve_ask(struct run *run, struct served_request *request)
 {
-    struct rpc_response response = {.kind = RPC_ASK};
+    struct rpc_response response = {.kind = request->rpc.kind};
     struct ledger_event_result result = {0};
     struct tally_diag diag = {{0}};
-    const enum tally_err err = ledger_ask(run->store, request->rpc.event, clock_wall_ms(),
-                                          request->arena, &result, &response.ask.slip, &diag);
+    enum tally_err err = ledger_ask(run->store, request->rpc.event, clock_wall_ms(),
+                                    request->arena, &result, &response.ask.slip, &diag);
 
+    if (err == TALLY_OK && response.kind == RPC_EFFECTS)
+        err = find_effects(run, request, &response.ask.effects, &diag);
     if (err != TALLY_OK) {
         serve_error(run, request, err, &diag);
         return;

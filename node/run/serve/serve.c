@@ -453,6 +453,7 @@ static void dispatch(struct run *run, struct served_request *request)
         serve_eligibility(run, request);
         return;
     case RPC_ASK:
+    case RPC_EFFECTS:
         serve_ask(run, request);
         return;
     case RPC_CONFIGS:

@@ -196,6 +196,7 @@ static const struct cluster_calls fake_calls = {
     .subject = fake_subject,
     .log = fake_log,
     .ask = fake_ask,
+    .effects = fake_ask,
     .free_result = fake_free,
 };
 

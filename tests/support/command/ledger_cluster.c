@@ -272,11 +272,31 @@ static enum tally_err ask(struct tally_client *client, const uint8_t *event, siz
         ledger_ask(run->store, bytes_of(event, event_size), run->chain.time_ms, arena, &said,
                    &result->slip, diag);
     if (err != TALLY_OK) return err;
+    result->effects = NULL;
     result->why = said.why == NULL ? "" : said.why;
     result->outcome =
         result_of(&said, said.outcome == LEDGER_REPEATED, TALLY_ACK_COMMITTED)->outcomes[0];
     *ret_result = result;
     return TALLY_OK;
+}
+
+static enum tally_err effects(struct tally_client *client, const uint8_t *event,
+                              size_t event_size, const struct tally_ask_result **ret_result,
+                              struct tally_diag *diag)
+{
+    struct ledger_run *run = &ledger_cluster.run;
+    const struct ledger_effects_options options = {.answer_reads =
+                                                       ledger_answer_reads(run->ledger)};
+    struct tally_ask_result *result = must_alloc(sizeof *result);
+    struct tally_effects *found = must_alloc(sizeof *found);
+    const enum tally_err err = ask(client, event, event_size, ret_result, diag);
+
+    if (err != TALLY_OK) return err;
+    *result = **ret_result;
+    result->effects = found;
+    *ret_result = result;
+    return ledger_effects(run->store, bytes_of(event, event_size), run->chain.time_ms, &options,
+                          arena, found, diag);
 }
 
 static const struct cluster_calls calls = {
@@ -293,6 +313,7 @@ static const struct cluster_calls calls = {
     .serving = serving,
     .approvals = approvals,
     .ask = ask,
+    .effects = effects,
     .free_result = free_result,
 };
 

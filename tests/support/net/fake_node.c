@@ -57,10 +57,9 @@ static void answer(struct client_request *request, const char *leader_url)
     case RPC_APPEND:
         response.append.outcomes = &outcome;
         response.append.outcomes_count = 1;
-        if (asked.append.ack == TALLY_ACK_PROOF) {
-            response.append.proofs = &payload;
-            response.append.proofs_count = 1;
-        }
+        if (asked.append.ack != TALLY_ACK_PROOF) break;
+        response.append.proofs = &payload;
+        response.append.proofs_count = 1;
         break;
     case RPC_GET:
         response.get = (struct tally_get_result){asked.get.index, payload, 9};
@@ -91,6 +90,7 @@ static void answer(struct client_request *request, const char *leader_url)
         response.serving.next = asked.serving.after;
         break;
     case RPC_ASK:
+    case RPC_EFFECTS:
         response.ask.outcome.time_ms = asked.event.size;
         break;
     case RPC_CHECK:

@@ -41,18 +41,24 @@ json_t *serving_answer_json(const struct tally_answer *answer)
                            answer);
 }
 
-json_t *serving_json(const struct tally_serving *item)
+json_t *serving_place_json(const struct tally_serving *item)
 {
     const bool alias = item->how == TALLY_SERVING_ALIAS;
-    const char *version =
-        item->version[0] != '\0' ? item->version : item->answer->check.version;
+    const struct tally_answer *answer = item->answer != NULL ? item->answer : item->next_answer;
+    const char *version = item->version[0] != '\0' ? item->version : answer->check.version;
     const bool observed = item->how == TALLY_SERVING_OBSERVED;
-    json_t *object = json_pack(
-        "{s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:o}", "how", tally_serving_how_name(item->how),
-        "endpoint", alias ? "" : item->subject, "deployment",
-        alias || observed ? "" : item->name, "replica", observed ? item->name : "", "alias",
-        alias ? item->name : "", "environment", item->environment, "version", version,
-        "manifest_root", out_json_hex(item->manifest_root, sizeof item->manifest_root));
+
+    return json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:o}", "how",
+                     tally_serving_how_name(item->how), "endpoint", alias ? "" : item->subject,
+                     "deployment", alias || observed ? "" : item->name, "replica",
+                     observed ? item->name : "", "alias", alias ? item->name : "",
+                     "environment", item->environment, "version", version, "manifest_root",
+                     out_json_hex(item->manifest_root, sizeof item->manifest_root));
+}
+
+json_t *serving_json(const struct tally_serving *item)
+{
+    json_t *object = serving_place_json(item);
 
     if (json_object_update_new(object, serving_answer_json(item->answer)) == 0) return object;
     json_decref(object);

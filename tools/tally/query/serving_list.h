@@ -19,6 +19,9 @@ TALLY_NODISCARD enum tally_err serving_each(struct output *output, struct tally_
 
 /* Returns an answer as a JSON object whose first key is "may_run"; NULL if memory runs out. */
 struct json_t *serving_answer_json(const struct tally_answer *answer);
+/* Returns where and how an item with at least one answer is serving; NULL if memory runs
+ * out. */
+struct json_t *serving_place_json(const struct tally_serving *item);
 /* Returns an item and its answer as one JSON object; NULL if memory runs out. */
 struct json_t *serving_json(const struct tally_serving *item);
 /* Prints one line with where and how an item from serving_json() is serving. */

@@ -54,8 +54,7 @@ static enum tally_err find_deployed(struct tally_client *client, const char *sub
 static int mark_row(json_t *row, uint64_t index, bool strict)
 {
     const char *endpoint = out_text_in(row, "endpoint"), *earlier = out_text_in(row, "warning");
-    json_t *text =
-        json_sprintf("%s serves this artifact, but it is not deployed there", endpoint);
+    json_t *text = json_sprintf("%s" MISMATCH_TEXT, endpoint);
 
     if (text == NULL) return -1;
     int status =
@@ -64,8 +63,8 @@ static int mark_row(json_t *row, uint64_t index, bool strict)
                                          json_string_value(text)));
 
     status |= json_array_append_new(json_object_get(row, "warnings"),
-                                    json_pack("{s:s, s:o, s:o}", "type", "not_deployed", "text",
-                                              text, "index", out_json_number(index)));
+                                    json_pack("{s:s, s:o, s:o}", "type", MISMATCH_WARNING,
+                                              "text", text, "index", out_json_number(index)));
     status |= json_object_set_new(row, "differs", json_true());
     if (!strict || !json_is_true(json_object_get(row, "may_run"))) return status;
     return status |

@@ -1,5 +1,6 @@
 /* mismatches - Tracks the artifacts that endpoints serve although they are not deployed there
- * (governance/eligibility/mismatch.h), and builds a message when such a mismatch begins or ends.
+ * (governance/eligibility/mismatch.h), and builds a message when such a mismatch begins or
+ * ends.
  *
  * A mismatch belongs to an endpoint and an artifact, however many replicas serve it. A zeroed
  * struct is empty. The errors are those of message.h. One thread. */

@@ -1,0 +1,248 @@
+#include "ledger/effects/overlay.h"
+
+#include "formats/event/level.h"
+#include "governance/rules/govern.h"
+#include "governance/rules/subjects.h"
+#include "governance/state/shown.h"
+#include "ledger/read/read.h"
+#include "ledger/storage/answer_reads.h"
+#include "ledger/storage/entries.h"
+
+const struct overlay_write *overlay_find(const struct overlay *overlay,
+                                         const struct entry_key *key)
+{
+    for (uint32_t i = 0; i < overlay->count; i++) {
+        const struct entry_key *written = &overlay->writes[i].key;
+
+        if (written->family == key->family &&
+            bytes_equal(codec_bytes(written), codec_bytes(key)))
+            return &overlay->writes[i];
+    }
+    return NULL;
+}
+
+static enum tally_err copy_value(struct bytes value, struct arena *arena,
+                                 struct bytes *ret_value)
+{
+    *ret_value = value.data == NULL ? value : arena_copy(arena, value);
+    return value.data != NULL && ret_value->data == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+}
+
+/* ---- what answers depend on ---- */
+
+/* Every event changes the list, the counters and the hash chain of its subject. No answer
+ * depends on those. */
+static bool same_subject_state(struct bytes a, struct bytes b)
+{
+    struct subject_state x = {.count = 0}, y = {.count = 0};
+
+    if ((a.data != NULL && !subject_state_decode(a, &x)) ||
+        (b.data != NULL && !subject_state_decode(b, &y)))
+        return false;
+    return x.has_head == y.has_head && x.head_index == y.head_index &&
+           x.registered == y.registered && x.has_bytes == y.has_bytes && x.ended == y.ended &&
+           x.failed == y.failed;
+}
+
+static bool same_for_answers(const struct entry_key *key, struct bytes a, struct bytes b)
+{
+    if (key->family == ENTRY_STATE && key->data[0] == 's') return same_subject_state(a, b);
+    return a.data == NULL || b.data == NULL ? a.data == b.data : bytes_equal(a, b);
+}
+
+static bool is_shown(const struct entry_key *key)
+{
+    return key->family == ENTRY_STATE && shown(codec_bytes(key));
+}
+
+/* From feature level 4 on, an answer reads only entries that a status proof can contain. */
+static enum tally_err find_readable(struct overlay *overlay, uint32_t level,
+                                    struct arena *arena)
+{
+    overlay->readable = arena_zalloc(arena, overlay->count, sizeof *overlay->readable);
+    if (overlay->readable == NULL) return TALLY_E_NO_MEMORY;
+    for (uint32_t i = 0; i < overlay->count; i++) {
+        const struct overlay_write *write = &overlay->writes[i];
+
+        if ((level < LEVEL_ELIGIBILITY || is_shown(&write->key)) &&
+            !same_for_answers(&write->key, write->before, write->after))
+            overlay->readable[overlay->readable_count++] =
+                answer_reads_fingerprint(codec_bytes(&write->key));
+    }
+    return TALLY_OK;
+}
+
+/* ---- applying the event ---- */
+
+struct building {
+    struct overlay *overlay;
+    struct store *store;
+    struct entries stored;
+    struct applied applied;
+};
+
+/* The rules rely on a consistent state, so a flush ends the attempt at once. */
+static enum tally_err get_unflushed(const struct building *building,
+                                    const struct entry_key *key, struct arena *arena,
+                                    struct bytes *ret_value)
+{
+    const struct entries *stored = &building->stored;
+    struct applied now;
+    enum tally_err err = stored->get(stored->context, key, arena, ret_value, stored->diag);
+
+    if (err == TALLY_OK) err = ledger_read_applied(building->store, &now, stored->diag);
+    return err == TALLY_OK && now.block != building->applied.block ? TALLY_E_BUSY : err;
+}
+
+static enum tally_err get_pending(void *context, const struct entry_key *key,
+                                  struct arena *arena, struct bytes *ret_value,
+                                  struct tally_diag *diag)
+{
+    const struct building *building = context;
+    const struct overlay_write *write = overlay_find(building->overlay, key);
+
+    (void)diag;
+    return write != NULL ? copy_value(write->after, arena, ret_value)
+                         : get_unflushed(building, key, arena, ret_value);
+}
+
+static enum tally_err put_pending(void *context, const struct entry_key *key,
+                                  struct bytes value)
+{
+    const struct building *building = context;
+    struct overlay *overlay = building->overlay;
+    struct arena *arena = building->stored.arena;
+    const struct overlay_write *earlier = overlay_find(overlay, key);
+    const size_t at = earlier == NULL ? overlay->count : (size_t)(earlier - overlay->writes);
+
+    if (earlier == NULL) {
+        struct overlay_write write = {.key = *key};
+        const enum tally_err err = get_unflushed(building, key, arena, &write.before);
+
+        if (err != TALLY_OK) return err;
+        overlay->writes = arena_grow(arena, overlay->writes, overlay->count, sizeof write);
+        if (overlay->writes == NULL) return TALLY_E_NO_MEMORY;
+        overlay->writes[overlay->count++] = write;
+    }
+    overlay->writes[at].after = arena_copy(arena, value);
+    return overlay->writes[at].after.data == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+}
+
+/* The steps of effects_put() in ledger/apply, without the lists of records and the event id.
+ * The event's hash stands in for that of its leaf. */
+static enum tally_err apply_allowed(struct govern *govern, const struct applied *applied,
+                                    const struct event *event, struct facts *facts)
+{
+    uint8_t value[SUBJECT_STATE_SIZE_MAX];
+    struct entry_key key;
+
+    if (!facts->subject_found) facts->subject.list = applied->lists;
+    const struct event_position position = {.index = govern->index,
+                                            .allowed = true,
+                                            .type = (uint16_t)event->type,
+                                            .list = facts->subject.list};
+    enum tally_err err = event_position_put(&govern->entries, &event->hash, &position);
+
+    subject_state_add_leaf(&facts->subject, &event->hash);
+    subjects_change_state(event, govern->index, &facts->subject);
+    subject_state_key(event->subject, strlen(event->subject), &key);
+    if (err == TALLY_OK)
+        err = entry_put(&govern->entries, &key,
+                        bytes_of(value, subject_state_encode(&facts->subject, value)));
+    return err == TALLY_OK ? govern_change(govern, event, facts) : err;
+}
+
+static enum tally_err decide_and_apply(struct building *building, struct govern *govern,
+                                       const struct batch *batch)
+{
+    struct overlay *overlay = building->overlay;
+    struct arena *arena = govern->entries.arena;
+    struct facts *facts = arena_zalloc(arena, 1, sizeof *facts);
+    struct decide_verdict *verdict = arena_zalloc(arena, 1, sizeof *verdict);
+    enum tally_err err = TALLY_E_NO_MEMORY;
+
+    if (facts != NULL && verdict != NULL)
+        err = govern_gather(govern, batch, batch->events, facts);
+    if (err != TALLY_OK) return err;
+    decide(&facts->facts, batch->events, verdict);
+    if (!verdict->allowed) return TALLY_OK;
+    const struct governance before = facts->governance;
+    struct governance after;
+
+    err = apply_allowed(govern, &building->applied, batch->events, facts);
+    if (err == TALLY_OK) err = governance_get(&govern->entries, &after);
+    if (err != TALLY_OK) return err;
+    if (after.newest != before.newest && after.effective_ms > overlay->time_ms)
+        overlay->later_ms = after.effective_ms;
+    return find_readable(overlay, before.level, arena);
+}
+
+enum tally_err overlay_build(struct store *store, const struct batch *batch, uint64_t time_ms,
+                             struct arena *arena, struct overlay *ret_overlay,
+                             struct tally_diag *diag)
+{
+    struct building building = {
+        .overlay = ret_overlay, .store = store, .stored = entries_stored(store, arena, diag)};
+    struct ledger_event_result earlier;
+    struct govern govern;
+    bool known = false;
+    enum tally_err err = ledger_read_applied(store, &building.applied, diag);
+
+    if (time_ms < building.applied.time_ms) time_ms = building.applied.time_ms;
+    *ret_overlay = (struct overlay){.time_ms = time_ms};
+    if (err == TALLY_OK) err = ledger_ingress(store, batch, arena, &known, &earlier, diag);
+    if (err != TALLY_OK || known) return err;
+    err = govern_open(&govern);
+    if (err != TALLY_OK) return err;
+    govern.entries = (struct entries){.get = get_pending,
+                                      .put = put_pending,
+                                      .context = &building,
+                                      .arena = arena,
+                                      .diag = diag};
+    govern.ledger_id = batch->events->ledger_id;
+    govern.index = building.applied.size;
+    govern.time_ms = time_ms;
+    err = decide_and_apply(&building, &govern, batch);
+    govern_close(&govern);
+    return err;
+}
+
+/* ---- views ---- */
+
+static void note_read(struct overlay_view *view, const struct entry_key *key)
+{
+    const uint32_t fingerprint = answer_reads_fingerprint(codec_bytes(key));
+
+    for (uint32_t i = 0; i < view->reads_count; i++)
+        if (view->reads[i] == fingerprint) return;
+    if (view->reads_count == OVERLAY_READS_MAX)
+        view->uncacheable = true;
+    else
+        view->reads[view->reads_count++] = fingerprint;
+}
+
+static enum tally_err get_viewed(void *context, const struct entry_key *key,
+                                 struct arena *arena, struct bytes *ret_value,
+                                 struct tally_diag *diag)
+{
+    struct overlay_view *view = context;
+    const struct overlay_write *write = overlay_find(view->overlay, key);
+    struct bytes now = {0};
+    const enum tally_err err = view->stored->get(view->stored->context, key, arena, &now, diag);
+
+    view->uncacheable |= !is_shown(key);
+    if (!view->uncacheable) note_read(view, key);
+    *ret_value = now;
+    if (err != TALLY_OK || write == NULL) return err;
+    view->touched = true;
+    view->stale |= !same_for_answers(key, now, write->before);
+    return copy_value(view->after ? write->after : write->before, arena, ret_value);
+}
+
+struct entries overlay_entries(struct overlay_view *view)
+{
+    return (struct entries){.get = get_viewed,
+                            .context = view,
+                            .arena = view->stored->arena,
+                            .diag = view->stored->diag};
+}

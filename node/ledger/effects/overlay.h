@@ -1,0 +1,54 @@
+/* overlay - The state entries that an event would write, and views of the state without and
+ * with them. Nothing is written to the store.
+ *
+ * Everything lives in the arena of overlay_build(), and belongs to one thread. */
+#ifndef LEDGER_EFFECTS_OVERLAY_H
+#define LEDGER_EFFECTS_OVERLAY_H
+
+#include "formats/record/batch.h"
+#include "governance/state/entry.h"
+#include "store/store.h"
+
+struct overlay_write {
+    struct entry_key key;
+    struct bytes before, after; /* the data of `before` is NULL for a new entry */
+};
+
+struct overlay {
+    struct overlay_write *writes; /* none if the event is denied or already recorded */
+    uint32_t count;
+    /* The fingerprints (storage/answer_reads.h) of the writes that can change an answer. */
+    uint32_t *readable;
+    uint32_t readable_count;
+    uint64_t time_ms;  /* of the event's record */
+    uint64_t later_ms; /* when a delayed policy that the event publishes takes effect; or 0 */
+};
+
+/* Decide the batch's only event and apply it. Errors: those of ledger_ask(); TALLY_E_BUSY if a
+ * block was flushed meanwhile. */
+TALLY_NODISCARD enum tally_err overlay_build(struct store *store, const struct batch *batch,
+                                             uint64_t time_ms, struct arena *arena,
+                                             struct overlay *ret_overlay,
+                                             struct tally_diag *diag);
+/* The write with this key, or NULL. */
+const struct overlay_write *overlay_find(const struct overlay *overlay,
+                                         const struct entry_key *key);
+
+enum { OVERLAY_READS_MAX = 1024 };
+
+/* Set the first three members, and zero the others. */
+struct overlay_view {
+    const struct overlay *overlay;
+    const struct entries *stored;
+    bool after;   /* show the state with the event */
+    bool touched; /* an entry that the event writes was read */
+    bool stale;   /* another event has since changed such an entry for answers */
+    /* The fingerprints of the entries that were read. */
+    uint32_t reads[OVERLAY_READS_MAX];
+    uint32_t reads_count;
+    bool uncacheable; /* they do not fit, or storage/answer_reads.h does not mark one of them */
+};
+/* Read-only entries with the arena and the diagnostic of view->stored. */
+struct entries overlay_entries(struct overlay_view *view);
+
+#endif
