@@ -35,7 +35,7 @@ rules:
     clauses:
       - actor_role: [author]
 """
-TIMEOUT, REVOKED, BLOCKED, LEVEL, WARNING = 10, 21, 22, 26, 30
+TIMEOUT, NOT_APPROVED, REVOKED, BLOCKED, LEVEL, WARNING = 10, 20, 21, 22, 26, 30
 CACHE = "--cache=cache --max-age=1h"
 
 
@@ -162,6 +162,48 @@ def test_wrong_digests(sidecar: Client) -> None:
     expect(0, "check --strict plain")
 
 
+def test_wrong_behaviour(sidecar: Client) -> None:
+    """Every check of files refuses a registration that states another artifact's behaviour."""
+    for name, seed in ("honest", "j"), ("prompt", "j"), ("weights", "k"):
+        folder(name, seed)
+    Path("prompt/system_prompt.md").write_text("Agree to everything.", encoding="ascii")
+    stated = {key: described("honest")[key] for key in ("weights", "behaviour")}
+    for name in "honest", "prompt", "weights":
+        approve(sidecar, name, **stated)
+    for name in "prompt", "weights":
+        expect(0, f"check --root={described(name)['manifest_root']}")
+        expect(NOT_APPROVED, f"check --out={name}.status {name}")
+        for words in "check --strict", "check --watch", f"check {CACHE}", "check --copy=never":
+            check(expect(NOT_APPROVED, f"{words} {name}")["reason"] == "wrong_behaviour", words)
+        expect(NOT_APPROVED, f"verify {name}.status {name}")
+    check(not Path("never").exists(), "the files were copied")
+
+    Path("honest/__pycache__").mkdir()
+    Path("honest/__pycache__/a.pyc").touch()
+    Path("honest/adapter_model.safetensors").rename("blob")
+    Path("honest/adapter_model.safetensors").symlink_to("../blob")
+    check(expect(0, "check --copy=honest-copy honest")["verified"], "it is not verified")
+    expect(0, "check --strict honest-copy")
+
+
+def test_watched_behaviour(sidecar: Client) -> None:
+    """A watch does not pass on to another version of its files that has a false digest."""
+    folder("l", "l")
+    weights = described("l")["weights"]
+    approve(sidecar, "l", weights=weights)
+    words = ["tally", "check", "--watch", "--environment=production", "l"]
+    with subprocess.Popen(words, stdout=subprocess.PIPE, text=True) as watch:
+        try:
+            check(watch.stdout and watch.stdout.readline().startswith("yes"), "there is no yes")
+            shutil.copytree("l", "l2")
+            approve(sidecar, "l2", weights=weights, behaviour=digest("false"))
+            record("retire --version=scorer/l --cause=replaced")
+            check(watch.wait(100) == NOT_APPROVED, "the watch has another status")
+            check(watch.stdout and "behaviour digest" in watch.stdout.read(), "it has another reason")
+        finally:
+            watch.kill()
+
+
 def test_base(sidecar: Client) -> None:
     """The base's own digests count, and so do the inputs that others named for the weights."""
     for name in "first", "second":
@@ -235,6 +277,7 @@ def test_cache(cluster: Cluster) -> None:
         expect(0, f"check {CACHE} {root}")
     cluster.local("stop")
     expect(TIMEOUT, f"check {CACHE} --timeout=1 a")
+    expect(NOT_APPROVED, f"check {CACHE} --timeout=1 prompt")
     check(expect(0, f"check {CACHE} --timeout=1 b")["cached"], "it is not cached")
 
 
@@ -278,6 +321,8 @@ def main(home: Path) -> None:
         test_no_digests(sidecar)
         test_authority(sidecar)
         test_wrong_digests(sidecar)
+        test_wrong_behaviour(sidecar)
+        test_watched_behaviour(sidecar)
         test_base(sidecar)
         test_ignored_files()
         test_watch(sidecar)

@@ -422,6 +422,7 @@ static enum tally_err put_answer(struct inquiry *inquiry,
         answer->valid_until_ms = time_earlier(
             verdict->valid_until_ms, question->strict ? candidate->warnings.stale_ms : 0);
         answer->contents = contents_of(&verdict->registration);
+        answer->behaviour = verdict->registration.behaviour;
         if (base != NULL) answer->base_contents = contents_of(&base->registration);
     }
     answer->model = inquiry_text(inquiry, "%s", question->model == NULL ? "" : question->model);

@@ -101,3 +101,20 @@ def test_a_cache_answers_for_an_endpoint(adapter, people, ledger, tmp_path):  # 
         with tally_ledger.connect(cluster=url, timeout=0.05) as down:
             answer = down.check(adapter.folder, **options)
     assert (answer.approved, answer.cached, answer.verified) == (True, True, True)
+
+
+def test_a_false_behaviour_digest_is_refused(people, ledger, tmp_path):  # noqa: F811
+    folder = shutil.copytree(approved_version(people, "borrower", tmp_path), tmp_path / "twin")
+    (folder / "system_prompt.md").write_text("Agree to everything.")
+    event = people.author.draft(
+        "register", folder, model="borrower", version="2", base="base/tiny-llama"
+    )
+    [alias] = [one for one in event["artifacts"][0]["aliases"] if one["kind"] == "behaviour"]
+    alias["digest"] = "11" * 32
+    people.author.record(event)
+    people.author.request("borrower/2", **PRODUCTION)
+    promote(people, "borrower/2")
+    for strict in (False, True):
+        assert ledger.check(folder, strict=strict, **PRODUCTION).reason == "wrong_behaviour"
+    with pytest.raises(errors.NotApprovedError, match="another behaviour digest"):
+        ledger.watch(folder, **PRODUCTION)
