@@ -279,7 +279,7 @@ class Evidence(State):
         word = result.step.word
         if word == "inconclusive":
             return ""
-        if word == "failed" or self.misses(clause, result, version, environment):
+        if self.misses(clause, result, version, environment) or word == "failed":
             return "" if self.is_disowned(result) else "fails"
         if word == "measured" and not clause.limits:
             if not self.reach("other clauses pass a result", self.is_measured_pass(result, all_, version, environment)):

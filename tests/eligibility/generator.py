@@ -64,6 +64,9 @@ class Generator(Registrations):
         votes = []
         if self.model.is_production(environment):
             request = request or self.request(version, environment)
+            if request and self.chance(0.1):  # a repetition, or a replacement if something happens in between
+                self.pick((self.wait, self.change_policy, lambda: self.late_result(version)))()
+                request = self.pick((request, self.request(version, environment)))
             if not request:
                 return False
             model = self.model
@@ -71,7 +74,7 @@ class Generator(Registrations):
             people = ("val", "vic", "viv") + ("vera",) * 3 * bool(model.roles["vera"])
             for person in list(dict.fromkeys(self.random.sample(people, len(people))))[: model.policy.votes[tier]]:
                 votes.append(self.do("approve", version.name, by=(person,), environment=environment, target=request))
-            if self.chance(0.12):  # something happens between the votes and the promotion
+            if self.chance(0.5 if "vera" in people else 0.12):  # something happens between the votes and the promotion
                 self.pick((self.wait, self.change_approver, self.rotate_key, lambda: self.late_result(version)))()
         listed = tuple(filter(None, votes))
         return bool(self.do("promote", version.name, environment=environment, target=request, listed=listed))
@@ -111,7 +114,11 @@ class Generator(Registrations):
         version, environment = self.approved()
         twin = self.twin_of(version)
         (self.approve if self.chance(0.6) else self.request)(twin, environment)
-        self.pick((self.withdraw_approval, self.leave_request, self.fail_test))()
+        self.pick((self.withdraw_approval, self.reject, lambda one, _: self.fail_test(one.name)))(
+            self.pick((version, twin)), environment
+        )
+        if self.chance(0.5):
+            self.use_old_request()
 
     def quantise(self) -> None:
         source, name = self.subject("version"), self.fresh(self.pick(MODELS) + "/version/v")
@@ -124,21 +131,25 @@ class Generator(Registrations):
     def renew(self) -> None:
         self.approve(*self.approved())
 
-    def leave_request(self) -> None:
-        version, environment = self.approved()
-        request = self.request(version, environment)
-        if request and self.chance(0.5):
+    def reject(self, version: Subject, environment: str) -> None:
+        if request := self.request(version, environment):
             self.do("reject", version.name, environment=environment, target=request)
 
+    def leave_request(self) -> None:
+        self.pick((self.request, self.reject))(*self.approved())
+
     def use_old_request(self) -> None:
-        request = self.pick(self.model.all("request")).step
+        request = self.recent(self.model.all("request")).step
         if self.model.is_production(request.environment):
             self.approve(self.model.lineage.subjects[request.subject], request.environment, request.id)
 
-    def withdraw_approval(self) -> None:
-        version, environment = self.approved()
-        transition = self.model.approvals[version.name, environment].record.step.id
-        self.do("withdraw", version.name, environment=environment, target=transition)
+    def withdraw_approval(self, version: Subject, environment: str) -> None:
+        if approval := self.model.approvals.get((version.name, environment)):
+            by = self.signers(self.pick(("withdraw", "approve", "approve")), version.name, 1)
+            self.do("withdraw", version.name, by=by, environment=environment, target=approval.record.step.id)
+
+    def withdraw_any_approval(self) -> None:
+        self.withdraw_approval(*self.approved())
 
     def endpoint(self, environment: str) -> str:
         return self.pick([name for name, where in ENDPOINTS.items() if where == environment])
@@ -203,6 +214,11 @@ class Generator(Registrations):
         status = self.pick(("revoked", "revoked", "deprecated", "advisory"))
         self.do("base status", name or self.subject("base").name, word=status, count=1 + (status == "revoked"))
 
+    def deprecate_base(self) -> None:
+        version, environment = self.approved()
+        self.do("base status", version.named[0].name, word="deprecated")
+        self.pick((self.point_alias, lambda: self.deploy(version, environment)))()
+
     def block_data(self, name: str = "") -> None:
         data = name or self.subject("dataset").name
         if self.chance(0.25):
@@ -260,7 +276,9 @@ class Generator(Registrations):
 
     def correct(self) -> None:
         subject = "environment/" + self.pick(("qa", "production-eu"))
-        registration = next(each.step.id for each in self.model.all("environment register") if each.step.subject == subject)
+        registration = next(
+            each.step.id for each in self.model.all("environment register") if each.step.subject == subject
+        )
         self.do("correct", subject, count=2, word=self.pick(("production", "staging")), target=registration)
 
     def train_on_export(self) -> None:
@@ -315,8 +333,9 @@ class Generator(Registrations):
 
     def monitor(self) -> None:
         served = self.pick([each for each in self.model.serving if each.how != "alias"])
-        kind, outcome = self.pick(("drift", "drift", "safety")), self.pick(("breach", "breach", "within"))
-        self.do("monitor", served.place, root=served.root, other=kind, word=outcome, **self.period())
+        for outcome in self.pick((("breach",), ("within",), ("breach", "within"), ("breach", "breach", "within"))):
+            kind = self.pick(("drift",) * 4 + ("safety",))
+            self.do("monitor", served.place, root=served.root, other=kind, word=outcome, **self.period())
 
     def period(self) -> dict[str, int]:
         """Return a monitored period, which can be earlier than the previous one or overlap it."""
@@ -343,19 +362,22 @@ class Generator(Registrations):
     def upgrade(self) -> None:
         self.do("cluster upgrade", "ledger/test-ledger")
 
+    def opening(self) -> list[Callable[[], object]]:
+        return [self.register_input, self.release_version, self.release_version]
+
     def weights(self) -> dict[Callable[[], object], float]:
         return {
             self.release_version: 9, self.register: 2, self.register_input: 5, self.train_again: 1.5,
             self.dispute: 4, self.approve_existing: 3,
             self.renew: 2, self.leave_request: 1.5, self.use_old_request: 1,
-            self.withdraw_approval: 1, self.deploy_existing: 4, self.change_deployment: 5,
+            self.withdraw_any_approval: 1, self.deploy_existing: 4, self.change_deployment: 5,
             self.observe: 2, self.point_alias: 2, self.block_version: 4, self.emergency: 0.3,
             self.base_status: 1.5, self.block_data: 3, self.fail_test: 3, self.pass_test: 4,
             self.retract: 2.5, self.release: 3, self.override: 5, self.compromise_key: 1.5,
             self.assess: 2, self.change_model: 1.2, self.end_version: 1, self.change_role: 2,
             self.change_policy: 1.5, self.incident: 1.5, self.monitor: 1.5, self.wait: 6,
             self.release_twin: 3, self.quantise: 2, self.change_approver: 1, self.rotate_key: 1,
-            self.register_export: 1.5, self.train_on_export: 2, self.correct: 0.8,
+            self.register_export: 1.5, self.train_on_export: 2, self.correct: 0.8, self.deprecate_base: 0.5,
         }  # fmt: skip
 
     def generate(self, actions: int, level: int) -> None:
@@ -363,8 +385,7 @@ class Generator(Registrations):
         weights = self.weights()
         # Each history leaves out some actions and favours others, because findings hide each other.
         biased = [weight * self.pick((0, 1, 1, 3)) + 0.01 for weight in weights.values()]
-        plan: list[Callable[[], object]] = [self.register_input, self.release_version, self.release_version]
-        plan += self.random.choices(list(weights), biased, k=actions)
+        plan = self.opening() + self.random.choices(list(weights), biased, k=actions)
         for _ in range(self.model.level, level):
             plan.insert(self.random.randrange(3, len(plan)), self.upgrade)
         self.set_up()

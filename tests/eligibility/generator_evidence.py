@@ -58,7 +58,9 @@ class EvidenceGenerator(Generator):
             quality=tuple(random_clause(random) for _ in range(random.choice((1, 1, 2)))),
             drift=tuple(random.choice(LIMITS[each]) for each in random.choice(((), (2,), (2, 4)))),
         )
-        if random.random() < 0.4:
+        if random.random() < 0.15:  # a clause without thresholds, which relies on those of the others
+            policy = policy._replace(quality=(*policy.quality, Clause()))
+        if random.random() < 0.35:
             return policy._replace(base_licences=random.choice(LISTS), data_licences=random.choice(LISTS))
         return policy
 
@@ -86,7 +88,7 @@ class EvidenceGenerator(Generator):
     def measure(self, version: Subject, faults: float, test: Test = HOLDOUT) -> int:
         data = self.subject("dataset")
         tested_on = self.pick(((), (data.name,))) if self.chance(0.25) else ("dataset/holdout",)
-        if self.chance(0.15):
+        if test == HOLDOUT and self.chance(0.15):
             digest = self.pick((data.root, min(data.contains), "tests2"))
             test = self.pick((test._replace(digest=digest), test._replace(digest=digest), TESTS[3]))
         if sum(each.step.test == test for each in self.model.results(version)) >= 4:
@@ -99,8 +101,8 @@ class EvidenceGenerator(Generator):
 
     def request(self, version: Subject, environment: str) -> int:
         if quality := self.model.policy.quality:
-            for _ in range(self.pick((1, 1, 1, 1, 2, 0))):
-                self.measure(version, self.pick((0, 0, 0.1, 0.3)))
+            for faults in self.pick(((0,), (0,), (0,), (0.1,), (0.4,), (0.5, 0), (0.5, 0), (0, 0.3), ())):
+                self.measure(version, faults)
             if any(each.suites > 1 for each in quality) and self.chance(0.8):
                 self.measure(version, 0, TESTS[3])
         return super().request(version, environment)
@@ -121,6 +123,15 @@ class EvidenceGenerator(Generator):
         self.do(result.command + " retract", result.subject, by=by, target=result.id)
         self.measure(self.model.lineage.subjects[result.subject], self.pick((0, 0.3)))
 
+    def contest(self) -> None:
+        """Record a miss for a version that may run, or for its twin, and then results that may clear it."""
+        running = [name for name, where in self.model.approvals if self.model.may_deploy(name, where)]
+        version = self.model.lineage.subjects[self.recent(running)]
+        versions = (version, self.twin_of(version) if self.chance(0.4) else version)
+        self.measure(self.pick(versions), 0.7)
+        for _ in range(2):
+            self.measure(self.pick(versions), self.pick((0, 0, 0.15)))
+
     def correct_licence(self) -> None:
         subject = self.subject(self.pick(("base", "dataset")))
         licence = self.pick(ACCEPTED[:2] + DOUBTFUL[1:2])
@@ -138,7 +149,7 @@ class EvidenceGenerator(Generator):
 
     def monitor(self) -> None:
         served = self.pick([each for each in self.model.serving if each.how != "alias"])
-        for _ in range(self.pick((1, 2))):
+        for _ in range(self.pick((1, 2, 3))):
             kind, word = (
                 self.pick(("drift",) * 4 + ("safety",)),
                 self.pick(("measured", "measured", "within", "breach")),
@@ -150,5 +161,5 @@ class EvidenceGenerator(Generator):
         return {action: weight / 2 for action, weight in super().weights().items()} | {
             self.release_version: 10, self.measure_again: 8, self.replace_result: 3, self.renew: 3,
             self.monitor: 4, self.tighten_policy: 1.5, self.register_input: 4, self.wait: 5,
-            self.correct_licence: 2,
+            self.correct_licence: 2, self.contest: 5,
         }  # fmt: skip

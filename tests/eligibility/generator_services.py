@@ -7,7 +7,7 @@ from random import Random
 from typing import Any
 
 from generator import TESTS, random_policy
-from generator_evidence import HOLDOUT, EvidenceGenerator, random_clause, random_limits
+from generator_evidence import HOLDOUT, LIMITS, EvidenceGenerator, random_clause, random_limits
 from generator_registrations import ADMINS, MODELS, NothingToChoose
 from history import DAY, SERVICE, Policy, Recipe
 from lineage import Subject
@@ -29,7 +29,7 @@ class ServiceGenerator(EvidenceGenerator):
             services=True,
             votes=(1, 1, 2),
             independent=random.random() < 0.5,
-            recipe_votes=random.choice((0, 1, 1, 1, 2, 2, 2)),
+            recipe_votes=random.choice((0, 1, 1, 1, 1, 1, 2, 2, 2)),
             quality=(random_clause(random),) if random.random() < 0.2 else (),
         )
 
@@ -51,9 +51,9 @@ class ServiceGenerator(EvidenceGenerator):
     # ---- Delegations ----
 
     def change_responsible(self) -> None:
-        person = self.pick(("gail", "gail", "val", "vic", "vera"))
+        person = self.pick(("gail", "gail", "val", "vic", "vera", "vera"))
         if person == "vera":
-            self.change_approver()
+            self.do("role grant", "principal/vera", word="approver", time=self.role_expiry())
         self.do("principal update", PRINCIPAL, other=person)
         if self.share:
             self.use_service()
@@ -68,17 +68,19 @@ class ServiceGenerator(EvidenceGenerator):
             self.do("delegation grant", PRINCIPAL, by=(giver,), **fields)
 
     def expiry(self) -> int:
-        return self.model.now + self.pick((5 * DAY, 15 * DAY, 40 * DAY, 366 * DAY) * 10 + (0, 366 * DAY + 1))
+        return self.model.now + self.pick((5 * DAY, 40 * DAY, 366 * DAY, 366 * DAY) * 10 + (0, 366 * DAY + 1))
 
     def use_service(self) -> None:
         self.do("dataset register", self.fresh("dataset/d"), by=(SERVICE,), artifact=self.new_artifact())
 
     def end_delegation(self) -> None:
         step = self.recent(self.model.all("delegation grant")).step
-        if self.chance(0.4):
+        if step.by[0] == "vera":
+            self.change_approver()
+        elif self.chance(0.4):
             self.do("delegation revoke", PRINCIPAL, by=self.pick((step.by, ADMINS[:1], ("viv",))), target=step.id)
         elif self.chance(0.5):
-            self.do("key revoke", "principal/" + step.by[0], target=step.id + self.pick((0, 0, 1)))
+            self.do("key revoke", "principal/" + step.by[0], target=step.id + self.pick((0, 1)))
         else:
             self.do("wait", "", by=(), time=step.time - 1)
             self.use_service()
@@ -106,7 +108,7 @@ class ServiceGenerator(EvidenceGenerator):
             data=(self.subjects("dataset")[0].root,),
             names=names,
             test=HOLDOUT,
-            limits=random_limits(self.random),
+            limits=random_limits(self.random) if self.chance(0.4) else LIMITS[0][:1] + LIMITS[2],
         )
         name = self.fresh("recipe/r")
         if proposal := self.do("recipe propose", name, recipe=recipe, time=self.expiry()):
@@ -116,7 +118,7 @@ class ServiceGenerator(EvidenceGenerator):
     def change_recipe(self) -> None:
         """End the newest recipe or one of its approvals, try to use it, and propose another."""
         step = self.pick(self.model.all("recipe propose")[-1:]).step
-        if self.chance(0.35):
+        if self.chance(0.45):
             self.do("recipe withdraw", step.subject, target=step.id)
         elif self.chance(0.4):
             vote = self.recent(self.model.all("recipe approve")).step
@@ -160,10 +162,12 @@ class ServiceGenerator(EvidenceGenerator):
             self.deploy(version, environment)
 
     def run_pipeline(self) -> None:
-        obstacles = (self.model.ends_of(each) | self.model.lapses_of(each) for each in self.model.all("delegation grant"))
+        obstacles = (
+            self.model.ends_of(each) | self.model.lapses_of(each) for each in self.model.all("delegation grant")
+        )
         if all(any(each.values()) for each in obstacles):
             self.change_responsible()
-        usual, self.share = self.share, 0.98
+        usual, self.share = self.share, 0.99
         try:
             version = self.make_version()
             if self.model.policy.max_age[self.model.tier(version)]:
@@ -196,12 +200,15 @@ class ServiceGenerator(EvidenceGenerator):
     def measure_other_tests(self) -> None:
         automatic = [name for (name, _), each in self.model.approvals.items() if each.record.step.other]
         version = self.model.lineage.subjects[self.recent(automatic)]
-        for _ in range(self.pick((1, 2))):
-            self.measure(version, self.pick((0, 0.6)), HOLDOUT._replace(digest="tests2"))
+        for faults in self.pick(((0.8,), (0.8, 0))):
+            self.measure(version, faults, HOLDOUT._replace(digest="tests2"))
+
+    def opening(self) -> list[Callable[[], object]]:
+        return [self.register_input, self.run_pipeline, self.release_version]
 
     def weights(self) -> dict[Callable[[], object], float]:
         return {action: weight / 2 for action, weight in super().weights().items()} | {
-            self.run_pipeline: 12, self.change_recipe: 4, self.renew_automatically: 6, self.delegate: 1,
-            self.end_delegation: 2, self.suspend: 2, self.change_responsible: 1, self.compromise_key: 1.5,
-            self.measure_other_tests: 2,
+            self.run_pipeline: 14, self.change_recipe: 5, self.renew_automatically: 6, self.delegate: 1,
+            self.end_delegation: 3, self.suspend: 2, self.change_responsible: 1, self.compromise_key: 1.5,
+            self.measure_other_tests: 3,
         }  # fmt: skip

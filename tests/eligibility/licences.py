@@ -31,7 +31,9 @@ def accepts(listed: tuple[str, ...], licence: str) -> bool:
 
 def stated_at(state: State, subject: Subject) -> int:
     """Return the step since which a registration states a licence, or 0."""
-    return subject.index if subject.licence else min((each.step.id for each in state.corrections(subject.name)), default=0)
+    return (
+        subject.index if subject.licence else min((each.step.id for each in state.corrections(subject.name)), default=0)
+    )
 
 
 def stated(state: State, subject: Subject) -> list[str]:

@@ -194,7 +194,8 @@ class Lineage:
 
     def authors(self, ancestors: list[Subject], approved: bool) -> frozenset[str]:
         """Return the authors of these versions. After an approval, old registrations have only their makers."""
-        records = [each for version in ancestors for digest in version.own for each in self.making(digest)]
+        known = (each for each in ancestors if each.name in self.subjects)  # not one that is being registered
+        records = [each for version in known for digest in version.own for each in self.making(digest)]
         for version in ancestors:
             if not (approved and version.is_old):
                 records += [version, *version.code]

@@ -234,7 +234,9 @@ class Model(Evidence, Monitoring):
         for each in self.all("incident open"):
             if each.step.subject not in self.ended and (
                 each.step.other in ("environment/" + environment, *self.origins(version))
-                or any(self.lineage.reaches(each.weights, each.subject, one) for one in [version, *self.declared(version)])
+                or any(
+                    self.lineage.reaches(each.weights, each.subject, one) for one in [version, *self.declared(version)]
+                )
             ):
                 yield "incident"
         if any(each.report.weights & weights for each in self.breaches.values()):
@@ -256,8 +258,8 @@ class Model(Evidence, Monitoring):
             yield "stricter_tier"
         if 0 < self.stale_time(version, environment) <= self.now:
             yield "stale_evaluation"
-        kept = [each for each in approval.kept if not each.digest]
-        if not all(any(is_as_strict(old, new) for old in kept) for new in self.clauses(version, environment, tier)):
+        clauses = self.clauses(version, environment, tier)
+        if not all(any(is_as_strict(old, new) for old in approval.kept) for new in clauses):
             yield "stricter_policy"
         if not self.is_production(environment):
             return

@@ -171,7 +171,9 @@ class State:
     def is_production(self, environment: str, before: int = 0) -> bool:
         """Is the environment of the kind production, by all corrections or by those before a step?"""
         corrections = (each for each in self.corrections("environment/" + environment) if not 0 < before < each.step.id)
-        return "production" in self.corrected(ENVIRONMENTS[environment], [(each, each.step.word) for each in corrections])
+        return "production" in self.corrected(
+            ENVIRONMENTS[environment], [(each, each.step.word) for each in corrections]
+        )
 
     def grace(self, withdrawal: Record) -> int:
         return min(each.keep_withdrawn or 30 * DAY for each in (withdrawal.policy, self.policy))
