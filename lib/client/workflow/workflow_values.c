@@ -380,7 +380,9 @@ static enum tally_err value_of(struct workflow_run *run, const struct event_fiel
     case FORM_ENUM:
         return enum_value(run, field, option, text, ret_value);
     case FORM_SUBJECT:
-        return subject_value(run, field, option, text, ret_value);
+        return event_field_is_list(run->fields, field)
+                   ? list_value(run, field, option, text, subject_value, ret_value)
+                   : subject_value(run, field, option, text, ret_value);
     case FORM_TIME:
         return time_value(run, option, text, ret_value);
     case FORM_NUMBER:

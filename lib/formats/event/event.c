@@ -97,7 +97,7 @@ static void add_digests(const Tally__Artifact *from, const char *kind, struct ta
     }
 }
 
-/* The weight digests among the aliases; false without memory. */
+/* The digests of weights and of data files among the aliases; false without memory. */
 static bool view_digests(const Tally__Artifact *from, struct arena *arena,
                          struct event_artifact *to)
 {
@@ -108,6 +108,8 @@ static bool view_digests(const Tally__Artifact *from, struct arena *arena,
     add_digests(from, EVENT_ALIAS_PRIMARY, digests, &to->digests_count);
     to->primary_count = to->digests_count;
     add_digests(from, EVENT_ALIAS_SECONDARY, digests, &to->digests_count);
+    to->files = digests + to->digests_count;
+    add_digests(from, EVENT_ALIAS_DATA_FILE, digests + to->digests_count, &to->files_count);
     return true;
 }
 

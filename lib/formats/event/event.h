@@ -59,7 +59,14 @@ struct event_artifact {
     /* Its "weights-primary" aliases, followed by its "weights-secondary" aliases. */
     const struct tally_hash *digests;
     uint32_t primary_count, digests_count;
+    const struct tally_hash *files; /* its "data-file" aliases */
+    uint32_t files_count;
     uint64_t size, file_count;
+};
+
+struct event_subjects {
+    uint32_t count;
+    const char *const *items;
 };
 
 struct event_ref {
@@ -255,7 +262,10 @@ struct event {
             uint32_t merged_count;
             const struct event_merged *merged; /* the sources of its merge recipe */
         } version_registered;
-        const char *licence; /* base_model.registered, dataset.registered */
+        struct {
+            const char *licence; /* base_model.registered, dataset.registered */
+            struct event_subjects derived_from, shares_files_with; /* dataset.registered */
+        };
         struct {
             struct tally_hash output_root;
         } run_completed;
@@ -301,6 +311,8 @@ struct event {
         struct event_breakglass breakglass; /* breakglass.* */
         struct {
             const char *field;
+            const char *licence; /* the correct one, or "" */
+            uint32_t kind;       /* the correct EnvironmentKind, or 0 */
         } correction_recorded;
         struct event_change_of_bytes bytes_changed;
         struct event_transition transition; /* approval.*, stage.transitioned */
@@ -325,6 +337,8 @@ struct event {
 /* Kinds of an artifact's aliases that name its weights (docs/reference/model-folders.md). */
 #define EVENT_ALIAS_PRIMARY   "weights-primary"
 #define EVENT_ALIAS_SECONDARY "weights-secondary"
+/* The kind of the aliases that hold the SHA-256 of one file of a data set each. */
+#define EVENT_ALIAS_DATA_FILE "data-file"
 /* The kind of the alias that holds a model's behaviour digest. */
 #define EVENT_ALIAS_BEHAVIOUR "behaviour"
 
@@ -334,6 +348,15 @@ struct event {
 #define EVENT_OVERRIDE             "set_aside"
 #define EVENT_OVERRIDE_ENTIRELY    "set_aside_entirely"
 #define EVENT_OVERRIDE_FOR_VERSION "set_aside_for_version"
+
+/* Does the event correct a licence, or the kind of an environment? */
+static inline bool event_corrects_registration(const struct event *event)
+{
+    return event->type == EVENT_CORRECTION_RECORDED &&
+           (event->correction_recorded.kind != 0 ||
+            (event->correction_recorded.licence != NULL &&
+             event->correction_recorded.licence[0] != '\0'));
+}
 
 /* SHA-256(0x00 || bytes). */
 void event_hash(struct bytes event, struct tally_hash *ret_hash);

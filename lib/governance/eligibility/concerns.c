@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "crypto/hash.h"
+#include "governance/eligibility/exempt_data.h"
 #include "governance/eligibility/failures.h"
 #include "governance/eligibility/legacy/passes.h"
 #include "governance/policy/policy_words.h"
@@ -128,6 +129,9 @@ static enum tally_err has_ended(struct search *search, struct concern *concern, 
     if (err == TALLY_OK && !*ret_ended)
         err = inquiry_ended(inquiry, finding, ENDING_FOR_VERSION, search->version->subject,
                             ret_ended);
+    if (err == TALLY_OK && !*ret_ended)
+        err = exempt_data(inquiry, &search->concerns->provenance, concern->item, finding,
+                          ret_ended);
     if (err != TALLY_OK || *ret_ended) return err;
     if (finding->kind == FINDING_FAILURE) return is_cleared(search, concern, ret_ended);
     if (finding->kind == FINDING_QUARANTINE) return is_released(search, concern, ret_ended);
@@ -281,6 +285,9 @@ const char *concern_text(struct inquiry *inquiry, const struct concerns *concern
                                ? ", which it is built from,"
                                : ", which another model names as an input of these weights,";
 
+    if (!itself && !same_name &&
+        item->registration.shared.count + item->registration.overlaps.count > 0)
+        relation = inquiry_text(inquiry, "%s has data of a data set that", relation);
     if (concern->of_other_behaviour)
         return inquiry_text(
             inquiry,

@@ -1,20 +1,32 @@
 #include "governance/eligibility/input_licences.h"
 
-#include "governance/state/licences.h"
+#include "governance/eligibility/corrected.h"
 
 /* Add a licence of the item, unless the item has it already. */
-static enum tally_err add(struct arena *arena, const struct provenance_item *item,
-                          const struct stated_licence *stated, struct input_licences *to)
+static enum tally_err add_text(struct arena *arena, const struct provenance_item *item,
+                               const char *text, const char *stated_by,
+                               struct input_licences *to)
 {
     for (uint32_t i = to->count; i > 0 && to->items[i - 1].input == item->subject; i--)
-        if (strcmp(to->items[i - 1].text, stated->text) == 0) return TALLY_OK;
+        if (strcmp(to->items[i - 1].text, text) == 0) return TALLY_OK;
     to->items = arena_grow(arena, to->items, to->count, sizeof *to->items);
     if (to->items == NULL) return TALLY_E_NO_MEMORY;
     to->items[to->count++] = (struct policy_licence){.input = item->subject,
                                                      .is_data = item->what == ITEM_DATA,
-                                                     .text = stated->text,
-                                                     .stated_by = stated->subject};
+                                                     .text = text,
+                                                     .stated_by = stated_by};
     return TALLY_OK;
+}
+
+static enum tally_err add(const struct entries *entries, const struct provenance_item *item,
+                          const struct stated_licence *stated, struct input_licences *to)
+{
+    struct names texts;
+    enum tally_err err = corrected_licences(entries, stated, &texts);
+
+    for (uint32_t i = 0; i < texts.count && err == TALLY_OK; i++)
+        err = add_text(entries->arena, item, texts.items[i], stated->subject, to);
+    return err;
 }
 
 /* A registration without a licence is completed by later ones of all of its own content. */
@@ -26,14 +38,14 @@ static enum tally_err add_input(const struct entries *entries,
     enum tally_err err = licence_of_subject(entries, item->subject, &own);
 
     if (err == TALLY_OK && (own.index != 0 || registration->own_count == 0))
-        err = add(entries->arena, item, &own, to);
+        err = add(entries, item, &own, to);
     for (uint32_t i = 0; i < registration->keys.count && err == TALLY_OK; i++) {
         const bool is_own = i < registration->own_count;
 
         err = licence_of_content(entries, &registration->keys.items[i], &first);
         if (err == TALLY_OK &&
             (is_own || (first.index != 0 && first.index < registration->index)))
-            err = add(entries->arena, item, &first, to);
+            err = add(entries, item, &first, to);
     }
     return err;
 }
@@ -50,7 +62,7 @@ static enum tally_err add_version(const struct entries *entries,
         err = licence_of_content(entries, &item->registration.keys.items[i], &first);
         if (err == TALLY_OK && first.index < item->registration.index &&
             bytes_begin_with(text_bytes(first.subject), text_bytes("base/")))
-            err = add(entries->arena, item, &first, to);
+            err = add(entries, item, &first, to);
     }
     return err;
 }

@@ -25,6 +25,19 @@ static enum tally_err add_found_keys(const struct walk *walk, struct hashes *key
                           position == 0 ? walk->found->version : walk->found->base);
 }
 
+/* A data set also contains what it has in common with others. */
+static enum tally_err add_overlaps(struct arena *arena, struct registration *data)
+{
+    const struct hashes listed = data->keys;
+
+    if (data->shared.count + data->overlaps.count == 0) return TALLY_OK;
+    data->keys = (struct hashes){.count = 0};
+    enum tally_err err = hashes_add_all(arena, &data->keys, listed);
+
+    if (err == TALLY_OK) err = hashes_add_all(arena, &data->keys, data->shared);
+    return err == TALLY_OK ? hashes_add_all(arena, &data->keys, data->overlaps) : err;
+}
+
 static enum tally_err add_item(struct walk *walk, const char *subject,
                                const struct registration *registration)
 {
@@ -39,6 +52,7 @@ static enum tally_err add_item(struct walk *walk, const char *subject,
         arena_grow(arena, provenance->items, provenance->count, sizeof *items);
     enum tally_err err = add_found_keys(walk, &item.registration.keys);
 
+    if (err == TALLY_OK) err = add_overlaps(arena, &item.registration);
     item.contents = arena_zalloc(arena, keys->count, sizeof *item.contents);
     if (items == NULL || item.contents == NULL) return TALLY_E_NO_MEMORY;
     if (bytes_begin_with(text_bytes(subject), text_bytes("base/"))) item.what = ITEM_BASE;

@@ -32,7 +32,7 @@ struct provenance_item {
     enum { ITEM_VERSION, ITEM_BASE, ITEM_DATA } what; /* a run counts as a version */
     struct registration registration;
     struct content *contents; /* one for each of registration.keys */
-    uint32_t listed_count;    /* of those keys; the others are from a struct found_keys */
+    uint32_t listed_count;    /* of those keys; the others are found keys, or overlaps */
 };
 
 /* The subject itself, then its declared inputs, then its attributed inputs; each once. */

@@ -4,6 +4,7 @@
 
 #include "governance/authority/in_force.h"
 #include "governance/eligibility/ancestry.h"
+#include "governance/eligibility/corrected.h"
 #include "governance/eligibility/requirements.h"
 #include "governance/eligibility/result_warnings.h"
 #include "governance/eligibility/training_data.h"
@@ -290,27 +291,58 @@ static const char *requirement_text(struct inquiry *inquiry,
     }
 }
 
-/* Has the upgrade to feature level 4 made further rules match the environment, by its kind? */
-static bool gained_rules(const struct verdict *verdict, uint8_t environment_kind)
+/* Can further rules match the environment by its kind, since a correction or the upgrade to
+ * feature level 4? */
+static bool gained_rules(const struct verdict *verdict, const struct setting *environment)
 {
-    return !verdict->terms.by_kind &&
-           !bytes_equal(verdict->environment,
-                        text_bytes(environment_kind_word(environment_kind)));
+    return environment->corrections.count > 0 ||
+           (!verdict->terms.by_kind &&
+            !bytes_equal(verdict->environment,
+                         text_bytes(environment_kind_word(environment->grade))));
+}
+
+/* Warn if the kind of the environment is nearer to production than at the approval. */
+static enum tally_err add_kind(struct inquiry *inquiry, const struct verdict *verdict,
+                               const struct setting *environment, uint8_t *ret_kind,
+                               struct warnings *warnings)
+{
+    uint64_t index = 0;
+    uint8_t earlier = 0;
+    enum tally_err err = corrected_kind(inquiry->entries, environment, UINT64_MAX, ret_kind);
+
+    if (err == TALLY_OK)
+        err = corrected_kind(inquiry->entries, environment, verdict->stage.index, &earlier);
+    for (uint32_t i = 0; i < environment->corrections.count; i++) {
+        const struct correction *correction = &environment->corrections.items[i];
+
+        inquiry_note(inquiry, correction->index);
+        if (correction->kind == *ret_kind) index = correction->index;
+    }
+    if (err != TALLY_OK || *ret_kind <= earlier) return err;
+    warnings_add(inquiry, warnings, "stricter_policy", index,
+                 inquiry_text(inquiry,
+                              "the version was approved by the rules for an environment of the "
+                              "kind %s, but the kind was corrected to %s (record %" PRIu64 ")",
+                              environment_kind_word(earlier), environment_kind_word(*ret_kind),
+                              index));
+    return TALLY_OK;
 }
 
 /* Compare with the policy in force. *requirements become those of that policy. */
 static enum tally_err add_policy(struct inquiry *inquiry, const struct verdict *verdict,
-                                 uint8_t environment_kind, struct requirements *requirements,
-                                 struct warnings *warnings)
+                                 const struct setting *environment,
+                                 struct requirements *requirements, struct warnings *warnings)
 {
     const struct requirement *unmet;
     struct policy_note note;
     uint64_t version = 0;
-    enum tally_err err = in_force_version(inquiry->entries, inquiry->time_ms, &version);
+    uint8_t environment_kind = 0;
+    enum tally_err err = add_kind(inquiry, verdict, environment, &environment_kind, warnings);
 
+    if (err == TALLY_OK) err = in_force_version(inquiry->entries, inquiry->time_ms, &version);
     inquiry_expect(inquiry, inquiry->governance.effective_ms);
     if (err != TALLY_OK || version == 0) return err;
-    if (version == verdict->stage.policy && !gained_rules(verdict, environment_kind))
+    if (version == verdict->stage.policy && !gained_rules(verdict, environment))
         return TALLY_OK;
     err = policy_note_get(inquiry->entries, version, &note);
     if (err == TALLY_OK)
@@ -357,7 +389,7 @@ enum tally_err warnings_of_terms(struct inquiry *inquiry, const struct verdict *
 
     if (err == TALLY_OK) err = add_tier(inquiry, verdict, warnings);
     if (err == TALLY_OK)
-        err = add_policy(inquiry, verdict, environment.grade, &requirements, warnings);
+        err = add_policy(inquiry, verdict, &environment, &requirements, warnings);
     if (err == TALLY_OK && terms_automatic(&verdict->terms))
         err = add_recipe(inquiry, verdict->terms.recipe, warnings);
     return err == TALLY_OK

@@ -263,6 +263,10 @@ static void put_licence_lack(struct text *text, const struct policy_licence *lic
         text_put(text, "content that was registered as %s with ", licence->stated_by);
     text_put(text, "the licence '%s'%s", licence->text,
              licence_valid(licence->text) ? "" : ", which is not an SPDX expression");
+    text_put(text,
+             "; if that is wrong, two people can run 'tally correct --subject=%s' (feature "
+             "level 5)",
+             licence->stated_by);
 }
 
 /* Name the newest result that the clause refuses for the data that it was measured on. */

@@ -91,6 +91,7 @@ struct facts {
     uint32_t result_slot;  /* its number in its list */
 
     struct registration registration; /* that the event creates */
+    struct hashes data_files;         /* dataset.registered: the keys of the listed files */
     struct usage usage;
     struct authority authority; /* of a finding, or of a pass that may clear one; else empty */
     struct ending override;     /* what an override does */

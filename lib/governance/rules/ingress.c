@@ -97,6 +97,10 @@ uint32_t ingress_event_level(const struct event *event)
 {
     const struct event_type_info *info = event_type_info(event->type);
 
+    if (event_corrects_registration(event) ||
+        (event->type == EVENT_DATASET_REGISTERED &&
+         event->derived_from.count + event->shares_files_with.count > 0))
+        return LEVEL_EVIDENCE;
     if (event->type == EVENT_LEDGER_MEMBER_CHANGED &&
         event->member_changed->action == MEMBER_MOVE)
         return LEVEL_ELIGIBILITY;

@@ -142,6 +142,9 @@ enum rule {
     RULE_PERSON_REQUIRED = 142,
     RULE_KEY_INVALID = 150,
     RULE_PASSKEY_FORBIDDEN = 151,
+    RULE_DATASET_UNKNOWN = 152,
+    RULE_CORRECTION_BY_TWO = 153,
+    RULE_CORRECTION_TARGET = 154,
 };
 enum {
     RULES_MAX = 160, /* an upper bound on the count and on the numbers of built-in rules */

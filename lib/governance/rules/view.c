@@ -8,6 +8,7 @@
 #include "formats/event/level.h"
 #include "governance/authority/person.h"
 #include "governance/eligibility/ancestry.h"
+#include "governance/eligibility/corrected.h"
 #include "governance/eligibility/input_licences.h"
 #include "governance/rules/artifacts/usage.h"
 #include "governance/rules/legacy/view.h"
@@ -362,12 +363,14 @@ static enum tally_err put_environment_kind(struct view_maker *maker)
 {
     struct policy_view *view = &maker->to->view;
     struct setting environment;
+    uint8_t kind = 0;
     enum tally_err err;
 
     if (view->environment[0] == '\0' || maker->facts->governance.level < LEVEL_ELIGIBILITY)
         return TALLY_OK;
     err = setting_of_environment(maker->entries, text_bytes(view->environment), &environment);
-    view->environment_kind = environment_kind_word(environment.grade);
+    if (err == TALLY_OK) err = corrected_kind(maker->entries, &environment, UINT64_MAX, &kind);
+    view->environment_kind = environment_kind_word(kind);
     return err;
 }
 

@@ -18,6 +18,7 @@
  *   F P W          content.h          findings about weights and data, and passes
  *   J              approved_artifacts.h, results.h  approvals by behaviour; reports
  *   C T            terms.h            the terms of approvals
+ *   G              data_files.h       the files that data sets list
  *   K              licences.h         the licences of bases and data sets
  *   L              in_use.h, terms.h  versions in use; environments with thresholds
  *   M              measurements.h     the metrics of results

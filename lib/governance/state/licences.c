@@ -7,6 +7,7 @@ static void decode_licence(struct value_reader *reader, void *ret)
     licence->index = bytes_get_u64(&reader->bytes);
     licence->subject = value_string(reader);
     licence->text = value_string(reader);
+    if (!value_ends(reader)) value_corrections(reader, &licence->corrections);
 }
 
 static void encode_licence(struct bytes_writer *writer, const void *from)
@@ -16,6 +17,7 @@ static void encode_licence(struct bytes_writer *writer, const void *from)
     bytes_put_u64(writer, licence->index);
     value_put_string(writer, licence->subject);
     value_put_string(writer, licence->text);
+    if (licence->corrections.count > 0) value_put_corrections(writer, &licence->corrections);
 }
 
 static void key_of_content(const struct tally_hash *content, struct entry_key *ret_key)
@@ -52,23 +54,36 @@ enum tally_err licence_of_content(const struct entries *entries,
     return get(entries, &key, ret_licence);
 }
 
-enum tally_err licence_put(const struct entries *entries, const char *path,
-                           const struct registration *registration, const char *text)
+static bool is_empty(const struct stated_licence *licence)
 {
-    const struct stated_licence licence = {registration->index, path, text};
+    return licence->text[0] == '\0' && licence->corrections.count == 0;
+}
+
+enum tally_err licence_put(const struct entries *entries, const struct stated_licence *licence)
+{
     struct entry_key key;
-    enum tally_err err;
 
-    if (text[0] == '\0') return TALLY_OK;
-    entry_key_make('K', path, strlen(path), &key);
-    err = value_put(entries, &key, encode_licence, &licence);
-    for (uint32_t i = 0; i < registration->own_count && err == TALLY_OK; i++) {
+    if (is_empty(licence)) return TALLY_OK;
+    entry_key_make('K', licence->subject, strlen(licence->subject), &key);
+    return value_put(entries, &key, encode_licence, licence);
+}
+
+enum tally_err licence_put_first(const struct entries *entries,
+                                 const struct stated_licence *licence, struct hashes keys)
+{
+    const struct stated_licence stated = {
+        .index = licence->index, .subject = licence->subject, .text = licence->text};
+    enum tally_err err = TALLY_OK;
+
+    if (is_empty(licence)) return TALLY_OK;
+    for (uint32_t i = 0; i < keys.count && err == TALLY_OK; i++) {
         struct stated_licence first;
+        struct entry_key key;
 
-        key_of_content(&registration->keys.items[i], &key);
+        key_of_content(&keys.items[i], &key);
         err = get(entries, &key, &first);
         if (err == TALLY_OK && first.index == 0)
-            err = value_put(entries, &key, encode_licence, &licence);
+            err = value_put(entries, &key, encode_licence, &stated);
     }
     return err;
 }

@@ -13,6 +13,7 @@ struct stated_licence {
     uint64_t index;      /* of the registration; 0: no licence is stated */
     const char *subject; /* that was registered */
     const char *text;
+    struct corrections corrections; /* only from licence_of_subject() */
 };
 
 TALLY_NODISCARD enum tally_err licence_of_subject(const struct entries *entries,
@@ -21,10 +22,13 @@ TALLY_NODISCARD enum tally_err licence_of_subject(const struct entries *entries,
 TALLY_NODISCARD enum tally_err licence_of_content(const struct entries *entries,
                                                   const struct tally_hash *content,
                                                   struct stated_licence *ret_licence);
-/* Store the licence of a new subject, also for each of its own content keys that has none yet.
- * An empty text stores nothing. */
-TALLY_NODISCARD enum tally_err licence_put(const struct entries *entries, const char *path,
-                                           const struct registration *registration,
-                                           const char *text);
+/* Store the licence of a subject, unless it has neither a text nor a correction. */
+TALLY_NODISCARD enum tally_err licence_put(const struct entries *entries,
+                                           const struct stated_licence *licence);
+/* Make it the first licence of each of these content keys that has none yet, on the same
+ * condition. */
+TALLY_NODISCARD enum tally_err licence_put_first(const struct entries *entries,
+                                                 const struct stated_licence *licence,
+                                                 struct hashes keys);
 
 #endif

@@ -8,6 +8,12 @@ static void decode_registration(struct value_reader *reader, void *ret)
 
     registration->index = bytes_get_u64(&reader->bytes);
     registration->kind = bytes_get_u8(&reader->bytes);
+    if (registration->kind == KIND_OVERLAPPING_DATA) {
+        registration->kind = 0;
+        value_hashes(reader, &registration->shared);
+        value_hashes(reader, &registration->overlaps);
+        registration->named_count = bytes_get_u16(&reader->bytes);
+    }
     value_hash(reader, &registration->root);
     value_hashes(reader, &registration->keys);
     registration->own_count = bytes_get_u16(&reader->bytes);
@@ -25,7 +31,14 @@ static void encode_registration(struct bytes_writer *writer, const void *from)
     const struct registration *registration = from;
 
     bytes_put_u64(writer, registration->index);
-    bytes_put_u8(writer, registration->kind);
+    if (registration->shared.count + registration->overlaps.count == 0) {
+        bytes_put_u8(writer, registration->kind);
+    } else {
+        bytes_put_u8(writer, KIND_OVERLAPPING_DATA);
+        value_put_hashes(writer, &registration->shared);
+        value_put_hashes(writer, &registration->overlaps);
+        bytes_put_u16(writer, registration->named_count);
+    }
     value_put_hash(writer, &registration->root);
     value_put_hashes(writer, &registration->keys);
     bytes_put_u16(writer, (uint16_t)registration->own_count);
@@ -88,6 +101,18 @@ bool registration_untraced(const struct registration *registration)
             registration->kind == REGISTRATION_QUANTISED);
 }
 
+enum tally_err registration_attached(struct arena *arena,
+                                     const struct registration *registration,
+                                     struct hashes *ret_keys)
+{
+    *ret_keys = registration_own(registration);
+    if (registration->shared.count == 0) return TALLY_OK;
+    *ret_keys = (struct hashes){.count = 0};
+    const enum tally_err err = hashes_add_all(arena, ret_keys, registration_own(registration));
+
+    return err == TALLY_OK ? hashes_add_all(arena, ret_keys, registration->shared) : err;
+}
+
 /* ---- from an event to its subject ---- */
 
 static void decode_path(struct value_reader *reader, void *ret)
@@ -122,6 +147,7 @@ static void decode_setting(struct value_reader *reader, void *ret)
 
     setting->grade = bytes_get_u8(&reader->bytes);
     value_findings(reader, &setting->incidents);
+    if (!value_ends(reader)) value_corrections(reader, &setting->corrections);
 }
 
 static void encode_setting(struct bytes_writer *writer, const void *from)
@@ -130,6 +156,7 @@ static void encode_setting(struct bytes_writer *writer, const void *from)
 
     bytes_put_u8(writer, setting->grade);
     value_put_findings(writer, &setting->incidents);
+    if (setting->corrections.count > 0) value_put_corrections(writer, &setting->corrections);
 }
 
 static enum tally_err get_setting(const struct entries *entries, struct bytes path,

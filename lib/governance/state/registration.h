@@ -9,15 +9,21 @@
 #ifndef GOVERNANCE_STATE_REGISTRATION_H
 #define GOVERNANCE_STATE_REGISTRATION_H
 
+#include "governance/state/corrections.h"
 #include "governance/state/finding.h"
 
 enum { REGISTRATION_MERGE = 3, REGISTRATION_QUANTISED = 4 }; /* of VersionKind */
+enum { KIND_OVERLAPPING_DATA = 255 }; /* stored in place of the kind, before the overlaps */
 
-/* A registration is immutable. Strings are never NULL. */
+/* Only the overlaps of a data set change after its registration. Strings are never NULL. */
 struct registration {
     uint64_t index;         /* of its record; 0: the subject is not registered */
     uint8_t kind;           /* VersionKind of a version; otherwise 0 */
     struct tally_hash root; /* zeros for a run */
+    /* The keys through which a data set overlaps others (rules/artifacts/data_sets.h). The
+     * findings on both lists concern it, and those against it also attach to `shared`. */
+    struct hashes shared, overlaps;
+    uint16_t named_count; /* of the later data sets that added to `overlaps` */
     /* The content keys (content.h) of everything that it contains. Findings against the subject
      * attach to the first `own_count` of them. */
     struct hashes keys;
@@ -54,6 +60,11 @@ bool registration_has_source(const struct registration *registration);
 /* Is it a merge or a quantised copy that names no source version? */
 bool registration_untraced(const struct registration *registration);
 
+/* Its own keys followed by its shared ones. Errors: TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err registration_attached(struct arena *arena,
+                                                     const struct registration *registration,
+                                                     struct hashes *ret_keys);
+
 /* *ret_path is NULL if the event registered no base, data set or version. */
 TALLY_NODISCARD enum tally_err registered_path_get(const struct entries *entries,
                                                    const struct tally_hash *event,
@@ -65,7 +76,8 @@ TALLY_NODISCARD enum tally_err registered_path_put(const struct entries *entries
 /* The facts about a version's model or environment that an eligibility answer needs. */
 struct setting {
     uint8_t grade; /* RiskTier of a model, EnvironmentKind of an environment; 0: unknown */
-    struct findings incidents; /* open ones that are about it */
+    struct findings incidents;      /* open ones that are about it */
+    struct corrections corrections; /* of `grade`: see eligibility/corrected.h */
 };
 TALLY_NODISCARD enum tally_err setting_get(const struct entries *entries, const char *path,
                                            struct setting *ret_setting);

@@ -28,11 +28,32 @@ EVENT_TYPE(base_model_status, "base_model.status",
            "a base model received an advisory, or was deprecated or revoked",
            .subject = SUBJECT_BASE, .roles = AUTHOR, .head = HEAD_MOVES, .policy = 20);
 
-static const struct event_field dataset_registered[] = {NAMED("acme/loans-2025")};
+static const struct event_field dataset_registered[] = {
+    NAMED("acme/loans-2025"),
+    FIELD_SUBJECT("derived_from", SUBJECT_DATASET, NULL,
+                  "the data sets that it was made from, whose findings and licences it "
+                  "inherits; needs feature level 5",
+                  MAYBE, SORTED),
+    FIELD_SUBJECT("shares_files_with", SUBJECT_DATASET, NULL,
+                  "data sets with which it has a file in common, if the listed files do not "
+                  "show that; needs feature level 5",
+                  MAYBE, SORTED),
+};
+static bool view_related(const Tally__Event *event, struct arena *arena, struct event *to)
+{
+    const Tally__DatasetRegistered *from = event->dataset_registered;
+
+    (void)arena;
+    to->derived_from = (struct event_subjects){(uint32_t)from->n_derived_from,
+                                               (const char *const *)from->derived_from};
+    to->shares_files_with = (struct event_subjects){
+        (uint32_t)from->n_shares_files_with, (const char *const *)from->shares_files_with};
+    return true;
+}
 EVENT_TYPE(dataset_registered, "dataset.registered",
            "a data set was registered with its artifact", .subject = SUBJECT_DATASET,
            .roles = AUTHOR, .need = NEED_NEW, .head = HEAD_MOVES, .effect = EFFECT_REGISTERS,
-           .artifact = "data", .policy = 21);
+           .artifact = "data", .policy = 21, .view = view_related);
 
 static const struct event_field dataset_quarantined[] = {
     FIELD_HASH("manifest_root", "the data set, identified by its manifest root",

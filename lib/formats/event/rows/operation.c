@@ -272,10 +272,32 @@ static const struct event_field correction_recorded[] = {
                "the signatures of two people",
                INTO(correction_recorded.field)),
     FIELD_HASH("digest", "the corrected statement, identified by its digest", DOCUMENT),
+    FIELD_TEXT("licence", NULL,
+               "the correct licence of a base or a data set; needs feature level 5", MAYBE,
+               INTO(correction_recorded.licence)),
+    FIELD_ENUM("kind", "the correct kind of an environment; needs feature level 5", MAYBE,
+               INTO(correction_recorded.kind)),
 };
+static const char *check_correction(const Tally__Event *event)
+{
+    const Tally__CorrectionRecorded *correction = event->correction_recorded;
+    const enum event_subject_kind subject = event_subject_kind(event->subject, NULL);
+
+    if (correction->licence[0] != '\0' &&
+        (strcmp(correction->field, "licence") != 0 ||
+         (subject != SUBJECT_BASE && subject != SUBJECT_DATASET)))
+        return "correction_recorded.licence needs the field 'licence', and a base or a data "
+               "set as the subject";
+    if (correction->kind != 0 &&
+        (strcmp(correction->field, "kind") != 0 || subject != SUBJECT_ENVIRONMENT))
+        return "correction_recorded.kind needs the field 'kind', and an environment as the "
+               "subject";
+    return NULL;
+}
 EVENT_TYPE(correction_recorded, "correction.recorded",
            "an earlier event about the subject was corrected", .subject = SUBJECT_ANY,
            .roles = ADMIN | AUTHOR | EVALUATOR | APPROVER | DEPLOYER | AUDITOR, .policy = 64,
+           .check = check_correction,
            .refs = {REF(REL_CORRECTS, REF_REQUIRED | REF_ONCE | REF_SAME_SUBJECT,
                         "the event to correct", 0)});
 

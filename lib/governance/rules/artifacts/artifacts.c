@@ -2,6 +2,7 @@
 
 #include "governance/authority/person.h"
 #include "governance/policy/policy_gate.h"
+#include "governance/rules/artifacts/data_sets.h"
 #include "governance/rules/artifacts/findings.h"
 #include "governance/rules/artifacts/incidents.h"
 #include "governance/rules/artifacts/origins.h"
@@ -102,6 +103,8 @@ enum tally_err artifacts_gather(struct govern *govern, const struct batch *batch
     enum tally_err err = TALLY_OK;
 
     if (registrations_about(event->type)) err = registrations_gather(govern, event, facts);
+    if (err == TALLY_OK && event->type == EVENT_DATASET_REGISTERED)
+        err = data_sets_gather(&govern->entries, event, facts);
     if (err == TALLY_OK && registrations_about(event->type))
         err = origins_gather(&govern->entries, event, facts);
     if (err != TALLY_OK) return err;
@@ -206,6 +209,7 @@ void artifacts_decide(const struct decide_assertion *assertion, const struct eve
     fail_if(failures, assertion->failed, RULE_BYTES_FAILED);
     fail_if(failures, starts && assertion->discouraged, RULE_BASE_DEPRECATED);
     fail_if(failures, assertion->full, RULE_LINEAGE_LIMIT);
+    fail_if(failures, assertion->data_unknown, RULE_DATASET_UNKNOWN);
     fail_if(failures, assertion->merged_other, RULE_MERGED_OTHER);
     fail_if(failures, assertion->named_absent, RULE_NAMED_ABSENT);
     fail_if(failures, artifacts_revokes(event) && assertion->persons < PERSONS_TO_REVOKE,

@@ -29,6 +29,7 @@ struct decide_assertion {
     bool full;         /* it has more inputs than the limit */
     bool ends_it;      /* *.released: it names the quarantine that its subject is in */
     bool merged_other; /* a merge source is not a registered version with the stated root */
+    bool data_unknown; /* a new data set names another one that is not registered */
     bool named_absent; /* the incident or successor that it names is not registered */
     uint32_t persons;  /* revocations: the number of distinct people who signed */
     /* From feature level 3 on, for events that begin a new use: */

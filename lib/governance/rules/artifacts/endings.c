@@ -1,6 +1,8 @@
 #include "governance/rules/artifacts/endings.h"
 
+#include "formats/event/level.h"
 #include "governance/eligibility/inquiry.h"
+#include "governance/rules/artifacts/correct.h"
 #include "governance/rules/artifacts/findings.h"
 #include "governance/rules/failures.h"
 
@@ -55,7 +57,7 @@ static enum tally_err gather_retraction(struct search *search, const struct even
 
 /* Read the extent of the override. Its `version` is NULL if it should name one and does not. */
 static enum tally_err read_override(const struct entries *entries, const struct event *event,
-                                    struct ending *ret_ending)
+                                    uint32_t level, struct ending *ret_ending)
 {
     const char *field = event->correction_recorded.field;
     const struct event_ref *ref = event_ref(event, REL_APPROVES);
@@ -66,8 +68,10 @@ static enum tally_err read_override(const struct entries *entries, const struct 
     if (strcmp(field, EVENT_OVERRIDE_FOR_VERSION) != 0) return TALLY_OK;
     *ret_ending = (struct ending){.extent = ENDING_FOR_VERSION};
     if (ref != NULL) err = registered_path_get(entries, &ref->event_hash, &ret_ending->version);
-    if (ret_ending->version != NULL &&
-        event_subject_kind(ret_ending->version, NULL) != SUBJECT_VERSION)
+    if (ret_ending->version == NULL) return err;
+    const enum event_subject_kind kind = event_subject_kind(ret_ending->version, NULL);
+
+    if (kind != SUBJECT_VERSION && (kind != SUBJECT_DATASET || level < LEVEL_EVIDENCE))
         ret_ending->version = NULL;
     return err;
 }
@@ -79,7 +83,8 @@ static enum tally_err gather_override(struct search *search, const struct event 
     const struct ending *override = &facts->override;
     const struct finding *finding = NULL;
     bool ended = false;
-    enum tally_err err = read_override(entries, event, &facts->override);
+    enum tally_err err =
+        read_override(entries, event, facts->governance.level, &facts->override);
 
     facts->facts.objection.answered = true;
     if (err == TALLY_OK)
@@ -110,6 +115,7 @@ enum tally_err endings_gather(struct govern *govern, const struct batch *batch,
     struct search search;
     enum tally_err err;
 
+    if (event_corrects_registration(event)) return correct_gather(govern, batch, event, facts);
     if (!retracts && !is_override(event) && artifacts_asserted(event) == NULL) return TALLY_OK;
     search.inquiry = inquiry_of(&govern->entries, &facts->governance, govern->time_ms);
     err = findings_of_subject(&govern->entries, event, facts, &search.findings);
@@ -125,6 +131,10 @@ enum tally_err endings_gather(struct govern *govern, const struct batch *batch,
 void endings_decide(const struct decide_objection *objection, struct failures *failures)
 {
     fail_if(failures, objection->not_own, RULE_FAILURE_NOT_YOURS);
+    if (objection->corrects) {
+        fail_if(failures, objection->persons < PERSONS_TO_OVERRIDE, RULE_CORRECTION_BY_TWO);
+        fail_if(failures, !objection->holds, RULE_CORRECTION_TARGET);
+    }
     if (!objection->answered) return;
     fail_if(failures, !objection->holds, RULE_OBJECTION_ABSENT);
     fail_if(failures, objection->persons < PERSONS_TO_OVERRIDE, RULE_SET_ASIDE_BY_TWO);
@@ -133,6 +143,7 @@ void endings_decide(const struct decide_objection *objection, struct failures *f
 enum tally_err endings_change(const struct govern *govern, const struct event *event,
                               const struct facts *facts)
 {
+    if (facts->facts.objection.corrects) return correct_change(govern, event);
     if (!facts->facts.objection.answered || !facts->overrides_failure) return TALLY_OK;
     return retracted_put(&govern->entries, &event_ref(event, REL_CORRECTS)->event_hash,
                          govern->index);

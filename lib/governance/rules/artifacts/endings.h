@@ -18,7 +18,8 @@ struct govern;
 
 struct decide_objection {
     bool answered;    /* the event is an override */
-    bool holds;       /* it names a finding that it would change */
+    bool corrects;    /* the event corrects a registration (correct.h) */
+    bool holds;       /* it names a finding, or a registration, that it would change */
     uint32_t persons; /* the number of signers who may revoke versions of every model */
     bool not_own;     /* the event retracts a failure that somebody else recorded */
 };

@@ -23,9 +23,10 @@ static enum tally_err keys_of_subject(const struct entries *entries, const struc
                                       const struct facts *facts, struct hashes *ret_keys)
 {
     struct registration registration;
-    const enum tally_err err = registration_get(entries, event->subject, &registration);
+    enum tally_err err = registration_get(entries, event->subject, &registration);
 
-    *ret_keys = registration_own(&registration);
+    *ret_keys = (struct hashes){.count = 0};
+    if (err == TALLY_OK) err = registration_attached(entries->arena, &registration, ret_keys);
     if (err != TALLY_OK || ret_keys->count > 0 || !facts->subject.has_bytes) return err;
     return registrations_keys_of(entries, &facts->subject.manifest_root, ret_keys);
 }

@@ -32,8 +32,8 @@ static enum tally_err find_links(const struct entries *entries, const char *abou
         return TALLY_OK;
     }
     err = registration_get(entries, about, &registration);
-    links->keys = registration_own(&registration);
-    return err;
+    return err == TALLY_OK ? registration_attached(entries->arena, &registration, &links->keys)
+                           : err;
 }
 
 /* Add the incident to a list, or remove it if `opened` is NULL. */

@@ -1,6 +1,7 @@
 #include "governance/rules/artifacts/registrations.h"
 
 #include "crypto/hash.h"
+#include "governance/rules/artifacts/data_sets.h"
 #include "governance/state/content.h"
 #include "governance/state/licences.h"
 
@@ -412,6 +413,18 @@ static enum tally_err put_grade(const struct entries *entries, const char *path,
     return err == TALLY_OK ? setting_put(entries, path, &setting) : err;
 }
 
+static enum tally_err put_licence(const struct entries *entries, const struct event *event,
+                                  const struct registration *registration)
+{
+    const struct stated_licence licence = {
+        .index = registration->index, .subject = event->subject, .text = event->licence};
+    const enum tally_err err = licence_put(entries, &licence);
+
+    return err == TALLY_OK
+               ? licence_put_first(entries, &licence, registration_own(registration))
+               : err;
+}
+
 enum tally_err registrations_change(const struct govern *govern, const struct event *event,
                                     const struct facts *facts)
 {
@@ -427,7 +440,9 @@ enum tally_err registrations_change(const struct govern *govern, const struct ev
     err = registration_put(entries, event->subject, &facts->registration);
     if (err == TALLY_OK &&
         (event->type == EVENT_BASE_MODEL_REGISTERED || event->type == EVENT_DATASET_REGISTERED))
-        err = licence_put(entries, event->subject, &facts->registration, event->licence);
+        err = put_licence(entries, event, &facts->registration);
+    if (err == TALLY_OK && event->type == EVENT_DATASET_REGISTERED)
+        err = data_sets_change(entries, event, facts);
     return err == TALLY_OK && event->type != EVENT_RUN_STARTED
                ? put_registered(govern, event, facts)
                : err;

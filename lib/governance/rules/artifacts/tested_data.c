@@ -42,6 +42,23 @@ static enum tally_err add_named(const struct entries *entries, const struct even
     return err == TALLY_OK ? add_keys(entries->arena, &registration.keys, data) : err;
 }
 
+/* The files that a named data set shares with others, as far as they fit. Truncating the list
+ * would make the evaluation count as on training data. */
+static enum tally_err add_shared(const struct entries *entries, const struct event_ref *ref,
+                                 struct test_data *data)
+{
+    struct registration registration;
+    const char *path = NULL;
+    enum tally_err err = registered_path_get(entries, &ref->event_hash, &path);
+
+    if (err != TALLY_OK || path == NULL) return err;
+    err = registration_get(entries, path, &registration);
+    for (uint32_t i = 0; i < registration.shared.count && err == TALLY_OK; i++)
+        if (data->count < TEST_DATA_PREFIXES_MAX)
+            err = test_data_add(entries->arena, data, &registration.shared.items[i]);
+    return err;
+}
+
 enum tally_err tested_data_of(const struct entries *entries, const struct event *event,
                               struct test_data *ret_data)
 {
@@ -52,5 +69,8 @@ enum tally_err tested_data_of(const struct entries *entries, const struct event 
     for (uint32_t i = 0; i < event->refs_count && err == TALLY_OK; i++)
         if (event->refs[i].rel == REL_TESTED_ON)
             err = add_named(entries, &event->refs[i], ret_data);
+    for (uint32_t i = 0; i < event->refs_count && err == TALLY_OK; i++)
+        if (event->refs[i].rel == REL_TESTED_ON)
+            err = add_shared(entries, &event->refs[i], ret_data);
     return err;
 }

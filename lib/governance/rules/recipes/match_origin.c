@@ -2,6 +2,7 @@
 #include "crypto/hash.h"
 #include "governance/rules/authorisation.h"
 #include "governance/rules/recipes/match.h"
+#include "governance/state/data_files.h"
 
 /* ---- storing ---- */
 
@@ -92,6 +93,45 @@ static bool is_named(const struct match *match, const char *subject)
                                  subject + strlen(prefix));
 }
 
+/* Is it a data set that the recipe permits by its name or its manifest root? */
+static enum tally_err is_permitted(const struct match *match, const char *subject,
+                                   bool *ret_permitted)
+{
+    const struct recipe *recipe = match->recipe;
+    struct registration registration;
+    const enum tally_err err = registration_get(match->entries, subject, &registration);
+
+    *ret_permitted = is_named(match, subject) ||
+                     is_among(recipe->data_roots, recipe->data_roots_count, &registration.root);
+    return err;
+}
+
+/* A file belongs to the first data set that had it, and to the one that consists of it. Data
+ * sets that copy it later do not matter. */
+static enum tally_err check_files(struct match *match, const char *dataset, struct hashes keys)
+{
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < keys.count && err == TALLY_OK; i++) {
+        const char *first = "";
+        bool permitted = false;
+        struct content content;
+
+        err = content_get(match->entries, &keys.items[i], &content);
+        if (err == TALLY_OK) err = data_file_first_get(match->entries, &keys.items[i], &first);
+        if (err == TALLY_OK && first[0] == '\0') first = content.first;
+        if (err != TALLY_OK || first[0] == '\0') continue;
+        err = is_permitted(match, first, &permitted);
+        if (err == TALLY_OK && !permitted && content.first[0] != '\0' &&
+            !is_named(match, content.first))
+            err = is_permitted(match, content.first, &permitted);
+        if (!permitted)
+            FAULT(match, "%s has a file of %s, which the recipe does not permit", dataset,
+                  first);
+    }
+    return err;
+}
+
 /* A name proves nothing by itself. The data must have been registered by a principal that the
  * approvers named, and must not be other data under a new name. */
 static enum tally_err check_named_data(struct match *match, const char *dataset,
@@ -111,16 +151,20 @@ static enum tally_err check_named_data(struct match *match, const char *dataset,
             FAULT(match, "%s has the content of %s, which the recipe does not permit", dataset,
                   content.first);
     }
-    return err;
+    if (err == TALLY_OK) err = check_files(match, dataset, registration_own(registration));
+    if (err == TALLY_OK) err = check_files(match, dataset, registration->shared);
+    return err == TALLY_OK ? check_files(match, dataset, registration->overlaps) : err;
 }
 
-/* *has_data is set if the input is a data set. */
-static enum tally_err check_input(struct match *match, const char *input, bool *has_data)
+/* *has_data is set if the input is a data set. The sources of one that is permitted only by its
+ * name are added to `inputs`. */
+static enum tally_err check_input(struct match *match, const char *input, struct names *inputs,
+                                  bool *has_data)
 {
     const struct recipe *recipe = match->recipe;
     const enum event_subject_kind kind = event_subject_kind(input, NULL);
     struct registration registration;
-    const enum tally_err err = registration_get(match->entries, input, &registration);
+    enum tally_err err = registration_get(match->entries, input, &registration);
 
     if (err != TALLY_OK) return err;
     if (kind == SUBJECT_BASE) {
@@ -136,9 +180,13 @@ static enum tally_err check_input(struct match *match, const char *input, bool *
     *has_data = true;
     if (is_among(recipe->data_roots, recipe->data_roots_count, &registration.root))
         return TALLY_OK;
-    if (is_named(match, input)) return check_named_data(match, input, &registration);
-    FAULT(match, "the recipe does not permit %s", input);
-    return TALLY_OK;
+    if (!is_named(match, input)) {
+        FAULT(match, "the recipe does not permit %s", input);
+        return TALLY_OK;
+    }
+    for (uint32_t i = 0; i < registration.inputs.count && err == TALLY_OK; i++)
+        err = names_add(match->entries->arena, inputs, registration.inputs.items[i]);
+    return err == TALLY_OK ? check_named_data(match, input, &registration) : err;
 }
 
 static enum tally_err check_run(struct match *match, const char *path,
@@ -148,6 +196,7 @@ static enum tally_err check_run(struct match *match, const char *path,
     const struct recipe_texts service = {1, &recipe->service};
     struct registration run = {.index = 0};
     struct origin origin;
+    struct names inputs = {.count = 0};
     bool has_data = false;
     enum tally_err err = origin_get(match->entries, path, &origin);
 
@@ -162,7 +211,9 @@ static enum tally_err check_run(struct match *match, const char *path,
             FAULT(match, "%s ran code that does not have a manifest root in the recipe", path);
     /* The inputs of a version include those of its run. */
     for (uint32_t i = 0; i < version->inputs.count && err == TALLY_OK; i++)
-        err = check_input(match, version->inputs.items[i], &has_data);
+        err = names_add(match->entries->arena, &inputs, version->inputs.items[i]);
+    for (uint32_t i = 0; i < inputs.count && err == TALLY_OK; i++)
+        err = check_input(match, inputs.items[i], &inputs, &has_data);
     for (uint32_t i = 0; i < version->inputs.count; i++)
         if (!names_have(&run.inputs, version->inputs.items[i]))
             FAULT(match, "the version names %s, but its run does not",

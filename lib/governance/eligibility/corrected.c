@@ -1,0 +1,57 @@
+#include "governance/eligibility/corrected.h"
+
+#include "governance/eligibility/inquiry.h"
+
+/* Drop the corrections that a later one replaces. *ret_replaces: the first of the others
+ * replaces the registration. */
+static enum tally_err drop_replaced(const struct entries *entries,
+                                    struct corrections *corrections, bool *ret_replaces)
+{
+    struct inquiry inquiry;
+    uint32_t first = corrections->count;
+    bool compromised = true;
+
+    *ret_replaces = false;
+    if (first == 0) return TALLY_OK;
+    enum tally_err err = inquiry_open(entries, 0, &inquiry);
+
+    while (err == TALLY_OK && first > 0 && compromised)
+        err = compromise_check_record(entries, &inquiry.compromises,
+                                      corrections->items[--first].index, &compromised);
+    corrections->items += first;
+    corrections->count -= first;
+    *ret_replaces = !compromised;
+    return err;
+}
+
+enum tally_err corrected_licences(const struct entries *entries,
+                                  const struct stated_licence *stated, struct names *ret_texts)
+{
+    struct stated_licence own = {.index = 0};
+    bool replaced = false;
+    enum tally_err err =
+        stated->index == 0 ? TALLY_OK : licence_of_subject(entries, stated->subject, &own);
+
+    *ret_texts = (struct names){.count = 0};
+    if (err == TALLY_OK) err = drop_replaced(entries, &own.corrections, &replaced);
+    if (err == TALLY_OK && !replaced) err = names_add(entries->arena, ret_texts, stated->text);
+    for (uint32_t i = 0; i < own.corrections.count && err == TALLY_OK; i++)
+        err = names_add(entries->arena, ret_texts, own.corrections.items[i].licence);
+    return err;
+}
+
+enum tally_err corrected_kind(const struct entries *entries, const struct setting *environment,
+                              uint64_t before, uint8_t *ret_kind)
+{
+    struct corrections corrections = environment->corrections;
+    bool replaced = false;
+
+    while (corrections.count > 0 && corrections.items[corrections.count - 1].index >= before)
+        corrections.count--;
+    const enum tally_err err = drop_replaced(entries, &corrections, &replaced);
+
+    *ret_kind = replaced ? 0 : environment->grade;
+    for (uint32_t i = 0; i < corrections.count; i++)
+        if (corrections.items[i].kind > *ret_kind) *ret_kind = corrections.items[i].kind;
+    return err;
+}

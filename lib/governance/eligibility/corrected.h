@@ -1,0 +1,21 @@
+/* corrected - Applies the corrections of a licence or of the kind of an environment.
+ *
+ * A correction replaces what was stated before it, unless it depends on a compromised key. Such
+ * a correction may still be genuine, so it counts where it permits less. Errors are those of
+ * the entries. */
+#ifndef GOVERNANCE_ELIGIBILITY_CORRECTED_H
+#define GOVERNANCE_ELIGIBILITY_CORRECTED_H
+
+#include "governance/state/licences.h"
+
+/* The licences that apply in place of `stated`: at least one, and each must be accepted. */
+TALLY_NODISCARD enum tally_err corrected_licences(const struct entries *entries,
+                                                  const struct stated_licence *stated,
+                                                  struct names *ret_texts);
+
+/* The EnvironmentKind of an environment after its corrections below the record `before`. */
+TALLY_NODISCARD enum tally_err corrected_kind(const struct entries *entries,
+                                              const struct setting *environment,
+                                              uint64_t before, uint8_t *ret_kind);
+
+#endif

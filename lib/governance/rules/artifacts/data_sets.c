@@ -1,0 +1,207 @@
+#include "governance/rules/artifacts/data_sets.h"
+
+#include "crypto/hash.h"
+#include "formats/event/level.h"
+#include "governance/state/data_files.h"
+#include "governance/state/licences.h"
+
+/* Others can add overlaps to a data set, and must not make its status proofs too large. */
+enum { OVERLAPS_MAX = 256 };
+
+static void overlap_key(const char *subject, struct tally_hash *ret_key)
+{
+    hash_tagged("tally/overlap/v1", subject, strlen(subject), ret_key);
+}
+
+/* The first subject with this key among its own, or "" if that is not a data set. */
+static enum tally_err first_data_set(const struct entries *entries,
+                                     const struct tally_hash *key, const char **ret_path)
+{
+    struct content content;
+    const enum tally_err err = content_get(entries, key, &content);
+
+    *ret_path = event_subject_kind(content.first, NULL) == SUBJECT_DATASET ? content.first : "";
+    return err;
+}
+
+/* ---- the new registration ---- */
+
+/* Another name for the same data must not lose what is known about them. */
+static enum tally_err add_from_first(const struct entries *entries,
+                                     const struct tally_hash *key, struct facts *facts)
+{
+    struct registration first, *data = &facts->registration;
+    struct hashes files = {.count = 0};
+    const char *path;
+    enum tally_err err = first_data_set(entries, key, &path);
+
+    if (err != TALLY_OK || path[0] == '\0') return err;
+    err = registration_get(entries, path, &first);
+    for (uint32_t i = 0; i < first.inputs.count && err == TALLY_OK; i++)
+        err = names_add(entries->arena, &data->inputs, first.inputs.items[i]);
+    if (err == TALLY_OK) err = hashes_add_all(entries->arena, &data->overlaps, first.overlaps);
+    if (err == TALLY_OK) err = data_files_get(entries, path, &files);
+    return err == TALLY_OK ? hashes_add_all(entries->arena, &facts->data_files, files) : err;
+}
+
+static enum tally_err add_named(const struct entries *entries, const struct event *event,
+                                struct facts *facts)
+{
+    struct registration other, *data = &facts->registration;
+    bool *unknown = &facts->facts.assertion.data_unknown;
+    enum tally_err err = TALLY_OK;
+    struct tally_hash key;
+
+    for (uint32_t i = 0; i < event->derived_from.count && err == TALLY_OK; i++) {
+        err = registration_get(entries, event->derived_from.items[i], &other);
+        *unknown = *unknown || other.index == 0;
+        if (err == TALLY_OK)
+            err = names_add(entries->arena, &data->inputs, event->derived_from.items[i]);
+    }
+    for (uint32_t i = 0; i < event->shares_files_with.count && err == TALLY_OK; i++) {
+        err = registration_get(entries, event->shares_files_with.items[i], &other);
+        *unknown = *unknown || other.index == 0;
+        if (err == TALLY_OK)
+            err = hashes_add_all(entries->arena, &data->overlaps, registration_own(&other));
+    }
+    if (err != TALLY_OK || event->shares_files_with.count == 0) return err;
+    overlap_key(event->subject, &key);
+    return hashes_add(entries->arena, &data->shared, &key);
+}
+
+enum tally_err data_sets_gather(const struct entries *entries, const struct event *event,
+                                struct facts *facts)
+{
+    const struct event_artifact *artifact = event_artifact(event, "data");
+    const struct registration *data = &facts->registration;
+    struct provenance provenance;
+    enum tally_err err = TALLY_OK;
+
+    facts->data_files = (struct hashes){.count = 0};
+    if (facts->governance.level < LEVEL_EVIDENCE) return TALLY_OK;
+    for (uint32_t i = 0; i < artifact->files_count + artifact->primary_count; i++) {
+        struct tally_hash key;
+
+        /* The primary digest of a data set with one file is the digest of that file. */
+        content_key(i < artifact->files_count ? &artifact->files[i]
+                                              : &artifact->digests[i - artifact->files_count],
+                    &key);
+        if (err == TALLY_OK) err = hashes_add(entries->arena, &facts->data_files, &key);
+    }
+    for (uint32_t i = 0; i < data->own_count && err == TALLY_OK; i++)
+        err = add_from_first(entries, &data->keys.items[i], facts);
+    if (err == TALLY_OK) err = add_named(entries, event, facts);
+    if (err != TALLY_OK || data->inputs.count == 0) return err;
+    err = provenance_read(entries, event->subject, data, NULL, &provenance);
+    facts->facts.assertion.full = provenance.declared_count > PROVENANCE_DECLARED_MAX + 1;
+    return err;
+}
+
+/* ---- earlier data sets ---- */
+
+static bool needs_key(const struct registration *data, const struct tally_hash *file)
+{
+    const struct hashes own = registration_own(data);
+
+    return !hashes_have(&own, file) && !hashes_have(&data->shared, file);
+}
+
+/* Closing an incident removes it from the keys that are stored with it. */
+static enum tally_err link_incident(const struct entries *entries, const char *incident,
+                                    const struct tally_hash *key)
+{
+    struct incident_links links;
+    enum tally_err err = incident_links_get(entries, incident, &links);
+
+    if (err == TALLY_OK) err = hashes_add(entries->arena, &links.keys, key);
+    return err == TALLY_OK ? incident_links_put(entries, incident, &links) : err;
+}
+
+/* Attach the findings that were recorded against a data set to one more of its files. */
+static enum tally_err copy_findings(const struct entries *entries, const char *path,
+                                    const struct registration *data,
+                                    const struct tally_hash *file)
+{
+    struct content from, to;
+    enum tally_err err = content_get(entries, &data->keys.items[0], &from);
+
+    if (err != TALLY_OK || from.findings.count == 0) return err;
+    err = content_get(entries, file, &to);
+    for (uint32_t i = 0; i < from.findings.count && err == TALLY_OK; i++) {
+        const struct finding *finding = &from.findings.items[i];
+        const bool incident = finding->kind == FINDING_INCIDENT;
+
+        if (strcmp(incident ? finding->label : finding->subject, path) != 0) continue;
+        err = findings_add(entries->arena, &to.findings, finding);
+        if (err == TALLY_OK && incident) err = link_incident(entries, finding->subject, file);
+    }
+    return err == TALLY_OK ? content_put(entries, file, &to) : err;
+}
+
+/* The data sets that list the file after the first one have it as a shared key already. */
+static enum tally_err share_with_first(const struct entries *entries, const char *path,
+                                       const struct tally_hash *file)
+{
+    struct registration first;
+    enum tally_err err = registration_get(entries, path, &first);
+
+    if (err != TALLY_OK || !needs_key(&first, file)) return err;
+    if (first.keys.count == 0) return entry_damaged(entries, "first data set of a file");
+    err = hashes_add(entries->arena, &first.shared, file);
+    if (err == TALLY_OK) err = registration_put(entries, path, &first);
+    return err == TALLY_OK ? copy_findings(entries, path, &first, file) : err;
+}
+
+static enum tally_err list_file(const struct entries *entries, const char *path,
+                                struct registration *data, const struct tally_hash *file)
+{
+    const char *first;
+    enum tally_err err = data_file_first_get(entries, file, &first);
+
+    if (err == TALLY_OK && first[0] != '\0') {
+        err = share_with_first(entries, first, file);
+    } else if (err == TALLY_OK) {
+        /* Below feature level 5, the file may have been registered as a data set by itself. */
+        err = first_data_set(entries, file, &first);
+        if (err == TALLY_OK)
+            err = data_file_first_put(entries, file, first[0] == '\0' ? path : first);
+    }
+    return err == TALLY_OK && first[0] != '\0' && needs_key(data, file)
+               ? hashes_add(entries->arena, &data->shared, file)
+               : err;
+}
+
+static enum tally_err add_overlap(const struct entries *entries, const char *path,
+                                  const char *named_by)
+{
+    struct registration named;
+    struct tally_hash key;
+    enum tally_err err = registration_get(entries, path, &named);
+
+    if (err != TALLY_OK || named.named_count == OVERLAPS_MAX) return err;
+    named.named_count++;
+    overlap_key(named_by, &key);
+    err = hashes_add(entries->arena, &named.overlaps, &key);
+    return err == TALLY_OK ? registration_put(entries, path, &named) : err;
+}
+
+enum tally_err data_sets_change(const struct entries *entries, const struct event *event,
+                                const struct facts *facts)
+{
+    const struct hashes *files = &facts->data_files;
+    struct registration data = facts->registration;
+    const struct stated_licence licence = {
+        .index = data.index, .subject = event->subject, .text = event->licence};
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < event->shares_files_with.count && err == TALLY_OK; i++)
+        err = add_overlap(entries, event->shares_files_with.items[i], event->subject);
+    if (err != TALLY_OK || files->count == 0) return err;
+    for (uint32_t i = 0; i < files->count && err == TALLY_OK; i++)
+        err = list_file(entries, event->subject, &data, &files->items[i]);
+    if (err == TALLY_OK) err = data_files_put(entries, event->subject, files);
+    if (err == TALLY_OK) err = licence_put_first(entries, &licence, *files);
+    return err == TALLY_OK && data.shared.count > facts->registration.shared.count
+               ? registration_put(entries, event->subject, &data)
+               : err;
+}

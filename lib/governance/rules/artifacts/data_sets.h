@@ -1,0 +1,25 @@
+/* data_sets - Implements the rules that connect a data set with its sources, and with the data
+ * sets that it overlaps, from feature level 5 on.
+ *
+ * A file gets a place in registrations only when a second data set lists it. It then becomes a
+ * shared key of both, so that questions about unrelated data sets read no further entry.
+ * Overlaps are not inputs, so a long series of exports does not grow into a chain.
+ *
+ * A data set can also name one that it overlaps. It then reads the findings on the own keys of
+ * that one, which in turn reads a key that is derived from the new subject. Only findings
+ * against that subject attach there, so nobody can connect the findings of others with the data
+ * sets of others. Errors are those of the entries. */
+#ifndef GOVERNANCE_RULES_DATA_SETS_H
+#define GOVERNANCE_RULES_DATA_SETS_H
+
+#include "governance/rules/govern.h"
+
+/* Complete facts->registration, which has its keys, and check the names in the event. */
+TALLY_NODISCARD enum tally_err data_sets_gather(const struct entries *entries,
+                                                const struct event *event, struct facts *facts);
+/* Call it after the registration and its licence are stored, and before its contents are. */
+TALLY_NODISCARD enum tally_err data_sets_change(const struct entries *entries,
+                                                const struct event *event,
+                                                const struct facts *facts);
+
+#endif
