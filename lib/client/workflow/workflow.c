@@ -9,6 +9,7 @@
 #include "client/workflow/history.h"
 #include "client/workflow/notes.h"
 #include "client/workflow/out_values.h"
+#include "client/workflow/register/data_set.h"
 #include "client/workflow/register/register.h"
 #include "client/workflow/register/workflow_folder.h"
 #include "client/workflow/remote.h"
@@ -244,6 +245,7 @@ enum tally_err workflow_make(struct workflow_run *run)
     if (err == TALLY_OK) err = notes_take(run);
     if (err == TALLY_OK) err = take_bytes(run);
     if (err == TALLY_OK) err = workflow_commit_files(run);
+    if (err == TALLY_OK && run->row->type == EVENT_DATASET_REGISTERED) err = data_set_take(run);
     return err == TALLY_OK ? find_all(run) : err;
 }
 

@@ -149,12 +149,37 @@ START_TEST(level_3_refuses_what_is_new)
 }
 END_TEST
 
+START_TEST(level_3_knows_no_recipes)
+{
+    static const char *const lines[] = {
+        "role grant --principal=author --role=approver --scope=recipe",
+        "hold place --hold=h --scope=recipe/r --authority=court --order=report",
+        "incident open --incident=i --about=recipe/r --severity=high --kind=discrimination",
+        "retention set --subject=recipe/r --retention=ten-years",
+    };
+
+    cli_people_open_level(LEVEL_STATUS_PROOFS);
+    for (size_t i = 0; i < sizeof lines / sizeof lines[0]; i++) {
+        cli_as("everyone", TALLY_E_MALFORMED, lines[i]);
+        cli_must_say("requires feature level 4");
+    }
+    cli_run_write_text("p.yaml", "name: p\nroles: [admin]\nenvironments: []\n"
+                                 "rules: [{id: 1100, permit: all}, "
+                                 "{id: 1101, forbid: some, subjects: [recipe]}]\n");
+    cli_as("admin", TALLY_E_LEVEL, "policy publish --policy=p --file=p.yaml --with=everyone");
+    cli_as("admin", TALLY_E_LEVEL, "policy publish --policy=pipeline --with=everyone");
+    cli_people_close();
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("cli level 3");
-    TCase *all = tcase_create("all");
+    TCase *all = tcase_create("all"), *recipes = tcase_create("recipes");
 
     tcase_add_test(all, level_3_refuses_what_is_new);
+    tcase_add_test(recipes, level_3_knows_no_recipes);
+    suite_add_tcase(suite, recipes);
     suite_add_tcase(suite, all);
     return check_main(suite);
 }

@@ -48,13 +48,13 @@ static void write_folder(const char *name)
 }
 
 /* The service ci, for which ann is responsible, may use recipe/r, which bo and cem approved. */
-static void setup(void)
+static void open_level(uint32_t level)
 {
     static const char *const person[] = {"author", "approver", "evaluator", "deployer", NULL};
     static const char *const service[] = {"author", "evaluator", "deployer", NULL};
     static const char *const folders[] = {"own", "more", "secret", "code", "evil"};
 
-    cli_people_open_level(LEVEL_ELIGIBILITY);
+    cli_people_open_level(level);
     ledger_cluster.run.chain.time_ms = clock_wall_ms();
     team_do("admin", "environment register --environment=production --kind=production");
     team_do("admin", "environment register --environment=asia --kind=production");
@@ -85,6 +85,11 @@ static void setup(void)
     team_do("ann", "recipe propose --recipe=r --file=r.yaml");
     team_do("bo", "recipe approve --recipe=r");
     team_do("cem", "recipe approve --recipe=r");
+}
+
+static void setup(void)
+{
+    open_level(LEVEL_ELIGIBILITY);
 }
 
 /* Run commands of the form "who: command", separated by ';'. */
@@ -399,29 +404,6 @@ START_TEST(a_faulty_recipe_is_refused)
 END_TEST
 
 /* Released nodes know neither the subject nor the scope, and must decide alike. */
-START_TEST(level_3_knows_no_recipes)
-{
-    static const char *const lines[] = {
-        "role grant --principal=author --role=approver --scope=recipe",
-        "hold place --hold=h --scope=recipe/r --authority=court --order=report",
-        "incident open --incident=i --about=recipe/r --severity=high --kind=discrimination",
-        "retention set --subject=recipe/r --retention=ten-years",
-    };
-
-    cli_people_open_level(LEVEL_STATUS_PROOFS);
-    for (size_t i = 0; i < sizeof lines / sizeof lines[0]; i++) {
-        cli_as("everyone", TALLY_E_MALFORMED, lines[i]);
-        cli_must_say("requires feature level 4");
-    }
-    cli_run_write_text("p.yaml", "name: p\nroles: [admin]\nenvironments: []\n"
-                                 "rules: [{id: 1100, permit: all}, "
-                                 "{id: 1101, forbid: some, subjects: [recipe]}]\n");
-    cli_as("admin", TALLY_E_LEVEL, "policy publish --policy=p --file=p.yaml --with=everyone");
-    cli_as("admin", TALLY_E_LEVEL, "policy publish --policy=pipeline --with=everyone");
-    cli_people_close();
-}
-END_TEST
-
 START_TEST(a_pack_shows_the_recipe_and_the_delegation)
 {
     static const char *const texts[] = {
@@ -447,10 +429,35 @@ START_TEST(a_pack_shows_the_recipe_and_the_delegation)
 }
 END_TEST
 
+/* An export of the folder `more`, with a copy of the file of another folder. */
+static const struct {
+    const char *copied, *options, *cause;
+} exports[] = {
+    {"own", "--derived-from=c-1,d", NULL},
+    {"secret", "", "has a file of dataset/secret"},
+    {"own", "--derived-from=secret", "does not permit dataset/secret"},
+};
+
+START_TEST(an_export_has_only_permitted_data)
+{
+    open_level(LEVEL_EVIDENCE);
+    cli_run_write_text("more/copy.txt", exports[_i].copied);
+    team_do("ann", "dataset register --dataset=c-1.b %s more", exports[_i].options);
+    cli_run_write_text("evil/copy.txt", "more");
+    run_pipeline(&(struct pipeline){.before = "bo: dataset register --dataset=later evil",
+                                    .start = "ci: " START INPUTS ",c-1.b"});
+    if (exports[_i].cause == NULL)
+        team_do("ci", PROMOTE);
+    else
+        must_be_denied("ci", PROMOTE, ORIGIN, exports[_i].cause);
+    team_close();
+}
+END_TEST
+
 static Suite *make_suite(void)
 {
     Suite *suite = suite_create("cli_recipes");
-    TCase *tests = tcase_create("recipes"), *older = tcase_create("older");
+    TCase *tests = tcase_create("recipes"), *newest = tcase_create("level 5");
 
     tcase_add_checked_fixture(tests, setup, team_close);
     tcase_set_timeout(tests, 60);
@@ -468,8 +475,10 @@ static Suite *make_suite(void)
     tcase_add_test(tests, a_faulty_recipe_is_refused);
     tcase_add_loop_test(tests, a_pack_shows_the_recipe_and_the_delegation, 0, 2);
     suite_add_tcase(suite, tests);
-    tcase_add_test(older, level_3_knows_no_recipes);
-    suite_add_tcase(suite, older);
+    tcase_set_timeout(newest, 60);
+    tcase_add_loop_test(newest, an_export_has_only_permitted_data, 0,
+                        sizeof exports / sizeof exports[0]);
+    suite_add_tcase(suite, newest);
     return suite;
 }
 

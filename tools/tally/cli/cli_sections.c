@@ -23,7 +23,7 @@ static const struct cli_section sections[] = {
      "deploy rollback, deploy retire, alias set, alias remove, observe, monitor, anchor"},
     {"Block or retire models and data", CLI_SECTION_OTHER,
      "quarantine, release, deprecate, retire, base status, dataset quarantine, "
-     "dataset release, dataset withdraw, override"},
+     "dataset release, dataset withdraw, override, correct"},
     {"Handle incidents and emergencies", CLI_SECTION_OTHER,
      "incident open, incident update, incident close, breakglass open, breakglass close, "
      "breakglass review, notify"},

@@ -34,6 +34,11 @@ enum tally_err find_retracted(struct workflow_run *run);
 /* The kind of an override, from --for and --entirely; and the finding that it names. */
 enum tally_err take_override(struct workflow_run *run);
 enum tally_err find_objection(struct workflow_run *run);
+/* A withdrawal or a quarantine in the history of one data set that has not ended, or NULL. */
+const struct history_event *find_open_data_finding(const struct history *history);
+/* The field that --licence or --kind corrects; and the registration of the subject. */
+enum tally_err take_correction(struct workflow_run *run);
+enum tally_err find_corrected(struct workflow_run *run);
 /* The registrations of what a run uses: --base, --trained-on, --code. */
 enum tally_err find_run_inputs(struct workflow_run *run);
 /* The compute that a run used: --flop, --energy, --duration. */

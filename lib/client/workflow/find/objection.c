@@ -84,6 +84,19 @@ static enum remainder left_of(const struct history *history, const struct event 
     return left;
 }
 
+const struct history_event *find_open_data_finding(const struct history *history)
+{
+    for (uint32_t i = 0; i < history->count; i++) {
+        const struct event *event = &history->events[i].event;
+
+        if ((event->type == EVENT_DATASET_QUARANTINED ||
+             event->type == EVENT_DATASET_CONSENT_WITHDRAWN) &&
+            left_of(history, event, LEVEL_ELIGIBILITY) != NOTHING_LEFT)
+            return &history->events[i];
+    }
+    return NULL;
+}
+
 /* Lists the events that match the options. Findings take precedence over other events. */
 static void list_candidates(const struct workflow_run *run, const struct history *history,
                             uint32_t level, struct find_choice *ret_choice)
@@ -116,15 +129,20 @@ static void list_candidates(const struct workflow_run *run, const struct history
     if (ret_choice->count == 0) *ret_choice = others;
 }
 
-/* Append the reference to the registration of the version of --for, if that is given. */
+/* Append the reference to the registration of the subject of --for, if that is given. */
 static enum tally_err refer_to_version(struct workflow_run *run, json_t *refs)
 {
     const char *text = context_text(run->context, "for");
     char subject[LIMIT_SUBJECT_SIZE + 1];
 
     if (text == NULL) return TALLY_OK;
-    const enum tally_err err =
-        workflow_subject(run->context, "for", SUBJECT_VERSION, text, subject);
+    const bool data = event_subject_kind(text, NULL) == SUBJECT_DATASET &&
+                      event_subject_kind(run->subject, NULL) == SUBJECT_DATASET;
+    enum tally_err err = workflow_subject(
+        run->context, "for", data ? SUBJECT_DATASET : SUBJECT_VERSION, text, subject);
+
+    if (err == TALLY_OK && data)
+        err = find_require_level(run, LEVEL_EVIDENCE, "--for with a data set");
     return err == TALLY_OK ? find_refer(run, "REL_APPROVES", subject, refs) : err;
 }
 

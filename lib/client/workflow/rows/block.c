@@ -10,7 +10,7 @@ static const struct workflow_option objection[] = {
      .text = "the hash of the event that recorded the finding, if there are several"},
     {.name = "for",
      .argument = "MODEL/VERSION",
-     .text = "override the finding for this version only"},
+     .text = "override the finding only for this version, or for dataset/NAME"},
     {.name = "entirely",
      .flag = true,
      .text = "end the finding completely, even a withdrawal of data"},
@@ -19,7 +19,7 @@ static const struct workflow_option objection[] = {
 
 /* The members that `override` and its alias share. */
 #define OVERRIDE                                                                               \
-    .type = EVENT_CORRECTION_RECORDED, .found = "field", .more = objection,                    \
+    .type = EVENT_CORRECTION_RECORDED, .found = "field licence kind", .more = objection,       \
     .take = take_override, .find = find_objection,                                             \
     .example = "--subject=base/tiny-llama-1.1b --file=reasons.pdf --with=bob"
 
@@ -99,7 +99,8 @@ const struct workflow workflow_rows_block[] = {
              "feature level 3, and the variants below need level 4.\n\nA plain override of a "
              "withdrawal only lets the artifacts that had already served keep running: nothing "
              "new is trained, approved or deployed on the data. --entirely ends a withdrawal "
-             "that was a mistake. --for exempts one version from a finding, which still "
+             "that was a mistake. --for exempts one version or data set from a finding, which "
+             "still "
              "applies to everything else.\n\nA rejection, a risk assessment or a deprecation "
              "can be overridden as well. If a finding is open under the same subject, select "
              "the event to override with --event."},
@@ -109,5 +110,19 @@ const struct workflow workflow_rows_block[] = {
      .summary = "run 'tally override' under another name",
      .text = "This command is an alias of 'tally override' and has the same options; see "
              "'tally help override'."},
+    {.name = "correct",
+     .type = EVENT_CORRECTION_RECORDED,
+     .found = "field",
+     .take = take_correction,
+     .find = find_corrected,
+     .summary = "correct a registered licence, or the kind of an environment",
+     .text = "Give --licence for a base or a data set, and --kind for an environment. --file "
+             "is the document with the reasons. Two people must sign, and both must be allowed "
+             "to revoke versions of every model. The command needs feature level 5.\n\nThe new "
+             "licence replaces the old one wherever that applied, also for the same content "
+             "under other names. Existing approvals stay. If the new kind of an environment is "
+             "stricter, its approvals get the warning stricter_policy until they are renewed.",
+     .example =
+         "--subject=dataset/loans-2025 --licence=cc-by-4.0 --file=reasons.pdf --with=bob"},
     {0},
 };

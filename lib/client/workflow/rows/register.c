@@ -46,7 +46,11 @@ const struct workflow workflow_rows_register[] = {
      .filled = "name",
      .find = find_name,
      .summary = "register a data set by its manifest root",
-     .text = "DIR may also be one file, which counts as a directory with only that file.",
+     .text = "DIR may also be one file, which counts as a directory with only that "
+             "file.\n\nFrom feature level 5 on, a data set inherits the withdrawals and "
+             "quarantines of every data set that has one of its data files. The command finds "
+             "these itself, and prints them. Use --derived-from for data that were filtered, "
+             "converted or otherwise changed.",
      .example = "--dataset=loans-2025 --licence=cc-by-4.0 ./loans"},
     {.name = "code register",
      .type = EVENT_CODE_REGISTERED,

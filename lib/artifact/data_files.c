@@ -1,0 +1,86 @@
+#include "artifact/data_files.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "artifact/faults_internal.h"
+#include "artifact/weights/classify.h"
+#include "crypto/hash.h"
+
+/* Is the word among those in `words`, each of which a space follows? Case is ignored. */
+static bool is_among(const char *words, const char *word, size_t size)
+{
+    for (; *words != '\0'; words = strchr(words, ' ') + 1)
+        if (strcspn(words, " ") == size && strncasecmp(words, word, size) == 0) return true;
+    return false;
+}
+
+static bool is_metadata(const char *path)
+{
+    static const char names[] =
+        "_success _metadata _common_metadata version classes.txt vocab.txt vocab.json "
+        "merges.txt requirements.txt ";
+    static const char stems[] =
+        "config croissant datapackage dataset_dict dataset_info dataset_infos features info "
+        "manifest meta metadata schema special_tokens_map state tokenizer tokenizer_config ";
+    const char *name = classify_name(path), *dot = strrchr(name, '.');
+
+    if (name[0] == '.' || is_among(names, name, strlen(name))) return true;
+    if (dot == NULL) return false;
+    if (is_among(".avsc .proto .xsd ", dot, strlen(dot)) || faults_ends(name, ".schema.json"))
+        return true;
+    return is_among(".json .toml .xml .yaml .yml ", dot, strlen(dot)) &&
+           is_among(stems, name, (size_t)(dot - name));
+}
+
+static bool is_empty(const struct tally_manifest_file *file)
+{
+    static const char *const contents[] = {"", "\n", "\r\n", "[]", "[]\n", "{}", "{}\n"};
+
+    for (size_t i = 0; i < sizeof contents / sizeof contents[0]; i++) {
+        struct tally_hash digest;
+
+        if (file->size != strlen(contents[i])) continue;
+        hash_sha256(contents[i], strlen(contents[i]), &digest);
+        if (hash_equal(&digest, &file->digest)) return true;
+    }
+    return false;
+}
+
+static int compare_hashes(const void *a, const void *b)
+{
+    return memcmp(a, b, sizeof(struct tally_hash));
+}
+
+enum tally_err data_files_of(const struct tally_manifest *manifest, struct arena *arena,
+                             struct data_files *ret_files)
+{
+    struct tally_hash *digests = arena_zalloc(arena, manifest->files_count, sizeof *digests);
+    size_t count = 0, distinct = 0;
+
+    if (digests == NULL) return TALLY_E_NO_MEMORY;
+    for (size_t i = 0; i < manifest->files_count; i++) {
+        const struct tally_manifest_file *file = &manifest->files[i];
+
+        if (!is_empty(file) && !classify_is_documentation(file->path) &&
+            !is_metadata(file->path))
+            digests[count++] = file->digest;
+    }
+    qsort(digests, count, sizeof *digests, compare_hashes);
+    for (size_t i = 0; i < count; i++)
+        if (distinct == 0 || !hash_equal(&digests[i], &digests[distinct - 1]))
+            digests[distinct++] = digests[i];
+    *ret_files = (struct data_files){distinct, digests};
+    return TALLY_OK;
+}
+
+size_t data_files_find(const struct data_files *files, const struct tally_hash *digest)
+{
+    const struct tally_hash *found =
+        files->count == 0
+            ? NULL
+            : bsearch(digest, files->digests, files->count, sizeof *digest, compare_hashes);
+
+    return found == NULL ? files->count : (size_t)(found - files->digests);
+}

@@ -1,0 +1,331 @@
+/* Goal: findings and licences follow the files and the sources of data sets, in either order
+ * and no further; two people can correct a licence or the kind of an environment.
+ * Method: commands against a ledger in memory; the node, a status proof and 'tally check' must
+ * give each answer, and an audit replays it. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "formats/event/level.h"
+#include "support/check_main.h"
+#include "support/command/cli_people.h"
+#include "support/command/cli_run.h"
+#include "support/command/cli_team.h"
+#include "support/command/ledger_cluster.h"
+
+#define PROMOTE  "promote --environment=production --version="
+#define WITHDRAW "dataset withdraw --scope=all --effective=2020-01-01 --dataset="
+#define CORRECT  "correct --file=report --subject="
+#define RUN      "run start --base=b --method=lora --hyper-parameters=report "
+
+static uint64_t opened_size; /* of the ledger after the set-up */
+
+static void write_file(const char *folder, const char *file, const char *text)
+{
+    char path[128];
+
+    (void)snprintf(path, sizeof path, "%s/%s", folder, file);
+    cli_run_write_text(path, text);
+}
+
+/* Register a data set with the numbered files from `first` to `last`, and with the files that
+ * all data sets have. */
+static void data_set(const char *name, unsigned first, unsigned last, const char *options)
+{
+    char file[32];
+
+    ck_assert_int_eq(mkdir(name, 0755), 0);
+    for (unsigned i = first; i <= last; i++) {
+        (void)snprintf(file, sizeof file, "%u.csv", i);
+        write_file(name, file, file);
+    }
+    write_file(name, "README.md", "An export.");
+    write_file(name, "dataset_info.json", "{\"version\": 1}");
+    write_file(name, "empty.csv", "");
+    write_file(name, "none.json", "[]\n");
+    team_do("ria", "dataset register --dataset=%s %s %s", name, options, name);
+}
+
+/* Try to start a run on these data sets. */
+static bool is_usable(const char *names)
+{
+    static unsigned runs;
+    const int status = cli_run(
+        RUN "--cluster=u --key=ann --ack=committed --run=m/r%u --trained-on=%s", ++runs, names);
+
+    ck_assert_msg(status == 0 || status == TALLY_E_DENIED, "%s", cli_run_err);
+    return status == 0;
+}
+
+static void approve_trained_on(const char *name)
+{
+    char options[64];
+
+    (void)snprintf(options, sizeof options, "--trained-on=%s", name);
+    team_register("m/1", "a", options);
+    team_approve("m/1");
+}
+
+static void open_level(uint32_t level)
+{
+    team_open(level);
+    ck_assert_int_eq(setenv("TALLY_DOCUMENTS", "documents", 1), 0);
+    team_adapter("a", 1, "");
+    opened_size = ledger_size(ledger_cluster.run.ledger);
+}
+
+static void setup(void)
+{
+    open_level(LEVEL_EVIDENCE);
+}
+
+static void setup_level_4(void)
+{
+    open_level(LEVEL_ELIGIBILITY);
+}
+
+/* ---- overlaps ---- */
+
+/* The files of two data sets. The large ones do not list the file that they have in common. */
+static const unsigned pairs[][4] = {
+    {1, 1, 1, 2}, {1, 2, 1, 1}, {1, 2, 2, 3}, {1, 150, 150, 300}};
+
+START_TEST(a_finding_reaches_a_later_data_set)
+{
+    data_set("old", pairs[_i][0], pairs[_i][1], "");
+    team_do("ria", WITHDRAW "old");
+    data_set("new", pairs[_i][2], pairs[_i][3], "");
+    cli_must_say("dataset/new has data of dataset/old, which is withdrawn");
+    ck_assert(!is_usable("new"));
+    data_set("apart", 500, 501, "");
+    ck_assert_ptr_null(strstr(cli_run_err, "dataset/old"));
+    ck_assert(is_usable("apart"));
+    team_do("ria+rob", "override --subject=dataset/old --file=report --entirely");
+    ck_assert(is_usable("new"));
+}
+END_TEST
+
+START_TEST(a_later_finding_passes_in_both_directions)
+{
+    const char *used = _i % 2 == 0 ? "old" : "new", *other = _i % 2 == 0 ? "new" : "old";
+
+    data_set("old", pairs[_i / 2][0], pairs[_i / 2][1], "");
+    data_set("new", pairs[_i / 2][2], pairs[_i / 2][3], "");
+    approve_trained_on(used);
+    team_do("ria", "dataset quarantine --dataset=%s --cause=privacy", other);
+    team_answer("a", "data_quarantined");
+    team_do("ria+rob", "dataset release --dataset=%s --report=report", other);
+    team_answer("a", "yes");
+    team_do("ria", WITHDRAW "%s", other);
+    team_answer("a", "data_withdrawn");
+}
+END_TEST
+
+START_TEST(an_overlap_does_not_pass_a_finding_on)
+{
+    const unsigned size = _i == 0 ? 1 : 150;
+
+    data_set("one", 1, 1 + size, "");
+    data_set("two", 1 + size, 1 + 2 * size, "");
+    data_set("three", 1 + 2 * size, 1 + 3 * size, "");
+    team_do("ria", WITHDRAW "one");
+    ck_assert(!is_usable("two"));
+    ck_assert(is_usable("three"));
+}
+END_TEST
+
+START_TEST(an_incident_follows_a_file_until_it_is_closed)
+{
+    data_set("old", 1, 2, "");
+    team_do("ops",
+            "incident open --incident=i --about=dataset/old --severity=high --kind=harm");
+    data_set("new", 2, 3, "");
+    approve_trained_on("new");
+    team_answer("a", "yes incident");
+    team_do("ops", "incident close --incident=i --resolution=fixed --report=report");
+    team_answer("a", "yes");
+}
+END_TEST
+
+START_TEST(a_second_name_keeps_the_files)
+{
+    char root[65];
+
+    data_set("old", 1, 2, "");
+    ck_assert_int_eq(cli_run("adapter root old"), 0);
+    (void)snprintf(root, sizeof root, "%.64s", cli_run_out + strspn(cli_run_out, "rot "));
+    team_do("ria", "dataset register --dataset=bare %s", root);
+    data_set("new", 2, 3, "");
+    team_do("ria", WITHDRAW "new");
+    ck_assert(!is_usable("bare"));
+}
+END_TEST
+
+START_TEST(test_data_that_overlap_are_training_data)
+{
+    data_set("all", 1, 9, "");
+    data_set("train", 1, 4, "");
+    data_set("held", 5, 6, "");
+    data_set("leaky", 4, 5, "");
+    approve_trained_on("train");
+    for (int i = 0; i < 2; i++) {
+        team_do("eve",
+                "evaluate --version=m/1 --category=quality --suite=s --result=passed "
+                "--tests=report --tested-on=%s",
+                i == 0 ? "held" : "leaky");
+        team_answer("a", i == 0 ? "yes" : "yes tested_on_training_data");
+    }
+}
+END_TEST
+
+/* ---- sources ---- */
+
+START_TEST(a_finding_follows_sources_up_to_an_exempt_data_set)
+{
+    data_set("raw", 1, 2, "");
+    data_set("clean", 3, 4, "--derived-from=raw");
+    team_do("ria", WITHDRAW "raw");
+    data_set("tokens", 5, 6, "--derived-from=clean,d");
+    cli_must_say("dataset/tokens is derived from data of dataset/raw, which is withdrawn");
+    ck_assert(!is_usable("tokens"));
+    data_set("again", 5, 6, "");
+    ck_assert(!is_usable("again"));
+    team_do("ria+rob", "override --subject=dataset/raw --file=report --for=dataset/clean");
+    ck_assert(is_usable("tokens"));
+    ck_assert(!is_usable("raw"));
+    ck_assert(!is_usable("tokens,raw"));
+    team_denied("ria", "dataset_unknown", "dataset register --dataset=x --derived-from=y raw");
+}
+END_TEST
+
+START_TEST(a_source_does_not_inherit)
+{
+    data_set("raw", 1, 2, "");
+    data_set("clean", 3, 4, "--derived-from=raw");
+    team_do("ria", WITHDRAW "clean");
+    ck_assert(is_usable("raw"));
+}
+END_TEST
+
+/* ---- licences and kinds ---- */
+
+static void require_licence(void)
+{
+    cli_run_write_text("own.yaml",
+                       "name: own\nroles: [admin]\nrules:\n  - {id: 1100, permit: all}\n"
+                       "  - {id: 1200, require: gate, events: [run.started], clauses: "
+                       "[{licences: {data: [mit]}}]}\n");
+    team_do("admin+everyone", "policy publish --policy=own --file=own.yaml");
+    team_wait(2 * TEAM_DAY_MS);
+}
+
+START_TEST(a_correction_replaces_a_licence_wherever_it_applies)
+{
+    require_licence();
+    data_set("old", 1, 2, "--licence=gpl-3.0");
+    data_set("same", 1, 2, "--licence=mit");
+    data_set("next", 2, 3, "--licence=mit");
+    team_denied("ann", "tally correct --subject=dataset/old",
+                RUN "--run=m/r --trained-on=next");
+    team_denied("ria", "correction_by_two", CORRECT "dataset/old --licence=mit");
+    team_do("ria+rob", CORRECT "dataset/same --licence=mit");
+    ck_assert(!is_usable("same"));
+    team_do("ria+rob", CORRECT "dataset/old --licence=mit");
+    ck_assert(is_usable("old,same,next"));
+    ck_assert(!is_usable("d"));
+    team_do("ria+rob", CORRECT "dataset/d --licence=mit");
+    ck_assert(is_usable("d"));
+}
+END_TEST
+
+static void compromise_rob(void)
+{
+    team_do("admin+everyone",
+            "key revoke --principal=rob --public-key=rob.pub --compromised-since=%llu",
+            (unsigned long long)opened_size);
+}
+
+START_TEST(a_compromised_correction_only_restricts)
+{
+    require_licence();
+    data_set("opened", 1, 2, "--licence=gpl-3.0");
+    data_set("closed", 3, 4, "--licence=mit");
+    team_do("ria+rob", CORRECT "dataset/opened --licence=mit");
+    team_do("ria+rob", CORRECT "dataset/closed --licence=gpl-3.0");
+    compromise_rob();
+    ck_assert(!is_usable("opened"));
+    ck_assert(!is_usable("closed"));
+}
+END_TEST
+
+START_TEST(a_stricter_kind_warns_until_a_renewal)
+{
+    team_do("ria+rob", CORRECT "environment/production --kind=staging");
+    approve_trained_on("d");
+    team_answer("a", "yes");
+    team_do("ria+rob", CORRECT "environment/production --kind=production");
+    team_answer("a", "yes stricter_policy");
+    team_approve("m/1");
+    team_answer("a", "yes");
+}
+END_TEST
+
+START_TEST(the_policy_sees_the_corrected_kind)
+{
+    const char *promote = "promote --environment=lab --version=m/1";
+
+    team_do("admin+everyone", "environment register --environment=lab --kind=production");
+    team_register("m/1", "a", "");
+    team_denied("ops", "approval", promote);
+    team_do("ria+rob", CORRECT "environment/lab --kind=staging");
+    team_do("ann", "%s", promote);
+    compromise_rob();
+    team_adapter("b", 2, "");
+    team_register("m/2", "b", "");
+    team_denied("ops", "approval", "promote --environment=lab --version=m/2");
+}
+END_TEST
+
+/* ---- feature level 4 ---- */
+
+START_TEST(level_4_connects_nothing)
+{
+    data_set("old", 1, 2, "");
+    data_set("new", 2, 3, "");
+    team_do("ria", WITHDRAW "old");
+    ck_assert(is_usable("new"));
+    ck_assert_int_ne(
+        cli_run("dataset register --cluster=u --key=ria --dataset=x --derived-from=old new"),
+        0);
+    cli_must_say("needs feature level 5");
+    ck_assert_int_ne(cli_run(CORRECT "dataset/old --licence=mit --cluster=u --key=ria"), 0);
+    cli_must_say("needs feature level 5");
+}
+END_TEST
+
+int main(void)
+{
+    const int count = sizeof pairs / sizeof pairs[0];
+    Suite *suite = suite_create("cli data");
+    TCase *all = tcase_create("all"), *older = tcase_create("level 4");
+
+    tcase_add_checked_fixture(all, setup, team_close);
+    tcase_add_loop_test(all, a_finding_reaches_a_later_data_set, 0, count);
+    tcase_add_loop_test(all, a_later_finding_passes_in_both_directions, 0, 2 * count);
+    tcase_add_loop_test(all, an_overlap_does_not_pass_a_finding_on, 0, 2);
+    tcase_add_test(all, an_incident_follows_a_file_until_it_is_closed);
+    tcase_add_test(all, a_second_name_keeps_the_files);
+    tcase_add_test(all, test_data_that_overlap_are_training_data);
+    tcase_add_test(all, a_finding_follows_sources_up_to_an_exempt_data_set);
+    tcase_add_test(all, a_source_does_not_inherit);
+    tcase_add_test(all, a_correction_replaces_a_licence_wherever_it_applies);
+    tcase_add_test(all, a_compromised_correction_only_restricts);
+    tcase_add_test(all, a_stricter_kind_warns_until_a_renewal);
+    tcase_add_test(all, the_policy_sees_the_corrected_kind);
+    suite_add_tcase(suite, all);
+    tcase_add_checked_fixture(older, setup_level_4, team_close);
+    tcase_add_test(older, level_4_connects_nothing);
+    suite_add_tcase(suite, older);
+    return check_main(suite);
+}
