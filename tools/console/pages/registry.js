@@ -87,10 +87,16 @@ const KINDS = ['PRODUCTION', 'STAGING', 'TEST', 'DEVELOPMENT'].map((kind) => `EN
 
 /** The names of the environments, production first. @returns {Promise<string[]>} */
 export async function environmentNames() {
-  const rows = await every({ type: 'environment.registered' });
+  const [rows, corrections] = await Promise.all(
+    ['environment.registered', 'correction.recorded'].map((type) => every({ type })),
+  );
+  const stated = [...rows, ...corrections].filter((row) => row.allowed && row.payload.kind);
+  const ranks = new Map(
+    stated.sort((a, b) => a.index - b.index).map((row) => [row.subject, KINDS.indexOf(row.payload.kind)]),
+  );
   return rows
     .filter((row) => row.allowed)
-    .sort((a, b) => KINDS.indexOf(a.payload.kind) - KINDS.indexOf(b.payload.kind) || a.index - b.index)
+    .sort((a, b) => Number(ranks.get(a.subject)) - Number(ranks.get(b.subject)) || a.index - b.index)
     .map((row) => row.subject.replace('environment/', ''));
 }
 

@@ -11,6 +11,29 @@ import { counted, hash, moment, word } from '../ui/words.js';
 /** @typedef {import('./evaluations.js').Row} Row */
 /** @typedef {import('./review-data.js').Review} Review */
 /** @typedef {{kind: string, subject: string, row?: Row}} Input `row` is its registration. */
+/** @typedef {Input & {stated?: Row}} Licensed `stated` is the newest record that states its licence. */
+
+/** Adds the sources of each data set, and theirs. @param {Input[]} inputs */
+async function withSourceData(inputs) {
+  const all = new Map(inputs.map((input) => [input.subject, input]));
+  for (const { row } of all.values()) {
+    for (const subject of row?.payload.derived_from ?? []) {
+      if (all.has(subject)) continue;
+      const [source] = await allowedRecords(subject, 'dataset.registered');
+      all.set(subject, { kind: 'Source data set', subject, row: source });
+    }
+  }
+  return [...all.values()];
+}
+
+/** @param {Input} input @returns {Promise<Licensed>} */
+async function withLicence(input) {
+  const corrections = input.subject.startsWith('model/')
+    ? []
+    : await allowedRecords(input.subject, 'correction.recorded');
+  const [stated] = [input.row, ...corrections].filter((row) => row?.payload.licence).sort((a, b) => b.index - a.index);
+  return { ...input, stated };
+}
 
 /** Data sets are named by the registration, and by the run that produced the version. @param {Row} registered */
 async function inputsOf(registered) {
@@ -33,15 +56,25 @@ async function inputsOf(registered) {
     ...(merge?.sources ?? []).map((/** @type {any} */ source) => ({ kind: 'Source version', subject: source.version })),
     ...merged.map((row) => ({ kind: 'Source version', subject: row.subject, row })),
   ];
-  return [...new Map(inputs.map((input) => [input.subject, input])).values()];
+  return Promise.all((await withSourceData(inputs)).map(withLicence));
 }
 
-/** @param {Input} input @param {any} facts Of an open request. */
-function licenceOf({ subject, row }, facts) {
-  if (row?.payload.licence) return [h.bdi(inert(row.payload.licence)), ' ', rowMark(row)];
-  const told = facts?.licences?.find((/** @type {any} */ { input }) => input === subject);
-  if (told?.licence)
-    return [h.bdi(inert(told.licence)), h.span({ class: 'note' }, ' as stated for ', subjectLink(told.stated_by))];
+/** @param {Licensed} input @param {any} facts Of an open request. */
+function licenceOf({ subject, row, stated }, facts) {
+  const own = stated?.payload.licence;
+  const others = (facts?.licences ?? []).filter(
+    (/** @type {any} */ { input, licence }) => input === subject && licence && licence !== own,
+  );
+  const lines = [
+    ...(own
+      ? [[h.bdi(inert(own)), stated !== row && h.span({ class: 'note' }, ' as corrected'), ' ', rowMark(stated)]]
+      : []),
+    ...others.map((/** @type {any} */ told) => [
+      h.bdi(inert(told.licence)),
+      h.span({ class: 'note' }, ' as stated for ', subjectLink(told.stated_by)),
+    ]),
+  ];
+  if (lines.length > 0) return lines.map((line) => h.div(line));
   return subject.startsWith('model/') ? '\u2013' : badge('warning', 'None recorded');
 }
 
@@ -51,7 +84,7 @@ function inputTable(inputs, before, facts) {
     list.some(({ subject }) => subject === input.subject);
   const states = facts ? [facts.base, ...facts.data, ...facts.sources] : [];
   const all = [...inputs, ...(before ?? []).filter((input) => !has(inputs, input))];
-  const order = ['Base model', 'Training data', 'Source version'];
+  const order = ['Base model', 'Training data', 'Source data set', 'Source version'];
   /** @param {Input} input */
   function line(input) {
     const { kind, subject, row } = input;

@@ -1,4 +1,5 @@
 // Writes the records of a model as sentences: "Model risk officer approved version 5 for production."
+import { inert } from '../ui/inert.js';
 import { personLink, subjectLink } from '../ui/names.js';
 import { isVersion, numberOf } from './registry.js';
 import { h } from '../ui/ui.js';
@@ -122,7 +123,13 @@ const SENTENCES = {
   'correction.recorded': [
     'recorded',
     'record',
-    (row) => [row.payload.field.startsWith('set_aside') ? 'an override' : 'a correction', ' for ', it(row)],
+    (row) => [
+      row.payload.field.startsWith('set_aside') ? 'an override' : 'a correction',
+      ' for ',
+      it(row),
+      row.payload.licence ? ` to the licence ${inert(row.payload.licence)}` : '',
+      row.payload.kind ? ` to the kind ${word(row.payload.kind)}` : '',
+    ],
   ],
   'erasure.requested': ['requested', 'request', (row) => ['the erasure of documents of ', it(row)]],
   'erasure.executed': ['erased', 'erase', (row) => ['documents of ', it(row)]],

@@ -44,7 +44,10 @@ function badges(rows) {
 
 /** @param {Row} row The record that registered or opened the subject. @param {Row[]} rows */
 function details(row, rows) {
-  const { name, licence, source, revision, kind, environment, about } = row.payload;
+  const corrected = rows.find(({ type, payload }) => type === 'correction.recorded' && (payload.licence || payload.kind));
+  const { name, source, revision, environment, about } = row.payload;
+  const { licence, kind } = (corrected ?? row).payload;
+  const links = (/** @type {string[] | undefined} */ subjects) => subjects?.map((one) => h.div(subjectLink(one)));
   const severity = rows.find((one) => one.payload.severity)?.payload.severity;
   return fields([
     ['Name', name],
@@ -55,7 +58,9 @@ function details(row, rows) {
     ['Licence', licence],
     ['Source', source],
     ['Revision', revision],
+    ['Derived from', links(row.payload.derived_from)],
     [capitalised(row.type.split('.')[1]), [moment(row.time), ' by ', personLink(row.actor), ' ', rowMark(row)]],
+    ['Corrected', corrected && [moment(corrected.time), ' by ', personLink(corrected.actor), ' ', rowMark(corrected)]],
   ]);
 }
 

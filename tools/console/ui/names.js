@@ -64,7 +64,7 @@ export const subjectLink = (subject) => h.a({ href: subjectAddress(subject) }, s
 
 const INPUT_TYPES = ['base_model.registered', 'dataset.registered', 'code.registered'];
 
-/** @typedef {{subject: string, name: string, licence: string}} Input */
+/** @typedef {{subject: string, name: string}} Input */
 /** @type {Promise<Map<string, Input>> | null} */
 let inputs = null;
 
@@ -78,8 +78,8 @@ async function readInputs() {
   /** @type {Map<string, Input>} */
   const found = new Map();
   // The first registration of a root comes last, and so names it.
-  for (const { subject, root, hash: event, payload } of rows.sort((a, b) => b.index - a.index)) {
-    const input = { subject, name: subjectName(subject), licence: payload.licence ?? '' };
+  for (const { subject, root, hash: event } of rows.sort((a, b) => b.index - a.index)) {
+    const input = { subject, name: subjectName(subject) };
     for (const key of [root, event, subject]) found.set(key, input);
   }
   return found;

@@ -69,6 +69,9 @@ static enum tally_err each_origin(struct report *report, const struct replay_ite
         if (subject != NULL && is_origin(event->refs[r].rel))
             err = each(report, subject, "reference");
     }
+    if (event->type == EVENT_DATASET_REGISTERED)
+        for (uint32_t i = 0; i < event->derived_from.count && err == TALLY_OK; i++)
+            err = each(report, event->derived_from.items[i], "source");
     if (err != TALLY_OK || event->type != EVENT_VERSION_REGISTERED) return err;
     err = each(report, event->version_registered.base, "base_model");
     if (err == TALLY_OK && run_of(event, run)) err = each(report, run, "run");
@@ -175,6 +178,29 @@ static bool is_derived_base(const struct report *report, const struct event *eve
     return false;
 }
 
+/* A later data set passes the lineage on if it has a derived source, or if it overlaps the data
+ * set that the report is about. */
+static enum tally_err see_data_set(struct report *report, const struct event *event)
+{
+    const struct event_artifact *data = event_artifact(event, "data");
+    const bool asked = strcmp(event->subject, report->subject) == 0;
+    enum tally_err err = TALLY_OK;
+    bool follows = false;
+
+    for (uint32_t i = 0; i < data->files_count + data->primary_count && err == TALLY_OK; i++) {
+        const struct tally_hash *file =
+            i < data->files_count ? &data->files[i] : &data->digests[i - data->files_count];
+
+        if (asked) err = put_hash(report->maps[3], file, "");
+        follows = follows || at_hash(report->maps[3], file) != NULL;
+    }
+    for (uint32_t i = 0; i < event->shares_files_with.count; i++)
+        follows = follows || strcmp(event->shares_files_with.items[i], report->subject) == 0;
+    for (uint32_t i = 0; i < event->derived_from.count; i++)
+        follows = follows || has(report->maps[1], event->derived_from.items[i]);
+    return err == TALLY_OK && follows ? put(report->maps[1], event->subject, "") : err;
+}
+
 static enum tally_err derived(struct report *report, const struct replay_item *item)
 {
     const struct event *event = &item->event;
@@ -195,6 +221,8 @@ static enum tally_err derived(struct report *report, const struct replay_item *i
                 err = add_derived(report, item);
         }
     }
+    if (err == TALLY_OK && report->found && event->type == EVENT_DATASET_REGISTERED)
+        err = see_data_set(report, event);
     if (err == TALLY_OK && is_derived_base(report, event))
         err = put(report->maps[1], event->subject, "");
     if (err == TALLY_OK && has(report->maps[1], event->subject))
@@ -383,6 +411,7 @@ static enum tally_err find_failures(struct report *report, const struct replay_i
 static enum tally_err find_origins(struct report *report, const struct replay_item *item)
 {
     const bool made = report_allowed(item) && (item->event.type == EVENT_RUN_STARTED ||
+                                               item->event.type == EVENT_DATASET_REGISTERED ||
                                                item->event.type == EVENT_VERSION_REGISTERED);
 
     /* An event that only refers to the version does not add its own origins. */

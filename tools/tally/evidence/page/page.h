@@ -32,9 +32,10 @@ struct page_event {
     uint64_t revoked_by;            /* of such a delegation: the record that revoked it, or 0 */
     bool publishes;                 /* it puts a policy into force; also set in edition 1 */
     bool retracted;                 /* a later record retracted it */
-    bool refuted;   /* of an attestation.attached: its signature did not verify */
-    bool withdrawn; /* of a stage.transitioned: a later record withdrew this approval */
-    bool decides;   /* it is a decision, although not every event of its type is */
+    bool refuted;          /* of an attestation.attached: its signature did not verify */
+    bool withdrawn;        /* of a stage.transitioned: a later record withdrew this approval */
+    bool corrects_licence; /* of a correction.recorded that was allowed */
+    bool decides;          /* it is a decision, although not every event of its type is */
 };
 
 struct page {

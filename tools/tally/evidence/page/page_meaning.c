@@ -21,6 +21,8 @@ enum meaning {
     OVERRIDDEN_FOR_SERVED,
     OVERRIDDEN_ENTIRELY,
     OVERRIDDEN_FOR_VERSION,
+    LICENCE_CORRECTED,
+    KIND_CORRECTED,
     ORDINARY,
 };
 
@@ -53,6 +55,10 @@ static const struct page_words sentences[ORDINARY] = {
                              "a record about {subject} entirely"},
     [OVERRIDDEN_FOR_VERSION] = {EVENT_CORRECTION_RECORDED, PAGE_TROUBLE, "overrode", "override",
                                 "a record about {subject}, only for {named}"},
+    [LICENCE_CORRECTED] = {EVENT_CORRECTION_RECORDED, PAGE_TROUBLE, "corrected", "correct",
+                           "the licence of {subject} to {licence}"},
+    [KIND_CORRECTED] = {EVENT_CORRECTION_RECORDED, PAGE_TROUBLE, "corrected", "correct",
+                        "the kind of {subject} to {kind}"},
 };
 
 static struct page_event *event_of(struct page *page, const struct tally_hash *hash)
@@ -79,6 +85,11 @@ static enum meaning of_correction(struct page *page, const struct event *event,
     const struct page_event *version = referred(page, event, REL_APPROVES);
     const bool current = page->level >= LEVEL_ELIGIBILITY;
 
+    if (event_corrects_registration(event)) {
+        to->kind = to->allowed ? event->correction_recorded.kind : 0;
+        to->corrects_licence = to->allowed && to->kind == 0;
+        return event->correction_recorded.kind != 0 ? KIND_CORRECTED : LICENCE_CORRECTED;
+    }
     if (page->level >= LEVEL_STATUS_PROOFS && strcmp(field, EVENT_OVERRIDE) == 0)
         return current && finding != NULL && finding->type == EVENT_DATASET_CONSENT_WITHDRAWN
                    ? OVERRIDDEN_FOR_SERVED

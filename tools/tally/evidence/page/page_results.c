@@ -54,28 +54,37 @@ static const struct page_event *registration_of(const struct page *page, enum ev
     return NULL;
 }
 
+/* The kind that the environment of an event had at that record; NULL if the pack lacks it. */
+static const char *kind_at(const struct page *page, const struct page_event *event)
+{
+    const struct page_event *stated =
+        registration_of(page, EVENT_ENVIRONMENT_REGISTERED, event->environment);
+
+    for (const struct page_event *other = page->events; other < event; other++)
+        if (other->type == EVENT_CORRECTION_RECORDED && other->kind != 0 &&
+            strcmp(strchr(other->subject, '/') + 1, event->environment) == 0)
+            stated = other;
+    return stated == NULL ? NULL : environment_kind_word((uint8_t)stated->kind);
+}
+
 static enum tally_err add_policy(struct results *results, const struct page_event *event)
 {
     const struct policy_person somebody = {.kind = event->recipe != NULL ? POLICY_ACTOR_SERVICE
                                                                          : POLICY_ACTOR_HUMAN};
     const struct policy *policy = report_policy_of(
         &results->page->names, results->item->record.event.decision.policy_version);
-    const struct page_event *environment =
-        registration_of(results->page, EVENT_ENVIRONMENT_REGISTERED, event->environment);
     const uint32_t tier = results->model_tier > results->assessed_tier ? results->model_tier
                                                                        : results->assessed_tier;
     const bool known_kind = results->kind <= POLICY_KIND_QUANTISED;
-    const struct policy_view view = {
-        .event = policy_event_of(EVENT_STAGE_TRANSITIONED),
-        .subject = event->subject,
-        .environment = event->environment,
-        .environment_kind =
-            environment == NULL ? NULL : environment_kind_word((uint8_t)environment->kind),
-        .tier = (enum policy_tier)tier,
-        .kind = (enum policy_kind)(known_kind ? results->kind : 0),
-        .unknown = known_kind ? 0 : FACT_KIND,
-        .persons = &somebody,
-        .persons_count = 1};
+    const struct policy_view view = {.event = policy_event_of(EVENT_STAGE_TRANSITIONED),
+                                     .subject = event->subject,
+                                     .environment = event->environment,
+                                     .environment_kind = kind_at(results->page, event),
+                                     .tier = (enum policy_tier)tier,
+                                     .kind = (enum policy_kind)(known_kind ? results->kind : 0),
+                                     .unknown = known_kind ? 0 : FACT_KIND,
+                                     .persons = &somebody,
+                                     .persons_count = 1};
     enum tally_err err = TALLY_OK;
 
     for (uint32_t i = 0; policy != NULL && i < policy->rules_count; i++) {

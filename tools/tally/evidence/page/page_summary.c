@@ -187,10 +187,27 @@ static enum row row_of(const struct summary *summary, uint32_t position)
     }
 }
 
+static enum tally_err put_corrections(struct summary *summary, uint32_t registration)
+{
+    struct page *page = summary->page;
+
+    for (uint32_t i = registration + 1; i < page->pack->count; i++) {
+        if (!page->events[i].corrects_licence ||
+            strcmp(page->events[i].subject, page->events[registration].subject) != 0)
+            continue;
+        const enum tally_err err = page_item(page, i, summary->item);
+
+        if (err != TALLY_OK) return err;
+        page_phrase(page, summary->item, "; the licence was corrected to {licence}");
+        page_mark(page, page->events[i].index);
+    }
+    return TALLY_OK;
+}
+
 static enum tally_err put_entry(struct summary *summary, enum row row, uint32_t position)
 {
     struct page *page = summary->page;
-    const enum tally_err err = page_item(page, position, summary->item);
+    enum tally_err err = page_item(page, position, summary->item);
 
     if (err != TALLY_OK) return err;
     (void)fputs("<dd>", page->to);
@@ -204,9 +221,10 @@ static enum tally_err put_entry(struct summary *summary, enum row row, uint32_t 
             (void)fputs(", with no declared licence", page->to);
     }
     page_mark(page, page->events[position].index);
+    if (row == ROW_INPUT || row == ROW_TEST_DATA) err = put_corrections(summary, position);
     page_quotes(page, position);
     (void)fputs("</dd>\n", page->to);
-    return TALLY_OK;
+    return err;
 }
 
 static enum tally_err put_row(struct summary *summary, enum row row)
