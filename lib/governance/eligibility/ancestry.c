@@ -7,6 +7,16 @@ static bool is_ancestor(const struct inquiry *inquiry, const struct provenance *
                              provenance_is_ancestor(&provenance->items[position]));
 }
 
+const struct provenance_item *ancestry_untraced(const struct inquiry *inquiry,
+                                                const struct provenance *provenance)
+{
+    for (uint32_t i = 0; i < provenance->count; i++)
+        if (is_ancestor(inquiry, provenance, i) &&
+            registration_untraced(&provenance->items[i].registration))
+            return &provenance->items[i];
+    return NULL;
+}
+
 enum tally_err ancestry_authors(const struct inquiry *inquiry,
                                 const struct provenance *provenance, struct names *ret_authors)
 {

@@ -157,6 +157,19 @@ static void add_incidents(struct inquiry *inquiry, const struct setting *setting
         add_report(inquiry, &setting->incidents.items[i], warnings);
 }
 
+static void add_untraced(struct inquiry *inquiry, const struct provenance *provenance,
+                         struct warnings *warnings)
+{
+    const struct provenance_item *item = ancestry_untraced(inquiry, provenance);
+
+    if (item == NULL) return;
+    warnings_add(inquiry, warnings, "untraced", item->registration.index,
+                 inquiry_text(inquiry,
+                              "%s is a merge or a quantised copy that names no source version, "
+                              "so findings against its sources cannot be traced to it",
+                              item == provenance->items ? "the version" : item->subject));
+}
+
 enum tally_err warnings_of_history(struct inquiry *inquiry, const struct verdict *verdict,
                                    struct warnings *warnings)
 {
@@ -175,10 +188,7 @@ enum tally_err warnings_of_history(struct inquiry *inquiry, const struct verdict
     if (verdict->archived_index != 0)
         warnings_add(inquiry, warnings, "model_archived", verdict->archived_index,
                      "the model is archived, so no new deployment of it is allowed");
-    if (registration_untraced(&verdict->registration))
-        warnings_add(inquiry, warnings, "untraced", verdict->registration.index,
-                     "the version is a merge or a quantised copy that names no source version, "
-                     "so findings against its sources cannot be traced to it");
+    add_untraced(inquiry, &verdict->concerns.provenance, warnings);
     err = training_data_warn(inquiry, verdict, warnings);
     return err == TALLY_OK ? result_warnings_add(inquiry, verdict, warnings) : err;
 }

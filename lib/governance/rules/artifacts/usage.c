@@ -46,13 +46,15 @@ enum tally_err usage_describe(const struct govern *govern, const struct concerns
 {
     const struct provenance *provenance = &concerns->provenance;
     struct usage *usage = &facts->usage;
+    const struct inquiry inquiry =
+        inquiry_of(&govern->entries, &facts->governance, govern->time_ms);
 
     *usage =
         (struct usage){.known = true, .provenance = *provenance, .cleared = concerns->cleared};
-    if (registration_untraced(&provenance->items[0].registration)) {
+    if (ancestry_untraced(&inquiry, provenance) != NULL)
         usage->states = 1U << POLICY_STATE_UNTRACED;
+    if (registration_untraced(&provenance->items[0].registration))
         usage->kind = provenance->items[0].registration.kind;
-    }
     for (uint32_t i = 1; i < provenance->declared_count; i++)
         worsen(usage, &provenance->items[i], POLICY_INPUT_FINE);
     for (uint32_t i = 0; i < concerns->count; i++) {
@@ -62,8 +64,6 @@ enum tally_err usage_describe(const struct govern *govern, const struct concerns
         if (sees == USAGE_SEES_ALL || concern->binding) see_concern(concerns, concern, usage);
     }
     if (sees != USAGE_SEES_ALL) return TALLY_OK;
-    const struct inquiry inquiry =
-        inquiry_of(&govern->entries, &facts->governance, govern->time_ms);
     const enum tally_err err = ancestry_tier(&inquiry, concerns, &usage->tier);
 
     return err == TALLY_OK ? ancestry_authors(&inquiry, provenance, &usage->authors) : err;
