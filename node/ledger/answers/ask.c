@@ -19,12 +19,16 @@ static bool has_cause(const struct policy_clause *clause, const struct policy_vi
                       const struct policy_miss *miss)
 {
     if (clause->type != POLICY_CLAUSE_EVIDENCE) return miss->lack == POLICY_LACK_LICENCE;
-    for (uint32_t i = 0; i < view->results_count; i++)
-        if (view->results[i].kind == clause->evidence.kind &&
-            !policy_test_data_accepted(clause->evidence.test_data, &view->results[i]))
+    for (uint32_t i = 0; i < view->results_count; i++) {
+        const struct policy_result *result = &view->results[i];
+
+        if (result->kind == clause->evidence.kind &&
+            (result->of_other_model || result->of_copy ||
+             !policy_test_data_accepted(clause->evidence.test_data, result)))
             return true;
-    return miss->result != NULL &&
-           (clause->evidence.thresholds.count > 0 || miss->result->measured);
+    }
+    return miss->result != NULL && (clause->evidence.thresholds.count > 0 ||
+                                    miss->result->verdict == POLICY_VERDICT_INCONCLUSIVE);
 }
 
 /* Name the metrics, test data and licences that are refused. Returns false if out of memory. */

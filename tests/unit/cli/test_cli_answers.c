@@ -25,7 +25,7 @@ static struct ledger_run *const run = &ledger_cluster.run;
 
 static void setup(void)
 {
-    cli_serving_open(LEVEL_ELIGIBILITY);
+    cli_serving_open(LEVEL_NEWEST);
 }
 
 static struct tally_hash root_of(const char *folder)

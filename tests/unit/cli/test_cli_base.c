@@ -17,7 +17,7 @@
  * base/c, and m/1 is approved. The folders `new` and `whole` are not registered. */
 static void setup(void)
 {
-    team_open(LEVEL_ELIGIBILITY);
+    team_open(LEVEL_NEWEST);
     team_adapter("a1", 1, "");
     team_adapter("a2", 2, "");
     team_adapter("a3", 3, "");

@@ -20,7 +20,7 @@
 /* m/1 is the folder `a`, was trained on dataset/d and is live. */
 static void setup(void)
 {
-    team_open(LEVEL_ELIGIBILITY);
+    team_open(LEVEL_NEWEST);
     team_adapter("a", 1, "");
     team_register("m/1", "a", "--trained-on=d");
     team_approve("m/1");

@@ -59,7 +59,7 @@ static void must_be_denied(const char *version, const char *reason)
 /* The data sets train and renamed have the same content, and holdout has other content. */
 static void setup(void)
 {
-    team_open(LEVEL_ELIGIBILITY);
+    team_open(LEVEL_NEWEST);
     write_data("train", "a.csv", "1,2\n");
     write_data("renamed", "b.csv", "1,2\n");
     write_data("holdout", "a.csv", "3,4\n");

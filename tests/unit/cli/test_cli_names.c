@@ -19,7 +19,7 @@
 /* m/1 is the folder `a` and is approved for production; the folder `b` is not registered. */
 static void setup(void)
 {
-    team_open(LEVEL_ELIGIBILITY);
+    team_open(LEVEL_NEWEST);
     team_adapter("a", 1, "");
     team_adapter("b", 2, "");
     team_register("m/1", "a", "");

@@ -70,6 +70,7 @@ static void open_level(uint32_t level)
     for (size_t i = 0; i < sizeof folders / sizeof folders[0]; i++) write_folder(folders[i]);
     ck_assert_int_eq(mkdir("pickled", 0755), 0);
     cli_run_write_text("pickled/model.pkl", "\x80\x02K\x01.");
+    cli_run_write_text("auc.json", "{\"auc\": 0.9}");
     team_whole("base", 100);
     team_whole("base2", 101);
     team_adapter("a", 1, "");
@@ -89,7 +90,7 @@ static void open_level(uint32_t level)
 
 static void setup(void)
 {
-    open_level(LEVEL_ELIGIBILITY);
+    open_level(LEVEL_NEWEST);
 }
 
 /* Run commands of the form "who: command", separated by ';'. */
@@ -211,8 +212,13 @@ static const struct pipeline mismatches[] = {
      RESULTS,
      "auc is 0.5"},
     {.after = "bo: " MEASURE "--tests=report --metrics=auc=0.5", RESULTS, "auc is 0.5"},
+    {.measure = "ci: register --model=c-1 --version=2 --base=base/b a2;"
+                "ci: evaluate --version=c-1/2 " SUITE "--tests=report --report=auc.json;"
+                "ci: " MEASURE "--tests=report --report=auc.json",
+     .rule = RESULTS,
+     .cause = "already recorded"},
     {.after = "bo: evaluate --version=c-1/1 --category=safety --suite=s --tests=report "
-              "--result=failed;ci: evaluate --version=c-1/1 --category=safety --suite=s "
+              "--result=failed;bo: evaluate --version=c-1/1 --category=safety --suite=s "
               "--tests=report --result=passed",
      RESULTS,
      "failed"},
@@ -331,7 +337,11 @@ static const struct {
     {ADMINS ": policy publish --policy=small", "yes stricter_policy"},
     {"ann+bo: model update --model=c-1 --risk-tier=high", "yes stricter_tier"},
     {"bo: " MEASURE "--tests=report --metrics=auc=0.7", "evaluation_failed"},
+    {"ci: " MEASURE "--tests=bo.pub --metrics=auc=0.7", "yes missed_other_tests"},
     {"ann: evaluate retract --version=c-1/1 --cause=contamination", "evidence_retracted"},
+    {"bo: " MEASURE "--tests=report --metrics=auc=0.7;bo: " MEASURE
+     "--tests=report --metrics=auc=0.9",
+     "evaluation_failed"}, /* only the recipe's evaluator clears it */
 };
 
 START_TEST(later_events_reach_an_automatic_approval)

@@ -14,7 +14,7 @@
 
 static void setup(void)
 {
-    team_open(LEVEL_ELIGIBILITY);
+    team_open(LEVEL_NEWEST);
     team_adapter("a", 1, "");
     team_register("m/1", "a", "");
 }
