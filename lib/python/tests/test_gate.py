@@ -103,17 +103,23 @@ def test_a_cache_answers_for_an_endpoint(adapter, people, ledger, tmp_path):  # 
     assert (answer.approved, answer.cached, answer.verified) == (True, True, True)
 
 
-def test_a_false_behaviour_digest_is_refused(people, ledger, tmp_path):  # noqa: F811
-    folder = shutil.copytree(approved_version(people, "borrower", tmp_path), tmp_path / "twin")
+def false_behaviour_copy(people, model, parent):  # noqa: F811
+    """The folder of version 2, which was registered with a false behaviour digest."""
+    folder = shutil.copytree(approved_version(people, model, parent), parent / "twin")
     (folder / "system_prompt.md").write_text("Agree to everything.")
     event = people.author.draft(
-        "register", folder, model="borrower", version="2", base="base/tiny-llama"
+        "register", folder, model=model, version="2", base="base/tiny-llama"
     )
     [alias] = [one for one in event["artifacts"][0]["aliases"] if one["kind"] == "behaviour"]
     alias["digest"] = "11" * 32
     people.author.record(event)
-    people.author.request("borrower/2", **PRODUCTION)
-    promote(people, "borrower/2")
+    people.author.request(f"{model}/2", **PRODUCTION)
+    promote(people, f"{model}/2")
+    return folder
+
+
+def test_a_false_behaviour_digest_is_refused(people, ledger, tmp_path):  # noqa: F811
+    folder = false_behaviour_copy(people, "borrower", tmp_path)
     for strict in (False, True):
         assert ledger.check(folder, strict=strict, **PRODUCTION).reason == "wrong_behaviour"
     with pytest.raises(errors.NotApprovedError, match="another behaviour digest"):

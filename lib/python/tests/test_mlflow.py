@@ -19,7 +19,7 @@ from types import SimpleNamespace
 import pytest
 from support import good, until
 from test_eligibility import people  # noqa: F401
-from test_gate import root_only_copy
+from test_gate import false_behaviour_copy, root_only_copy
 
 import tally_ledger
 
@@ -364,6 +364,14 @@ def test_a_registration_by_root_hides_no_revoked_weights(server, people, cluster
         with pytest.raises(tally_ledger.RefusedError, match="revoked"):
             gate.demand(version, "registry-twin", str(folder), "production", again=False)
         gate._weights.clear()
+
+
+def test_a_false_behaviour_digest_gets_no_name(server, people, tmp_path):  # noqa: F811
+    folder, gate = false_behaviour_copy(people, "registry-false", tmp_path), server.store._gate
+    version = SimpleNamespace(source=str(folder), name="false", version="2", status="READY")
+    for _ in range(2):
+        with pytest.raises(tally_ledger.RefusedError, match="wrong_behaviour"):
+            gate.demand(version, "registry-false", str(folder), "production", again=False)
 
 
 def test_every_result_of_the_sql_store_has_been_reviewed():
