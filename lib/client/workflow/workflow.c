@@ -170,6 +170,17 @@ static enum tally_err find_subject(struct workflow_run *run)
     return err;
 }
 
+/* A node of an older release would only report an undefined value. */
+static enum tally_err check_cause(struct workflow_run *run)
+{
+    const char *cause = json_string_value(json_object_get(run->payload, "cause"));
+
+    if (cause == NULL || strstr(cause, "_FAIRNESS") == NULL ||
+        run->row->type == EVENT_APPROVAL_REJECTED)
+        return TALLY_OK;
+    return find_require_level(run, LEVEL_EVIDENCE, "--cause=fairness");
+}
+
 static enum tally_err find_all(struct workflow_run *run)
 {
     const struct workflow *row = run->row;
@@ -242,6 +253,7 @@ enum tally_err workflow_make(struct workflow_run *run)
     if (err == TALLY_OK && run->row == &workflow_register) return register_make(run);
     if (err == TALLY_OK) err = take_options(run);
     if (err == TALLY_OK && run->row->take != NULL) err = run->row->take(run);
+    if (err == TALLY_OK) err = check_cause(run);
     if (err == TALLY_OK) err = notes_take(run);
     if (err == TALLY_OK) err = take_bytes(run);
     if (err == TALLY_OK) err = workflow_commit_files(run);

@@ -142,6 +142,7 @@ struct event_change_of_bytes {
     struct tally_hash quarantine; /* the hash of the event to end */
     const char *named;            /* incident or successor; "" or NULL: none */
     uint64_t effective_ms;        /* consent_withdrawn */
+    uint32_t cause;               /* QuarantineCause or EndCause */
 };
 
 struct event_merged {
@@ -174,7 +175,7 @@ struct event_deployment {
     struct tally_hash transition;    /* started: the event that allows it */
     struct tally_hash manifest_root; /* rolled_back: what was live */
     struct tally_hash to_root;       /* rolled_back: what is live again */
-    uint32_t cause;                  /* rolled_back: DeploymentFault */
+    uint32_t cause;                  /* failed, rolled_back: DeploymentFault */
     uint32_t mode;                   /* activated, observed: ServingMode; 0: it replaces */
     const char *replica;             /* observed; "": the observation names none */
     bool stopped;                    /* observed; with a zero root: everything of the replica */

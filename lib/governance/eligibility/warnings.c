@@ -93,7 +93,7 @@ static void add_report(struct inquiry *inquiry, const struct finding *finding,
     static const char *const rejections[] = {"",         "quality", "fairness", "safety",
                                              "security", "privacy", "evidence", "authority"};
     static const char *const faults[] = {"",          "mismatch", "health", "capacity",
-                                         "cancelled", "quality",  "safety"};
+                                         "cancelled", "quality",  "safety", "fairness"};
     const char *type, *text;
 
     switch (finding->kind) {

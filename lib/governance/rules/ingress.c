@@ -87,6 +87,27 @@ static bool mentions_recipes(const struct event *event)
            policy_subject_below(named, "recipe") || event_recipe(event) != NULL;
 }
 
+static bool states_fairness(const struct event *event)
+{
+    /* Values of QuarantineCause, DeploymentFault and EndCause in event.proto. */
+    enum { QUARANTINE_FAIRNESS = 7, FAULT_FAIRNESS = 7, END_FAIRNESS = 9 };
+
+    switch (event->type) {
+    case EVENT_DATASET_QUARANTINED:
+    case EVENT_VERSION_QUARANTINED:
+        return event->bytes_changed.cause == QUARANTINE_FAIRNESS;
+    case EVENT_DEPLOYMENT_FAILED:
+    case EVENT_DEPLOYMENT_ROLLED_BACK:
+        return event->deployment.cause == FAULT_FAIRNESS;
+    case EVENT_VERSION_DEPRECATED:
+    case EVENT_VERSION_REVOKED:
+    case EVENT_VERSION_RETIRED:
+        return event->bytes_changed.cause == END_FAIRNESS;
+    default:
+        return false;
+    }
+}
+
 bool ingress_enrols_typed_key(const struct event *event)
 {
     return (event->type == EVENT_KEY_ENROLLED || event->type == EVENT_KEY_ROTATED) &&
@@ -101,6 +122,7 @@ uint32_t ingress_event_level(const struct event *event)
         (event->type == EVENT_DATASET_REGISTERED &&
          event->derived_from.count + event->shares_files_with.count > 0))
         return LEVEL_EVIDENCE;
+    if (states_fairness(event)) return LEVEL_EVIDENCE;
     if (event->type == EVENT_LEDGER_MEMBER_CHANGED &&
         event->member_changed->action == MEMBER_MOVE)
         return LEVEL_ELIGIBILITY;
@@ -127,6 +149,7 @@ static enum tally_err types_known(const struct entries *entries, const struct ba
 {
     bool by_key = batch_has_typed_signer(batch);
     uint32_t begins = by_key ? LEVEL_TYPED_KEYS : 0;
+    const char *what = "the event";
     struct governance governance;
     enum tally_err err;
 
@@ -140,6 +163,7 @@ static enum tally_err types_known(const struct entries *entries, const struct ba
             return TALLY_E_MALFORMED;
         }
         if (level > begins) begins = level;
+        if (states_fairness(&batch->events[i])) what = "the cause 'fairness'";
         by_key = by_key || ingress_enrols_typed_key(&batch->events[i]);
     }
     if (level_knows(0, begins)) return TALLY_OK;
@@ -148,7 +172,7 @@ static enum tally_err types_known(const struct entries *entries, const struct ba
     tally_diag_set(entries->diag,
                    "%s requires feature level %u, but the ledger is at level %u; see "
                    "'tally cluster upgrade'",
-                   by_key ? "a P-256 key or a passkey" : "the event", (unsigned)begins,
+                   by_key ? "a P-256 key or a passkey" : what, (unsigned)begins,
                    (unsigned)governance.level);
     return TALLY_E_MALFORMED;
 }

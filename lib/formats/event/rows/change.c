@@ -58,7 +58,7 @@ EVENT_TYPE(dataset_registered, "dataset.registered",
 static const struct event_field dataset_quarantined[] = {
     FIELD_HASH("manifest_root", "the data set, identified by its manifest root",
                INTO(bytes_changed.manifest_root)),
-    FIELD_ENUM("cause", "the cause"),
+    FIELD_ENUM("cause", "the cause", INTO(bytes_changed.cause)),
     FIELD_HASH("report_digest", "the report, identified by its digest", DOCUMENT, MAYBE),
 };
 EVENT_TYPE(dataset_quarantined, "dataset.quarantined",

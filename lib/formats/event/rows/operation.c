@@ -52,7 +52,7 @@ static const struct event_field deployment_failed[] = {
     FIELD_HASH("manifest_root",
                "the artifact that was being deployed, identified by its manifest root",
                INTO(deployment.manifest_root)),
-    FIELD_ENUM("cause", "the cause"),
+    FIELD_ENUM("cause", "the cause", INTO(deployment.cause)),
 };
 EVENT_TYPE(deployment_failed, "deployment.failed", "a deployment failed",
            .subject = SUBJECT_ENDPOINT, .roles = DEPLOYER, .meaning = MEANING_EXECUTE,
@@ -204,7 +204,7 @@ EVENT_TYPE(oplog_anchored, "oplog.anchored",
 
 static const struct event_field version_deprecated[] = {
     VERSION_BYTES,
-    FIELD_ENUM("cause", "the cause"),
+    FIELD_ENUM("cause", "the cause", INTO(bytes_changed.cause)),
     FIELD_SUBJECT("successor", SUBJECT_VERSION, "model/credit-scorer/version/8",
                   "the version that replaces it", MAYBE, INTO(bytes_changed.named)),
 };
@@ -224,7 +224,7 @@ static const struct event_field version_quarantined[] = {
         "manifest_root",
         "the artifact, identified by its manifest root, under whatever name it is registered",
         INTO(bytes_changed.manifest_root)),
-    FIELD_ENUM("cause", "the cause"),
+    FIELD_ENUM("cause", "the cause", INTO(bytes_changed.cause)),
     INCIDENT,
 };
 EVENT_TYPE(version_quarantined, "version.quarantined",
@@ -248,7 +248,7 @@ static const struct event_field version_revoked[] = {
         "manifest_root",
         "the artifact, identified by its manifest root, under whatever name it is registered",
         INTO(bytes_changed.manifest_root)),
-    FIELD_ENUM("cause", "the cause"),
+    FIELD_ENUM("cause", "the cause", INTO(bytes_changed.cause)),
     INCIDENT,
 };
 EVENT_TYPE(version_revoked, "version.revoked",
@@ -259,7 +259,7 @@ EVENT_TYPE(version_revoked, "version.revoked",
 
 static const struct event_field version_retired[] = {
     VERSION_BYTES,
-    FIELD_ENUM("cause", "the cause"),
+    FIELD_ENUM("cause", "the cause", INTO(bytes_changed.cause)),
 };
 EVENT_TYPE(version_retired, "version.retired", "a version was retired from use",
            .subject = SUBJECT_VERSION, .roles = AUTHOR, .need = NEED_LIVE, .head = HEAD_CLAIMED,
