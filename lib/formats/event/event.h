@@ -294,6 +294,7 @@ struct event {
         struct {
             struct tally_hash manifest_root;
             uint32_t kind, outcome; /* MonitoringKind, MonitoringOutcome */
+            uint64_t from_ms, to_ms;
         } monitoring;
         struct {
             uint64_t to_size;

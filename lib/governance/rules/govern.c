@@ -8,6 +8,7 @@
 #include "governance/rules/release/approval_terms.h"
 #include "governance/rules/release/endpoints.h"
 #include "governance/rules/release/votes.h"
+#include "governance/state/period.h"
 
 enum tally_err govern_open(struct govern *ret_govern)
 {
@@ -169,6 +170,19 @@ enum tally_err govern_gather(struct govern *govern, const struct batch *batch,
 
 /* ---- state changes ---- */
 
+static enum tally_err set_level(const struct govern *govern, uint32_t level,
+                                struct governance *governance)
+{
+    const bool reaches_evidence = governance->level < LEVEL_EVIDENCE && level >= LEVEL_EVIDENCE;
+
+    governance->level = level;
+    const enum tally_err err = governance_put(&govern->entries, governance);
+
+    return err == TALLY_OK && reaches_evidence
+               ? period_upgrade(&govern->entries, govern->time_ms)
+               : err;
+}
+
 /* Apply the events that change the ledger's members, feature level, root keys, policy or
  * unacknowledged recovery. */
 static enum tally_err change_ledger(struct govern *govern, const struct event *event,
@@ -178,13 +192,11 @@ static enum tally_err change_ledger(struct govern *govern, const struct event *e
     case EVENT_LEDGER_MEMBER_CHANGED:
         return members_change(govern, event, facts);
     case EVENT_LEDGER_UPGRADED:
-        facts->governance.level = event->upgraded.level;
-        return governance_put(&govern->entries, &facts->governance);
+        return set_level(govern, event->upgraded.level, &facts->governance);
     case EVENT_LEDGER_RECOVERED:
-        facts->governance.level = event->recovered.level;
         facts->governance.recovery.index = govern->index;
         facts->governance.recovery.event = event->hash;
-        return governance_put(&govern->entries, &facts->governance);
+        return set_level(govern, event->recovered.level, &facts->governance);
     case EVENT_RECOVERY_ACKNOWLEDGED:
         memset(&facts->governance.recovery, 0, sizeof facts->governance.recovery);
         return governance_put(&govern->entries, &facts->governance);

@@ -16,6 +16,7 @@
  *   D              delegation.h       delegations to services
  *   E              endpoint_index.h   the environments and deployed models of endpoints
  *   F P W          content.h          findings about weights and data, and passes
+ *   H              period.h, in_use.h, delegation.h  breaches; observed versions; lost keys
  *   J              approved_artifacts.h, results.h  approvals by behaviour; reports
  *   C T            terms.h            the terms of approvals
  *   G              data_files.h       the files that data sets list

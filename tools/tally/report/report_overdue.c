@@ -26,12 +26,14 @@ struct duty {
 };
 
 /* In report->maps, after those of serving.c: a set of marked hashes, and for each series of
- * evaluations or monitoring reports of a serving artifact, the index of its newest record. */
+ * evaluations or monitoring reports of a serving artifact, the index of its newest record
+ * and the time that this record is about. */
 enum { MARKS = 2, NEWEST = 3 };
 enum mark { RETRACTED = 'r', REVIEWED = 'v', ERASED = 'e', SERVING = 's', BREACH = 'b' };
 
 struct overdue {
     struct history newest; /* the records in NEWEST */
+    uint32_t level;        /* of the ledger */
 };
 
 static const char *mark_key(enum mark mark, const struct tally_hash *hash,
@@ -155,6 +157,17 @@ static enum tally_err mark_breach(struct report *report, const struct replay_ite
                                                 : err;
 }
 
+/* From feature level 5 on, a monitoring report is as old as its period. */
+static uint64_t time_about(const struct report *report, const struct event *event,
+                           uint64_t recorded_ms)
+{
+    const bool by_period = event->type == EVENT_MONITORING_REPORTED &&
+                           ((const struct overdue *)report->state)->level >= LEVEL_EVIDENCE;
+
+    return by_period && event->monitoring.to_ms < recorded_ms ? event->monitoring.to_ms
+                                                              : recorded_ms;
+}
+
 static enum tally_err note_newest(struct report *report, const struct replay_item *item)
 {
     char series[SERIES_SIZE];
@@ -162,8 +175,14 @@ static enum tally_err note_newest(struct report *report, const struct replay_ite
         item->event.type == EVENT_MONITORING_REPORTED ? mark_breach(report, item) : TALLY_OK;
 
     if (err != TALLY_OK || !series_of(report, &item->event, series)) return err;
-    return json_object_set_new(report->maps[NEWEST], series,
-                               json_integer((json_int_t)item->record.index)) == 0
+    const uint64_t time_ms = time_about(report, &item->event, item->record.time_ms);
+
+    if (time_ms <
+        report_number(json_array_get(json_object_get(report->maps[NEWEST], series), 1)))
+        return TALLY_OK;
+    return json_object_set_new(
+               report->maps[NEWEST], series,
+               json_pack("[I, I]", (json_int_t)item->record.index, (json_int_t)time_ms)) == 0
                ? TALLY_OK
                : TALLY_E_NO_MEMORY;
 }
@@ -173,7 +192,8 @@ static bool is_newest(struct report *report, const struct replay_item *item)
     char series[SERIES_SIZE];
 
     return series_of(report, &item->event, series) &&
-           report_number(json_object_get(report->maps[NEWEST], series)) == item->record.index;
+           report_number(json_array_get(json_object_get(report->maps[NEWEST], series), 0)) ==
+               item->record.index;
 }
 
 /* Each suite whose newest result did not pass or is too old. A measured result counts unless
@@ -245,7 +265,7 @@ static enum tally_err add_breach(struct report *report, struct duty duty,
     return add_duty(report, &duty);
 }
 
-/* A breach counts until a newer report of the same kind is better. */
+/* A breach counts until the ledger has ended it. */
 static enum tally_err check_monitoring(struct report *report,
                                        const struct report_target *target,
                                        const struct served *served)
@@ -267,9 +287,11 @@ static enum tally_err check_monitoring(struct report *report,
             !hash_equal(&event->monitoring.manifest_root, duty.root) ||
             strcmp(event->subject, target->endpoint) != 0)
             continue;
-        if (duty.event == NULL) {
+        const uint64_t due_ms = time_about(report, event, item->time_ms) + report->max_age_ms;
+
+        if (duty.event == NULL || due_ms > duty.due_ms) {
             duty.note = "the newest report is too old";
-            duty.due_ms = item->time_ms + report->max_age_ms;
+            duty.due_ms = due_ms;
             duty.event = &event->hash;
         }
         if (has_mark(report, BREACH, &event->hash)) err = add_breach(report, duty, item);
@@ -432,8 +454,11 @@ static enum tally_err overdue_state(struct report *report, struct ledger_replay 
 
     if (overdue == NULL) return TALLY_E_NO_MEMORY;
     report->state = overdue;
-    enum tally_err err = report_serving_visit(report, replay, mark_serving);
+    struct governance governance = {.level = 0};
+    enum tally_err err = governance_get(replay_entries(replay, &report->refusal), &governance);
 
+    overdue->level = governance.level;
+    if (err == TALLY_OK) err = report_serving_visit(report, replay, mark_serving);
     if (err == TALLY_OK) err = report_each_kept(report, note_newest);
     if (err == TALLY_OK)
         err = report_history(report, is_newest, report->arena, &overdue->newest);

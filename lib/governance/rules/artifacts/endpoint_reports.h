@@ -9,7 +9,7 @@
 
 /* Apply a monitoring report or a rollback. `report` holds the members that every finding of the
  * event has; this function completes it. */
-TALLY_NODISCARD enum tally_err endpoint_reports_change(const struct entries *entries,
+TALLY_NODISCARD enum tally_err endpoint_reports_change(const struct govern *govern,
                                                        const struct event *event,
                                                        const struct facts *facts,
                                                        struct finding *report);

@@ -326,7 +326,7 @@ enum tally_err findings_change(const struct govern *govern, const struct event *
                            facts->override);
     case EVENT_MONITORING_REPORTED:
     case EVENT_DEPLOYMENT_ROLLED_BACK:
-        return endpoint_reports_change(&govern->entries, event, facts, &finding);
+        return endpoint_reports_change(govern, event, facts, &finding);
     default:
         break;
     }
