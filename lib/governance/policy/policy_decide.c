@@ -39,7 +39,7 @@ static bool results_valid(const struct policy_view *view, const struct policy_re
         if ((results[i].by >= view->persons_count && results[i].by != POLICY_NOBODY) ||
             results[i].suite == NULL)
             return false;
-    return count <= POLICY_RESULTS_MAX;
+    return true;
 }
 
 static bool facts_valid(const struct policy_view *view)

@@ -30,6 +30,7 @@ enum {
     POLICY_PERSONS_MAX = 64, /* a set of persons is a u64 */
     POLICY_GIVEN_MAX = 256,  /* approvals */
     POLICY_RESULTS_MAX = 256,
+    POLICY_IN_USE_MAX = 64, /* versions that a result is compared with */
     POLICY_FIELDS_MAX = 32,
     POLICY_NOBODY = 255,
     POLICY_FAILED_MAX = POLICY_RULES_MAX + 1,
@@ -79,6 +80,7 @@ struct policy_result {
     bool may_fail;
     struct tally_hash test_digest; /* zeros if it has no metrics */
     struct metrics metrics;
+    uint8_t in_use;  /* of a baseline: the index of its version in `versions_in_use`, or 0 */
     uint8_t by;      /* index in `persons`, or POLICY_NOBODY */
     uint64_t behind; /* persons on whose behalf, or under whose responsibility, it was given */
     uint64_t time_ms, index;   /* ordered by time, then by record index */
@@ -133,7 +135,12 @@ struct policy_view {
     const char *version_in_use;
     uint32_t baselines_count;
     const struct policy_result *baselines;
-    uint8_t actor; /* index in `persons` */
+    /* From feature level 5 on there can be several, and `baselines` has the results of all.
+     * `version_in_use` is then the one with the index `in_use`. */
+    uint32_t versions_in_use_count, in_use;
+    const char *const *versions_in_use;
+    bool too_many_in_use; /* there are more than POLICY_IN_USE_MAX, and so no baselines */
+    uint8_t actor;        /* index in `persons` */
     /* Sets in which bit n stands for persons[n]. They include everyone on whose behalf, or
      * under whose responsibility, the action was taken. Evaluators are all who recorded a
      * result, even a retracted one. */

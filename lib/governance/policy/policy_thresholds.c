@@ -22,17 +22,18 @@ bool policy_recorder_accepted(const struct policy_evidence_need *need,
             (view->authors & result->behind) == 0);
 }
 
-const struct policy_result *policy_baseline(const struct policy_evidence_need *need,
-                                            const struct policy_view *view,
-                                            const struct policy_result *result,
-                                            const char *name, const char *group)
+static const struct policy_result *baseline_of(uint32_t in_use,
+                                               const struct policy_evidence_need *need,
+                                               const struct policy_view *view,
+                                               const struct policy_result *result,
+                                               const char *name, const char *group)
 {
     const struct policy_result *newest = NULL;
 
     for (uint32_t i = 0; i < view->baselines_count; i++) {
         const struct policy_result *other = &view->baselines[i];
 
-        if (!other->retracted && other->kind == result->kind &&
+        if (other->in_use == in_use && !other->retracted && other->kind == result->kind &&
             (newest == NULL || policy_result_newer(other, newest)) &&
             strcmp(other->suite, result->suite) == 0 &&
             hash_equal(&other->test_digest, &result->test_digest) &&
@@ -43,29 +44,133 @@ const struct policy_result *policy_baseline(const struct policy_evidence_need *n
     return newest;
 }
 
+const struct policy_result *policy_baseline(const struct policy_evidence_need *need,
+                                            const struct policy_view *view,
+                                            const struct policy_result *result,
+                                            const char *name, const char *group)
+{
+    return baseline_of(view->in_use, need, view, result, name, group);
+}
+
+/* Is `a` harder to reach than `b`? A baseline that has the metric several times counts with the
+ * value that is hardest to reach, so `a` is unless some value of `b` reaches it. */
+static bool is_stricter(const struct threshold *no_worse, const struct policy_result *a,
+                        const struct policy_result *b)
+{
+    for (uint32_t i = 0; i < b->metrics.count; i++) {
+        const struct metrics one = {.count = 1, .items = &b->metrics.items[i]};
+
+        if (thresholds_judge(&(struct thresholds){1, no_worse}, &one, &a->metrics, NULL) ==
+            THRESHOLD_MET)
+            return false;
+    }
+    return true;
+}
+
+/* The baselines of all versions in use for one relative limit. */
+struct comparison {
+    const struct policy_result *strictest; /* NULL: no version has one */
+    bool incomplete;
+    uint32_t without; /* if it is incomplete: the first version that has none */
+};
+
+static struct comparison compare(const struct policy_evidence_need *need,
+                                 const struct policy_view *view,
+                                 const struct policy_result *result,
+                                 const struct threshold *threshold)
+{
+    const struct threshold no_worse = {
+        threshold->name, threshold->group, threshold->kind, {0, 0}};
+    struct comparison found = {.strictest = NULL};
+
+    for (uint32_t i = 0; i == 0 || i < view->versions_in_use_count; i++) {
+        const struct policy_result *next =
+            baseline_of(i, need, view, result, threshold->name, threshold->group);
+
+        if (next == NULL && !found.incomplete) found.without = i;
+        found.incomplete |= next == NULL;
+        if (next != NULL &&
+            (found.strictest == NULL || is_stricter(&no_worse, next, found.strictest)))
+            found.strictest = next;
+    }
+    return found;
+}
+
+const struct policy_result *policy_strictest_baseline(const struct policy_evidence_need *need,
+                                                      const struct policy_view *view,
+                                                      const struct policy_result *result,
+                                                      const struct threshold *threshold)
+{
+    return compare(need, view, result, threshold).strictest;
+}
+
+/* Judge one limit. For a relative one, *in_use becomes the version that decides. */
+static enum threshold_outcome judge_limit(const struct policy_evidence_need *need,
+                                          const struct policy_view *view,
+                                          const struct policy_result *result,
+                                          const struct threshold *threshold,
+                                          struct threshold_miss *ret_miss, uint32_t *in_use)
+{
+    static const struct metrics none;
+    const struct thresholds one = {1, threshold};
+
+    if (view->version_in_use == NULL || !threshold_is_relative(threshold->kind) ||
+        metrics_find(&result->metrics, threshold->name, threshold->group) == NULL)
+        return thresholds_judge(&one, &result->metrics, NULL, ret_miss);
+    const struct comparison found = compare(need, view, result, threshold);
+
+    if (found.strictest != NULL) {
+        const enum threshold_outcome outcome =
+            thresholds_judge(&one, &result->metrics, &found.strictest->metrics, ret_miss);
+
+        *in_use = found.strictest->in_use;
+        if (outcome == THRESHOLD_MISSED || !found.incomplete) return outcome;
+    }
+    *in_use = found.without;
+    return thresholds_judge(&one, &result->metrics, &none, ret_miss);
+}
+
+static struct threshold_miss judge(const struct policy_evidence_need *need,
+                                   const struct policy_view *view,
+                                   const struct policy_result *result, uint32_t *ret_in_use)
+{
+    struct threshold_miss worst = {.outcome = THRESHOLD_MET}, miss;
+
+    *ret_in_use = view->in_use;
+    for (uint32_t i = 0; i < need->thresholds.count && worst.outcome != THRESHOLD_MISSED; i++) {
+        uint32_t in_use = *ret_in_use;
+
+        if (judge_limit(need, view, result, &need->thresholds.items[i], &miss, &in_use) >
+            worst.outcome)
+            worst = miss;
+        else if (worst.outcome != THRESHOLD_MET)
+            continue;
+        *ret_in_use = in_use;
+    }
+    return worst;
+}
+
+struct policy_view policy_deciding_view(const struct policy_evidence_need *need,
+                                        const struct policy_view *view,
+                                        const struct policy_result *result)
+{
+    struct policy_view deciding = *view;
+
+    if (view->versions_in_use_count > 1) {
+        (void)judge(need, view, result, &deciding.in_use);
+        deciding.version_in_use = view->versions_in_use[deciding.in_use];
+    }
+    return deciding;
+}
+
 enum threshold_outcome policy_thresholds_judge(const struct policy_evidence_need *need,
                                                const struct policy_view *view,
                                                const struct policy_result *result,
                                                struct threshold_miss *ret_miss)
 {
-    static const struct metrics none;
-    struct threshold_miss worst = {.outcome = THRESHOLD_MET}, miss;
+    uint32_t in_use;
+    const struct threshold_miss worst = judge(need, view, result, &in_use);
 
-    for (uint32_t i = 0; i < need->thresholds.count && worst.outcome != THRESHOLD_MISSED; i++) {
-        const struct threshold *threshold = &need->thresholds.items[i];
-        const struct metrics *baseline = NULL;
-
-        if (view->version_in_use != NULL && threshold_is_relative(threshold->kind) &&
-            metrics_find(&result->metrics, threshold->name, threshold->group) != NULL) {
-            const struct policy_result *other =
-                policy_baseline(need, view, result, threshold->name, threshold->group);
-
-            baseline = other != NULL ? &other->metrics : &none;
-        }
-        if (thresholds_judge(&(struct thresholds){1, threshold}, &result->metrics, baseline,
-                             &miss) > worst.outcome)
-            worst = miss;
-    }
     if (ret_miss != NULL) *ret_miss = worst;
     return worst.outcome;
 }

@@ -17,7 +17,19 @@ const struct policy_result *policy_baseline(const struct policy_evidence_need *n
                                             const struct policy_result *result,
                                             const char *name, const char *group);
 
-/* Like thresholds_judge(), with the baselines that the view has for the result. */
+/* Among the baselines of all versions in use for a relative limit, the one that is hardest to
+ * reach; NULL if there is none. */
+const struct policy_result *policy_strictest_baseline(const struct policy_evidence_need *need,
+                                                      const struct policy_view *view,
+                                                      const struct policy_result *result,
+                                                      const struct threshold *threshold);
+/* A copy of the view whose `version_in_use` is the one that explains the outcome of the result:
+ * the one with the strictest baseline for the limit that decides, or one that has none. */
+struct policy_view policy_deciding_view(const struct policy_evidence_need *need,
+                                        const struct policy_view *view,
+                                        const struct policy_result *result);
+
+/* Like thresholds_judge(), with the baselines of every version in use. */
 enum threshold_outcome policy_thresholds_judge(const struct policy_evidence_need *need,
                                                const struct policy_view *view,
                                                const struct policy_result *result,

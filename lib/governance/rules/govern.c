@@ -7,6 +7,7 @@
 #include "governance/rules/people/passkeys.h"
 #include "governance/rules/release/approval_terms.h"
 #include "governance/rules/release/endpoints.h"
+#include "governance/rules/release/versions_in_use.h"
 #include "governance/rules/release/votes.h"
 #include "governance/state/period.h"
 
@@ -227,6 +228,7 @@ enum tally_err govern_change(struct govern *govern, const struct event *event,
     if (err == TALLY_OK) err = erasures_change(govern, event, facts);
     if (err == TALLY_OK) err = subjects_change(govern, event, facts);
     if (err == TALLY_OK) err = artifacts_change(govern, event, facts);
+    if (err == TALLY_OK) err = versions_in_use_change(entries, event, facts);
     if (err == TALLY_OK && evidence_adds(event)) err = evidence_change(govern, event, facts);
     if (err == TALLY_OK) err = delegations_change(govern, event, facts);
     if (err == TALLY_OK && event_type_info(event->type)->effect == EFFECT_RETRACTS)

@@ -71,34 +71,78 @@ static enum tally_err find_list(const struct view_maker *maker, const char *vers
     return err;
 }
 
-enum tally_err view_baselines(struct view_maker *maker)
+/* Append the results of a version in use that have metrics. */
+static enum tally_err add_baselines(struct view_maker *maker, const char *version,
+                                    uint8_t in_use, struct policy_result **baselines)
 {
     const struct entries *entries = maker->entries;
     struct policy_view *view = &maker->to->view;
-    struct policy_result *baselines;
     struct subject_state state;
     struct tally_hash list;
     struct result stored;
     uint32_t count = 0;
     bool found;
+    enum tally_err err = subject_state_find(entries, version, strlen(version), &found, &state);
+
+    if (err == TALLY_OK) err = find_list(maker, version, &state.manifest_root, &list);
+    if (err == TALLY_OK) err = results_count(entries, &list, &count);
+    for (uint32_t i = 0; i < count && err == TALLY_OK; i++) {
+        struct policy_result result;
+
+        err = read_result(maker, &list, count - 1 - i, &result, &stored);
+        if (err != TALLY_OK || result.metrics.count == 0) continue;
+        *baselines =
+            arena_grow(entries->arena, *baselines, view->baselines_count, sizeof result);
+        if (*baselines == NULL) return TALLY_E_NO_MEMORY;
+        result.in_use = in_use;
+        (*baselines)[view->baselines_count++] = result;
+    }
+    view->baselines = *baselines;
+    return err;
+}
+
+/* Can a relative limit apply? Otherwise one version in use is enough, to show its values. */
+static bool compares(const struct view_maker *maker)
+{
+    for (uint32_t i = 0; i < maker->policy->rules_count; i++) {
+        const struct policy_rule *rule = &maker->policy->rules[i];
+
+        for (uint32_t k = 0; k < rule->clauses_count; k++) {
+            if (rule->clauses[k].type != POLICY_CLAUSE_EVIDENCE) continue;
+            const struct thresholds *limits = &rule->clauses[k].evidence.thresholds;
+
+            for (uint32_t n = 0; n < limits->count; n++)
+                if (threshold_is_relative(limits->items[n].kind)) return true;
+        }
+    }
+    return maker->facts->recipe != NULL;
+}
+
+enum tally_err view_baselines(struct view_maker *maker)
+{
+    const uint32_t level = maker->facts->governance.level;
+    struct policy_view *view = &maker->to->view;
+    const struct bytes environment = text_bytes(view->environment);
+    struct policy_result *baselines = NULL;
+    struct names versions;
     enum tally_err err;
 
-    if (view->results_count == 0 || maker->facts->governance.level < LEVEL_ELIGIBILITY)
-        return TALLY_OK;
-    err = in_use_find(entries, view->subject, text_bytes(view->environment),
-                      &view->version_in_use);
-    if (err != TALLY_OK || view->version_in_use == NULL) return err;
-    err = subject_state_find(entries, view->version_in_use, strlen(view->version_in_use),
-                             &found, &state);
-    if (err == TALLY_OK)
-        err = find_list(maker, view->version_in_use, &state.manifest_root, &list);
-    if (err == TALLY_OK) err = results_count(entries, &list, &count);
-    baselines = arena_zalloc(entries->arena, count, sizeof *baselines);
-    if (baselines == NULL) return TALLY_E_NO_MEMORY;
-    for (uint32_t i = 0; i < count && err == TALLY_OK; i++)
-        err = read_result(maker, &list, count - 1 - i, &baselines[i], &stored);
-    view->baselines = baselines;
-    view->baselines_count = count;
+    if (view->results_count == 0 || level < LEVEL_ELIGIBILITY) return TALLY_OK;
+    if (level < LEVEL_EVIDENCE) {
+        err = in_use_find(maker->entries, view->subject, environment, &view->version_in_use);
+        if (err != TALLY_OK || view->version_in_use == NULL) return err;
+        return add_baselines(maker, view->version_in_use, 0, &baselines);
+    }
+    err = in_use_find_all(maker->entries, view->subject, environment,
+                          compares(maker) ? POLICY_IN_USE_MAX + 1 : 1, &versions);
+    if (err != TALLY_OK || versions.count == 0) return err;
+    view->version_in_use = versions.items[0];
+    view->too_many_in_use = versions.count > POLICY_IN_USE_MAX;
+    if (view->too_many_in_use) return TALLY_OK;
+    view->versions_in_use = versions.items;
+    view->versions_in_use_count = versions.count;
+    for (uint32_t i = 0; i < versions.count && err == TALLY_OK; i++)
+        err = add_baselines(maker, versions.items[i], (uint8_t)i, &baselines);
     return err;
 }
 

@@ -1,5 +1,6 @@
 #include "governance/state/in_use.h"
 
+#include "governance/state/stage.h"
 #include "governance/state/subject.h"
 
 struct list {
@@ -159,4 +160,187 @@ enum tally_err in_use_find(const struct entries *entries, const char *version,
     list.which = IN_USE_APPROVED;
     return err == TALLY_OK && *ret_version == NULL ? find_newest(&list, version, ret_version)
                                                    : err;
+}
+
+/* ---- rollouts and observations ---- */
+
+struct pairs {
+    uint32_t count;
+    struct pair {
+        const char *name, *endpoint;
+    } *items;
+};
+
+static void decode_pairs(struct value_reader *reader, void *ret)
+{
+    struct pairs *pairs = ret;
+
+    pairs->items = value_list(reader, sizeof *pairs->items, &pairs->count);
+    for (uint32_t i = 0; i < pairs->count; i++) {
+        pairs->items[i].name = value_string(reader);
+        pairs->items[i].endpoint = value_string(reader);
+    }
+}
+
+static void encode_pairs(struct bytes_writer *writer, const void *from)
+{
+    const struct pairs *pairs = from;
+
+    value_put_count(writer, pairs->count);
+    for (uint32_t i = 0; i < pairs->count; i++) {
+        value_put_string(writer, pairs->items[i].name);
+        value_put_string(writer, pairs->items[i].endpoint);
+    }
+}
+
+static enum tally_err pairs_get(const struct entries *entries, const struct entry_key *key,
+                                struct pairs *ret_pairs)
+{
+    *ret_pairs = (struct pairs){.count = 0};
+    return value_get(entries, key, "set of versions in use", decode_pairs, ret_pairs);
+}
+
+/* Add or remove a pair. *ret_changed: it is the first or was the last one with its name. */
+static enum tally_err pairs_set(const struct entries *entries, const struct entry_key *key,
+                                struct pair pair, bool present, bool *ret_changed)
+{
+    struct pairs pairs;
+    uint32_t kept = 0, namesakes = 0;
+    const enum tally_err err = pairs_get(entries, key, &pairs);
+
+    *ret_changed = false;
+    if (err != TALLY_OK) return err;
+    for (uint32_t i = 0; i < pairs.count; i++) {
+        const bool named = strcmp(pairs.items[i].name, pair.name) == 0;
+
+        if (named && strcmp(pairs.items[i].endpoint, pair.endpoint) == 0) continue;
+        namesakes += named;
+        pairs.items[kept++] = pairs.items[i];
+    }
+    if (present == (kept < pairs.count)) return TALLY_OK;
+    *ret_changed = namesakes == 0;
+    pairs.count = kept;
+    if (present) {
+        pairs.items = arena_grow(entries->arena, pairs.items, kept, sizeof pair);
+        if (pairs.items == NULL) return TALLY_E_NO_MEMORY;
+        pairs.items[pairs.count++] = pair;
+    }
+    return value_put(entries, key, encode_pairs, &pairs);
+}
+
+static void key_of_model(const struct list *list, struct entry_key *ret_key)
+{
+    const struct bytes parts[] = {text_bytes("m"), list->model, list->environment};
+
+    entry_key_parts('H', parts, 3, ret_key);
+}
+
+static void key_of_artifact(const struct tally_hash *root, struct entry_key *ret_key)
+{
+    uint8_t name[1 + TALLY_HASH_BYTES] = {'r'};
+
+    memcpy(name + 1, root->bytes, TALLY_HASH_BYTES);
+    entry_key_make('H', name, sizeof name, ret_key);
+}
+
+enum tally_err in_use_mark(const struct entries *entries, const char *version,
+                           struct bytes environment, const char *endpoint, bool serves)
+{
+    const struct list list = list_of(entries, IN_USE_SERVING, version, environment);
+    struct entry_key key;
+    bool changed;
+
+    key_of_model(&list, &key);
+    return pairs_set(entries, &key, (struct pair){version, endpoint}, serves, &changed);
+}
+
+enum tally_err in_use_observe(const struct entries *entries, const struct tally_hash *root,
+                              const char *environment, const char *endpoint, bool observed,
+                              bool *ret_changed)
+{
+    struct entry_key key;
+
+    key_of_artifact(root, &key);
+    return pairs_set(entries, &key, (struct pair){environment, endpoint}, observed,
+                     ret_changed);
+}
+
+enum tally_err in_use_observed(const struct entries *entries, const struct tally_hash *root,
+                               struct names *ret_environments)
+{
+    struct entry_key key;
+    struct pairs pairs;
+
+    *ret_environments = (struct names){.count = 0};
+    key_of_artifact(root, &key);
+    enum tally_err err = pairs_get(entries, &key, &pairs);
+
+    for (uint32_t i = 0; i < pairs.count && err == TALLY_OK; i++)
+        err = names_add(entries->arena, ret_environments, pairs.items[i].name);
+    return err;
+}
+
+/* ---- all versions in use ---- */
+
+struct search {
+    struct list list;
+    const char *except;
+    uint32_t limit;
+    bool approved_serves; /* a version that was ever approved in the environment does */
+    struct names *found;
+};
+
+static enum tally_err add_serving(struct search *search, const char *version)
+{
+    const struct entries *entries = search->list.entries;
+    struct stage stage = {.index = 0};
+    const enum tally_err err =
+        search->approved_serves ? TALLY_OK
+                                : stage_get(entries, version, search->list.environment, &stage);
+
+    search->approved_serves |= stage.index != 0;
+    if (err != TALLY_OK || strcmp(version, search->except) == 0) return err;
+    return names_add(entries->arena, search->found, version);
+}
+
+static enum tally_err find_serving(struct search *search)
+{
+    struct pairs pairs = {.count = 0};
+    struct entry_key key;
+    struct link link;
+    enum tally_err err = link_get(&search->list, "", &link);
+
+    while (err == TALLY_OK && link.older[0] != '\0' && search->found->count < search->limit) {
+        err = add_serving(search, link.older);
+        if (err == TALLY_OK) err = link_get(&search->list, link.older, &link);
+    }
+    key_of_model(&search->list, &key);
+    if (err == TALLY_OK) err = pairs_get(search->list.entries, &key, &pairs);
+    for (uint32_t i = 0;
+         i < pairs.count && err == TALLY_OK && search->found->count < search->limit; i++)
+        err = add_serving(search, pairs.items[i].name);
+    return err;
+}
+
+enum tally_err in_use_find_all(const struct entries *entries, const char *version,
+                               struct bytes environment, uint32_t limit,
+                               struct names *ret_versions)
+{
+    struct search search = {.list = list_of(entries, IN_USE_SERVING, version, environment),
+                            .except = version,
+                            .limit = limit,
+                            .found = ret_versions};
+    const char *approved = NULL;
+
+    *ret_versions = (struct names){.count = 0};
+    if (environment.size == 0) return TALLY_OK;
+    enum tally_err err = find_serving(&search);
+
+    /* Observing a version that nobody approved must not remove the comparison. */
+    if (err != TALLY_OK || search.approved_serves || ret_versions->count == limit) return err;
+    search.list.which = IN_USE_APPROVED;
+    err = find_newest(&search.list, version, &approved);
+    return err == TALLY_OK && approved != NULL
+               ? names_add(entries->arena, ret_versions, approved)
+               : err;
 }

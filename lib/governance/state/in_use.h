@@ -6,7 +6,14 @@
  *
  *   key                                  value
  *   'L' list u8, 0, model, 0, environment    the link that points to the newest version
- *   'L' list u8, 0, version, 0, environment  the link of this version */
+ *   'L' list u8, 0, version, 0, environment  the link of this version
+ *
+ * The lists leave out rollouts and observations. From LEVEL_EVIDENCE on, these are in sets:
+ *
+ *   'H' 'm', 0, model, 0, environment    pairs of a version and the endpoint of its rollout, or
+ *                                        "" if its artifact is observed
+ *   'H' 'r' manifest root                pairs of an environment and an endpoint there at which
+ *                                        the artifact is observed */
 #ifndef GOVERNANCE_STATE_IN_USE_H
 #define GOVERNANCE_STATE_IN_USE_H
 
@@ -30,7 +37,28 @@ TALLY_NODISCARD enum tally_err in_use_next(const struct entries *entries,
                                            enum in_use_list which, const char *version,
                                            struct bytes environment, const char **cursor);
 
-/* Find the version in use that `version` is compared with: the newest other version of its
+/* Add a version to the set of its model, or remove it. `endpoint` is that of a rollout, or "".
+ * Repeating a call changes nothing. */
+TALLY_NODISCARD enum tally_err in_use_mark(const struct entries *entries, const char *version,
+                                           struct bytes environment, const char *endpoint,
+                                           bool serves);
+/* Store whether an artifact is observed at an endpoint. *ret_changed tells whether that changes
+ * if it is observed anywhere in the environment. */
+TALLY_NODISCARD enum tally_err in_use_observe(const struct entries *entries,
+                                              const struct tally_hash *root,
+                                              const char *environment, const char *endpoint,
+                                              bool observed, bool *ret_changed);
+/* List the environments in which an artifact is observed. */
+TALLY_NODISCARD enum tally_err in_use_observed(const struct entries *entries,
+                                               const struct tally_hash *root,
+                                               struct names *ret_environments);
+
+/* List the versions in use that `version` is compared with (docs/reference/policy-language.md),
+ * but no more than `limit`. Those that are live or behind an alias come first. */
+TALLY_NODISCARD enum tally_err in_use_find_all(const struct entries *entries,
+                                               const char *version, struct bytes environment,
+                                               uint32_t limit, struct names *ret_versions);
+/* Below LEVEL_EVIDENCE there is only one version in use: the newest other version of its
  * model that serves, or else the newest approved one that is neither retired nor revoked.
  * *ret_version is NULL if there is none. */
 TALLY_NODISCARD enum tally_err in_use_find(const struct entries *entries, const char *version,

@@ -181,9 +181,54 @@ static void add_metrics(struct table *table, const struct policy_result *result)
     }
 }
 
-enum tally_err metric_rows_of(const struct policy *policy, const struct policy_view *view,
+static void prefer_deciding(const struct policy_evidence_need *need, struct policy_view *view,
+                            enum threshold_outcome *worst)
+{
+    for (uint32_t i = 0; i < view->results_count; i++) {
+        const struct policy_result *result = &view->results[i];
+
+        if (result->kind != need->kind || !is_shown(view, result) ||
+            (need->suite[0] != '\0' && strcmp(need->suite, result->suite) != 0))
+            continue;
+        for (uint32_t k = 0; k < need->thresholds.count; k++) {
+            struct policy_evidence_need one = *need;
+
+            one.thresholds = (struct thresholds){1, &need->thresholds.items[k]};
+            const enum threshold_outcome outcome =
+                policy_thresholds_judge(&one, view, result, NULL);
+
+            if (!threshold_is_relative(one.thresholds.items->kind) ||
+                outcome == THRESHOLD_LACKING || outcome < *worst)
+                continue;
+            *worst = outcome;
+            *view = policy_deciding_view(&one, view, result);
+        }
+    }
+}
+
+/* The table has one column for the versions in use. It shows the one that decides the worst
+ * outcome of a relative limit. */
+static struct policy_view view_to_show(const struct policy *policy,
+                                       const struct policy_view *view)
+{
+    struct policy_view shown = *view;
+    enum threshold_outcome worst = THRESHOLD_MET;
+
+    for (uint32_t i = 0; i < policy->rules_count && view->versions_in_use_count > 1; i++) {
+        const struct policy_rule *rule = &policy->rules[i];
+
+        for (uint32_t k = 0; k < rule->clauses_count; k++)
+            if (rule->clauses[k].type == POLICY_CLAUSE_EVIDENCE &&
+                policy_matches(policy, rule, view))
+                prefer_deciding(&rule->clauses[k].evidence, &shown, &worst);
+    }
+    return shown;
+}
+
+enum tally_err metric_rows_of(const struct policy *policy, const struct policy_view *facts,
                               struct arena *arena, struct tally_approval_metrics *ret_metrics)
 {
+    const struct policy_view shown = view_to_show(policy, facts), *view = &shown;
     struct table table = {.view = view, .arena = arena};
 
     for (uint32_t i = 0; i < policy->rules_count; i++) {

@@ -10,7 +10,7 @@
 /* List the newest evaluation of each category and suite in the view of a transition. The list
  * is in the arena and borrows from the view. Errors: TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err metric_rows_of(const struct policy *policy,
-                                              const struct policy_view *view,
+                                              const struct policy_view *facts,
                                               struct arena *arena,
                                               struct tally_approval_metrics *ret_metrics);
 

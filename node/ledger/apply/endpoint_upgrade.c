@@ -1,6 +1,7 @@
 #include "ledger/apply/endpoint_upgrade.h"
 
 #include "base/alloc.h"
+#include "governance/rules/release/versions_in_use.h"
 #include "governance/state/approved_artifacts.h"
 #include "governance/state/endpoint_index.h"
 #include "ledger/ledger_internal.h"
@@ -60,7 +61,10 @@ static enum tally_err visit(struct ledger *ledger, struct bytes prefix,
 /* Every registered endpoint has a struct about (governance/state/subject.h). */
 static enum tally_err add_endpoint(const struct entries *entries, struct bytes key)
 {
-    return endpoint_index_build(entries, (const char *)key.data + 1);
+    const char *endpoint = (const char *)key.data + 1;
+    const enum tally_err err = endpoint_index_build(entries, endpoint);
+
+    return err == TALLY_OK ? versions_in_use_build(entries, endpoint) : err;
 }
 
 /* The key is 'x', 0, a manifest root and an environment (governance/state/stage.h). */

@@ -61,6 +61,10 @@ static const char *judge(struct match *match, const struct recipe_suite *suite,
     if (policy_thresholds_judge(&need, view, result, &miss) == THRESHOLD_MISSED)
         FAULT(match, "in the suite %s, %s (record %" PRIu64 ")", suite->suite,
               threshold_miss_text(&miss, text), result->index);
+    if (miss.outcome == THRESHOLD_NO_BASELINE && view->versions_in_use_count > 1)
+        return inquiry_text(&match->inquiry, "%s; evaluate %s with the same suite and tests",
+                            threshold_miss_text(&miss, text),
+                            policy_deciding_view(&need, view, result).version_in_use);
     if (miss.outcome != THRESHOLD_MET)
         return inquiry_text(&match->inquiry, "%s", threshold_miss_text(&miss, text));
     if (result->training_data != NULL)

@@ -33,7 +33,7 @@ enum tally_err counted_results_keep_baselines(struct arena *arena,
         const struct threshold *threshold = &need->thresholds.items[i];
         const struct policy_result *baseline =
             threshold_is_relative(threshold->kind)
-                ? policy_baseline(need, view, result, threshold->name, threshold->group)
+                ? policy_strictest_baseline(need, view, result, threshold)
                 : NULL;
 
         if (baseline != NULL)

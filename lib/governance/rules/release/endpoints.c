@@ -3,6 +3,7 @@
 #include "crypto/hash.h"
 #include "formats/event/level.h"
 #include "governance/eligibility/verdict.h"
+#include "governance/rules/release/versions_in_use.h"
 #include "governance/state/endpoint_index.h"
 #include "governance/state/in_use.h"
 
@@ -238,6 +239,24 @@ static enum tally_err change_alias(const struct change *change, const struct eve
     return update_service(change, &target.manifest_root, 0, true);
 }
 
+/* From feature level 5 on, further entries follow the endpoint. */
+static enum tally_err change_indexed(const struct change *change, const struct event *event,
+                                     const struct facts *facts)
+{
+    const struct entries *entries = &change->govern->entries;
+    struct endpoint before = *change->endpoint;
+
+    before.items = arena_zalloc(entries->arena, before.count, sizeof *before.items);
+    if (before.items == NULL) return TALLY_E_NO_MEMORY;
+    for (uint32_t i = 0; i < before.count; i++) before.items[i] = change->endpoint->items[i];
+    enum tally_err err = change_endpoint(change, event, facts);
+
+    if (err == TALLY_OK) err = endpoint_index_update(entries, event->subject, change->endpoint);
+    if (err != TALLY_OK) return err;
+    return versions_in_use_update(entries, event->subject, change->environment, &before,
+                                  change->endpoint);
+}
+
 enum tally_err endpoints_change(const struct govern *govern, const struct event *event,
                                 struct facts *facts)
 {
@@ -249,9 +268,8 @@ enum tally_err endpoints_change(const struct govern *govern, const struct event 
     change.environment = facts->environment;
     if (event->type == EVENT_ALIAS_SET || event->type == EVENT_ALIAS_REMOVED)
         return change_alias(&change, event);
-    err = change_endpoint(&change, event, facts);
-    if (err == TALLY_OK && facts->governance.level >= LEVEL_ENDPOINTS)
-        err = endpoint_index_update(&govern->entries, event->subject, change.endpoint);
+    err = facts->governance.level >= LEVEL_ENDPOINTS ? change_indexed(&change, event, facts)
+                                                     : change_endpoint(&change, event, facts);
     return err == TALLY_OK ? endpoint_put(&govern->entries, event->subject, change.endpoint)
                            : err;
 }
