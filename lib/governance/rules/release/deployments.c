@@ -193,6 +193,25 @@ static enum tally_err find_rollback(struct inquiry *inquiry, const struct tally_
     return err;
 }
 
+/* A deprecation does not change the verdict, so the policy must see it. Moving an alias to an
+ * artifact that has served is a rollback. */
+static bool builds_on_deprecated(const struct event *event, const struct verdict *verdict,
+                                 const struct facts *facts)
+{
+    if (facts->governance.level < LEVEL_EVIDENCE ||
+        event->type == EVENT_DEPLOYMENT_ROLLED_BACK ||
+        (event->type == EVENT_ALIAS_SET && verdict->service.index != 0))
+        return false;
+    for (uint32_t i = 0; i < verdict->concerns.count; i++) {
+        const struct concern *concern = &verdict->concerns.items[i];
+
+        if (concern->finding->kind == FINDING_DEPRECATION && concern->binding &&
+            concern->item->what == ITEM_BASE)
+            return true;
+    }
+    return false;
+}
+
 static enum tally_err gather_verdict(struct govern *govern, const struct event *event,
                                      struct facts *facts)
 {
@@ -218,7 +237,10 @@ static enum tally_err gather_verdict(struct govern *govern, const struct event *
         deploy->version_ended = false;
         deploy->approved = verdict.stage.approved;
     }
-    return usage_describe(govern, &verdict.concerns, USAGE_SEES_NONE, facts);
+    err = usage_describe(govern, &verdict.concerns, USAGE_SEES_NONE, facts);
+    if (builds_on_deprecated(event, &verdict, facts))
+        facts->usage.base = POLICY_INPUT_DEPRECATED;
+    return err;
 }
 
 /* From feature level 4 on, the policy sees the tier and kind of a monitored version, so that
