@@ -296,6 +296,13 @@ struct ledger_subject {
 TALLY_NODISCARD enum tally_err ledger_read_subject(struct store *store, const char *subject,
                                                    struct ledger_subject *ret_subject,
                                                    struct tally_diag *diag);
+/* Add the delegations to a subject that have lapsed at `now_ms`, or at the time of the newest
+ * record if that is later. */
+struct tally_subject_result;
+TALLY_NODISCARD enum tally_err ledger_read_lapsed(struct store *store, const char *subject,
+                                                  uint64_t now_ms,
+                                                  struct tally_subject_result *to,
+                                                  struct tally_diag *diag);
 
 /* Decide whether an artifact may run in an environment (docs/reference/eligibility.md), at
  * `now_ms` or the time of the newest record, whichever is later. The answer lives in `arena`.

@@ -186,6 +186,9 @@ static void fill_subject(struct parts *parts, const struct tally_subject_result 
         to->manifest_root = data_of(from->manifest_root, sizeof from->manifest_root);
     to->events = from->events;
     to->proof = data_of(from->proof.data, from->proof.size);
+    to->n_lapsed = to->n_lapse_causes = from->lapsed_count;
+    to->lapsed = (uint64_t *)(uintptr_t)from->lapsed;
+    to->lapse_causes = (uint32_t *)(uintptr_t)from->lapse_causes;
 }
 
 /* An all-zero hash means that the hash is absent. */

@@ -173,6 +173,14 @@ static enum tally_err take_subject(const Tally__SubjectResponse *from,
     to->index = from->index;
     to->events = from->events;
     to->proof = take_bytes(from->proof);
+    if (from->n_lapsed != from->n_lapse_causes ||
+        from->n_lapsed > sizeof to->lapsed / sizeof to->lapsed[0])
+        return refuse(diag, "there must be at most 16 lapsed delegations, each with a cause");
+    to->lapsed_count = (uint32_t)from->n_lapsed;
+    for (size_t i = 0; i < from->n_lapsed; i++) {
+        to->lapsed[i] = from->lapsed[i];
+        to->lapse_causes[i] = from->lapse_causes[i];
+    }
     return TALLY_OK;
 }
 

@@ -6,11 +6,32 @@
 
 const char *delegation_status_name(enum delegation_status status)
 {
-    static const char *const names[] = {"active",     "giver_suspended", "service_suspended",
-                                        "expired",    "revoked",         "giver_replaced",
+    static const char *const names[] = {"active",
+                                        "giver_suspended",
+                                        "giver_without_key",
+                                        "giver_not_permitted",
+                                        "service_suspended",
+                                        "expired",
+                                        "revoked",
+                                        "giver_replaced",
                                         "compromised"};
 
     return names[status];
+}
+
+enum delegation_status delegation_status_of_lapse(uint32_t lapse)
+{
+    if (lapse == TALLY_LAPSE_SUSPENDED) return DELEGATION_GIVER_SUSPENDED;
+    return lapse == TALLY_LAPSE_KEY ? DELEGATION_GIVER_WITHOUT_KEY
+                                    : DELEGATION_GIVER_NOT_PERMITTED;
+}
+
+const char *delegation_lapse_text(enum delegation_status status)
+{
+    if (status == DELEGATION_GIVER_SUSPENDED) return "was suspended";
+    return status == DELEGATION_GIVER_WITHOUT_KEY
+               ? "lost every key that could grant it"
+               : "has kept no role with which the policy permits granting it";
 }
 
 static bool is_about(const struct history_event *item, const char *principal)
@@ -58,7 +79,7 @@ static struct delegation_item item_of(const struct history_event *grant,
                                       const struct history *others, uint64_t now_ms)
 {
     const uint64_t expires_ms = grant->event.delegation_granted.expires_ms;
-    struct delegation_item item = {grant, DELEGATION_EXPIRED, expires_ms};
+    struct delegation_item item = {grant, DELEGATION_EXPIRED, expires_ms, false};
     const struct history_event *suspension;
 
     for (uint32_t i = 0; i < others->count; i++) {
@@ -66,17 +87,53 @@ static struct delegation_item item_of(const struct history_event *grant,
         const enum delegation_status status = ending(grant, other);
 
         if (status != DELEGATION_ACTIVE && other->time_ms < item.since_ms)
-            item = (struct delegation_item){grant, status, other->time_ms};
+            item = (struct delegation_item){grant, status, other->time_ms, false};
     }
     if (item.status != DELEGATION_EXPIRED || now_ms >= expires_ms) return item;
     suspension = suspension_of(others, grant->event.actor);
     if (suspension != NULL)
-        return (struct delegation_item){grant, DELEGATION_GIVER_SUSPENDED, suspension->time_ms};
+        return (struct delegation_item){grant, DELEGATION_GIVER_SUSPENDED, suspension->time_ms,
+                                        false};
     suspension = suspension_of(others, grant->event.subject);
     if (suspension != NULL)
         return (struct delegation_item){grant, DELEGATION_SERVICE_SUSPENDED,
-                                        suspension->time_ms};
-    return (struct delegation_item){grant, DELEGATION_ACTIVE, grant->time_ms};
+                                        suspension->time_ms, false};
+    return (struct delegation_item){grant, DELEGATION_ACTIVE, grant->time_ms, false};
+}
+
+/* The first suspension of the giver after the grant; 0 if there is none. */
+static uint64_t suspended_ms(const struct history_event *grant, const struct history *others)
+{
+    uint64_t first_ms = 0;
+
+    for (uint32_t i = 0; i < others->count; i++) {
+        const struct history_event *item = &others->events[i];
+
+        if (item->event.type == EVENT_PRINCIPAL_SUSPENDED && item->index > grant->index &&
+            is_about(item, grant->event.actor) && (first_ms == 0 || item->time_ms < first_ms))
+            first_ms = item->time_ms;
+    }
+    return first_ms;
+}
+
+/* Only the node can tell whether a giver could still grant a delegation. */
+static enum tally_err ask_lapse(struct cluster cluster, const struct history *others,
+                                struct delegation_item *item, struct tally_diag *diag)
+{
+    const struct tally_subject_result *service = NULL;
+    const enum tally_err err =
+        cluster.calls->subject(cluster.client, item->grant->event.subject, &service, diag);
+
+    if (err != TALLY_OK) return err;
+    for (uint32_t i = 0; i < service->lapsed_count; i++) {
+        if (service->lapsed[i] != item->grant->index) continue;
+        item->lapsed = true;
+        item->status = delegation_status_of_lapse(service->lapse_causes[i]);
+        item->since_ms =
+            item->status == DELEGATION_GIVER_SUSPENDED ? suspended_ms(item->grant, others) : 0;
+    }
+    cluster.calls->free_result(service);
+    return TALLY_OK;
 }
 
 enum tally_err delegation_list_read(struct cluster cluster, const char *service,
@@ -96,7 +153,11 @@ enum tally_err delegation_list_read(struct cluster cluster, const char *service,
     if (err != TALLY_OK) return err;
     ret_list->items = arena_zalloc(arena, grants.count, sizeof *ret_list->items);
     if (ret_list->items == NULL) return TALLY_E_NO_MEMORY;
-    for (uint32_t i = 0; i < grants.count; i++)
-        ret_list->items[ret_list->count++] = item_of(&grants.events[i], &others, now_ms);
-    return TALLY_OK;
+    for (uint32_t i = 0; i < grants.count && err == TALLY_OK; i++) {
+        struct delegation_item *item = &ret_list->items[ret_list->count++];
+
+        *item = item_of(&grants.events[i], &others, now_ms);
+        if (!delegation_has_ended(item)) err = ask_lapse(cluster, &others, item, diag);
+    }
+    return err;
 }

@@ -10,7 +10,11 @@
 
 enum delegation_status {
     DELEGATION_ACTIVE,
-    DELEGATION_GIVER_SUSPENDED, /* it counts again when the giver is reinstated */
+    /* It has lapsed (governance/authority/lapse.h), and can still be revoked. Below feature
+     * level 5, it counts again when a suspended giver is reinstated. */
+    DELEGATION_GIVER_SUSPENDED,
+    DELEGATION_GIVER_WITHOUT_KEY,
+    DELEGATION_GIVER_NOT_PERMITTED,
     DELEGATION_SERVICE_SUSPENDED,
     /* The others are final. */
     DELEGATION_EXPIRED,
@@ -24,7 +28,8 @@ enum delegation_status {
 struct delegation_item {
     const struct history_event *grant;
     enum delegation_status status;
-    uint64_t since_ms; /* when it got this status */
+    uint64_t since_ms; /* when it got this status; 0: that is not known */
+    bool lapsed;       /* the node says so; reinstating the giver does not help then */
 };
 
 struct delegation_list {
@@ -43,6 +48,16 @@ static inline bool delegation_has_ended(const struct delegation_item *item)
 {
     return item->status >= DELEGATION_EXPIRED;
 }
+/* Does it fail because of the giver's suspension, keys or roles? */
+static inline bool delegation_lacks_giver(const struct delegation_item *item)
+{
+    return item->status >= DELEGATION_GIVER_SUSPENDED &&
+           item->status <= DELEGATION_GIVER_NOT_PERMITTED;
+}
+/* The status of a delegation with this enum tally_lapse, other than TALLY_LAPSE_NONE. */
+enum delegation_status delegation_status_of_lapse(uint32_t lapse);
+/* The cause of such a status, to follow "its giver" or a name. Static. */
+const char *delegation_lapse_text(enum delegation_status status);
 /* "active", "giver_suspended" and so on. */
 const char *delegation_status_name(enum delegation_status status);
 

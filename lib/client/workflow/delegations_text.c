@@ -38,10 +38,11 @@ json_t *delegations_json(const struct delegation_item *item)
     const struct event_delegation *terms = &event->delegation_granted;
 
     return json_pack(
-        "{s:s, s:s, s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "principal", event->subject,
+        "{s:s, s:s, s:s, s:o*, s:o, s:o, s:o, s:o, s:o, s:o}", "principal", event->subject,
         "giver", event->actor, "status", delegation_status_name(item->status), "since",
-        out_json_time(item->since_ms), "scopes", list_json(terms->scopes, terms->scopes_count),
-        "events", list_json(terms->types, terms->types_count), "granted",
+        item->since_ms == 0 ? NULL : out_json_time(item->since_ms), "scopes",
+        list_json(terms->scopes, terms->scopes_count), "events",
+        list_json(terms->types, terms->types_count), "granted",
         out_json_time(item->grant->time_ms), "expires", out_json_time(terms->expires_ms),
         "index", out_json_number(item->grant->index), "event_hash",
         out_json_hex(event->hash.bytes, TALLY_HASH_BYTES));
@@ -77,6 +78,9 @@ static json_t *cause_of(const struct delegation_item *item, const struct event *
     if (outside != NULL)
         return json_sprintf("%s does not cover %s; its scope is %s", name, outside,
                             delegations_join(terms->scopes, terms->scopes_count, scopes));
+    if (item->lapsed)
+        return json_sprintf("%s has lapsed, because its giver %s", name,
+                            delegation_lapse_text(item->status));
     if (item->status != DELEGATION_ACTIVE)
         return json_sprintf("%s %s %s", name, endings[item->status],
                             out_time_ms(item->since_ms, time));
@@ -117,6 +121,13 @@ static json_t *remedy_of(const struct event *event, const char *responsible,
                        event->subject, two ? "," : "", two ? owner_size(named) : 0, named);
         (void)snprintf(types, sizeof types, "%s", event_type_info(event->type)->name);
     }
+    if (ended != NULL && ended->lapsed)
+        return json_sprintf(
+            "an admin can name another person with 'tally principal update "
+            "--principal=%s --responsible=PERSON', or restore what %s lost; that "
+            "person can then run: tally delegation grant --principal=%s "
+            "--scope='%s' --events=%s --expires=90d",
+            service, responsible, service, scopes, types);
     if (ended != NULL && ended->status == DELEGATION_GIVER_SUSPENDED)
         return json_sprintf("an admin can reinstate %s, or name another person with 'tally "
                             "principal update --principal=%s --responsible=PERSON'",

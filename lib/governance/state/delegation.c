@@ -104,3 +104,29 @@ enum tally_err delegations_put(const struct entries *entries, const char *servic
     entry_key_make('D', service, strlen(service), &key);
     return entry_put(entries, &key, bytes_of(value, size));
 }
+
+static void keyless_key(const char *person, struct entry_key *ret_key)
+{
+    const struct bytes parts[] = {text_bytes("k"), text_bytes(person)};
+
+    entry_key_parts('H', parts, 2, ret_key);
+}
+
+enum tally_err keyless_get(const struct entries *entries, const char *person,
+                           uint64_t *ret_index)
+{
+    struct entry_key key;
+
+    *ret_index = 0;
+    keyless_key(person, &key);
+    return entry_read(entries, &key, "record of an enrolment", entry_decode_number, ret_index,
+                      NULL);
+}
+
+enum tally_err keyless_put(const struct entries *entries, const char *person, uint64_t index)
+{
+    struct entry_key key;
+
+    keyless_key(person, &key);
+    return entry_put_number(entries, &key, index);
+}

@@ -1,7 +1,8 @@
 /* delegation - Stores the delegations of each service or robot (entry.h).
  *
- *   key            value
- *   'D' principal  struct delegations
+ *   key                   value
+ *   'D' principal         struct delegations
+ *   'H' 'k', 0, principal u64: keyless_get(); only from LEVEL_EVIDENCE on
  *
  * The giver is not stored. It is the principal's responsible person, because the list is
  * emptied when that person changes. No answer reads these entries, so status proofs do not hold
@@ -31,5 +32,12 @@ TALLY_NODISCARD enum tally_err delegations_get(const struct entries *entries,
 TALLY_NODISCARD enum tally_err delegations_put(const struct entries *entries,
                                                const char *service,
                                                const struct delegations *delegations);
+
+/* Read the newest record that enrolled a key for a person who had lost every key that can grant
+ * a delegation; 0 if there is none. */
+TALLY_NODISCARD enum tally_err keyless_get(const struct entries *entries, const char *person,
+                                           uint64_t *ret_index);
+TALLY_NODISCARD enum tally_err keyless_put(const struct entries *entries, const char *person,
+                                           uint64_t index);
 
 #endif

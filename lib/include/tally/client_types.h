@@ -217,6 +217,18 @@ struct tally_key_result {
     struct tally_bytes encoded_key; /* The key of any type, as the ledger encodes it. */
 };
 
+/* Why the giver of a delegation could no longer grant it. */
+enum tally_lapse {
+    /* The delegation has not lapsed. */
+    TALLY_LAPSE_NONE = 0,
+    /* The giver was suspended. */
+    TALLY_LAPSE_SUSPENDED = 1,
+    /* The giver lost every key that can sign a grant. */
+    TALLY_LAPSE_KEY = 2,
+    /* The policy does not permit the grant with the roles that the giver has kept. */
+    TALLY_LAPSE_POLICY = 3,
+};
+
 /* The state of a subject, from tally_client_subject() or tally_client_subject_proof(). */
 struct tally_subject_result {
     /* The hash of the last event that changed the subject's state. */
@@ -233,6 +245,12 @@ struct tally_subject_result {
     uint64_t events;
     /* A proof for tally_story_verify(); empty unless one was requested. */
     struct tally_bytes proof;
+    /* For a service, the number of its delegations that have lapsed. No proof covers them. */
+    uint32_t lapsed_count;
+    /* The record index of each one's grant. */
+    uint64_t lapsed[16];
+    /* The cause of each lapse, as an enum tally_lapse. */
+    uint32_t lapse_causes[16];
 };
 
 /* Asks whether an artifact may run in an environment now. Set exactly one of `environment` and

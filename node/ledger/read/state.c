@@ -1,8 +1,10 @@
 /* Queries of the state entries as of the last flush. */
 #include "formats/record/genesis.h"
 #include "governance/authority/in_force.h"
+#include "governance/authority/lapse.h"
 #include "governance/state/member.h"
 #include "ledger/ledger.h"
+#include "ledger/read/read.h"
 #include "ledger/storage/entries.h"
 
 _Static_assert(sizeof((struct ledger_identity *)0)->origin >= GENESIS_ORIGIN_SIZE, "origin");
@@ -148,6 +150,41 @@ enum tally_err ledger_read_subject(struct store *store, const char *subject,
 {
     if (strlen(subject) > LIMIT_SUBJECT_SIZE) return TALLY_E_NOT_FOUND;
     return with_entries(store, ask_subject, subject, ret_subject, diag);
+}
+
+struct service_at {
+    const char *service;
+    uint64_t time_ms;
+};
+
+static enum tally_err ask_lapsed(const struct entries *entries, const void *what, void *ret)
+{
+    const struct service_at *asked = what;
+    struct tally_subject_result *to = ret;
+    struct lapses lapses;
+    const enum tally_err err = lapses_find(entries, asked->service, asked->time_ms, &lapses);
+
+    _Static_assert(sizeof to->lapsed / sizeof to->lapsed[0] == DELEGATIONS_MAX, "all fit");
+    for (uint32_t i = 0; err == TALLY_OK && i < lapses.stored.count; i++) {
+        if (lapses.of[i] == TALLY_LAPSE_NONE) continue;
+        to->lapsed[to->lapsed_count] = lapses.stored.items[i].index;
+        to->lapse_causes[to->lapsed_count++] = lapses.of[i];
+    }
+    return err;
+}
+
+enum tally_err ledger_read_lapsed(struct store *store, const char *subject, uint64_t now_ms,
+                                  struct tally_subject_result *to, struct tally_diag *diag)
+{
+    struct applied applied = {0};
+
+    to->lapsed_count = 0;
+    if (!policy_subject_below(subject, "principal")) return TALLY_OK;
+    const enum tally_err err = ledger_read_applied(store, &applied, diag);
+    const struct service_at asked = {subject,
+                                     now_ms > applied.time_ms ? now_ms : applied.time_ms};
+
+    return err == TALLY_OK ? with_entries(store, ask_lapsed, &asked, to, diag) : err;
 }
 
 struct may {

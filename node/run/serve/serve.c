@@ -396,7 +396,8 @@ enum tally_err serve_find_subject(struct run *run, struct served_request *reques
     response->subject.has_manifest_root = memcmp(&subject.manifest_root, &none, 32) != 0;
     response->subject.index = subject.head_index;
     response->subject.events = subject.events;
-    return TALLY_OK;
+    return ledger_read_lapsed(run->store, request->rpc.subject, clock_wall_ms(),
+                              &response->subject, diag);
 }
 
 static void serve_subject(struct run *run, struct served_request *request)

@@ -143,7 +143,7 @@ static enum tally_err subject(struct tally_client *client, const char *name,
     result->index = found.head_index;
     result->events = found.events;
     *ret_result = result;
-    return TALLY_OK;
+    return ledger_read_lapsed(ledger_cluster.run.store, name, 0, result, diag);
 }
 
 static enum tally_err event_of(struct tally_client *client, const uint8_t event_hash[32],

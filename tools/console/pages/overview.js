@@ -272,11 +272,17 @@ const warnedItem = (row) =>
     [h.p({ class: 'quiet' }, servedPlace(row), ` in ${row.environment}`), warningsOf(row)],
   );
 
+const LAPSES = new Map([
+  ['giver_suspended', 'was suspended'],
+  ['giver_without_key', 'lost every key that could grant it'],
+  ['giver_not_permitted', 'has kept no role with which the policy permits granting it'],
+]);
+
 /** @param {Json} delegation */
-const suspendedItem = ({ principal, giver }) =>
+const suspendedItem = ({ principal, giver, status }) =>
   item(
     h.h3(subjectLink(principal)),
-    h.p('Its delegation does not count, because ', personLink(giver), ' is suspended.'),
+    h.p('Its delegation does not count, because ', personLink(giver), ` ${LAPSES.get(status) ?? 'cannot grant it'}.`),
   );
 
 // ---- the page ----
@@ -337,7 +343,7 @@ export async function overviewPage() {
     section({ id: 'warned', title: 'Serving with warnings' }, found.warned, warnedItem),
     section({ id: 'tasks', title: 'Other tasks' }, inbox?.others ?? [], taskItem),
     section({ id: 'stuck', title: 'Requests that cannot be completed' }, inbox?.stuck ?? [], stuckItem),
-    section({ id: 'suspended', title: 'Suspended delegations' }, found.suspended, suspendedItem),
+    section({ id: 'suspended', title: 'Lapsed delegations' }, found.suspended, suspendedItem),
     h.p(
       { class: 'note' },
       "Your browser has checked each record that is marked as verified. It cannot check the current state or whether a list is complete, which are shown as the ledger reports them.",

@@ -7,16 +7,25 @@
 #include "cli/output.h"
 #include "client/workflow/delegations_text.h"
 
+struct entries;
 struct json_t;
 
 /* A delegation should be renewed this long before it expires. */
 #define DELEGATIONS_NOTICE_MS (UINT64_C(14) * 24 * 60 * 60 * 1000)
 
-/* Does `next` cover everything that `old` covers, and for longer? */
-bool delegations_renews(const struct event_delegation *next,
-                        const struct event_delegation *old);
+/* The state of a grant, for the views that replay the log. */
+struct delegation_standing {
+    bool open;    /* it is neither revoked nor ended by a change of the responsible person */
+    bool renewed; /* another delegation takes its place */
+    const char *lapse; /* delegation_lapse_text(), or NULL if it has not lapsed */
+};
+/* Judge the grant with this record index at a time. Errors: those of the entries. */
+TALLY_NODISCARD enum tally_err delegations_standing(const struct entries *entries,
+                                                    const char *service, uint64_t index,
+                                                    uint64_t time_ms,
+                                                    struct delegation_standing *ret_standing);
 /* Return a new JSON list of the delegations that expire within DELEGATIONS_NOTICE_MS, or whose
- * giver is suspended, and that no other one renews. NULL if there is none, or if the node does
+ * giver could no longer grant them, and that no other one renews. NULL if there is none, or if the node does
  * not respond. */
 struct json_t *delegations_notices(struct cluster cluster, uint64_t now_ms);
 /* Print that list as warnings on standard error. NULL is accepted. */

@@ -5,6 +5,7 @@
 #include "cli/out.h"
 #include "client/workflow/delegations_text.h"
 #include "crypto/sign.h"
+#include "query/delegations.h"
 #include "report/report.h"
 
 enum { KEY_SIZE = 2 * LIMIT_SUBJECT_SIZE + 128 };
@@ -315,21 +316,40 @@ static enum tally_err access_record(struct report *report, const struct replay_i
     }
 }
 
-/* Mark the rows that depend on a compromised key; they do not count until they are
- * confirmed. */
-static enum tally_err access_compromises(struct report *report, struct ledger_replay *replay)
+/* Mark a delegation that has lapsed. The ledger does not store when that happened. */
+static enum tally_err note_lapse(struct report *report, struct ledger_replay *replay,
+                                 json_t *row)
+{
+    struct delegation_standing standing;
+
+    if (strcmp(out_text_in(row, "what"), "delegation") != 0) return TALLY_OK;
+    const enum tally_err err = delegations_standing(
+        replay_entries(replay, &report->refusal), out_text_in(row, "principal"),
+        report_number(json_object_get(row, "from_index")), report_now(report), &standing);
+
+    if (err != TALLY_OK || standing.lapse == NULL) return err;
+    return json_object_set_new(
+               row, "note", json_sprintf("lapsed, because its giver %s", standing.lapse)) == 0
+               ? TALLY_OK
+               : TALLY_E_NO_MEMORY;
+}
+
+/* Mark the rows that do not count: lapsed delegations, and whatever depends on a compromised
+ * key until it is confirmed. */
+static enum tally_err access_state(struct report *report, struct ledger_replay *replay)
 {
     const struct access *access = report->state;
     enum tally_err err = TALLY_OK;
 
     for (const struct span *span = access == NULL ? NULL : access->first;
          span != NULL && err == TALLY_OK; span = span->next) {
+        err = note_lapse(report, replay, span->row);
         const char *note = json_string_value(json_object_get(span->row, "note"));
         const uint64_t index = report_number(json_object_get(span->row, "from_index"));
         struct tally_diag diag;
         bool compromised = false;
 
-        err = replay_compromised(replay, index, &compromised, &diag);
+        if (err == TALLY_OK) err = replay_compromised(replay, index, &compromised, &diag);
         if (compromised &&
             json_object_set_new(span->row, "note",
                                 json_sprintf("%s%sdepends on a compromised key", note,
@@ -370,6 +390,6 @@ const struct report_kind report_access = {.command = "report access",
                                           .columns = access_columns,
                                           .head = 7,
                                           .record = access_record,
-                                          .state = access_compromises,
+                                          .state = access_state,
                                           .end = access_end,
                                           .close = access_close};

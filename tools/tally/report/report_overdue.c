@@ -6,7 +6,6 @@
 #include "base/text/duration.h"
 #include "cli/out.h"
 #include "crypto/hash.h"
-#include "governance/state/delegation.h"
 #include "governance/state/terms.h"
 #include "query/delegations.h"
 #include "report/judgement.h"
@@ -365,7 +364,7 @@ static enum tally_err check_approval(struct report *report, struct ledger_replay
 
 /* ---- delegations ---- */
 
-/* A renewal is due DELEGATIONS_NOTICE_MS before the expiry. It is listed until the delegation
+/* A renewal is due DELEGATIONS_NOTICE_MS before the expiry, or at once after a lapse. It is listed until the delegation
  * is renewed or ended, or for the same time after the expiry. */
 static enum tally_err check_delegation(struct report *report, struct ledger_replay *replay,
                                        const struct replay_item *item)
@@ -374,28 +373,29 @@ static enum tally_err check_delegation(struct report *report, struct ledger_repl
     const uint64_t moment_ms = report_moment(report),
                    due_ms = terms->expires_ms - DELEGATIONS_NOTICE_MS;
     char note[NOTE_SIZE], time[OUT_TIME_SIZE];
-    const struct duty duty = {.what = "delegation",
-                              .subject = item->event.subject,
-                              .note = note,
-                              .due_ms =
-                                  due_ms > item->record.time_ms ? due_ms : item->record.time_ms,
-                              .event = &item->event.hash};
-    struct delegations stored;
-    bool open = false;
+    struct duty duty = {.what = "delegation",
+                        .subject = item->event.subject,
+                        .note = note,
+                        .due_ms = due_ms > item->record.time_ms ? due_ms : item->record.time_ms,
+                        .event = &item->event.hash};
+    struct delegation_standing standing;
 
-    if (moment_ms < duty.due_ms || moment_ms > terms->expires_ms + DELEGATIONS_NOTICE_MS)
-        return TALLY_OK;
+    if (moment_ms > terms->expires_ms + DELEGATIONS_NOTICE_MS) return TALLY_OK;
     const enum tally_err err =
-        delegations_get(replay_entries(replay, &report->refusal), duty.subject, &stored);
+        delegations_standing(replay_entries(replay, &report->refusal), duty.subject,
+                             item->record.index, moment_ms, &standing);
 
-    for (uint32_t i = 0; i < stored.count; i++) {
-        if (delegations_renews(&stored.items[i].terms, terms)) return TALLY_OK;
-        open = open || stored.items[i].index == item->record.index;
+    if (err != TALLY_OK || !standing.open || standing.renewed) return err;
+    if (standing.lapse != NULL) {
+        (void)snprintf(note, sizeof note, "the delegation has lapsed, because %s %s",
+                       item->event.actor, standing.lapse);
+        if (duty.due_ms > moment_ms) duty.due_ms = moment_ms;
+    } else {
+        (void)snprintf(note, sizeof note, "the delegation %s on %s and has not been renewed",
+                       moment_ms < terms->expires_ms ? "expires" : "expired",
+                       out_time_ms(terms->expires_ms, time));
     }
-    (void)snprintf(note, sizeof note, "the delegation %s on %s and has not been renewed",
-                   moment_ms < terms->expires_ms ? "expires" : "expired",
-                   out_time_ms(terms->expires_ms, time));
-    return open ? add_duty(report, &duty) : err;
+    return moment_ms < duty.due_ms ? TALLY_OK : add_duty(report, &duty);
 }
 
 /* ---- erasures and reviews ---- */

@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "crypto/hash.h"
+#include "governance/authority/lapse.h"
 #include "governance/authority/person.h"
 #include "governance/rules/failures.h"
 #include "governance/rules/govern.h"
@@ -67,16 +68,25 @@ static enum tally_err is_cosigned(const struct entries *entries, const struct ba
     return err;
 }
 
-/* The record of the oldest delegation that covers the event, or 0. */
-static uint64_t covering(const struct delegations *current, const struct event *event)
+/* Find the record of the oldest delegation that covers the event; 0 if none does. */
+static enum tally_err find_covering(const struct lapse_question *question,
+                                    const struct delegations *current,
+                                    const struct event *event, uint64_t *ret_index)
 {
-    for (uint32_t i = 0; i < current->count; i++) {
-        const struct event_delegation *terms = &current->items[i].terms;
+    enum tally_err err = TALLY_OK;
 
-        if (delegation_has_type(terms, event->type) && delegation_outside(terms, event) == NULL)
-            return current->items[i].index;
+    *ret_index = 0;
+    for (uint32_t i = 0; i < current->count && err == TALLY_OK && *ret_index == 0; i++) {
+        const struct event_delegation *terms = &current->items[i].terms;
+        enum tally_lapse lapse;
+
+        if (!delegation_has_type(terms, event->type) ||
+            delegation_outside(terms, event) != NULL)
+            continue;
+        err = lapse_find(question, current->items[i].index, &lapse);
+        if (lapse == TALLY_LAPSE_NONE) *ret_index = current->items[i].index;
     }
-    return 0;
+    return err;
 }
 
 static enum tally_err gather_used(struct govern *govern, const struct batch *batch,
@@ -86,8 +96,11 @@ static enum tally_err gather_used(struct govern *govern, const struct batch *bat
     const struct bytes responsible = facts->actor.responsible;
     struct parties *parties = &facts->parties;
     char name[LIMIT_SUBJECT_SIZE + 1], party[LIMIT_SUBJECT_SIZE + 1];
+    const struct lapse_question question = {
+        entries, &facts->governance, &govern->policy, event->actor, name, govern->time_ms};
     struct delegations current = {.count = 0};
-    bool cosigned, active = false;
+    bool cosigned, active = true;
+    uint64_t index = 0;
     enum tally_err err;
 
     /* A giver who does not fit among the parties could not be excluded from voting. */
@@ -96,12 +109,13 @@ static enum tally_err gather_used(struct govern *govern, const struct batch *bat
         return TALLY_OK;
     err = is_cosigned(entries, batch, facts, &cosigned);
     if (err == TALLY_OK && !cosigned) err = get_current(govern, facts, event->actor, &current);
-    const uint64_t index = err == TALLY_OK ? covering(&current, event) : 0;
-
-    if (index == 0) return err;
     (void)snprintf(name, sizeof name, "%.*s", (int)responsible.size,
                    (const char *)responsible.data);
-    err = is_active_person(entries, facts, name, &active);
+    if (err == TALLY_OK) err = find_covering(&question, &current, event, &index);
+    if (err != TALLY_OK || index == 0) return err;
+    /* Below feature level 5 nothing lapses, and a suspension only interrupts a delegation. */
+    if (facts->governance.level < LEVEL_EVIDENCE)
+        err = is_active_person(entries, facts, name, &active);
     if (!active) return err;
     (void)snprintf(party, sizeof party, PARTY_GIVER "%s", name + PRINCIPAL_PREFIX_SIZE);
     parties->items[parties->count] = arena_copy(entries->arena, text_bytes(party));
@@ -210,6 +224,23 @@ static enum tally_err end_all(struct govern *govern, const struct event *event)
     return delegations_put(&govern->entries, event->subject, &all);
 }
 
+/* A new key does not restore the delegations of a person who had lost all keys. */
+static enum tally_err note_enrolment(const struct govern *govern, const struct event *event,
+                                     const struct facts *facts)
+{
+    const struct principal *person = &facts->target;
+    bool has_key;
+
+    if (facts->governance.level < LEVEL_EVIDENCE || person->kind != POLICY_ACTOR_HUMAN ||
+        !person->had_key)
+        return TALLY_OK;
+    const enum tally_err err =
+        lapse_has_key(&govern->entries, &facts->compromises, person, &has_key);
+
+    if (err != TALLY_OK || has_key) return err;
+    return keyless_put(&govern->entries, event->subject, govern->index);
+}
+
 enum tally_err delegations_change(struct govern *govern, const struct event *event,
                                   const struct facts *facts)
 {
@@ -220,6 +251,7 @@ enum tally_err delegations_change(struct govern *govern, const struct event *eve
         !bytes_equal(facts->target.responsible,
                      text_bytes(event->principal_updated.responsible)))
         return end_all(govern, event);
+    if (event->type == EVENT_KEY_ENROLLED) return note_enrolment(govern, event, facts);
     if (!is_about_delegation(event)) return TALLY_OK;
     err = get_current(govern, facts, event->subject, &current);
     if (err != TALLY_OK) return err;

@@ -19,8 +19,9 @@ static void print_item(struct cli *cli, const struct delegation_item *item)
 
     out_line(cli->output, "service", "%s", event->subject);
     out_line(cli->output, "  giver", "%s", event->actor);
-    out_line(cli->output, "  status", "%s since %s", delegation_status_name(item->status),
-             out_time_ms(item->since_ms, time));
+    out_line(cli->output, "  status", "%s%s%s", delegation_status_name(item->status),
+             item->since_ms == 0 ? "" : " since ",
+             item->since_ms == 0 ? "" : out_time_ms(item->since_ms, time));
     out_line(cli->output, "  expires", "%s", out_time_ms(terms->expires_ms, time));
     out_line(cli->output, "  scope", "%s",
              delegations_join(terms->scopes, terms->scopes_count, text));
@@ -101,7 +102,9 @@ const struct cli_command command_delegation_list = {
     .summary = "list the delegations to services and robots",
     .description =
         "Shows each delegation with its giver, scope, event types and expiry. Its status is "
-        "active, giver_suspended or service_suspended. A delegation that has ended has the "
+        "active or service_suspended, or, if its giver could no longer grant it, "
+        "giver_suspended, giver_without_key or giver_not_permitted. A delegation that has "
+        "ended has the "
         "status expired, revoked, giver_replaced or compromised. The output is an unverified "
         "response from one node; 'tally report access' proves it, and also shows a delegation "
         "that depends indirectly on a compromised key.",

@@ -124,7 +124,7 @@ static const struct api_field delegation_fields[] = {
     TEXT("principal", "The service."),
     TEXT("giver", "The person who delegated."),
     TEXT("status", "Whether the delegation is active, or why it is not."),
-    TIME("since", "When it got this status."),
+    TIME("since", "When it got this status, if that is known.", MAYBE),
     TEXT("scopes", "The subjects that it covers.", .list = true),
     TEXT("events", "The event types that it covers.", .list = true),
     TIME("granted", "When it was granted."),

@@ -8,7 +8,6 @@
 #include "base/buffer.h"
 #include "base/text/duration.h"
 #include "cli/out.h"
-#include "governance/state/delegation.h"
 #include "governance/state/duty.h"
 #include "governance/state/recipe.h"
 #include "governance/state/subject.h"
@@ -26,17 +25,16 @@ struct deadline_record {
 struct deadline_kind {
     const char *name, *noun, *before, *after; /* "NOUN `subject` BEFORE at TIME" */
 };
-static const struct deadline_kind approval = {"approval", "the approval of ", "expires",
-                                              "expired"},
-                                  grace = {"grace_period", "the approval of ",
-                                           "ends because of withdrawn data",
-                                           "ended because of withdrawn data"},
-                                  delegation = {"delegation", "a delegation to ", "expires",
-                                                "expired"},
-                                  recipe = {"recipe", "", "expires", "expired"},
-                                  review = {"review", "the review of the emergency of ",
-                                            "is due", "was due"},
-                                  erasure = {"erasure", "an erasure for ", "is due", "was due"};
+static const struct deadline_kind
+    approval = {"approval", "the approval of ", "expires", "expired"},
+    grace = {"grace_period", "the approval of ", "ends because of withdrawn data",
+             "ended because of withdrawn data"},
+    delegation = {"delegation", "a delegation to ", "expires", "expired"},
+    lapse = {"delegation", "a delegation to ", "",
+             "has lapsed, because its giver could no longer grant it"},
+    recipe = {"recipe", "", "expires", "expired"},
+    review = {"review", "the review of the emergency of ", "is due", "was due"},
+    erasure = {"erasure", "an erasure for ", "is due", "was due"};
 
 struct deadline {
     const struct deadline_kind *kind; /* NULL: there is none at present */
@@ -96,15 +94,14 @@ static enum tally_err find_delegation(const struct scan *scan, const struct repl
                                       struct deadline *deadline)
 {
     const struct event_delegation *terms = &item->event.delegation_granted;
-    struct delegations stored = {.count = 0};
-    const enum tally_err err = delegations_get(entries_of(scan), item->event.subject, &stored);
-    bool open = false, renewed = false;
+    struct delegation_standing standing;
+    const enum tally_err err = delegations_standing(
+        entries_of(scan), item->event.subject, item->record.index, scan->now_ms, &standing);
 
-    for (uint32_t i = 0; i < stored.count && err == TALLY_OK; i++) {
-        renewed = renewed || delegations_renews(&stored.items[i].terms, terms);
-        open = open || stored.items[i].index == item->record.index;
-    }
-    *deadline = (struct deadline){renewed ? NULL : &delegation, terms->expires_ms, !open};
+    *deadline = standing.lapse != NULL
+                    ? (struct deadline){&lapse, 0, false}
+                    : (struct deadline){&delegation, terms->expires_ms, !standing.open};
+    if (standing.renewed) deadline->kind = NULL;
     return err;
 }
 

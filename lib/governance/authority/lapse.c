@@ -1,0 +1,135 @@
+#include "governance/authority/lapse.h"
+
+#include "governance/authority/person.h"
+#include "governance/policy/policy_decide.h"
+
+enum tally_err lapse_has_key(const struct entries *entries,
+                             const struct compromises *compromises,
+                             const struct principal *person, bool *ret_has)
+{
+    enum tally_err err = TALLY_OK;
+
+    *ret_has = false;
+    for (uint32_t i = 0; i < person->keys_count && err == TALLY_OK && !*ret_has; i++) {
+        struct ledger_key key;
+        bool found = false, compromised = true;
+
+        err = key_get(entries, person->keys[i].bytes, &found, &key);
+        if (err == TALLY_OK && found && !pubkey_is_passkey(pubkey_bytes(&key.public_key)))
+            err =
+                compromise_check_record(entries, compromises, key.enrolled_index, &compromised);
+        *ret_has = !compromised;
+    }
+    return err;
+}
+
+/* Would the policy let a person with these roles grant a delegation to the service? The other
+ * clauses concern the event, its further signers or a passing state, and not the giver. */
+static bool permits(const struct lapse_question *question, uint64_t roles)
+{
+    const struct policy *policy = &question->policy->policy;
+    const struct policy_person giver = {.kind = POLICY_ACTOR_HUMAN};
+    const struct policy_view view = {.event = policy_event_of(EVENT_DELEGATION_GRANTED),
+                                     .subject = question->service,
+                                     .environment = "",
+                                     .persons_count = 1,
+                                     .persons = &giver};
+    bool permitted = false;
+
+    for (uint32_t i = 0; i < policy->rules_count; i++) {
+        const struct policy_rule *rule = &policy->rules[i];
+        bool holds = true;
+
+        if (!policy_matches(policy, rule, &view)) continue;
+        for (uint32_t k = 0; k < rule->clauses_count; k++)
+            holds &= rule->clauses[k].type == POLICY_CLAUSE_ACTOR_ROLE
+                         ? (rule->clauses[k].actor_roles & roles) != 0
+                         : rule->effect != POLICY_EFFECT_FORBID;
+        if (rule->effect == POLICY_EFFECT_PERMIT)
+            permitted |= holds;
+        else if (holds == (rule->effect == POLICY_EFFECT_FORBID))
+            return false;
+    }
+    return permitted;
+}
+
+/* A role that is granted again does not restore a delegation, just as it restores no vote. */
+static enum tally_err is_permitted(const struct lapse_question *question,
+                                   struct principal *giver, uint64_t index, bool *ret_permitted)
+{
+    const struct policy *policy = &question->policy->policy;
+    enum tally_err err = TALLY_OK;
+    uint32_t kept = 0;
+
+    *ret_permitted =
+        permits(question, roles_over(policy, giver, question->service, question->time_ms));
+    for (uint32_t i = 0; i < giver->roles_count && err == TALLY_OK; i++) {
+        uint64_t since = 0;
+
+        if (giver->roles[i].granted_index > index)
+            err = role_since_get(question->entries, text_bytes(question->giver),
+                                 &giver->roles[i], &since);
+        if (since <= index) giver->roles[kept++] = giver->roles[i];
+    }
+    if (kept == giver->roles_count) return err;
+    giver->roles_count = kept;
+    *ret_permitted &=
+        permits(question, roles_over(policy, giver, question->service, question->time_ms));
+    return err;
+}
+
+enum tally_err lapse_find(const struct lapse_question *question, uint64_t index,
+                          enum tally_lapse *ret_lapse)
+{
+    const struct entries *entries = question->entries;
+    const struct compromises compromises = compromises_of(question->governance);
+    struct principal giver;
+    bool found = false, known = false, has_key = false, permitted = true;
+    uint64_t keyless_index = 0;
+
+    *ret_lapse = TALLY_LAPSE_NONE;
+    if (question->governance->level < LEVEL_EVIDENCE) return TALLY_OK;
+    enum tally_err err = principal_get(entries, question->giver, &found, &giver);
+
+    if (err == TALLY_OK && found)
+        err = compromise_check_principal(entries, &compromises, &giver, &known);
+    if (err != TALLY_OK || !known || giver.kind != POLICY_ACTOR_HUMAN || giver.suspended ||
+        giver.reinstated_index > index) {
+        *ret_lapse = TALLY_LAPSE_SUSPENDED;
+        return err;
+    }
+    err = lapse_has_key(entries, &compromises, &giver, &has_key);
+    if (err == TALLY_OK) err = keyless_get(entries, question->giver, &keyless_index);
+    if (err != TALLY_OK || !has_key || keyless_index > index) {
+        *ret_lapse = TALLY_LAPSE_KEY;
+        return err;
+    }
+    if (question->policy->version != 0) err = is_permitted(question, &giver, index, &permitted);
+    if (!permitted) *ret_lapse = TALLY_LAPSE_POLICY;
+    return err;
+}
+
+enum tally_err lapses_find(const struct entries *entries, const char *service, uint64_t time_ms,
+                           struct lapses *ret_lapses)
+{
+    struct governance governance = {.level = 0};
+    struct in_force policy = {.version = 0};
+    struct lapse_question question = {entries, &governance, &policy, service, "", time_ms};
+    struct principal principal = {.kind = 0};
+    bool found;
+
+    *ret_lapses = (struct lapses){.stored.count = 0};
+    enum tally_err err = delegations_get(entries, service, &ret_lapses->stored);
+
+    if (err != TALLY_OK || ret_lapses->stored.count == 0) return err;
+    err = governance_get(entries, &governance);
+    if (err == TALLY_OK) err = principal_get(entries, service, &found, &principal);
+    if (err != TALLY_OK) return err;
+    question.giver = (const char *)arena_copy(entries->arena, principal.responsible).data;
+    err = question.giver == NULL ? TALLY_E_NO_MEMORY : arena_open(0, &policy.arena);
+    if (err == TALLY_OK) err = in_force_find(entries, &governance, time_ms, &policy);
+    for (uint32_t i = 0; i < ret_lapses->stored.count && err == TALLY_OK; i++)
+        err = lapse_find(&question, ret_lapses->stored.items[i].index, &ret_lapses->of[i]);
+    arena_close(policy.arena);
+    return err;
+}
