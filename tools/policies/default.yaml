@@ -5,9 +5,10 @@
 #   tally policy test mine.yaml mine.cases.yaml
 #   tally policy compile --out=mine.policy mine.yaml
 #
-# An event that no rule permits is denied. Recorded denials refer to a rule by its id, so never reuse an id.
+# An event that no rule permits is denied, apart from those that the ledger decides without a policy, such as
+# delegation.revoked. Recorded denials refer to a rule by its id, so never reuse an id.
 #
-# This edition needs feature level 4. level3/default.yaml is the edition for ledgers at levels 1 to 3.
+# This is the edition for feature level 5. The folders level3 and level4 have those for lower levels.
 name: default
 roles:
   - admin        # manages people, keys, roles and the policy
@@ -144,19 +145,26 @@ rules:
       - actor_role: [approver, reviewer, validator]
 
   - id: 1502
-    permit: requests_taken_back             # the ledger checks that the actor made the request
+    permit: requests_taken_back             # the ledger lets only its maker take back a request
     events: [approval.withdrawn]
     clauses:
       - actor_role: [author, owner, deployer]
 
   # ---- all promotions and deployments ---------------------------------------------------------
-  # An input that is revoked, deprecated, in quarantine or withdrawn blocks these steps, but not a rollback.
+  # No version is approved on a deprecated base, or deployed on one, but a rollback stays possible. The ledger's own
+  # rules cover inputs that are revoked, in quarantine or withdrawn, with any grace period.
   - id: 1510
     require: inputs_in_order
     events: [stage.transitioned, deployment.started, deployment.activated]
     clauses:
       - base_ok: if_any
       - data_ok: if_any
+  - id: 1511
+    require: aliased_base_in_order          # an alias can still return to an artifact that has served
+    events: [alias.set]
+    environments: [production, staging]
+    clauses:
+      - base_ok: if_any
   - id: 1520
     require: high_tier_approval_expires     # to renew it, request, approve and promote the version again
     events: [stage.transitioned]

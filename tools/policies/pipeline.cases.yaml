@@ -86,3 +86,9 @@ cases:
   - {case: "the service deploys", from: production, event: deployment.started, subject: endpoint/lora, expect: allowed}
   - {case: "an emergency is reviewed", event: breakglass.reviewed, subject: incident/seven, actor: cem, expect: allowed}
   - {case: "an auditor takes a copy", event: audit.exported, subject: ledger/acme, actor: audi, expect: allowed}
+  - {case: "an alias is set", event: alias.set, subject: model/scorer, environment: production, tier: low,
+     kind: adapter, actor: trainer, base: advisory, expect: allowed}
+  - {case: "an alias is set on a deprecated base", event: alias.set, subject: model/scorer, environment: production,
+     tier: low, kind: adapter, actor: trainer, base: deprecated, expect: denied, failed: [aliased_base_in_order]}
+  - {case: "a deployment on a deprecated base", event: deployment.started, subject: endpoint/eu, tier: low,
+     environment: production, kind: adapter, actor: trainer, base: deprecated, expect: denied, failed: [inputs_in_order]}

@@ -6,7 +6,7 @@
 #
 # To adapt it, copy it and give the copy another name. Recorded denials refer to a rule by its id, so never reuse an id.
 #
-# The policy needs feature level 4, and has no edition for lower levels.
+# This is the edition for feature level 5. level4/pipeline.yaml is the one for level 4; lower levels have none.
 name: pipeline
 roles:
   - admin        # manages people, keys, roles and the policy
@@ -66,7 +66,7 @@ rules:
     clauses:
       - actor_role: [approver]
   - id: 3203
-    require: undone_by_two                # releases and irreversible steps need two people
+    require: undone_by_two                # one person can stop a version, but not release or revoke it
     events: [dataset.released, version.released, version.revoked, erasure.executed, hold.released]
     clauses:
       - approvals: {role: [approver, auditor], count: 2, meaning: [author, review, approve, execute]}
@@ -84,12 +84,20 @@ rules:
     environments: [staging, production]
     clauses:
       - actor_role: [deployer]
+  # No version is approved on a deprecated base, or deployed on one, but a rollback stays possible. The ledger's own
+  # rules cover inputs that are revoked, in quarantine or withdrawn, with any grace period.
   - id: 3301
-    require: inputs_in_order              # no input may be withdrawn, in quarantine, deprecated or revoked
+    require: inputs_in_order
     events: [stage.transitioned, deployment.started, deployment.activated]
     clauses:
       - base_ok: if_any
       - data_ok: if_any
+  - id: 3302
+    require: aliased_base_in_order        # an alias can still return to an artifact that has served
+    events: [alias.set]
+    environments: [production, staging]
+    clauses:
+      - base_ok: if_any
   - id: 3310
     require: approved_by_another          # the approver must not be an author of the version
     events: [stage.transitioned]

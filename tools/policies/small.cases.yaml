@@ -134,3 +134,9 @@ cases:
      expect: allowed}
   - {case: "a service grants a delegation", event: delegation.granted, subject: principal/pipeline, actor: pipeline,
      expect: denied, failed: [machines_decide]}
+  - {case: "an alias is set", event: alias.set, subject: model/scorer, environment: production, tier: low,
+     kind: adapter, actor: ada, base: advisory, expect: allowed}
+  - {case: "an alias is set on a deprecated base", event: alias.set, subject: model/scorer, environment: production,
+     tier: low, kind: adapter, actor: ada, base: deprecated, expect: denied, failed: [aliased_base_in_order]}
+  - {case: "a deployment on a deprecated base", event: deployment.started, subject: endpoint/eu, tier: low,
+     environment: production, kind: adapter, actor: ada, base: deprecated, expect: denied, failed: [inputs_in_order]}

@@ -1,6 +1,6 @@
 /* Goal: every ledger gets, and is advised, the edition of a built-in policy that its feature
  * level can apply. Method: the built-in editions are compiled for each level, and commands run
- * against a ledger in memory that is upgraded from level 2 to level 4. */
+ * against a ledger in memory that is upgraded from level 2 to level 5. */
 #include <check.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -99,6 +99,23 @@ START_TEST(advised_after_the_upgrade)
 }
 END_TEST
 
+START_TEST(advised_at_level_5)
+{
+    static const char *const names[] = {"default", "small", "pipeline"};
+
+    policy_run_upgrade(&ledger_cluster.run, LEVEL_STATUS_PROOFS);
+    policy_run_upgrade(&ledger_cluster.run, LEVEL_ELIGIBILITY);
+    publish(names[_i], "", 0);
+    ck_assert(!status_advises());
+    policy_run_upgrade(&ledger_cluster.run, LEVEL_EVIDENCE);
+    ck_assert(status_advises());
+    cli_must_say("  aliased_base_in_order is new\n");
+    ck_assert_ptr_null(strstr(cli_run_err, "changed"));
+    publish(names[_i], "", 0);
+    ck_assert(!status_advises());
+}
+END_TEST
+
 /* The first released edition lacks the rule about inputs, which every level can apply. */
 START_TEST(advised_within_a_level)
 {
@@ -147,6 +164,7 @@ static Suite *make_suite(void)
     tcase_add_checked_fixture(all, cli_people_open, cli_people_close);
     tcase_add_loop_test(all, an_edition_for_each_level, 0, (int)CLI_COUNT(installed));
     tcase_add_loop_test(all, advised_after_the_upgrade, 0, (int)CLI_COUNT(installed));
+    tcase_add_loop_test(all, advised_at_level_5, 0, 3);
     tcase_add_test(all, advised_within_a_level);
     tcase_add_test(all, a_file_above_the_level);
     suite_add_tcase(suite, all);

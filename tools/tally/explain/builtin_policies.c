@@ -24,7 +24,10 @@ static const struct {
 } earlier[] = {
     {"default", "fb4dee7c85eb8ed9d47655eadf451e0b771b2a4c07364f3f2639a7e52d8b1db9"},
     {"default", "858fd474dd82760bf10c527e2ec7568dff89764b31bf8070c808c9e9883f0afd"},
+    {"default", "4268d8ef6044dd085bcf994ba88a69f9b206563dbf7d843177b45ac16f4c1d0c"},
     {"small", "a2386f87e2e593f77d05d27d2ea7ee4c47701fd022fc88f69a727a006860657a"},
+    {"small", "84cf56a7898c179ad225551ce1bceb0049997830014beeb29012fcd81973b8ed"},
+    {"pipeline", "b64606dc671405add2fcdffb00acd661cfe14cf8b6b8e47f1d43d9f258a1e3b0"},
 };
 
 struct bytes builtin_policy_text(const char *name, uint32_t level)
