@@ -173,6 +173,9 @@ def ending(story):
     story.is_stopped("its giver was suspended")
     check(story.asks("status")["delegations_at_risk"][0]["status"] == "giver_suspended", "status")
     story.does("admin", "principal reinstate --principal=approver")
+    story.is_stopped("has lapsed, because its giver was suspended")
+    story.does("approver", "delegation revoke --principal=ci")
+    story.grant()
     story.does("admin", "principal suspend --principal=ci --cause=investigation")
     story.fails("ci", story.creation(), "suspended")
     story.does("admin", "principal reinstate --principal=ci")
@@ -182,7 +185,7 @@ def ending(story):
     story.does("admin", "principal update --principal=ci --responsible=author")
     story.does("admin", "principal update --principal=ci --responsible=approver")
     story.is_stopped("the responsible person was changed")
-    check(story.statuses() == ["revoked"] * 3 + ["giver_replaced"], story.statuses())
+    check(story.statuses() == ["revoked"] * 4 + ["giver_replaced"], story.statuses())
 
 
 def expiring(story):

@@ -241,7 +241,7 @@ const struct cli_command command_status = {
         "force is installed with this program, it lists the differences. It warns about a "
         "disaster recovery until an administrator has acknowledged it, and about a delegation "
         "that "
-        "expires within 14 days or whose giver is suspended.",
+        "expires within 14 days or whose giver could no longer grant it.",
     .examples = "tally status --environment=production",
     .exits = exits,
     .exits_count = CLI_COUNT(exits),
