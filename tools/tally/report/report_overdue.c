@@ -6,6 +6,8 @@
 #include "base/text/duration.h"
 #include "cli/out.h"
 #include "crypto/hash.h"
+#include "formats/event/level.h"
+#include "governance/state/governance.h"
 #include "governance/state/terms.h"
 #include "query/delegations.h"
 #include "report/judgement.h"
