@@ -429,7 +429,7 @@ cases:
      expect: allowed}
   - {case: "a service grants a delegation", event: delegation.granted, subject: principal/pipeline, actor: pipeline,
      expect: denied, failed: [machines_administer]}
-  - {case: "an alias is set", event: alias.set, subject: model/scorer, environment: production, tier: low,
+  - {case: "an alias despite an advisory", event: alias.set, subject: model/scorer, environment: production, tier: low,
      kind: adapter, actor: dev, base: advisory, expect: allowed}
   - {case: "an alias is set on a deprecated base", event: alias.set, subject: model/scorer, environment: production,
      tier: low, kind: adapter, actor: dev, base: deprecated, expect: denied, failed: [aliased_base_in_order]}

@@ -53,8 +53,8 @@ bool view_vote_stands(const struct facts *facts, uint64_t vote_index);
 /* Add the results for the version's artifact, and the principals that recorded them
  * (view_request.c). */
 TALLY_NODISCARD enum tally_err view_results(struct view_maker *maker);
-/* Add the versions in use and their results, if the version has results to compare with them. Call
- * it last, so that their recorders take no other person's position in the list. */
+/* Add the versions in use and their results, if the version has results to compare with them.
+ * Call it last, so that their recorders take no other person's position in the list. */
 TALLY_NODISCARD enum tally_err view_baselines(struct view_maker *maker);
 /* Add the facts about the request, and the votes that a transition relies on. Call it after
  * view_results(). */

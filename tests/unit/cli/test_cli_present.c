@@ -1,10 +1,11 @@
 /* Goal: breaches, versions in use and delegations follow what holds at present, and not the
  * newest record; the built-in policy keeps its promise about deprecated bases; and findings can
- * state the cause fairness. Method: commands against a ledger in memory, which begins at feature
- * level 4 where a test compares the levels. An audit replays each history. */
+ * state the cause fairness. Method: commands against a ledger in memory, which begins at
+ * feature level 4 where a test compares the levels. An audit replays each history. */
 #include <stdio.h>
 #include <string.h>
 
+#include "cli/out.h"
 #include "formats/event/level.h"
 #include "support/check_main.h"
 #include "support/command/cli_people.h"
@@ -50,11 +51,12 @@ static void publish(const char *rules)
 static void report(const char *outcome, int from, int to)
 {
     const long long now_ms = (long long)ledger_cluster.run.chain.time_ms, hour_ms = 3600000;
+    char start[OUT_TIME_SIZE], end[OUT_TIME_SIZE];
 
-    team_do(
-        "ops",
-        "monitor --endpoint=e --kind=safety --outcome=%s --report=report --from=%lld --to=%lld",
-        outcome, now_ms + from * hour_ms, now_ms + to * hour_ms);
+    team_do("ops",
+            "monitor --endpoint=e --kind=safety --outcome=%s --report=report --from=%s --to=%s",
+            outcome, out_time_ms((uint64_t)(now_ms + from * hour_ms), start),
+            out_time_ms((uint64_t)(now_ms + to * hour_ms), end));
 }
 
 START_TEST(a_breach_ends_with_a_later_period)
@@ -123,12 +125,9 @@ static void open_comparison(uint32_t level)
 static void must_compare_with_1(bool expected)
 {
     ck_assert_int_eq(cli_run("pending --cluster=u"), 0);
-    cli_must_print(expected ? "0.8    0.9     max drop 0.01: missed"
+    cli_must_print(expected ? "0.8    0.9     max drop 0.01: MISSED"
                             : "0.7     max drop 0.01: met");
-    if (expected)
-        team_denied("ops", "the version in use is model/m/version/1", PROMOTE_3);
-    else
-        team_do("ops", PROMOTE_3 " --dry-run");
+    if (expected) team_denied("ops", "the version in use is model/m/version/1", PROMOTE_3);
 }
 
 START_TEST(every_serving_version_is_compared)
@@ -170,6 +169,7 @@ START_TEST(observations_from_before_the_upgrade_count)
     must_compare_with_1(true);
     team_do("ops", "observe --endpoint=e --method=files --root=c");
     must_compare_with_1(false); /* the candidate's own observation leaves m/2 in use */
+    team_do("ops", PROMOTE_3);
 }
 END_TEST
 
@@ -177,11 +177,18 @@ END_TEST
 
 #define CREATE "model create --owner=ann --risk-tier=low --model=new"
 
+static void must_work(void)
+{
+    static unsigned number;
+
+    team_do("ci", CREATE "%u", number++);
+}
+
 static void delegate(void)
 {
     team_do("ann",
             "delegation grant --principal=ci --scope=model --events=train --expires=90d");
-    team_do("ci", CREATE " --dry-run");
+    must_work();
     ck_assert_int_eq(cli_run("status --cluster=u"), 0);
     ck_assert_ptr_null(strstr(cli_run_err, "delegation"));
 }
@@ -208,14 +215,14 @@ START_TEST(a_delegation_lapses_with_its_giver)
     team_do(ADMINS, "principal suspend --principal=ann --cause=investigation");
     team_denied("ci", "its giver was suspended", CREATE);
     team_do(ADMINS, "principal reinstate --principal=ann");
-    team_do("ci", CREATE " --dry-run");
+    must_work();
     upgrade();
     must_have_lapsed("giver_suspended", "was suspended");
 
     delegate();
     team_do(ADMINS, "role revoke --principal=ann --role=author");
     team_do(ADMINS, "role grant --principal=ann --role=owner --expires=2d");
-    team_do("ci", CREATE " --dry-run");
+    must_work();
     team_wait(3 * TEAM_DAY_MS);
     must_have_lapsed("giver_not_permitted", "has kept no role");
     team_do(ADMINS, "role grant --principal=ann --role=owner");
@@ -245,7 +252,7 @@ START_TEST(nothing_new_serves_on_a_deprecated_base)
     team_denied("ops", "aliased_base_in_order",
                 "alias set --model=m --alias=best --version=m/3 --environment=production");
     team_do("ops", "alias set --model=m --alias=best --version=m/1 --environment=production");
-    team_do("ops", "deploy roll-back --endpoint=e --to=m/1 --cause=fairness");
+    team_do("ops", "deploy rollback --endpoint=e --to=m/1 --cause=fairness");
     team_answer("a", "yes deprecated");
     ck_assert_int_eq(cli_run("check --cluster=u --environment=production --json b"), 0);
     cli_must_print("with the cause fairness");
@@ -265,10 +272,9 @@ START_TEST(the_cause_fairness_needs_level_5)
                      TALLY_E_LEVEL);
     cli_must_say("--cause=fairness needs feature level 5");
     cli_run_write_text(
-        "event.json",
-        "{\"subject\": \"endpoint/e\", \"deployment_failed\": {\"deployment\": \"d\", "
-        "\"cause\": \"DEPLOYMENT_FAULT_FAIRNESS\", \"manifest_root\": "
-        "\"5feceb66ffc86f38d952786c6d696c79c2dbc239dd4e91b46729d73a27fb57e9\"}}");
+        "event.json", "{\"subject\": \"dataset/d\", \"dataset_quarantined\": {\"cause\": "
+                      "\"QUARANTINE_CAUSE_FAIRNESS\", \"manifest_root\": "
+                      "\"5feceb66ffc86f38d952786c6d696c79c2dbc239dd4e91b46729d73a27fb57e9\"}}");
     ck_assert_int_eq(cli_run("append --key=ops --cluster=u --ack=committed event.json"),
                      TALLY_E_MALFORMED);
     cli_must_say("the cause 'fairness' requires feature level 5");

@@ -25,8 +25,8 @@ TALLY_NODISCARD enum tally_err delegations_standing(const struct entries *entrie
                                                     uint64_t time_ms,
                                                     struct delegation_standing *ret_standing);
 /* Return a new JSON list of the delegations that expire within DELEGATIONS_NOTICE_MS, or whose
- * giver could no longer grant them, and that no other one renews. NULL if there is none, or if the node does
- * not respond. */
+ * giver could no longer grant them, and that no other one renews. NULL if there is none, or if
+ * the node does not respond. */
 struct json_t *delegations_notices(struct cluster cluster, uint64_t now_ms);
 /* Print that list as warnings on standard error. NULL is accepted. */
 void delegations_print_notices(struct output *output, const struct json_t *notices);

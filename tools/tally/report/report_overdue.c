@@ -366,8 +366,8 @@ static enum tally_err check_approval(struct report *report, struct ledger_replay
 
 /* ---- delegations ---- */
 
-/* A renewal is due DELEGATIONS_NOTICE_MS before the expiry, or at once after a lapse. It is listed until the delegation
- * is renewed or ended, or for the same time after the expiry. */
+/* A renewal is due DELEGATIONS_NOTICE_MS before the expiry, or at once after a lapse. It is
+ * listed until the delegation is renewed or ended, or for the same time after the expiry. */
 static enum tally_err check_delegation(struct report *report, struct ledger_replay *replay,
                                        const struct replay_item *item)
 {

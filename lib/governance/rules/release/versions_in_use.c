@@ -22,8 +22,8 @@ static enum tally_err mark_versions(const struct entries *entries,
     return err;
 }
 
-/* Apply an item that an endpoint gains (`serves`) or loses. `other` is the state of the endpoint
- * without the item, in which another replica may have the same artifact. */
+/* Apply an item that an endpoint gains (`serves`) or loses. `other` is the state of the
+ * endpoint without the item, in which another replica may have the same artifact. */
 static enum tally_err apply_item(const struct entries *entries, const char *endpoint,
                                  struct bytes environment, const struct served *item,
                                  const struct endpoint *other, bool serves)
