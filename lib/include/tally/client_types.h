@@ -8,6 +8,7 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <tally/err.h>
+#include <tally/review.h>
 #include <tally/verify.h>
 
 #ifdef __cplusplus
@@ -428,43 +429,6 @@ struct tally_duty {
     const char *subject, *by;
     /* When the task is due. */
     uint64_t due_ms;
-};
-
-/* A licence that applies to an input of a version. An input can have several. */
-struct tally_input_licence {
-    const char *input;     /* The subject of the input. */
-    const char *licence;   /* The licence as it was recorded; "" if none was. */
-    const char *stated_by; /* The subject whose registration states it; "" if none does. */
-};
-
-/* A hash that identifies a data set on which a version was trained. */
-struct tally_training_content {
-    const char *data_set; /* The subject of the data set. */
-    uint8_t hash[32];     /* Its manifest root, or the content key of one of its digests. */
-};
-
-/* A metric of the newest evaluation of a suite, beside one threshold. Numbers are exact
- * decimals as text. A text that does not apply is "". */
-struct tally_metric {
-    const char *category;     /* The category of the evaluation, such as "quality". */
-    const char *suite;        /* The suite of the evaluation. */
-    const char *name;         /* The name of the metric. */
-    const char *group;        /* The group, such as "sex=female"; "" for the overall value. */
-    const char *value;        /* The measured value; for "max_gap", the gap between groups. */
-    const char *value_in_use; /* The value of the version in use in the same test. */
-    /* "at_least", "at_most", "max_gap", "max_drop" or "max_rise"; "" if there is no limit. */
-    const char *threshold;
-    const char *limit;   /* The limit of the threshold. */
-    const char *outcome; /* "met", "missed", "lacking" or "no_baseline". */
-};
-
-/* The metrics of a version, for its approval in one environment. */
-struct tally_approval_metrics {
-    /* The subject of the version that they are compared with; "" if there is none. */
-    const char *version_in_use;
-    const struct tally_metric *items; /* The thresholds, and then the other metrics. */
-    size_t count;                     /* The number of items. */
-    uint32_t omitted;                 /* At most this many more items did not fit. */
 };
 
 /* The result of tally_client_approvals(). */
