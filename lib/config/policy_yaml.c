@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/text/duration.h"
+#include "base/text/text.h"
 
 enum { KNOWN_SIZE = 200, LIKE_SIZE = 64, LIKE_STEPS = 3 };
 
@@ -20,28 +21,6 @@ uint32_t policy_yaml_word(enum policy_word kind, const struct config_text *text,
 
 /* ---- spelling suggestions ------------------------------------------------------------ */
 
-/* The edit distance of two strings, both shorter than LIKE_SIZE. */
-static size_t distance(const char *a, const char *b)
-{
-    const size_t a_size = strlen(a), b_size = strlen(b);
-    size_t row[LIKE_SIZE + 1];
-
-    for (size_t k = 0; k <= b_size; k++) row[k] = k;
-    for (size_t i = 1; i <= a_size; i++) {
-        size_t diagonal = row[0];
-
-        row[0] = i;
-        for (size_t k = 1; k <= b_size; k++) {
-            const size_t change = diagonal + (a[i - 1] == b[k - 1] ? 0 : 1);
-            const size_t shorter = row[k] < row[k - 1] ? row[k] : row[k - 1];
-
-            diagonal = row[k];
-            row[k] = change < shorter + 1 ? change : shorter + 1;
-        }
-    }
-    return row[b_size];
-}
-
 const char *policy_yaml_like(const char *text, const char *const *words, uint32_t count)
 {
     const char *best = NULL;
@@ -50,7 +29,7 @@ const char *policy_yaml_like(const char *text, const char *const *words, uint32_
     if (strlen(text) >= LIKE_SIZE) return NULL;
     for (uint32_t i = 0; i < count && words[i] != NULL; i++) {
         if (strlen(words[i]) >= LIKE_SIZE) continue;
-        const size_t steps = distance(text, words[i]);
+        const size_t steps = text_distance(text, words[i], least);
         if (steps >= least) continue;
         least = steps;
         best = words[i];

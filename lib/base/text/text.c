@@ -64,3 +64,27 @@ void text_tidy_list(char *text)
     }
     text[at] = '\0';
 }
+
+size_t text_distance(const char *a, const char *b, size_t limit)
+{
+    const size_t a_size = strlen(a), b_size = strlen(b);
+    size_t row[TEXT_DISTANCE_SIZE_MAX + 1];
+
+    if (b_size > TEXT_DISTANCE_SIZE_MAX ||
+        (a_size > b_size ? a_size - b_size : b_size - a_size) >= limit)
+        return limit;
+    for (size_t k = 0; k <= b_size; k++) row[k] = k;
+    for (size_t i = 1; i <= a_size; i++) {
+        size_t diagonal = row[0];
+
+        row[0] = i;
+        for (size_t k = 1; k <= b_size; k++) {
+            const size_t change = diagonal + (a[i - 1] == b[k - 1] ? 0 : 1);
+            const size_t shorter = row[k] < row[k - 1] ? row[k] : row[k - 1];
+
+            diagonal = row[k];
+            row[k] = change < shorter + 1 ? change : shorter + 1;
+        }
+    }
+    return row[b_size] < limit ? row[b_size] : limit;
+}

@@ -26,4 +26,9 @@ void text_unquote(char *text);
  * separators, quotes, and surplus commas. */
 void text_tidy_list(char *text);
 
+enum { TEXT_DISTANCE_SIZE_MAX = 256 };
+/* The edit distance of two strings, or `limit` if that is smaller or `b` is longer than
+ * TEXT_DISTANCE_SIZE_MAX. */
+size_t text_distance(const char *a, const char *b, size_t limit);
+
 #endif
