@@ -151,6 +151,11 @@ enum tally_err find_rolled_back(struct workflow_run *run)
             "cannot find a rollback target: %s was live at %s before; name the "
             "target with --to=MODEL/VERSION",
             target.same_model ? "no suitable version of this model" : "nothing", run->subject);
+    if (target.skipped)
+        context_note(run->context,
+                     "the version that was live before may not run, so the target is an "
+                     "earlier one%s%s; --to names another",
+                     target.version[0] == '\0' ? "" : ", ", target.version);
     return workflow_set_hash(run, "to_root", target.manifest_root.bytes);
 }
 

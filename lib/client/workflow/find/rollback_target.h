@@ -2,7 +2,8 @@
  *
  * The target is the artifact that became live at the endpoint before the one that is rolled
  * back. If the endpoint has ever served several versions at once, other models are skipped, and
- * so are artifacts whose last deployment there ended in a rollback. One thread. */
+ * so are artifacts whose last deployment there ended in a rollback. If the target may not
+ * run, the newest such artifact before it that may run is preferred. One thread. */
 #ifndef FIND_ROLLBACK_TARGET_H
 #define FIND_ROLLBACK_TARGET_H
 
@@ -11,7 +12,9 @@
 struct rollback_target {
     bool found;
     bool same_model; /* only versions of the same model were considered */
+    bool skipped;    /* a newer target may not run */
     struct tally_hash manifest_root;
+    const char *version; /* in the arena; "" if it is not known */
 };
 
 /* Find the target in the events of the endpoint at which `from` is live. Errors: as

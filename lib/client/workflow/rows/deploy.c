@@ -85,7 +85,10 @@ const struct workflow workflow_rows_deploy[] = {
          "A rollback replaces one live version. If several are live, --from selects the one to "
          "replace.\n\nThe target is the version that was live before, unless --to names "
          "another. At an endpoint that has served several versions at once, it is the previous "
-         "version of the same model that was not itself rolled back. The target must have been "
+         "version of the same model that was not itself rolled back. If that version may not "
+         "run, "
+         "the newest earlier one of the same model that may run is preferred. The target must "
+         "have been "
          "approved for the environment, and must not be revoked or in quarantine.",
      .example = "--endpoint=scoring-eu --cause=safety"},
     {.name = "deploy retire",
