@@ -62,6 +62,8 @@ struct ledger_event_result {
     const uint16_t *failed_rules; /* ascending */
     uint64_t policy_version;      /* of the deciding policy; 0 if none was in force */
     const char *why;              /* ledger_ask(): as in struct tally_ask_result; or NULL */
+    const char *const *remarks;   /* ledger_ask(): as in struct tally_ask_result */
+    size_t remarks_count;
 };
 
 /* The outcome of one block. */

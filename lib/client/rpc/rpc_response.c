@@ -343,6 +343,8 @@ static bool fill_ask(struct parts *parts, const struct tally_ask_result *from)
     tally__ask_response__init(to);
     to->outcome = &parts->ask.outcome;
     to->slip = from->slip;
+    to->remarks = (char **)(uintptr_t)from->remarks;
+    to->n_remarks = from->remarks_count;
     if (from->why != NULL) to->why = (char *)(uintptr_t)from->why;
     if (from->effects != NULL) to->effects = rpc_effects_message(from->effects, parts->arena);
     return (from->effects == NULL || to->effects != NULL) &&

@@ -305,7 +305,10 @@ static enum tally_err take_prove(struct arena *arena, const Tally__ProveResponse
 static enum tally_err take_ask(struct arena *arena, const Tally__AskResponse *from,
                                struct tally_ask_result *to, struct tally_diag *diag)
 {
-    *to = (struct tally_ask_result){.slip = from->slip != 0, .why = from->why};
+    *to = (struct tally_ask_result){.slip = from->slip != 0,
+                                    .why = from->why,
+                                    .remarks = (const char *const *)from->remarks,
+                                    .remarks_count = from->n_remarks};
     if (from->outcome == NULL) return refuse(diag, "the response has no outcome");
     const enum tally_err err = take_outcome(arena, from->outcome, &to->outcome, diag);
 

@@ -14,6 +14,7 @@
 #include "client/workflow/workflow_documents.h"
 #include "crypto/secret.h"
 #include "crypto/sign.h"
+#include "formats/event/draft.h"
 #include "formats/event/roles.h"
 
 enum { ARENA_SIZE_MAX = 64 * 1024 * 1024 };
@@ -128,6 +129,38 @@ static enum tally_err finish(struct workflow_run *run, bool store, char **ret_ev
     return *ret_event == NULL ? context_fail(run->context, TALLY_E_NO_MEMORY, NULL) : TALLY_OK;
 }
 
+/* Pass on the remarks of a dry run. The event does not depend on them, so errors are
+ * ignored. */
+static void tell_remarks(const struct workflow_run *run, const struct tally_workflow *workflow)
+{
+    const struct cluster_calls *calls = run->cluster.calls;
+    const struct tally_status_result *status = NULL;
+    const struct tally_ask_result *result = NULL;
+    struct tally_diag diag = {""};
+    struct tally_hash ledger_id;
+    const struct draft_fill fill = {.ledger_id = &ledger_id,
+                                    .signers = workflow->signers,
+                                    .signers_count = (uint32_t)workflow->signers_count,
+                                    .time_ms = run->now_ms};
+    struct bytes event = {0};
+
+    if (workflow->note == NULL || run->cluster.client == NULL ||
+        calls->status(run->cluster.client, &status, &diag) != TALLY_OK)
+        return;
+    memcpy(ledger_id.bytes, status->ledger_id, sizeof ledger_id.bytes);
+    calls->free_result(status);
+    json_t *draft = json_deep_copy(run->event);
+    const bool asked =
+        draft != NULL && draft_encode(draft, &fill, run->arena, &event, &diag) == TALLY_OK &&
+        calls->ask(run->cluster.client, event.data, event.size, &result, &diag) == TALLY_OK;
+
+    json_decref(draft);
+    if (!asked) return;
+    for (size_t i = 0; i < result->remarks_count; i++)
+        context_note(run->context, "%s", result->remarks[i]);
+    calls->free_result(result);
+}
+
 struct tally_staged {
     struct arena *arena;
     struct workflow_staged *list; /* in the arena */
@@ -165,6 +198,7 @@ static enum tally_err make(struct tally_client *client, const struct tally_workf
     if (err == TALLY_OK) err = workflow_begin(&run);
     if (err == TALLY_OK) err = workflow_make(&run);
     if (err == TALLY_OK) err = finish(&run, staged == NULL, ret_event);
+    if (err == TALLY_OK) tell_remarks(&run, workflow);
     if (err == TALLY_OK && staged != NULL) {
         *staged = (struct tally_staged){run.arena, run.staged};
         run.arena = NULL;

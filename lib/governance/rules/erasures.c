@@ -19,33 +19,36 @@ static uint64_t keeps_until(const struct event *event, uint64_t now_ms)
                                                                  : now_ms;
 }
 
-/* Gather the holds on the subject and on every path above it and, for an erasure, their
- * retention periods. */
-static enum tally_err gather_duties(const struct entries *entries, const struct event *event,
-                                    struct facts *facts)
+enum tally_err erasures_duties(const struct entries *entries, const char *subject,
+                               uint64_t now_ms, bool with_retention,
+                               struct decide_erasure *erasure)
 {
-    const char *subject = event->subject;
-    const uint64_t now_ms = facts->facts.time_ms;
     enum tally_err err = TALLY_OK;
 
     for (const char *end = subject; *end != '\0' && err == TALLY_OK;) {
-        struct hold_list *holds = &facts->holds;
+        struct hold_list holds;
         struct bytes path;
         uint64_t until_ms = 0;
 
         end += strcspn(end, "/");
         path = bytes_of(subject, (size_t)(end - subject));
-        err = holds_get(entries, path, holds);
-        for (uint32_t i = 0; err == TALLY_OK && i < holds->count; i++) {
-            if (holds->items[i].until_ms == 0 || now_ms < holds->items[i].until_ms)
-                facts->facts.erasure.held = true;
+        err = holds_get(entries, path, &holds);
+        for (uint32_t i = 0; err == TALLY_OK && i < holds.count; i++) {
+            if (holds.items[i].until_ms == 0 || now_ms < holds.items[i].until_ms)
+                erasure->held = true;
         }
-        if (err == TALLY_OK && event->type == EVENT_ERASURE_EXECUTED)
-            err = retention_get(entries, path, &until_ms);
-        if (err == TALLY_OK && now_ms < until_ms) facts->facts.erasure.retained = true;
+        if (err == TALLY_OK && with_retention) err = retention_get(entries, path, &until_ms);
+        if (err == TALLY_OK && now_ms < until_ms) erasure->retained = true;
         if (*end == '/') end++;
     }
     return err;
+}
+
+static enum tally_err gather_duties(const struct entries *entries, const struct event *event,
+                                    struct facts *facts)
+{
+    return erasures_duties(entries, event->subject, facts->facts.time_ms,
+                           event->type == EVENT_ERASURE_EXECUTED, &facts->facts.erasure);
 }
 
 /* ---- erasures ---- */

@@ -7,8 +7,10 @@
 #define GOVERN_ERASURES_H
 
 #include <stdbool.h>
+#include <stdint.h>
 #include <tally/err.h>
 
+struct entries;
 struct event;
 struct facts;
 struct failures;
@@ -26,6 +28,12 @@ struct decide_erasure {
     bool shorter;    /* retention.set: the subject already has a longer retention period */
 };
 
+/* Set `held` if a hold covers the subject at this time and, if asked, `retained` if a retention
+ * period does. */
+TALLY_NODISCARD enum tally_err erasures_duties(const struct entries *entries,
+                                               const char *subject, uint64_t now_ms,
+                                               bool with_retention,
+                                               struct decide_erasure *erasure);
 TALLY_NODISCARD enum tally_err erasures_gather(struct govern *govern, const struct event *event,
                                                struct facts *facts);
 void erasures_decide(const struct decide_erasure *erasure, const struct event *event,

@@ -103,20 +103,13 @@ struct tally_prove_result {
 
 /* One member of the cluster, as the responding node sees it. */
 struct tally_member_status {
-    /* The member's id. */
-    uint32_t id;
-    /* The member's name. */
-    const char *name;
-    /* The member's site. */
-    const char *site;
-    /* The number of blocks on the member's disk, as far as the leader knows. */
-    uint64_t match;
-    /* The responding node has recently received a message from the member. */
-    bool reachable;
-    /* The time since the member's last message, in milliseconds. */
-    uint64_t heard_ms_ago;
-    /* True for a voter, false for a learner. */
-    bool voter;
+    uint32_t id;           /* The member's id. */
+    const char *name;      /* The member's name. */
+    const char *site;      /* The member's site. */
+    uint64_t match;        /* The number of blocks on its disk, as far as the leader knows. */
+    bool reachable;        /* The responding node has recently received a message from it. */
+    uint64_t heard_ms_ago; /* The time since the member's last message, in milliseconds. */
+    bool voter;            /* True for a voter, false for a learner. */
 };
 
 /* The reason why a node cannot lead, or cannot acknowledge blocks. If several reasons apply,
@@ -474,6 +467,10 @@ struct tally_ask_result {
      * evaluation or a monitoring breach, or "". */
     const char *why;
     const struct tally_effects *effects; /* See tally_client_effects(); NULL if unknown. */
+    /* Sentences that tell how an allowed event misses its purpose, or which of its names are
+     * not registered (docs/reference/remarks.md). An older node sends none. */
+    const char *const *remarks;
+    size_t remarks_count;
 };
 
 #ifdef __cplusplus

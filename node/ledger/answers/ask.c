@@ -10,6 +10,7 @@
 #include "governance/rules/precondition.h"
 #include "governance/state/entry.h"
 #include "ledger/read/read.h"
+#include "ledger/remarks/remarks.h"
 #include "ledger/storage/entries.h"
 
 enum { TRIES = 8 };
@@ -106,15 +107,14 @@ static const char *overruling_of(const struct event *event, const struct facts *
 }
 
 static enum tally_err decide_now(struct govern *govern, const struct batch *batch,
-                                 struct ledger_event_result *result,
+                                 struct facts *facts, struct ledger_event_result *result,
                                  bool *ret_precondition_failure)
 {
     struct arena *arena = govern->entries.arena;
-    struct facts *facts = arena_zalloc(arena, 1, sizeof *facts);
     struct decide_verdict *verdict = arena_zalloc(arena, 1, sizeof *verdict);
     enum tally_err err;
 
-    if (facts == NULL || verdict == NULL) return TALLY_E_NO_MEMORY;
+    if (verdict == NULL) return TALLY_E_NO_MEMORY;
     err = govern_gather(govern, batch, batch->events, facts);
     if (err != TALLY_OK) return err;
     decide(&facts->facts, batch->events, verdict);
@@ -128,18 +128,35 @@ static enum tally_err decide_now(struct govern *govern, const struct batch *batc
     return precondition_failure_alone(&facts->facts, verdict, arena, ret_precondition_failure);
 }
 
-/* Evaluate the event as of `applied`. */
+/* Return `err`, unless the position of the ledger cannot be read. */
+static enum tally_err check_stable(struct store *store, const struct applied *applied,
+                                   enum tally_err err, bool *ret_stable,
+                                   struct tally_diag *diag)
+{
+    struct applied now = *applied;
+    const enum tally_err read = ledger_read_applied(store, &now, diag);
+
+    *ret_stable = now.block == applied->block;
+    return read == TALLY_OK ? err : read;
+}
+
+/* Evaluate the event as of `applied`. *ret_stable is false after a concurrent flush, of which
+ * the evaluation may have seen only a part. Remarks take longer, and tolerate a flush. */
 static enum tally_err ask(struct store *store, const struct batch *batch,
                           const struct applied *applied, uint64_t time_ms, struct arena *arena,
                           struct ledger_event_result *result, bool *ret_precondition_failure,
-                          struct tally_diag *diag)
+                          bool *ret_stable, struct tally_diag *diag)
 {
+    struct facts *facts = arena_zalloc(arena, 1, sizeof *facts);
     struct govern govern;
     bool known = false;
-    enum tally_err err = ledger_ingress(store, batch, arena, &known, result, diag);
+    enum tally_err err = facts == NULL
+                             ? TALLY_E_NO_MEMORY
+                             : ledger_ingress(store, batch, arena, &known, result, diag);
 
     *ret_precondition_failure = false;
-    if (err != TALLY_OK || known) return err;
+    *ret_stable = true;
+    if (err != TALLY_OK || known) return check_stable(store, applied, err, ret_stable, diag);
     err = govern_open(&govern);
     if (err != TALLY_OK) return err;
     govern.entries = entries_stored(store, arena, diag);
@@ -149,7 +166,10 @@ static enum tally_err ask(struct store *store, const struct batch *batch,
     *result = (struct ledger_event_result){.event_hash = batch->events->hash,
                                            .outcome = LEDGER_RECORDED,
                                            .time_ms = govern.time_ms};
-    err = decide_now(&govern, batch, result, ret_precondition_failure);
+    err = decide_now(&govern, batch, facts, result, ret_precondition_failure);
+    err = check_stable(store, applied, err, ret_stable, diag);
+    if (err == TALLY_OK && *ret_stable && result->allowed)
+        err = remarks_find(store, &govern, batch, facts, result);
     govern_close(&govern);
     return err;
 }
@@ -171,24 +191,22 @@ enum tally_err ledger_ask(struct store *store, struct bytes event, uint64_t time
                           bool *ret_precondition_failure, struct tally_diag *diag)
 {
     struct batch_signer signers[LIMIT_GENESIS_SIGNERS];
-    struct applied before = {0}, after = {0};
     struct event decoded;
     struct batch batch;
     enum tally_err err = ask_decode(store, event, arena, &decoded, diag);
 
     if (err != TALLY_OK) return err;
     batch_if_signed(&decoded, signers, &batch);
-    err = ledger_read_applied(store, &after, diag);
-    /* Retry after a concurrent flush, because the evaluation may have seen only part of it. */
-    for (int i = 0; i < TRIES && err == TALLY_OK; i++) {
-        before = after;
-        const enum tally_err asked = ask(store, &batch, &before, time_ms, arena, ret_result,
-                                         ret_precondition_failure, diag);
+    for (int i = 0; i < TRIES; i++) {
+        struct applied applied = {0};
+        bool stable = true;
 
-        err = ledger_read_applied(store, &after, diag);
-        if (err == TALLY_OK && after.block == before.block) return asked;
+        err = ledger_read_applied(store, &applied, diag);
+        if (err == TALLY_OK)
+            err = ask(store, &batch, &applied, time_ms, arena, ret_result,
+                      ret_precondition_failure, &stable, diag);
+        if (stable) return err;
     }
-    if (err != TALLY_OK) return err;
     tally_diag_set(diag,
                    "the ledger kept changing while the event was being evaluated; try again");
     return TALLY_E_BUSY;

@@ -55,5 +55,7 @@ void serve_ask(struct run *run, struct served_request *request)
         .policy_version = result.policy_version,
     };
     response.ask.why = result.why;
+    response.ask.remarks = result.remarks;
+    response.ask.remarks_count = result.remarks_count;
     serve_answer(request, &response);
 }

@@ -274,6 +274,8 @@ static enum tally_err ask(struct tally_client *client, const uint8_t *event, siz
     if (err != TALLY_OK) return err;
     result->effects = NULL;
     result->why = said.why == NULL ? "" : said.why;
+    result->remarks = said.remarks;
+    result->remarks_count = said.remarks_count;
     result->outcome =
         result_of(&said, said.outcome == LEDGER_REPEATED, TALLY_ACK_COMMITTED)->outcomes[0];
     *ret_result = result;

@@ -114,6 +114,7 @@ enum tally_err submit_open(struct output *output, const struct submit_options *o
 void submit_close(struct submit *submit)
 {
     keyfile_user_wipe(&submit->key);
+    json_decref(submit->notes);
     if (submit->client != NULL) cluster_calls->close(submit->client);
     arena_close(submit->arena);
 }
@@ -338,10 +339,11 @@ static enum tally_err tell_missing(struct submit *submit)
         return TALLY_OK;
     }
     return out_json(output,
-                    json_pack("{s:b, s:s*, s:o, s:o}", "sent", 0, "pending",
+                    json_pack("{s:b, s:s*, s:o, s:o, s:O*}", "sent", 0, "pending",
                               submit->out == NULL ? NULL : submit->pending_path, "event_hash",
                               out_json_hex(submit->pending.event.hash.bytes, TALLY_HASH_BYTES),
-                              "missing", submit_json_missing(&submit->pending)));
+                              "missing", submit_json_missing(&submit->pending), "notes",
+                              submit->notes));
 }
 
 /* A quiet command has more to do, and calls submit_status() at its end. */

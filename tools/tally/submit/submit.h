@@ -61,6 +61,7 @@ struct submit {
     bool unheard;         /* the dry run timed out */
     struct tally_diag why; /* the dry run's error */
     const char *causes;    /* the facts behind the dry run's denial, in the arena; or NULL */
+    struct json_t *notes;  /* the remarks of the dry run, for --json; NULL: it had none */
     bool expects_denial;   /* the dry run denied the event, and the denial is to be recorded */
     struct workflow_run *run; /* whose staged documents are to be stored, or NULL */
     struct bytes files;       /* contents of OUT.files (file_list.h); empty: write no file */

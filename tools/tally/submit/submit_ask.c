@@ -33,6 +33,15 @@ static enum tally_err refuse(struct submit *submit, const struct tally_outcome *
     return TALLY_E_DENIED;
 }
 
+static void tell_remarks(struct submit *submit, const struct tally_ask_result *result)
+{
+    for (size_t i = 0; i < result->remarks_count; i++) {
+        output_note(submit->output, "%s", result->remarks[i]);
+        if (submit->notes == NULL) submit->notes = json_array();
+        (void)json_array_append_new(submit->notes, json_string(result->remarks[i]));
+    }
+}
+
 enum tally_err submit_ask(struct submit *submit)
 {
     const struct bytes event = submit->pending.event.bytes;
@@ -53,6 +62,7 @@ enum tally_err submit_ask(struct submit *submit)
             (const char *)arena_copy(submit->arena, bytes_of(result->why, strlen(result->why)))
                 .data;
     }
+    tell_remarks(submit, result);
     if (result->slip && !record_denial) err = refuse(submit, &result->outcome);
     cluster_calls->free_result(result);
     return err;

@@ -21,8 +21,8 @@ static bool is_over(const struct request *request, uint64_t now_ms)
            (request->expires_ms != 0 && now_ms >= request->expires_ms);
 }
 
-/* The name of the request that an event names, possibly by the hash of a repetition. Zeros if it
- * names none. Call it after gather_request(). */
+/* The name of the request that an event names, possibly by the hash of a repetition. Zeros if
+ * it names none. Call it after gather_request(). */
 static const struct tally_hash *request_named(const struct event *event,
                                               const struct facts *facts)
 {

@@ -84,9 +84,12 @@ enum tally_err write_draft_make(struct write_draft *draft, const struct write_re
 enum tally_err write_draft_ask(struct write_draft *draft)
 {
     const struct bytes event = draft->event.bytes;
+    const enum tally_err err = draft->cluster.calls->ask(
+        draft->cluster.client, event.data, event.size, &draft->dry_run, draft->diag);
 
-    return draft->cluster.calls->ask(draft->cluster.client, event.data, event.size,
-                                     &draft->dry_run, draft->diag);
+    for (size_t i = 0; err == TALLY_OK && i < draft->dry_run->remarks_count; i++)
+        say(draft, TALLY_OK, draft->dry_run->remarks[i]);
+    return err;
 }
 
 enum tally_err write_draft_check_store(struct write_draft *draft)

@@ -1,0 +1,297 @@
+/* Remarks on events after which the answer of a check is not the one that their actor wants. */
+#include "base/text/text.h"
+#include "crypto/hash.h"
+#include "governance/eligibility/eligibility.h"
+#include "governance/rules/artifacts/evidence.h"
+#include "governance/rules/artifacts/findings.h"
+#include "ledger/remarks/remarks.h"
+
+enum { STAGES_MAX = 64, SUITE_STEPS = 2 };
+
+/* `as` limits the question to a version or a model; it may be NULL. */
+static enum tally_err ask(const struct remarks *remarks, const struct entries *entries,
+                          const struct tally_hash *root, const char *as,
+                          struct bytes environment, struct tally_check_result *ret_check)
+{
+    const bool is_model = as != NULL && event_subject_kind(as, NULL) == SUBJECT_MODEL;
+    const struct eligibility_question question = {.root = *root,
+                                                  .environment = environment,
+                                                  .version = is_model ? NULL : as,
+                                                  .model = is_model ? as : NULL,
+                                                  .time_ms = remarks->govern->time_ms};
+    struct eligibility eligibility;
+    const enum tally_err err = eligibility_answer(entries, &question, &eligibility);
+
+    if (err == TALLY_OK) *ret_check = eligibility.answer.check;
+    return err;
+}
+
+/* ---- where versions were approved ---- */
+
+struct stages {
+    const struct entries *entries;
+    const char *input; /* if not NULL, only approved versions that name it */
+    uint32_t count, seen;
+    struct {
+        const char *version;
+        struct bytes environment;
+    } items[STAGES_MAX];
+    enum tally_err err;
+};
+
+static bool names_input(struct stages *stages, const char *version)
+{
+    struct registration registration;
+
+    stages->err = registration_get(stages->entries, version, &registration);
+    return stages->err == TALLY_OK && names_have(&registration.inputs, stages->input);
+}
+
+static bool add_stage(void *context, struct bytes key, struct bytes value)
+{
+    struct stages *stages = context;
+    struct bytes version, environment;
+    struct stage stage;
+
+    if (!stage_read(key, value, &version, &environment, &stage)) {
+        stages->err = entry_damaged(stages->entries, "stage of a version");
+        return false;
+    }
+    if (stages->seen++ == REMARKS_SCAN_MAX) return false;
+    if (stages->input == NULL ? stage.index == 0 : !stage.approved) return true;
+    const char *path = (const char *)arena_copy(stages->entries->arena, version).data;
+
+    environment = arena_copy(stages->entries->arena, environment);
+    if (path == NULL || environment.data == NULL) stages->err = TALLY_E_NO_MEMORY;
+    if (stages->err != TALLY_OK || (stages->input != NULL && !names_input(stages, path)))
+        return stages->err == TALLY_OK;
+    stages->items[stages->count].version = path;
+    stages->items[stages->count].environment = environment;
+    return ++stages->count < STAGES_MAX;
+}
+
+/* The environments for which a version was ever approved. For a base or a data set, the
+ * approvals of the versions that name it. */
+static enum tally_err stages_of(const struct remarks *remarks, const char *subject,
+                                struct stages *ret_stages)
+{
+    const bool is_version = event_subject_kind(subject, NULL) == SUBJECT_VERSION;
+    const struct bytes prefix =
+        is_version ? bytes_of(subject, strlen(subject) + 1) : text_bytes("model/");
+
+    *ret_stages =
+        (struct stages){.entries = &remarks->before, .input = is_version ? NULL : subject};
+    const enum tally_err err = remarks_scan(remarks, 'x', prefix, add_stage, ret_stages);
+
+    return err == TALLY_OK ? ret_stages->err : err;
+}
+
+/* ---- letting an artifact run ---- */
+
+/* Replacing the only live version of the same model is the purpose of an activation. */
+static enum tally_err tell_dropped(struct remarks *remarks, const char *version)
+{
+    const char *path = remarks->event->subject;
+    struct endpoint before, after;
+    enum tally_err err = endpoint_get(&remarks->before, path, &before);
+
+    if (err == TALLY_OK) err = endpoint_get(&remarks->after, path, &after);
+    for (uint32_t i = 0; err == TALLY_OK && i < before.count; i++) {
+        const struct served *item = &before.items[i];
+
+        if (item->how != SERVED_LIVE ||
+            endpoint_find(&after, SERVED_LIVE, &item->manifest_root) != NULL ||
+            (subject_same_top(item->version, version) &&
+             endpoint_count(&before, SERVED_LIVE) == 1))
+            continue;
+        remarks_add(remarks,
+                    "the activation ends the deployment of %s at %s; --add (from feature level "
+                    "4 on) serves a version beside the others",
+                    item->version, path);
+    }
+    return err;
+}
+
+enum tally_err remarks_of_start(struct remarks *remarks)
+{
+    const struct event *event = remarks->event;
+    const struct tally_hash *root = &event->deployment.manifest_root;
+    struct bytes environment = remarks->facts->environment;
+    const char *version = remarks->facts->version;
+    struct tally_check_result check;
+
+    if (event->type == EVENT_DEPLOYMENT_ROLLED_BACK) root = &event->deployment.to_root;
+    if (event->type == EVENT_ALIAS_SET) root = &event->alias.new_root;
+    if (event->type == EVENT_STAGE_TRANSITIONED) {
+        root = &event->transition.manifest_root;
+        version = event->subject;
+    }
+    if (event->environment != NULL) environment = text_bytes(event->environment);
+    if (environment.size == 0 || version == NULL) return TALLY_OK;
+    const char *model = subject_top(remarks->before.arena, version); /* as an endpoint asks */
+    const enum tally_err err =
+        model == NULL ? TALLY_E_NO_MEMORY
+                      : ask(remarks, &remarks->after, root, model, environment, &check);
+
+    if (err != TALLY_OK) return err;
+    if (check.answer != TALLY_OK)
+        remarks_add(
+            remarks,
+            "%s may not run in %.*s, so servers that check it will refuse to load it: %s",
+            version, (int)environment.size, (const char *)environment.data, check.why);
+    return event->type == EVENT_DEPLOYMENT_ACTIVATED ? tell_dropped(remarks, version)
+                                                     : TALLY_OK;
+}
+
+/* ---- ending a finding ---- */
+
+/* Tell why a version that was refused before the event still is. With an empty environment, the
+ * question is whether it can be approved. */
+static enum tally_err tell_refused(struct remarks *remarks, const char *version,
+                                   struct bytes environment, const char *hint)
+{
+    const uint64_t time_ms = remarks->govern->time_ms;
+    struct tally_check_result before, after;
+    struct subject_state state;
+    bool flag;
+    enum tally_err err;
+
+    if (environment.size == 0) {
+        err = eligibility_obstacle(&remarks->before, version, time_ms, &before.why, &flag);
+        if (err != TALLY_OK || before.why == NULL) return err;
+        err = eligibility_obstacle(&remarks->after, version, time_ms, &after.why, &flag);
+        if (err == TALLY_OK && after.why != NULL)
+            remarks_add(remarks, "%s still cannot be approved: %s%s", version, after.why, hint);
+        return err;
+    }
+    err = subject_state_find(&remarks->before, version, strlen(version), &flag, &state);
+    if (err != TALLY_OK || (state.ended && strcmp(version, remarks->event->subject) != 0))
+        return err;
+    err = ask(remarks, &remarks->before, &state.manifest_root, version, environment, &before);
+    if (err != TALLY_OK || before.answer == TALLY_OK) return err;
+    err = ask(remarks, &remarks->after, &state.manifest_root, version, environment, &after);
+    if (err == TALLY_OK && after.answer != TALLY_OK)
+        remarks_add(remarks, "%s still may not run in %.*s: %s%s", version,
+                    (int)environment.size, (const char *)environment.data, after.why, hint);
+    return err;
+}
+
+/* Is the result probably meant to clear a failure? Otherwise *ret_hint is NULL. */
+static enum tally_err find_failure(const struct remarks *remarks, const char **ret_hint)
+{
+    const struct event *event = remarks->event;
+    const char *suite = event->judged.suite == NULL ? "" : event->judged.suite,
+               *obstacle = NULL;
+    struct findings findings = {.count = 0};
+    bool final;
+
+    *ret_hint = NULL;
+    if (evidence_verdict(event, remarks->facts) == POLICY_VERDICT_FAILED) return TALLY_OK;
+    enum tally_err err =
+        findings_of_subject(&remarks->before, event, remarks->facts, &findings);
+
+    for (uint32_t i = 0; i < findings.count && err == TALLY_OK; i++) {
+        const struct finding *failure = &findings.items[i];
+
+        if (failure->kind != FINDING_FAILURE ||
+            text_distance(failure->label, suite, SUITE_STEPS + 1) > SUITE_STEPS)
+            continue;
+        const bool same = failure->detail == evidence_kind(event) &&
+                          strcmp(failure->label, suite) == 0 &&
+                          hash_equal(&failure->test_digest, &event->judged.suite_digest);
+
+        *ret_hint = same ? ""
+                         : "; a pass clears a failure only if its category, suite and tests "
+                           "are the same";
+    }
+    if (err != TALLY_OK || *ret_hint != NULL || suite[0] == '\0') return err;
+    /* The failure may be that of a source version. */
+    err = eligibility_obstacle(&remarks->before, event->subject, remarks->govern->time_ms,
+                               &obstacle, &final);
+    if (err == TALLY_OK && obstacle != NULL && strstr(obstacle, suite) != NULL) *ret_hint = "";
+    return err;
+}
+
+enum tally_err remarks_of_clearing(struct remarks *remarks)
+{
+    const struct event *event = remarks->event;
+    const struct event_ref *only_for = event_ref(event, REL_APPROVES);
+    const char *subject = event->subject, *hint = "";
+    const uint32_t count = remarks->count;
+    struct stages stages = {.count = 0};
+    enum tally_err err = TALLY_OK;
+
+    if (evidence_adds(event)) {
+        if (event_subject_kind(subject, NULL) != SUBJECT_VERSION) return TALLY_OK;
+        err = find_failure(remarks, &hint);
+    } else if (event->type == EVENT_CORRECTION_RECORDED && only_for != NULL) {
+        err = registered_path_get(&remarks->before, &only_for->event_hash, &subject);
+    }
+    if (err != TALLY_OK || hint == NULL || subject == NULL) return err;
+    err = stages_of(remarks, subject, &stages);
+    for (uint32_t i = 0; i < stages.count && err == TALLY_OK; i++)
+        err = tell_refused(remarks, stages.items[i].version, stages.items[i].environment, hint);
+    if (err != TALLY_OK || stages.input != NULL || remarks->count > count) return err;
+    return tell_refused(remarks, subject, text_bytes(""), hint);
+}
+
+/* ---- stopping an artifact ---- */
+
+static enum tally_err tell_running(struct remarks *remarks, const char *version,
+                                   struct bytes environment)
+{
+    struct tally_check_result check;
+    struct subject_state state;
+    bool found;
+    enum tally_err err =
+        subject_state_find(&remarks->before, version, strlen(version), &found, &state);
+
+    if (err == TALLY_OK)
+        err = ask(remarks, &remarks->after, &state.manifest_root, NULL, environment, &check);
+    if (err == TALLY_OK && check.answer == TALLY_OK)
+        remarks_add(
+            remarks,
+            "the artifact still may run in %s, because %s is approved there; to end that "
+            "approval, run 'tally withdraw --approval --version=%s --environment=%s'",
+            check.environment, check.version, check.version, check.environment);
+    return err;
+}
+
+enum tally_err remarks_of_stop(struct remarks *remarks)
+{
+    const struct event *event = remarks->event;
+    struct stages stages = {.count = 0};
+
+    if (event->type == EVENT_APPROVAL_REJECTED || event->type == EVENT_APPROVAL_WITHDRAWN)
+        return tell_running(remarks, event->subject, remarks->facts->request.environment);
+    enum tally_err err = stages_of(remarks, event->subject, &stages);
+
+    for (uint32_t i = 0; i < stages.count && err == TALLY_OK; i++)
+        err = tell_running(remarks, stages.items[i].version, stages.items[i].environment);
+    return err;
+}
+
+/* ---- ending a breach ---- */
+
+enum tally_err remarks_of_report(struct remarks *remarks)
+{
+    const struct event *event = remarks->event;
+    struct eligibility_question question = {.root = event->monitoring.manifest_root,
+                                            .time_ms = remarks->govern->time_ms};
+    struct eligibility after = {.answer.warnings_count = 0};
+    struct about endpoint;
+    enum tally_err err =
+        about_get(&remarks->before, event->subject, strlen(event->subject), &endpoint);
+
+    question.environment = endpoint.environment;
+    if (err == TALLY_OK && endpoint.environment.size > 0)
+        err = eligibility_answer(&remarks->after, &question, &after);
+    for (size_t i = 0; i < after.answer.warnings_count && err == TALLY_OK; i++) {
+        const struct tally_warning *warning = &after.answer.warnings[i];
+
+        if (strcmp(warning->type, "monitoring_breach") == 0 &&
+            warning->index != remarks->govern->index)
+            remarks_add(remarks, "the report does not end this breach: %s", warning->text);
+    }
+    return err;
+}

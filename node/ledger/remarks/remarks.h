@@ -1,0 +1,64 @@
+/* remarks - Explains, in a dry run, how an allowed event misses its purpose.
+ *
+ * A remark is one sentence for the person who is about to sign. Remarks apply at every feature
+ * level and never change a decision. They ask the functions that decide, about the state before
+ * and after the event. docs/reference/remarks.md lists them. Errors: those of the entries and
+ * of the store. Thread-safe, with an arena of one's own. */
+#ifndef LEDGER_REMARKS_H
+#define LEDGER_REMARKS_H
+
+#include "governance/rules/govern.h"
+#include "ledger/ledger.h"
+#include "store/store.h"
+
+/* Set result->remarks, in govern's arena. `govern` reads the stored state, and `facts` are
+ * those by which it allowed the batch's event. Errors: TALLY_E_NO_MEMORY; any other becomes a
+ * remark. */
+TALLY_NODISCARD enum tally_err remarks_find(struct store *store, const struct govern *govern,
+                                            const struct batch *batch,
+                                            const struct facts *facts,
+                                            struct ledger_event_result *result);
+
+/* ---- shared by the files of this folder ---- */
+
+enum {
+    REMARKS_MAX = 16,
+    REMARKS_SCAN_MAX = 20000, /* keys that one scan of the store visits */
+};
+
+struct remarks {
+    struct store *store;
+    const struct govern *govern; /* the policy in force and the time */
+    const struct event *event;
+    const struct facts *facts;
+    struct entries before; /* its arena is freed when the remarks are complete */
+    struct entries after;  /* with the event; not for names, grants and policies */
+    uint32_t count;        /* of all remarks, including those that did not fit */
+    const char *items[REMARKS_MAX];
+    bool out_of_memory;
+};
+
+void remarks_add(struct remarks *remarks, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+/* Visit the stored entries whose keys are `tag` followed by `prefix`. */
+TALLY_NODISCARD enum tally_err remarks_scan(const struct remarks *remarks, char tag,
+                                            struct bytes prefix, store_visit *visit,
+                                            void *context);
+
+/* Names that are not registered (names.c). */
+TALLY_NODISCARD enum tally_err remarks_of_names(struct remarks *remarks);
+/* A request or a vote that cannot lead to a promotion (promotion.c). */
+TALLY_NODISCARD enum tally_err remarks_of_request(struct remarks *remarks);
+/* The open requests that a policy ends (promotion.c). */
+TALLY_NODISCARD enum tally_err remarks_of_policy(struct remarks *remarks);
+/* An event that should let an artifact run, end a finding, or stop an artifact, and after which
+ * the answer says otherwise (answers.c). */
+TALLY_NODISCARD enum tally_err remarks_of_start(struct remarks *remarks);
+TALLY_NODISCARD enum tally_err remarks_of_clearing(struct remarks *remarks);
+TALLY_NODISCARD enum tally_err remarks_of_stop(struct remarks *remarks);
+/* A monitoring report within the limits that leaves a breach (answers.c). */
+TALLY_NODISCARD enum tally_err remarks_of_report(struct remarks *remarks);
+/* Roles, holds, erasures and recipes that achieve nothing (grants.c). */
+TALLY_NODISCARD enum tally_err remarks_of_grant(struct remarks *remarks);
+
+#endif

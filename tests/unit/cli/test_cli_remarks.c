@@ -1,0 +1,256 @@
+/* Goal: a command that misses its purpose, or names something that is not registered, says so
+ * at every feature level, and other commands stay silent. Method: commands against a real
+ * ledger in memory under the default policy. */
+#include <check.h>
+#include <string.h>
+
+#include "formats/event/level.h"
+#include "support/check_main.h"
+#include "support/command/cli_people.h"
+#include "support/command/cli_run.h"
+#include "support/command/cli_team.h"
+
+#define REQUEST "request --version=m/1 --environment=production"
+#define SAFETY  "evaluate --version=m/1 --category=safety --suite=attacks"
+#define ADMINS  "admin+everyone"
+
+/* The command must succeed, and have the remark on standard error and in its JSON. */
+static void remarked(const char *who, const char *line, const char *remark)
+{
+    team_do(who, "%s --json", line);
+    cli_must_say(remark);
+    cli_must_print("\"notes\"");
+    cli_must_print(remark);
+}
+
+static void silent(const char *who, const char *line)
+{
+    team_do(who, "%s --json", line);
+    ck_assert_msg(strstr(cli_run_out, "\"notes\"") == NULL, "%s: %s", line, cli_run_out);
+}
+
+static void open_with_version(int level)
+{
+    team_open((uint32_t)level);
+    team_adapter("a", 1, "");
+    team_register("m/1", "a", "--trained-on=d");
+}
+
+static void add_approved(const char *version, const char *folder, unsigned weights)
+{
+    team_adapter(folder, weights, "");
+    team_register(version, folder, "");
+    team_approve(version);
+}
+
+static void publish(const char *rules)
+{
+    char text[1024] = "name: own\nroles: [admin, approver, auditor, evaluator]\n"
+                      "environments: [production]\nrules:\n  - {id: 1200, permit: anybody}\n";
+
+    strncat(text, rules, sizeof text - strlen(text) - 1);
+    cli_run_write_text("own.yaml", text);
+    team_do(ADMINS, "policy publish --policy=own --file=own.yaml");
+}
+
+START_TEST(the_main_path_is_silent)
+{
+    open_with_version(_i);
+    silent("eve", SAFETY " --tests=report --result=passed");
+    silent("ann", REQUEST);
+    silent("val", "approve --version=m/1");
+    silent("ops", "promote --version=m/1 --environment=production");
+    team_deploy("m/1", "a");
+    add_approved("m/2", "b", 2);
+    silent("ops", "deploy start --endpoint=e --version=m/2");
+    silent("ops", "deploy activate --endpoint=e --root=b");
+    silent("ops", "deploy rollback --endpoint=e --cause=health");
+    silent("ria", "quarantine --version=m/1 --cause=safety");
+    silent("ria+rob", "release --version=m/1 --report=report");
+    team_close();
+}
+END_TEST
+
+START_TEST(a_rollback_prefers_a_version_that_may_run)
+{
+    open_with_version(_i);
+    add_approved("m/0", "z", 9);
+    team_deploy("m/0", "z");
+    team_approve("m/1");
+    team_deploy("m/1", "a");
+    add_approved("m/2", "b", 2);
+    team_deploy("m/2", "b");
+    team_do("eve", SAFETY " --tests=report --result=failed");
+    team_do("ops", "deploy rollback --endpoint=e --cause=health");
+    cli_must_say("so the target is an earlier one, model/m/version/0");
+    remarked("ops", "deploy rollback --endpoint=e --cause=health --to=m/1",
+             "model/m/version/1 may not run in production");
+    team_close();
+}
+END_TEST
+
+START_TEST(an_activation_drops_other_models)
+{
+    open_with_version(_i);
+    team_approve("m/1");
+    team_deploy("m/1", "a");
+    add_approved("copy/1", "b", 2);
+    team_do("ops", "deploy start --endpoint=e --version=copy/1");
+    remarked("ops", "deploy activate --endpoint=e --root=b",
+             "ends the deployment of model/m/version/1");
+    team_close();
+}
+END_TEST
+
+START_TEST(the_artifact_still_runs)
+{
+    open_with_version(_i);
+    team_approve("m/1");
+    team_register("copy/1", "a", "--trained-on=d");
+    team_approve("copy/1");
+    remarked("val", "withdraw --version=m/1 --environment=production --approval",
+             "still may run in production, because model/copy/version/1 is approved");
+    team_do("ann", "request --version=copy/1 --environment=production");
+    remarked("val", "reject --version=copy/1 --cause=quality", "still may run in production");
+    silent("val",
+           "withdraw --version=model/copy/version/1 --environment=production --approval");
+    team_close();
+}
+END_TEST
+
+START_TEST(the_answer_is_still_no)
+{
+    open_with_version(_i);
+    team_approve("m/1");
+    team_deploy("m/1", "a");
+    team_do("eve", SAFETY " --tests=report --result=failed");
+    team_do("ria", "quarantine --version=m/1 --cause=safety");
+    remarked("ria+rob", "release --version=m/1 --report=report",
+             "still may not run in production");
+    team_do("ria", "dataset quarantine --dataset=d --cause=privacy");
+    remarked("ria+rob", "dataset release --dataset=d --report=report",
+             "model/m/version/1 still may not run");
+    remarked("eve", SAFETY " --tests=bytes --result=passed",
+             "only if its category, suite and tests are the same");
+    silent("eve", SAFETY " --tests=report --result=passed");
+    team_answer("a", "yes");
+    team_close();
+}
+END_TEST
+
+START_TEST(a_request_cannot_lead_to_a_promotion)
+{
+    open_with_version(_i);
+    team_do("ann", REQUEST);
+    team_do("val", "reject --version=m/1 --cause=safety");
+    remarked("ann", REQUEST, "principal/val rejected model/m/version/1");
+    remarked("val", "approve --version=m/1", "an earlier request was rejected");
+    publish(
+        "  - {id: 1300, require: many, events: [stage.transitioned], clauses: [{approvals: "
+        "{role: [approver], count: 9}}]}\n"
+        "  - {id: 1301, require: wait, events: [stage.transitioned], clauses: [{delay: 2d}]}\n"
+        "  - {id: 1302, require: safe, events: [stage.transitioned], clauses: [{evidence: "
+        "{kind: safety, suite: attacks, max_age: 1d}}]}\n");
+    cli_must_say("ends the open request of model/m/version/1 for production, with its 1 vote "
+                 "by principal/val");
+    remarked("eve", SAFETY "z --tests=report --result=passed", "did you mean attacks?");
+    team_do("eve", SAFETY " --tests=report --result=passed");
+    team_wait(2 * TEAM_DAY_MS);
+    remarked("ann", REQUEST " --expires=3d", "too few people could give these approvals");
+    cli_must_say("the request expires before that");
+    cli_must_say("the rule safe requires");
+    team_close();
+}
+END_TEST
+
+START_TEST(a_finding_blocks_the_request)
+{
+    open_with_version(_i);
+    team_do("ann", REQUEST);
+    publish("");
+    team_do("ann", REQUEST);
+    team_do("eve", SAFETY " --tests=report --result=failed");
+    remarked("val", "approve --version=m/1", "cannot lead to a promotion at present");
+    team_close();
+}
+END_TEST
+
+#define MONITOR "monitor --endpoint=e --from=-1d --report=report "
+
+START_TEST(a_breach_remains)
+{
+    open_with_version(LEVEL_NEWEST);
+    team_approve("m/1");
+    team_deploy("m/1", "a");
+    silent("ops", MONITOR "--kind=drift --outcome=within");
+    silent("ops", MONITOR "--kind=fairness --outcome=breach");
+    remarked("ops", MONITOR "--kind=drift --outcome=within", "does not end this breach");
+    team_close();
+}
+END_TEST
+
+START_TEST(a_repeated_request)
+{
+    open_with_version(LEVEL_EVIDENCE);
+    team_do("ann", REQUEST);
+    remarked("ann", REQUEST, "principal/ann has already requested this");
+    team_close();
+}
+END_TEST
+
+#define HOLD "hold place --authority=court --order=report --hold="
+
+START_TEST(names)
+{
+    open_with_version(_i);
+    publish(
+        "  - {id: 1300, forbid: frozen, subjects: [model/othre], events: [model.archived]}\n");
+    cli_must_say("the subjects of the rule frozen: model/othre is not registered");
+    remarked("ria", HOLD "1 --scope=model/coyp", "did you mean model/copy?");
+    remarked("ria", HOLD "2 --scope=model/m/version/77", "did you mean model/m/version/1?");
+    silent("ria", HOLD "3 --scope=dataset");
+    silent("ria", HOLD "4 --scope=model/m/version");
+    remarked("ria", HOLD "5 --scope=model/m --until=-1d", "has already passed");
+    remarked("ops",
+             "incident open --incident=1 --severity=serious --kind=harm --about=endpoint/noe",
+             "about: endpoint/noe is not registered");
+    team_denied("ria", "subject_absent",
+                "retention set --subject=dataset/dd --retention=ten-years");
+    remarked("ann", "model archive --model=copy --cause=replaced --successor=later",
+             "model/later is not registered");
+    remarked(ADMINS, "role grant --principal=val --role=approver --scope=model/n",
+             "model/n is not");
+    remarked(ADMINS, "role revoke --principal=val --role=approver --scope=model/n",
+             "keeps the role approver");
+    silent("ann", "annotate --subject=principal/admin --kind=note --file=report");
+    remarked("ann", "annotate --subject=principal/amdin --kind=note --file=report",
+             "did you mean principal/admin?");
+    team_close();
+}
+END_TEST
+
+static Suite *make_suite(void)
+{
+    Suite *suite = suite_create("cli_remarks");
+    TCase *cases = tcase_create("remarks");
+    const int end = LEVEL_NEWEST + 1;
+
+    tcase_add_loop_test(cases, the_main_path_is_silent, LEVEL_STATUS_PROOFS, end);
+    tcase_add_loop_test(cases, a_rollback_prefers_a_version_that_may_run, LEVEL_ELIGIBILITY,
+                        end);
+    tcase_add_loop_test(cases, an_activation_drops_other_models, LEVEL_STATUS_PROOFS, end);
+    tcase_add_loop_test(cases, the_artifact_still_runs, LEVEL_ELIGIBILITY, end);
+    tcase_add_loop_test(cases, the_answer_is_still_no, LEVEL_ELIGIBILITY, end);
+    tcase_add_loop_test(cases, a_request_cannot_lead_to_a_promotion, LEVEL_ELIGIBILITY, end);
+    tcase_add_loop_test(cases, a_finding_blocks_the_request, LEVEL_ELIGIBILITY, end);
+    tcase_add_test(cases, a_breach_remains);
+    tcase_add_test(cases, a_repeated_request);
+    tcase_add_loop_test(cases, names, LEVEL_ELIGIBILITY, end);
+    suite_add_tcase(suite, cases);
+    return suite;
+}
+
+int main(void)
+{
+    return check_main(make_suite());
+}
