@@ -6,6 +6,7 @@
 #include "base/text/text.h"
 #include "governance/policy/licence.h"
 #include "governance/policy/policy_clauses.h"
+#include "governance/policy/policy_threshold_text.h"
 #include "governance/policy/policy_thresholds.h"
 
 static void put_names(struct text *text, uint64_t bits, const char *const *names,
@@ -334,19 +335,8 @@ static void put_result_lack(struct text *text, const struct policy_evidence_need
                 result->verdict < need->at_least)) {
         text_put(text, "the newest result is worse than the required verdict");
     } else {
-        const char *in_use = policy_deciding_view(need, view, result).version_in_use;
-
         text_put(text, "in suite %s, %s", result->suite, threshold_miss_text(&miss, one));
-        if (miss.outcome == THRESHOLD_NO_BASELINE && view->too_many_in_use)
-            text_put(text, "; more than %d versions are in use, so take some out of service",
-                     POLICY_IN_USE_MAX);
-        else if (miss.outcome == THRESHOLD_NO_BASELINE)
-            text_put(text, "; evaluate %s with the same suite and tests", in_use);
-        else if (miss.outcome == THRESHOLD_MISSED &&
-                 threshold_is_relative(miss.threshold->kind))
-            text_put(text, " (the version in use is %s)", in_use);
-        else if (policy_misses_absolute(need, view, result))
-            text_put(text, "; only a newer result of the same tests can replace this one");
+        policy_threshold_put_advice(text, need, view, result, &miss);
     }
 }
 
