@@ -174,6 +174,9 @@ def ending(story):
     check(story.asks("status")["delegations_at_risk"][0]["status"] == "giver_suspended", "status")
     story.does("admin", "principal reinstate --principal=approver")
     story.is_stopped("has lapsed, because its giver was suspended")
+    story.cluster.wait()
+    for report in ("overdue", "access"):
+        check("lapsed, because" in story.audits("report " + report), f"report {report} shows it")
     story.does("approver", "delegation revoke --principal=ci")
     story.grant()
     story.does("admin", "principal suspend --principal=ci --cause=investigation")

@@ -31,8 +31,8 @@ TALLY_NODISCARD enum tally_err in_use_remove(const struct entries *entries,
                                              enum in_use_list which, const char *version,
                                              struct bytes environment);
 
-/* Advance *cursor to the next older version in the list of the model of `version`. "" stands for
- * both the start and the end. */
+/* Advance *cursor to the next older version in the list of the model of `version`. "" stands
+ * for both the start and the end. */
 TALLY_NODISCARD enum tally_err in_use_next(const struct entries *entries,
                                            enum in_use_list which, const char *version,
                                            struct bytes environment, const char **cursor);

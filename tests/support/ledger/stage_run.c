@@ -193,6 +193,6 @@ void stage_run_monitor(struct stage_run *run, const struct tally_hash *root, con
                          "{\"monitoring_reported\": {\"kind\": \"MONITORING_KIND_%s\", "
                          "\"outcome\": \"MONITORING_OUTCOME_%s\", \"manifest_root\": \"%H\", "
                          "\"from_ms\": %u, \"to_ms\": %u, \"report_digest\": \"%H\"}}",
-                         kind, outcome, root, FIXTURE_TIME_MS, FIXTURE_TIME_MS + 1, root),
+                         kind, outcome, root, FIXTURE_TIME_MS, run->run.chain.time_ms, root),
         0);
 }

@@ -353,7 +353,7 @@ START_TEST(overdue_evaluations)
     ck_assert_uint_eq(ask("overdue", 4), 3);
     ck_assert_str_eq(cell(0, "note"),
                      "the newest evaluation of the suite 'suite' did not pass");
-    ck_assert_str_eq(cell(1, "note"), "the newest report found a breach (FAIRNESS)");
+    ck_assert_str_eq(cell(1, "note"), "a report found a breach (FAIRNESS)");
     ck_assert(has_root(2, "manifest_root", &other)); /* only observed, and never evaluated */
     ck_assert_int_eq(cli_run("report overdue --from-log=log --max-age=old"), TALLY_E_INVALID);
 }

@@ -256,7 +256,7 @@ static enum tally_err add_breach(struct report *report, struct duty duty,
     char note[NOTE_SIZE];
 
     if (kind != NULL)
-        (void)snprintf(note, sizeof note, "the newest report found a breach (%s)",
+        (void)snprintf(note, sizeof note, "a report found a breach (%s)",
                        strrchr(kind, '_') + 1);
     json_decref(payload);
     if (kind == NULL) return TALLY_E_NO_MEMORY;
