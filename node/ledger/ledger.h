@@ -386,6 +386,9 @@ struct ledger_effects_options {
     struct answer_reads *answer_reads; /* from ledger_answer_reads(); NULL: use no cache */
     /* Called now and then; true ends the search with an incomplete result. NULL: no limit. */
     bool (*expired)(void *context);
+    /* Has the endpoint an allowed deployment.started event? Needed only for the store of a
+     * replay, which has no lists of records; otherwise NULL. */
+    bool (*ever_deployed)(void *context, const char *endpoint);
     void *context;
 };
 

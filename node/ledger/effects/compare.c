@@ -150,13 +150,23 @@ static enum tally_err read_side(const struct sides *sides, const struct entry_ke
                                 bool after, struct side *ret_side)
 {
     const struct answer_pairs *pairs = &sides->comparison->now;
+    const struct ledger_effects_options *options = &sides->comparison->options;
+    const struct endpoint *served = &ret_side->place.served;
     struct overlay_view view = {
         .overlay = pairs->overlay, .stored = &sides->stored, .after = after};
     const struct entries entries = overlay_entries(&view);
     const enum tally_err err = place_read(&entries, key, &ret_side->place);
 
+    /* Only an endpoint that has nothing but observations needs its history. */
     ret_side->ever_deployed = true;
     if (err != TALLY_OK || ret_side->place.alias != NULL) return err;
+    if (endpoint_count(served, SERVED_OBSERVED) < served->count || served->count == 0)
+        return TALLY_OK;
+    if (options->ever_deployed != NULL) {
+        ret_side->ever_deployed =
+            options->ever_deployed(options->context, ret_side->place.subject);
+        return TALLY_OK;
+    }
     return place_ever_deployed(pairs->store, &sides->stored, &ret_side->place,
                                &ret_side->ever_deployed);
 }

@@ -5,8 +5,10 @@
 
 #include "ledger/effects/answer_pair.h"
 #include "ledger/effects/effect_list.h"
+#include "ledger/ledger.h"
 
 struct comparison {
+    struct ledger_effects_options options;
     struct answer_pairs now;   /* at the time of the event */
     struct answer_pairs later; /* at overlay.later_ms */
     struct arena *arena;       /* holds one place, and is reset for the next */

@@ -76,7 +76,7 @@ enum tally_err place_ever_deployed(struct store *store, const struct entries *st
     enum tally_err err = TALLY_OK;
     uint64_t from = 0;
 
-    *ret_ever = endpoint_count(&place->served, SERVED_OBSERVED) < place->served.count;
+    *ret_ever = false;
     while (!*ret_ever && err == TALLY_OK) {
         struct locator locator;
         uint64_t index = 0;

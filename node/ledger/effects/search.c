@@ -10,7 +10,6 @@ enum { TRIES = 16, PAGE_KEYS = 256 };
 
 struct search {
     struct store *store;
-    struct ledger_effects_options options;
     struct arena *arena; /* of the overlay */
     struct overlay overlay;
     struct comparison comparison;
@@ -37,7 +36,7 @@ static bool add_key(void *context, struct bytes key, struct bytes value)
 
 static bool has_time(struct search *search)
 {
-    const struct ledger_effects_options *options = &search->options;
+    const struct ledger_effects_options *options = &search->comparison.options;
 
     search->expired =
         search->expired || (options->expired != NULL && options->expired(options->context));
@@ -87,7 +86,7 @@ static enum tally_err attempt(struct search *search, const struct batch *batch,
     struct comparison *comparison = &search->comparison;
     struct answer_pairs pairs = {.store = search->store,
                                  .overlay = &search->overlay,
-                                 .answer_reads = search->options.answer_reads,
+                                 .answer_reads = search->comparison.options.answer_reads,
                                  .arena = comparison->now.arena,
                                  .diag = diag};
 
@@ -118,7 +117,7 @@ enum tally_err ledger_effects(struct store *store, struct bytes event, uint64_t 
     enum tally_err err = ask_decode(store, event, arena, &decoded, diag);
 
     search->store = store;
-    if (options != NULL) search->options = *options;
+    if (options != NULL) search->comparison.options = *options;
     for (size_t i = 0; i < sizeof arenas / sizeof *arenas && err == TALLY_OK; i++)
         err = arena_open(0, arenas[i]);
     if (err == TALLY_OK) {

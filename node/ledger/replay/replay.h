@@ -29,6 +29,7 @@
 #include "formats/record/record.h"
 #include "governance/eligibility/eligibility.h"
 #include "governance/rules/decide.h"
+#include "ledger/ledger.h"
 
 struct ledger_replay;
 struct proof_extra; /* formats/record/proof_extra.h */
@@ -125,6 +126,14 @@ uint64_t replay_fault_index(const struct ledger_replay *replay);
  * would be rejected without a decision. */
 TALLY_NODISCARD enum tally_err replay_dry_run(struct ledger_replay *replay,
                                               const struct event *event, uint64_t time_ms,
+                                              struct tally_diag *diag);
+/* Call ledger_effects() on the state of the replay, between batches. `options` must have
+ * `ever_deployed`. */
+TALLY_NODISCARD enum tally_err replay_effects(struct ledger_replay *replay, struct bytes event,
+                                              uint64_t time_ms,
+                                              const struct ledger_effects_options *options,
+                                              struct arena *arena,
+                                              struct tally_effects *ret_effects,
                                               struct tally_diag *diag);
 /* Find the newest key that is currently valid for principal/<id>, or a passkey if it has no
  * other kind. Errors: TALLY_E_UNKNOWN_KEY (there is none), TALLY_E_NO_MEMORY. */

@@ -97,6 +97,20 @@ enum tally_err replay_dry_run(struct ledger_replay *replay, const struct event *
     return err;
 }
 
+enum tally_err replay_effects(struct ledger_replay *replay, struct bytes event,
+                              uint64_t time_ms, const struct ledger_effects_options *options,
+                              struct arena *arena, struct tally_effects *ret_effects,
+                              struct tally_diag *diag)
+{
+    /* A replay in memory does not otherwise store how much it has applied. */
+    enum tally_err err = replay_flush(replay, diag);
+
+    if (err == TALLY_OK) err = ledger_write_now(replay->ledger, diag);
+    return err == TALLY_OK ? ledger_effects(replay->store, event, time_ms, options, arena,
+                                            ret_effects, diag)
+                           : err;
+}
+
 enum tally_err replay_key_of(struct ledger_replay *replay, const char *principal,
                              struct pubkey *ret_public_key, struct tally_diag *diag)
 {

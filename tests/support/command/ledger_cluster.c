@@ -116,6 +116,8 @@ static enum tally_err status(struct tally_client *client,
         ledger_read_next_member(ledger_cluster.run.store, &result->next_member, diag) !=
             TALLY_OK)
         return TALLY_E_CORRUPT;
+    if (result->feature_level < LEVEL_NEWEST)
+        result->level_support = (struct tally_bytes){(const uint8_t *)"not a signature", 15};
     result->config = (struct tally_bytes){identity.config.data, identity.config.size};
     if (ledger_cluster.after_status != NULL) ledger_cluster.after_status();
     memcpy(result->ledger_id, ledger_cluster.run.fixture.ledger_id.bytes, TALLY_HASH_BYTES);

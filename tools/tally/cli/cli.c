@@ -448,7 +448,7 @@ static int run_command(const struct cli_command *command, int all_count,
     } else if (status == 0) {
         begin_context(&cli);
         status = (int)command->run(&cli);
-        if (status == 0) status = cli.program_status;
+        if (status == 0 || status == OUTPUT_DONE) status = cli.program_status;
     }
     for (size_t i = 0; i < texts.count; i++) free(texts.items[i]);
     poptFreeContext(context);

@@ -16,6 +16,10 @@
 
 enum { OUTPUT_MESSAGE_SIZE = 1024 }; /* in bytes; a longer message is truncated */
 
+/* Returned in place of an error by a step that has completed the command, such as a dry run.
+ * Its callers stop as they do after an error, and the exit status is 0. */
+enum { OUTPUT_DONE = 256 };
+
 /* The streams and the name are borrowed. */
 struct output {
     FILE *out;           /* for results */

@@ -124,6 +124,7 @@ enum tally_err options_open_submit(struct cli *cli, struct submit *ret_submit)
         .ack = cli_text(cli, "ack"),
         .receipt_file = cli_text(cli, "out"),
         .record_denial = text_of(cli, "record-denial") != NULL,
+        .dry_run = text_of(cli, "dry-run") != NULL,
         .no_wait = text_of(cli, "no-wait") != NULL,
         .change_timeout_ms = options_timeout_ms(cli, MEMBERS_PATIENCE_S),
         .workflow = &cli->context,

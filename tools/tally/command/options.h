@@ -107,6 +107,11 @@ TALLY_NODISCARD enum tally_err options_open_submit(struct cli *cli, struct submi
      .text = "record the denial even if only a precondition failed (default: print it and "    \
              "record nothing)"}
 
+#define SUBMIT_DRY_RUN                                                                         \
+    {.name = "dry-run",                                                                        \
+     .type = CLI_FLAG,                                                                         \
+     .text = "print the decision and the effects on what is serving, and record nothing"}
+
 /* The exit status entry for a denied event. */
 #define SUBMIT_DENIED                                                                          \
     {TALLY_E_DENIED, "the rules denied the event, and the output names them; the denial "      \

@@ -165,6 +165,10 @@ static enum tally_err run_workflow(struct cli *cli)
     struct signers signers = {0};
     enum tally_err err = submit_workflow_open(cli, row, &made);
 
+    if (err == TALLY_OK && cli_flag(cli, "draft") && cli_flag(cli, "dry-run"))
+        err = cli_failf(cli, TALLY_E_INVALID,
+                        "--draft prints the event and --dry-run prints its decision; give only "
+                        "one of them");
     if (err == TALLY_OK) err = signers_open(&made.submit, row->type, made.run.event, &signers);
     if (err == TALLY_OK && cli_flag(cli, "draft") && made.run.staged != NULL)
         cli_note(cli, "a draft stores no documents; if you record it with 'tally append', add "
@@ -182,9 +186,9 @@ static enum tally_err run_workflow(struct cli *cli)
 /* ---- commands ------------------------------------------------------------------------ */
 
 static const struct cli_option common[] = {
-    WORKFLOW_KEY,   SIGNERS_WITH, WORKFLOW_COMMIT, WORKFLOW_DRAFT, CLI_DOCUMENTS,
-    SUBMIT_RECEIPT, CLI_CLUSTER,  CLI_CA,          SUBMIT_TRUST,   SUBMIT_ACK,
-    SUBMIT_DENIAL,  CLI_TIMEOUT,  CLI_JSON,
+    WORKFLOW_KEY,   SIGNERS_WITH,   WORKFLOW_COMMIT, WORKFLOW_DRAFT, CLI_DOCUMENTS,
+    SUBMIT_RECEIPT, CLI_CLUSTER,    CLI_CA,          SUBMIT_TRUST,   SUBMIT_ACK,
+    SUBMIT_DENIAL,  SUBMIT_DRY_RUN, CLI_TIMEOUT,     CLI_JSON,
 };
 static const struct cli_option as_root = SIGNERS_AS_ROOT;
 static const struct cli_exit exits[] = {

@@ -37,6 +37,8 @@ struct explain {
     struct event event;
     struct pubkey public_key; /* of --key, or of the draft's actor */
     struct user_key key;      /* public key only; without a name, the actor's key is used */
+    json_t *deployed;         /* its keys are the endpoints with a deployment.started event */
+    struct tally_effects effects;
     struct tally_diag diag;
 };
 
@@ -222,6 +224,10 @@ static enum tally_err take_record(void *context, const struct replay_item *item)
     struct explain *explain = context;
 
     if (item->record.index == explain->asked) explain->kind = item->record.kind;
+    if (is_draft(explain) && item->record.kind == RECORD_EVENT &&
+        item->record.event.decision.allowed && item->event.type == EVENT_DEPLOYMENT_STARTED &&
+        json_object_set_new(explain->deployed, item->event.subject, json_true()) != 0)
+        return TALLY_E_NO_MEMORY;
     return TALLY_OK;
 }
 
@@ -232,6 +238,13 @@ static enum tally_err print_checked(struct explain *explain, const struct source
     struct output *output = explain->output;
 
     if (source->found.unwitnessed) output_note(output, SOURCE_UNWITNESSED);
+    if (!output->json) (void)fputs(explain->text, output->out);
+    if (is_draft(explain)) {
+        const enum tally_err err =
+            explain->options->show_effects(output, &explain->effects, explain->json);
+
+        if (err != TALLY_OK) return output_fail(output, err, NULL);
+    }
     if (output->json) {
         (void)json_object_set_new(explain->json, "covers",
                                   json_pack("{s:o, s:b, s:s?}", "to_size",
@@ -239,7 +252,6 @@ static enum tally_err print_checked(struct explain *explain, const struct source
                                             result->whole, "trust_file", source->trust_file));
         return out_json(output, json_incref(explain->json));
     }
-    (void)fputs(explain->text, output->out);
     out_line(output, "checked", "%llu records replayed, %llu signatures verified%s",
              (unsigned long long)result->size, (unsigned long long)result->signatures,
              result->whole ? "; their Merkle root matches the checkpoint"
@@ -384,6 +396,11 @@ static enum tally_err load_draft(struct explain *explain, const char *path)
     return TALLY_E_INVALID;
 }
 
+static bool ever_deployed(void *deployed, const char *endpoint)
+{
+    return json_object_get(deployed, endpoint) != NULL;
+}
+
 /* Receives the state after the last record, completes the event for this ledger and evaluates
  * it. */
 static enum tally_err take_state(void *context, struct ledger_replay *replay)
@@ -408,20 +425,27 @@ static enum tally_err take_state(void *context, struct ledger_replay *replay)
         if (err == TALLY_OK)
             err = event_decode(event, explain->arena, &explain->event, &explain->diag);
     }
+    if (err == TALLY_OK) err = replay_dry_run(replay, &explain->event, now_ms, &explain->diag);
     if (err != TALLY_OK) return err;
-    return replay_dry_run(replay, &explain->event, now_ms, &explain->diag);
+    const struct ledger_effects_options options = {.ever_deployed = ever_deployed,
+                                                   .context = explain->deployed};
+
+    return replay_effects(replay, explain->event.bytes, now_ms, &options, explain->arena,
+                          &explain->effects, &explain->diag);
 }
 
 enum tally_err explain_draft(struct output *output, const struct explain_options *options,
                              const char *path)
 {
-    struct explain explain = {.output = output, .options = options, .asked = UINT64_MAX};
+    struct explain explain = {
+        .output = output, .options = options, .asked = UINT64_MAX, .deployed = json_object()};
     enum tally_err err = load_draft(&explain, path);
 
     err = err == TALLY_OK ? run(&explain, (struct audit_sink){.state = take_state})
                           : output_fail(output, err, &explain.diag);
     keyfile_user_wipe(&explain.key);
     json_decref(explain.draft);
+    json_decref(explain.deployed);
     arena_close(explain.arena);
     return err;
 }

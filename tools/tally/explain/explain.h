@@ -3,15 +3,22 @@
 #define EXPLAIN_EXPLAIN_H
 
 #include <stdint.h>
+#include <tally/effects.h>
 #include <tally/err.h>
 
 #include "cli/output.h"
 #include "log/source/source.h"
 
+struct json_t;
+
 struct explain_options {
     struct source_options log;
     uint32_t threads;     /* of the audit */
     const char *key_file; /* of a draft's signer, public or secret; NULL: its actor's key */
+    /* Prints a draft's effects, or adds them to `object` if that is not NULL. Errors, not
+     * reported: TALLY_E_NO_MEMORY. */
+    enum tally_err (*show_effects)(struct output *output, const struct tally_effects *effects,
+                                   struct json_t *object);
 };
 
 /* Both functions read the log and print the explanation. Errors,

@@ -61,6 +61,7 @@ static enum tally_err open_output(struct submit *submit)
             output, TALLY_E_INVALID,
             "--out cannot be used with --ack=committed, which produces no receipt");
     }
+    if (submit->out == NULL && submit->options.dry_run) return TALLY_OK;
     if (submit->out == NULL)
         return output_failf(output, TALLY_E_INVALID,
                             "--out=FILE is required unless --ack=committed is given");
@@ -115,6 +116,7 @@ void submit_close(struct submit *submit)
 {
     keyfile_user_wipe(&submit->key);
     json_decref(submit->notes);
+    json_decref(submit->effects);
     if (submit->client != NULL) cluster_calls->close(submit->client);
     arena_close(submit->arena);
 }
@@ -339,11 +341,11 @@ static enum tally_err tell_missing(struct submit *submit)
         return TALLY_OK;
     }
     return out_json(output,
-                    json_pack("{s:b, s:s*, s:o, s:o, s:O*}", "sent", 0, "pending",
+                    json_pack("{s:b, s:s*, s:o, s:o, s:O, s:O*}", "sent", 0, "pending",
                               submit->out == NULL ? NULL : submit->pending_path, "event_hash",
                               out_json_hex(submit->pending.event.hash.bytes, TALLY_HASH_BYTES),
-                              "missing", submit_json_missing(&submit->pending), "notes",
-                              submit->notes));
+                              "missing", submit_json_missing(&submit->pending), "effects",
+                              submit->effects, "notes", submit->notes));
 }
 
 /* A quiet command has more to do, and calls submit_status() at its end. */
@@ -360,6 +362,7 @@ enum tally_err submit_send(struct submit *submit)
     struct tally_diag diag = {""};
     const uint64_t deadline_ms = cluster_now_ms() + submit->options.cluster.timeout_ms;
 
+    submit_print_effects(submit);
     if (pending_missing(&submit->pending, missing) > 0) {
         struct record record;
 

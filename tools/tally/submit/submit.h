@@ -7,7 +7,7 @@
  *
  * Before the first signature, a node evaluates the event in a dry run. An event that would fail
  * only a precondition (governance/rules/rules.h) is neither signed nor sent; any other denial
- * is recorded.
+ * is recorded. The effects that the dry run reports are printed before the event is sent.
  *
  * Errors are reported through output_fail. It is not thread-safe. */
 #ifndef SUBMIT_SUBMIT_H
@@ -37,6 +37,7 @@ struct submit_options {
     const char *ack;            /* "proof", which is the default, or "committed" */
     const char *receipt_file;   /* OUT */
     bool record_denial;         /* also if only a precondition fails */
+    bool dry_run;               /* only print the dry run, and write nothing */
     bool no_wait;               /* for a membership change to take effect (members.h) */
     uint32_t change_timeout_ms; /* the limit of that wait */
     const struct command_context *workflow; /* names the document store, for an erasure */
@@ -58,11 +59,15 @@ struct submit {
     bool quiet;           /* set after submit_open() by a command that prints its own success */
     const char *next;     /* next step to print if the event is allowed; may be NULL or "" */
     struct json_t *extra; /* extra fields for --json, or NULL; owned by the command */
+    bool unasked;         /* the dry run failed */
     bool unheard;         /* the dry run timed out */
-    struct tally_diag why; /* the dry run's error */
-    const char *causes;    /* the facts behind the dry run's denial, in the arena; or NULL */
-    struct json_t *notes;  /* the remarks of the dry run, for --json; NULL: it had none */
-    bool expects_denial;   /* the dry run denied the event, and the denial is to be recorded */
+    struct tally_diag why;  /* the dry run's error */
+    const char *causes;     /* the facts behind the dry run's denial, in the arena; or NULL */
+    struct json_t *notes;   /* the remarks of the dry run, for --json; NULL: it had none */
+    bool expects_repeat;    /* the dry run found the event's record */
+    bool expects_denial;    /* the dry run denied the event, and the denial is to be recorded */
+    struct json_t *effects; /* of the dry run, from effects_json(); owned */
+    bool effects_told;      /* they are printed, or the command prints them otherwise */
     struct workflow_run *run; /* whose staged documents are to be stored, or NULL */
     struct bytes files;       /* contents of OUT.files (file_list.h); empty: write no file */
     uint64_t index;           /* of the record, after submit_send() succeeds */
@@ -83,7 +88,8 @@ void submit_close(struct submit *submit); /* also after submit_open() failed */
 TALLY_NODISCARD enum tally_err submit_ledger(struct submit *submit);
 
 /* Completes and signs a draft, or resumes it from OUT.pending. Fails if that file holds a
- * different event. TALLY_E_DENIED: a precondition would fail, and nothing was recorded. */
+ * different event. TALLY_E_DENIED: a precondition would fail, and nothing was recorded. With
+ * options.dry_run, it never returns TALLY_OK: see submit_ask(). */
 TALLY_NODISCARD enum tally_err submit_draft(struct submit *submit, struct json_t *draft);
 /* Like submit_draft(), for a pending event that others may already have signed. */
 TALLY_NODISCARD enum tally_err submit_file(struct submit *submit, struct bytes file);

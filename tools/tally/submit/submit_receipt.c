@@ -15,6 +15,7 @@
 #include "log/cluster.h"
 #include "query/denial.h"
 #include "submit/receipt_file.h"
+#include "submit/submit_ask.h"
 
 enum { WAIT_MS_MAX = 10 * 1000, TEXT_SIZE = 2048 };
 
@@ -176,6 +177,7 @@ static enum tally_err print_json(struct submit *submit, const struct tally_outco
     if (submit->pending.event.type == EVENT_ERASURE_EXECUTED)
         (void)json_object_set_new(object, "documents_deleted",
                                   out_json_number(submit->deleted));
+    (void)json_object_set(object, "effects", submit->effects);
     if (object != NULL && has_next(submit, outcome))
         (void)json_object_set_new(object, "next", json_string(submit->next));
     if (object != NULL && submit->extra != NULL)
@@ -187,8 +189,9 @@ static enum tally_err tell(struct submit *submit, const struct tally_outcome *ou
 {
     struct output *output = submit->output;
     char time[OUT_TIME_SIZE], decision[TEXT_SIZE];
-    enum tally_err err = TALLY_OK;
+    enum tally_err err = submit_settle_effects(submit, outcome);
 
+    if (err != TALLY_OK) return err;
     (void)denial_decision(submit->client, submit->arena, &submit->pending.event, outcome,
                           decision, sizeof decision);
     submit->index = outcome->index;

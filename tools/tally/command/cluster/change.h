@@ -20,6 +20,7 @@ struct change {
 #define CHANGE_OPTIONS                                                                         \
     CLI_CLUSTER, CLI_KEY("secret key of a principal with the admin role"), SIGNERS_WITH,       \
         SIGNERS_AS_ROOT, SUBMIT_RECEIPT, SUBMIT_ACK, SUBMIT_TRUST, SUBMIT_DENIAL,              \
+        SUBMIT_DRY_RUN,                                                                        \
         {.name = "policy",                                                                     \
          .type = CLI_TEXT,                                                                     \
          .argument = "FILE",                                                                   \

@@ -34,6 +34,7 @@ static enum tally_err say(const struct change *change, const char *what,
                                  publication_json(&margin));
 
         if (!already) (void)json_object_set_new(json, "record", out_json_number(record));
+        if (!already) (void)json_object_set(json, "effects", change->submit.effects);
         return out_json(cli->output, json);
     }
     out_line(cli->output, "member", "%s is %s%s", member->name,

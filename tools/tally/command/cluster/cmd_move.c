@@ -55,14 +55,17 @@ static enum tally_err check_peer_url(struct cli *cli, const struct ledger_config
 }
 
 /* `record` is the index of the record that made the change, or 0 if no change was needed. */
-static enum tally_err say(struct cli *cli, const struct ledger_member *member, uint64_t record)
+static enum tally_err say(struct cli *cli, const struct submit *submit,
+                          const struct ledger_member *member, uint64_t record)
 {
     if (cli_flag(cli, "json"))
         return out_json(cli->output,
-                        json_pack("{s:s, s:i, s:s, s:s, s:b, s:o*}", "member", member->name,
-                                  "id", (int)member->id, "peer_url", member->peer_url,
-                                  "client_url", member->client_url, "already", record == 0,
-                                  "record", record == 0 ? NULL : out_json_number(record)));
+                        json_pack("{s:s, s:i, s:s, s:s, s:b, s:o*, s:O*}", "member",
+                                  member->name, "id", (int)member->id, "peer_url",
+                                  member->peer_url, "client_url", member->client_url, "already",
+                                  record == 0, "record",
+                                  record == 0 ? NULL : out_json_number(record), "effects",
+                                  submit->effects));
     out_line(cli->output, "member", "%s %s", member->name,
              record == 0 ? "already has these URLs" : "has new URLs");
     out_line(cli->output, "peers", "%s", member->peer_url);
@@ -91,7 +94,7 @@ static enum tally_err move(struct change *change)
     if (err != TALLY_OK) return err;
     if (strcmp(moved.peer_url, member->peer_url) == 0 &&
         strcmp(moved.client_url, member->client_url) == 0)
-        return say(cli, member, 0);
+        return say(cli, &change->submit, member, 0);
     if (change->now.status->feature_level < LEVEL_ELIGIBILITY)
         return cli_failf(
             cli, TALLY_E_LEVEL,
@@ -99,7 +102,7 @@ static enum tally_err move(struct change *change)
             "upgrade', or list the new URLs under 'peers' on the other nodes");
     err = check_peer_url(cli, &change->now.config, &moved);
     if (err == TALLY_OK) err = change_carry_out(change, "MEMBER_ACTION_MOVE", &moved);
-    return err == TALLY_OK ? say(cli, &moved, change->submit.index) : err;
+    return err == TALLY_OK ? say(cli, &change->submit, &moved, change->submit.index) : err;
 }
 
 static enum tally_err run(struct cli *cli)

@@ -7,7 +7,9 @@
 #include "command/commands.h"
 #include "command/options.h"
 #include "formats/event/level.h"
+#include "governance/eligibility/same.h"
 #include "log/cluster.h"
+#include "query/effects.h"
 #include "query/serving_list.h"
 #include "submit/members.h"
 #include "submit/signers.h"
@@ -68,73 +70,106 @@ static json_t *support_of(struct cli *cli, const struct voices *voices)
 
 /* ---- answers that the upgrade changes ---- */
 
-static bool add_change(void *changes, const struct tally_serving *item)
-{
-    const struct tally_answer *now = item->answer, *next = item->next_answer;
-    json_t *change;
+struct changes {
+    json_t *items;
+    bool unknown; /* the node cannot answer by the rules of a later level */
+};
 
-    if (now->check.answer == next->check.answer && now->valid_until_ms == next->valid_until_ms)
-        return true;
-    change = serving_json(item);
-    return json_array_append_new(changes, change) == 0 &&
-           json_object_set_new(change, "next", serving_answer_json(next)) == 0;
+static bool add_change(void *items, const struct tally_serving *item)
+{
+    if (eligibility_same(item->answer, item->next_answer)) return true;
+    json_t *change = serving_json(item);
+
+    return json_array_append_new(items, change) == 0 &&
+           json_object_set_new(change, "next", serving_answer_json(item->next_answer)) == 0;
 }
 
-static void print_answer(struct cli *cli, const char *when, const json_t *answer)
+/* A node that supports no later level would answer by the current rules again. */
+static bool can_preview(struct tally_client *client, const struct tally_status_result *status)
 {
-    const char *until = json_string_value(json_object_get(answer, "valid_until"));
+    const struct tally_serving_query query = {.next_level = true, .without_answers = true};
+    const struct tally_serving_result *page = NULL;
 
-    out_line(cli->output, "", "%s %s%s%s: %s", when,
-             json_is_true(json_object_get(answer, "may_run")) ? "yes" : "no",
-             until == NULL ? "" : " until ", until == NULL ? "" : until,
-             json_string_value(json_object_get(answer, "why")));
+    if (status->level_support.size == 0) return false;
+    const enum tally_err err = cluster_calls->serving(client, &query, &page, NULL);
+
+    if (err == TALLY_OK) cluster_calls->free_result(page);
+    return err != TALLY_E_LEVEL;
 }
 
-/* Fills `changes` with everything serving whose exit status or expiry differs at the next
- * level, and prints the list unless --json is given. */
-static enum tally_err list_changes(struct cli *cli, struct tally_client *client, uint32_t level,
-                                   json_t *changes)
+static void print_changes(struct output *output, uint32_t level, const struct changes *changes)
 {
-    const struct tally_serving_query query = {.next_level = true};
-    enum tally_err err;
     json_t *change;
     size_t i;
 
-    if (level + 1 != LEVEL_ELIGIBILITY) return TALLY_OK;
-    err = serving_each(cli->output, client, query, add_change, changes);
-    if (err != TALLY_OK || cli_flag(cli, "json")) return err;
-    if (json_array_size(changes) == 0)
-        out_line(cli->output, "changes",
-                 "none; the result stays the same for everything that is serving");
-    json_array_foreach(changes, i, change)
-    {
-        serving_print(cli->output, "changes", change);
-        print_answer(cli, "before:", change);
-        print_answer(cli, "after: ", json_object_get(change, "next"));
+    if (changes->unknown) {
+        out_line(output, "changes",
+                 "unknown, because the node's tallyd is too old to answer by the newer rules");
+        return;
     }
-    return TALLY_OK;
+    if (json_array_size(changes->items) == 0)
+        out_line(output, "changes",
+                 "none; the result stays the same for everything that is serving");
+    json_array_foreach(changes->items, i, change)
+    {
+        serving_print(output, "changes", change);
+        effects_print_answer(output, "before:", change);
+        effects_print_answer(output, "after: ", json_object_get(change, "next"));
+    }
+    if (level + 1 < LEVEL_NEWEST)
+        out_line(output, "rules",
+                 "this compares level %u with the newest level of the node; one upgrade leads "
+                 "only to level %u, whose effects a run with --key prints",
+                 (unsigned)level, (unsigned)level + 1);
+}
+
+/* Finds everything serving whose answer differs by the rules of the newest level, and prints
+ * the list unless --json is given. */
+static enum tally_err list_changes(struct cli *cli, struct tally_client *client,
+                                   const struct tally_status_result *status,
+                                   struct changes *changes)
+{
+    const struct tally_serving_query query = {.next_level = true};
+    enum tally_err err = TALLY_OK;
+
+    if (status->feature_level >= LEVEL_NEWEST) return TALLY_OK;
+    changes->unknown = !can_preview(client, status);
+    if (!changes->unknown)
+        err = serving_each(cli->output, client, query, add_change, changes->items);
+    if (err == TALLY_OK && !cli_flag(cli, "json"))
+        print_changes(cli->output, status->feature_level, changes);
+    return err;
 }
 
 /* ---- the command ---- */
 
-/* `already` is true if the ledger needed no upgrade. */
-static enum tally_err say_level(struct cli *cli, uint32_t level, bool already, json_t *changes)
+static json_t *level_json(struct cli *cli, uint32_t level, bool already,
+                          const struct changes *changes)
 {
-    const bool dry_run = cli_flag(cli, "dry-run");
+    return json_pack("{s:i, s:b, s:b, s:O?}", "feature_level", (int)level, "already", already,
+                     "dry_run", cli_flag(cli, "dry-run"), "changes",
+                     changes->unknown ? NULL : changes->items);
+}
 
-    if (cli_flag(cli, "json"))
-        return out_json(cli->output,
-                        json_pack("{s:i, s:b, s:b, s:O}", "feature_level", (int)level,
-                                  "already", already, "dry_run", dry_run, "changes", changes));
+/* `already` is true if the ledger needed no upgrade. `effects` may be NULL. */
+static enum tally_err say_level(struct cli *cli, uint32_t level, bool already,
+                                const struct changes *changes, json_t *effects)
+{
+    if (cli_flag(cli, "json")) {
+        json_t *object = level_json(cli, level, already, changes);
+
+        if (effects != NULL) (void)json_object_set(object, "effects", effects);
+        return out_json(cli->output, object);
+    }
     out_line(cli->output, "level", "the ledger is at feature level %u%s", (unsigned)level,
-             already   ? ", the newest that this program supports"
-             : dry_run ? "; run the command without --dry-run to upgrade it"
-                       : "");
+             already                    ? ", the newest that this program supports"
+             : cli_flag(cli, "dry-run") ? "; run the command without --dry-run to upgrade it"
+                                        : "");
     return TALLY_OK;
 }
 
 static enum tally_err upgrade(struct cli *cli, struct submit *submit, const struct members *now,
-                              json_t *changes)
+                              struct changes *changes)
 {
     struct voices voices = {.level = now->status->feature_level + 1, .config = &now->config};
     char subject[LIMIT_SUBJECT_SIZE + 1];
@@ -153,13 +188,17 @@ static enum tally_err upgrade(struct cli *cli, struct submit *submit, const stru
     draft = json_pack("{s:s, s:{s:i, s:o}}", "subject", subject, "ledger_upgraded",
                       "feature_level", (int)voices.level, "support", support);
     if (draft == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
-    err = list_changes(cli, submit->client, now->status->feature_level, changes);
+    err = list_changes(cli, submit->client, now->status, changes);
+    submit->effects_told = voices.level == LEVEL_NEWEST && !changes->unknown;
+    submit->extra = level_json(cli, now->status->feature_level, false, changes);
     if (err == TALLY_OK) err = signers_append(submit, EVENT_LEDGER_UPGRADED, draft);
+    json_decref(submit->extra);
     json_decref(draft);
-    return err == TALLY_OK ? say_level(cli, voices.level, false, changes) : err;
+    return err == TALLY_OK ? say_level(cli, voices.level, false, changes, submit->effects)
+                           : err;
 }
 
-static enum tally_err dry_run(struct cli *cli, json_t *changes)
+static enum tally_err dry_run(struct cli *cli, struct changes *changes)
 {
     const struct tally_status_result *status = NULL;
     struct tally_client *client = NULL;
@@ -171,9 +210,9 @@ static enum tally_err dry_run(struct cli *cli, json_t *changes)
     if (err == TALLY_OK) {
         const uint32_t level = status->feature_level;
 
+        err = list_changes(cli, client, status, changes);
         cluster_calls->free_result(status);
-        err = list_changes(cli, client, level, changes);
-        if (err == TALLY_OK) err = say_level(cli, level, level >= LEVEL_NEWEST, changes);
+        if (err == TALLY_OK) err = say_level(cli, level, level >= LEVEL_NEWEST, changes, NULL);
     } else {
         err = cluster_fail(cli->output, err, &diag);
     }
@@ -181,7 +220,7 @@ static enum tally_err dry_run(struct cli *cli, json_t *changes)
     return err;
 }
 
-static enum tally_err sign_and_upgrade(struct cli *cli, json_t *changes)
+static enum tally_err sign_and_upgrade(struct cli *cli, struct changes *changes)
 {
     char receipt[DISK_PATH_MAX];
     struct submit submit;
@@ -195,7 +234,7 @@ static enum tally_err sign_and_upgrade(struct cli *cli, json_t *changes)
     if (err == TALLY_OK) err = members_ask(&submit, &now);
     if (err == TALLY_OK) {
         err = now.status->feature_level >= LEVEL_NEWEST
-                  ? say_level(cli, now.status->feature_level, true, changes)
+                  ? say_level(cli, now.status->feature_level, true, changes, NULL)
                   : submit_status(&submit, upgrade(cli, &submit, &now, changes));
         members_free(&now);
     }
@@ -205,7 +244,7 @@ static enum tally_err sign_and_upgrade(struct cli *cli, json_t *changes)
 
 static enum tally_err run(struct cli *cli)
 {
-    json_t *changes;
+    struct changes changes = {.unknown = false};
     enum tally_err err;
 
     if (!cli_flag(cli, "dry-run") && cli_text(cli, "key") == NULL) {
@@ -213,9 +252,11 @@ static enum tally_err run(struct cli *cli)
                         "--key=FILE is required unless --dry-run is given");
         return (enum tally_err)CLI_USAGE;
     }
-    changes = json_array();
-    err = cli_flag(cli, "dry-run") ? dry_run(cli, changes) : sign_and_upgrade(cli, changes);
-    json_decref(changes);
+    changes.items = json_array();
+    if (changes.items == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
+    err =
+        cli_text(cli, "key") == NULL ? dry_run(cli, &changes) : sign_and_upgrade(cli, &changes);
+    json_decref(changes.items);
     return err;
 }
 
@@ -256,8 +297,9 @@ const struct cli_command command_cluster_upgrade = {
         "of support from each node in --cluster, and records a ledger.upgraded event with the "
         "statements of all voters. An upgrade cannot be undone: afterwards, an older tallyd "
         "refuses to start on this ledger.\n\n"
-        "Before upgrading from level 3 to level 4, the command lists every serving artifact "
-        "whose 'tally check' result will change. It does not ask for confirmation, so run it "
+        "Before upgrading, the command lists every serving artifact "
+        "whose 'tally check' result or warnings differ by the rules of the newest level. It "
+        "does not ask for confirmation, so run it "
         "with --dry-run first.",
     .examples = "tally cluster upgrade --cluster=$TALLY_CLUSTER --ca=nodes.pem --dry-run\n"
                 "tally cluster upgrade --cluster=$TALLY_CLUSTER --ca=nodes.pem --key=admin "

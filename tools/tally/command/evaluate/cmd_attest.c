@@ -387,6 +387,7 @@ static const struct cli_option options[] = {
     SUBMIT_ACK,
     SUBMIT_TRUST,
     SUBMIT_DENIAL,
+    SUBMIT_DRY_RUN,
     CLI_CA,
     CLI_TIMEOUT,
     CLI_JSON,

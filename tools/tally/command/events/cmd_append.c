@@ -69,6 +69,7 @@ static const struct cli_option options[] = {
     CLI_DOCUMENTS,
     SUBMIT_TRUST,
     SUBMIT_DENIAL,
+    SUBMIT_DRY_RUN,
     CLI_CA,
     CLI_TIMEOUT,
     CLI_JSON,

@@ -3,27 +3,104 @@
 #include "cli/out.h"
 #include "cli/pending.h"
 #include "command/commands.h"
+#include "command/options.h"
 #include "crypto/keys/keyfile.h"
+#include "query/effects.h"
+#include "submit/preview.h"
 #include "submit/recovery_build.h"
 #include "submit/submit.h"
 
-enum { ARENA_SIZE_MAX = 8 * 1024 * 1024 };
+enum { ARENA_SIZE_MAX = 8 * 1024 * 1024, TIMEOUT_S = 10 };
 
-static enum tally_err print_json(struct cli *cli, const struct pending *pending, bool added)
+/* ---- the dry run ---- */
+
+/* Errors, not reported: those of opening the client and of the request. */
+static enum tally_err ask(struct cli *cli, struct preview *preview, struct tally_diag *diag)
 {
-    return out_json(cli->output,
-                    json_pack("{s:b, s:o, s:o}", "added", added, "event_hash",
-                              out_json_hex(pending->event.hash.bytes, TALLY_HASH_BYTES),
-                              "missing", submit_json_missing(pending)));
+    const struct bytes event = preview->event->bytes;
+
+    if (cli_text(cli, "cluster") == NULL) {
+        tally_diag_set(diag, "no node was asked; pass --cluster or set TALLY_CLUSTER");
+        return TALLY_E_INVALID;
+    }
+    struct cluster_options options = options_cluster(cli);
+
+    options.timeout_ms = options_timeout_ms(cli, TIMEOUT_S);
+    const struct tally_client_options client = cluster_client(&options, true);
+    enum tally_err err = cluster_check_ca(&options, diag);
+
+    if (err == TALLY_OK) err = cluster_calls->open(&client, &preview->client, diag);
+    return err == TALLY_OK ? cluster_calls->effects(preview->client, event.data, event.size,
+                                                    &preview->result, diag)
+                           : err;
+}
+
+/* Prints the result, or with --json adds it to `object`. */
+static enum tally_err show(struct cli *cli, const struct preview *preview, json_t *object)
+{
+    enum tally_err err = TALLY_OK;
+
+    if (!cli->output->json)
+        err = preview_print(cli->output, preview);
+    else if (json_object_update_new(object, preview_json(preview)) != 0)
+        err = TALLY_E_NO_MEMORY;
+    if (err != TALLY_OK) return cli_fail(cli, err, NULL);
+    (void)fflush(cli->output->out);
+    if (!cli_flag(cli, "dry-run")) return TALLY_OK;
+    if (cli->output->json) {
+        (void)json_object_set_new(object, "dry_run", json_true());
+        err = out_json(cli->output, json_incref(object));
+    }
+    return err == TALLY_OK ? preview_status(cli->output, preview) : err;
+}
+
+/* A signer may be offline, so a failed request ends only a command with --dry-run. */
+static enum tally_err dry_run(struct cli *cli, const struct event *event, struct arena *arena,
+                              json_t *object)
+{
+    struct preview preview = {.arena = arena, .event = event};
+    struct tally_diag diag = {""};
+    enum tally_err err = ask(cli, &preview, &diag);
+
+    if (err == TALLY_OK) {
+        err = show(cli, &preview, object);
+        cluster_calls->free_result(preview.result);
+    } else if (cli_flag(cli, "dry-run")) {
+        err = cluster_fail(cli->output, err, &diag);
+    } else {
+        if (!cli->output->json) out_line(cli->output, "effects", "unknown: %s", diag.text);
+        err = TALLY_OK;
+    }
+    if (preview.client != NULL) cluster_calls->close(preview.client);
+    return err;
+}
+
+/* ---- signing ---- */
+
+static enum tally_err print_json(struct cli *cli, const struct pending *pending, bool added,
+                                 json_t *dry_run)
+{
+    json_t *object = json_pack("{s:b, s:o, s:o}", "added", added, "event_hash",
+                               out_json_hex(pending->event.hash.bytes, TALLY_HASH_BYTES),
+                               "missing", submit_json_missing(pending));
+
+    (void)json_object_update(object, dry_run);
+    return out_json(cli->output, object);
+}
+
+static void print_event(struct cli *cli, const struct event *event, struct arena *arena)
+{
+    const struct event_type_info *info = event_type_info(event->type);
+
+    if (event->type == EVENT_LEDGER_RECOVERED) recovery_print(cli->output, event, arena);
+    out_line(cli->output, "event", "%s, %s by %s", info == NULL ? "?" : info->name,
+             event->subject, out_actor(event->actor));
 }
 
 static void print_text(struct cli *cli, const struct pending *pending, bool added)
 {
     const struct event *event = &pending->event;
-    const struct event_type_info *info = event_type_info(event->type);
 
-    out_line(cli->output, "event", "%s, %s by %s", info == NULL ? "?" : info->name,
-             event->subject, out_actor(event->actor));
     out_line(cli->output, "signed", "%s", added ? "yes" : "this key had already signed");
     if (pending->signers_count == event->signers_count)
         out_line(cli->output, "missing", "none; repeat the original command%s",
@@ -33,45 +110,84 @@ static void print_text(struct cli *cli, const struct pending *pending, bool adde
     submit_print_missing(cli->output, pending);
 }
 
-static enum tally_err sign(struct cli *cli, const struct user_key *key, struct arena *arena)
+/* The file is read again, because another signer may have changed it during the dry run. */
+static enum tally_err sign(struct cli *cli, const struct event *shown, struct arena *arena,
+                           json_t *dry_run)
 {
     const char *path = cli->arguments[0];
-    struct pending pending;
     struct tally_diag diag = {""};
+    struct pending pending;
+    struct user_key key;
     bool added = false;
+    enum tally_err err = keyfile_user_load(cli_text(cli, "key"), &key, &diag);
 
-    enum tally_err err = pending_read(path, arena, &pending, &diag);
-    if (err == TALLY_OK) err = pending_sign(&pending, &key->signer, &added, &diag);
+    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
+    err = pending_read(path, arena, &pending, &diag);
+    if (err == TALLY_OK && !bytes_equal(pending.event.bytes, shown->bytes)) {
+        tally_diag_set(&diag, "'%s' now contains a different event; run the command again",
+                       path);
+        err = TALLY_E_CONFLICT;
+    }
+    if (err == TALLY_OK) err = pending_sign(&pending, &key.signer, &added, &diag);
+    keyfile_user_wipe(&key);
     if (err == TALLY_OK && added) err = pending_write(path, &pending, arena, &diag);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
-    if (cli_flag(cli, "json")) return print_json(cli, &pending, added);
-    if (pending.event.type == EVENT_LEDGER_RECOVERED)
-        recovery_print(cli->output, &pending.event, arena);
+    if (cli_flag(cli, "json")) return print_json(cli, &pending, added, dry_run);
     print_text(cli, &pending, added);
     return TALLY_OK;
 }
 
 static enum tally_err run(struct cli *cli)
 {
+    json_t *object = json_pack("{s:o}", "effects", effects_json(NULL));
     struct tally_diag diag = {""};
     struct arena *arena = NULL;
-    struct user_key key;
+    struct pending pending;
+    enum tally_err err =
+        object == NULL ? TALLY_E_NO_MEMORY : arena_open(ARENA_SIZE_MAX, &arena);
 
-    enum tally_err err = arena_open(ARENA_SIZE_MAX, &arena);
     if (err == TALLY_OK) err = sign_init();
-    if (err == TALLY_OK) err = keyfile_user_load(cli_text(cli, "key"), &key, &diag);
+    if (err == TALLY_OK) err = pending_read(cli->arguments[0], arena, &pending, &diag);
     if (err != TALLY_OK) {
         (void)cli_fail(cli, err, &diag);
     } else {
-        err = sign(cli, &key, arena);
-        keyfile_user_wipe(&key);
+        if (!cli_flag(cli, "json")) print_event(cli, &pending.event, arena);
+        /* No node decides a recovery. */
+        if (pending.event.type != EVENT_LEDGER_RECOVERED)
+            err = dry_run(cli, &pending.event, arena, object);
+        else if (cli_flag(cli, "dry-run"))
+            err = cli_failf(
+                cli, TALLY_E_INVALID,
+                "a recovery has no dry run, because no node decides it; omit --dry-run");
+        if (err == TALLY_OK) err = sign(cli, &pending.event, arena, object);
     }
+    json_decref(object);
     arena_close(arena);
     return err;
 }
 
+static const char *const without_key[] = {"dry-run", NULL};
 static const struct cli_option options[] = {
-    CLI_KEY("secret key to sign with"),
+    {.name = "key",
+     .type = CLI_TEXT,
+     .argument = "FILE",
+     .text = "secret key to sign with; required unless --dry-run is given",
+     .unless = without_key},
+    {.name = "dry-run",
+     .type = CLI_FLAG,
+     .text = "print the decision and the effects on what is serving, and sign nothing"},
+    {.name = "cluster",
+     .type = CLI_URLS,
+     .argument = "URL[,URL]",
+     .text = "client URLs of nodes, which report the decision and the effects",
+     .variable = "TALLY_CLUSTER"},
+    CLI_CA,
+    {.name = "timeout",
+     .type = CLI_DURATION,
+     .min = 1,
+     .max = 3600,
+     .argument = "DURATION",
+     .text = "time limit for the nodes' response (default 10s)"},
     CLI_JSON,
 };
 static const struct cli_exit exits[] = {
@@ -79,6 +195,7 @@ static const struct cli_exit exits[] = {
     {TALLY_E_SIGNATURE, "a signature in the file does not verify"},
     {TALLY_E_NOT_FOUND, "a file does not exist"},
     {TALLY_E_SIGNERS, "the key is not one of the event's required signers"},
+    {TALLY_E_DENIED, "with --dry-run: the event would be denied"},
 };
 const struct cli_command command_sign = {
     .name = "sign",
@@ -91,7 +208,10 @@ const struct cli_command command_sign = {
     .description = "'tally append' creates a .pending file for an event that lists several "
                    "required_signers. Each signer runs this command on that file, on their own "
                    "machine. The command adds the signature and lists the signers that are "
-                   "still missing. Signing again with the same key has no effect.",
+                   "still missing. Signing again with the same key has no effect.\n\n"
+                   "If it can reach a node, the command first prints the decision that the "
+                   "event would get and its effects on what is serving. It does not ask for "
+                   "confirmation, so run it with --dry-run first.",
     .examples = "tally sign --key=bob approval.tlog-proof.pending",
     .exits = exits,
     .exits_count = CLI_COUNT(exits),

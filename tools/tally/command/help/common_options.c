@@ -18,6 +18,7 @@ static const struct cli_option common[] = {
     WORKFLOW_COMMIT,
     WORKFLOW_DRAFT,
     SUBMIT_DENIAL,
+    SUBMIT_DRY_RUN,
     SUBMIT_ACK,
     SUBMIT_RECEIPT,
     SUBMIT_TRUST,

@@ -12,6 +12,7 @@
 #include "explain/policy_why.h"
 #include "log/audit/audit.h"
 #include "log/source/source.h"
+#include "query/effects.h"
 
 /* ---- cases --------------------------------------------------------------------------- */
 
@@ -86,6 +87,19 @@ static enum tally_err run_cases(struct cli *cli)
 
 /* ---- the command --------------------------------------------------------------------- */
 
+static enum tally_err show_effects(struct output *output, const struct tally_effects *effects,
+                                   json_t *object)
+{
+    json_t *json = effects_json(effects);
+
+    if (json == NULL) return TALLY_E_NO_MEMORY;
+    if (object != NULL)
+        return json_object_set_new(object, "effects", json) == 0 ? TALLY_OK : TALLY_E_NO_MEMORY;
+    effects_print(output, json);
+    json_decref(json);
+    return TALLY_OK;
+}
+
 static enum tally_err run(struct cli *cli)
 {
     const char *draft = cli_text(cli, "dry-run");
@@ -102,7 +116,8 @@ static enum tally_err run(struct cli *cli)
     const struct explain_options explain = {.log =
                                                 options_source(cli, cli_text(cli, "from-log")),
                                             .threads = options_threads(cli),
-                                            .key_file = cli_text(cli, "key")};
+                                            .key_file = cli_text(cli, "key"),
+                                            .show_effects = show_effects};
 
     return draft != NULL ? explain_draft(cli->output, &explain, draft)
                          : explain_record(cli->output, &explain, cli_number(cli, "index", 0));
@@ -121,8 +136,8 @@ static const struct cli_option options[] = {
     {.name = "dry-run",
      .type = CLI_TEXT,
      .argument = "EVENT.json",
-     .text =
-         "explain how the ledger would currently decide this event; nothing is signed or sent"},
+     .text = "explain how the ledger would currently decide this event, and list its effects; "
+             "nothing is signed or sent"},
     {.name = "key",
      .type = CLI_TEXT,
      .argument = "FILE",
