@@ -10,7 +10,8 @@
  * Each version is built on a base and two data sets, and all have the weight digests that
  * 'tally register' gives them. Last come proofs of the present
  * (tally/status.h) about some of them: their size, and the processor time to make one and to
- * check it, without what a receipt takes: the signatures of the checkpoint. */
+ * check it, without what a receipt takes: the signatures of the checkpoint. Then every
+ * version gets an alias, and dry runs search for effects, without the node's time limit. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -326,6 +327,51 @@ static void measure_proofs(struct ledger_run *run, uint64_t versions)
            median(make), median(check));
 }
 
+/* ---- the effects of events ---- */
+
+/* Give every approved version an alias. In a ledger that is used again, these are denied. */
+static void serve_versions(struct ledger_run *run, uint64_t versions)
+{
+    struct fixture *fixture = &run->fixture;
+    struct arena *kept = fixture->arena;
+
+    ASSERT(arena_open(0, &fixture->arena) == TALLY_OK);
+    for (uint64_t first = 0; first < versions; first += VERSIONS) {
+        struct bytes events[VERSIONS];
+
+        arena_reset(fixture->arena, 0);
+        for (uint64_t number = first; number < first + VERSIONS; number++) {
+            const struct tally_hash root = fixture_hash(1000 + number);
+            char model[32], format[256];
+
+            (void)snprintf(model, sizeof model, "model/m%u", (unsigned)(number % MODELS));
+            (void)snprintf(format, sizeof format,
+                           "{\"alias_set\": {\"alias\": \"a%" PRIu64 "\", \"environment\": "
+                           "\"production\", \"version\": \"%s/version/%" PRIu64 "\", "
+                           "\"new_root\": \"%%H\"}}", number, model, number);
+            events[number - first] = fixture_event(fixture, &(struct fixture_spec){.type = EVENT_ALIAS_SET, .who = FIXTURE_EVERYONE, .subject = model, .payload = fixture_payload(fixture, format, &root)});
+        }
+        const struct bytes batch = fixture_batch(fixture, FIXTURE_EVERYONE, events, VERSIONS);
+
+        ledger_run_batches(run, &batch, 1, false);
+    }
+    arena_close(fixture->arena);
+    fixture->arena = kept;
+}
+
+/* The first line fills the node's cache. The last one concerns every version. */
+static void measure_effects(struct ledger_run *run, uint64_t versions)
+{
+    serve_versions(run, versions);
+    ASSERT(ledger_flush(run->ledger, NULL) == TALLY_OK);
+    cli_run_write_text("note", "a note");
+    printf("\nwith %" PRIu64 " versions serving\n", versions);
+    measure("everyone", "quarantine --version=m1/1 --cause=safety --dry-run");
+    measure("everyone", "quarantine --version=m2/2 --cause=safety --dry-run");
+    measure("everyone", "annotate --subject=model/m1 --kind=note --file=note --dry-run");
+    measure("everyone", "dataset quarantine --dataset=d1 --cause=privacy --dry-run");
+}
+
 /* ---- a start with the state tree file, and without ---- */
 
 static uint64_t open_again(struct ledger_run *run)
@@ -401,6 +447,7 @@ int main(int argc, char **argv)
     for (size_t i = 0; i < sizeof lines / sizeof lines[0]; i++)
         measure(lines[i].who, lines[i].line);
     measure_proofs(&ledger_cluster.run, records / OF_VERSION);
+    measure_effects(&ledger_cluster.run, records / OF_VERSION);
     measure_start(&ledger_cluster.run);
     ledger_cluster_close();
     cli_run_close();

@@ -41,8 +41,8 @@ static json_t *answer_of(const json_t *row)
     json_t *warnings = json_array(), *warning;
     size_t i;
 
-    json_array_foreach(json_object_get(row, "warnings"), i, warning)
-        (void)json_array_append(warnings, json_object_get(warning, "text"));
+    json_array_foreach(json_object_get(row, "warnings"), i, warning)(void)
+        json_array_append(warnings, json_object_get(warning, "text"));
     return json_pack("[O, O, O, o]", json_object_get(row, "may_run"),
                      json_object_get(row, "reason"), json_object_get(row, "valid_until_ms"),
                      warnings);
@@ -55,9 +55,9 @@ static json_t *read_status(void)
     json_t *status = printed(), *rows = json_object(), *row;
     size_t i;
 
-    ck_assert(json_is_array(json_object_get(status, "live")));
-    json_array_foreach(json_object_get(status, "live"), i, row)
-        (void)json_object_set(rows, place_of(row), row);
+    ck_assert(json_is_array(json_object_get(status, "serving")));
+    json_array_foreach(json_object_get(status, "serving"), i, row)(void)
+        json_object_set(rows, place_of(row), row);
     json_decref(status);
     return rows;
 }
@@ -72,12 +72,12 @@ static bool became_live(const json_t *row, const json_t *before, json_t *after)
     const char *place;
     json_t *other;
 
-    json_object_foreach(after, place, other)
-        if (strcmp(out_text_in(other, "how"), "live") == 0 &&
-            strcmp(out_text_in(row, "how"), "live") != 0 &&
-            json_object_get(before, place) == NULL && same_member(row, other, "endpoint") &&
-            same_member(row, other, "manifest_root"))
-            return true;
+    json_object_foreach(after, place,
+                        other) if (strcmp(out_text_in(other, "how"), "live") == 0 &&
+                                   strcmp(out_text_in(row, "how"), "live") != 0 &&
+                                   json_object_get(before, place) == NULL &&
+                                   same_member(row, other, "endpoint") &&
+                                   same_member(row, other, "manifest_root")) return true;
     return false;
 }
 
@@ -97,12 +97,11 @@ static json_t *difference(json_t *before, json_t *after)
             (void)json_object_set(found, place, pair);
         json_decref(pair);
     }
-    json_object_foreach(after, place, row)
-        if (json_object_get(before, place) == NULL &&
-            (json_is_false(json_object_get(row, "may_run")) ||
-             json_array_size(json_object_get(row, "warnings")) > 0))
-            (void)json_object_set_new(found, place,
-                                      json_pack("[s, n, o]", "starts", answer_of(row)));
+    json_object_foreach(after, place,
+                        row) if (json_object_get(before, place) == NULL &&
+                                 (json_is_false(json_object_get(row, "may_run")) ||
+                                  json_array_size(json_object_get(row, "warnings")) > 0))(void)
+        json_object_set_new(found, place, json_pack("[s, n, o]", "starts", answer_of(row)));
     return found;
 }
 
@@ -114,12 +113,12 @@ static json_t *read_effects(void)
     size_t i;
 
     ck_assert_msg(json_is_true(json_object_get(effects, "complete")), "%.1500s", cli_run_out);
-    json_array_foreach(json_object_get(effects, "items"), i, item)
-        if (json_is_null(json_object_get(item, "from")))
-            (void)json_object_set_new(found, place_of(item),
-                                      json_pack("[O, o, o]", json_object_get(item, "effect"),
-                                                answer_of(json_object_get(item, "before")),
-                                                answer_of(json_object_get(item, "after"))));
+    json_array_foreach(json_object_get(effects, "items"), i,
+                       item) if (json_is_null(json_object_get(item, "from")))(void)
+        json_object_set_new(found, place_of(item),
+                            json_pack("[O, o, o]", json_object_get(item, "effect"),
+                                      answer_of(json_object_get(item, "before")),
+                                      answer_of(json_object_get(item, "after"))));
     json_decref(output);
     return found;
 }
@@ -147,7 +146,8 @@ static void take(const struct step *step, uint32_t level)
 {
     const uint32_t appends = ledger_cluster.appends;
     json_t *before = read_status();
-    const int status = cli_run("%s --key=%s --cluster=u --json --dry-run", step->line, step->who);
+    const int status =
+        cli_run("%s --key=%s --cluster=u --json --dry-run", step->line, step->who);
 
     ck_assert_uint_eq(ledger_cluster.appends, appends);
     ck_assert_msg(status == 0 || level < LEVEL_NEWEST, "%s: %s", step->line, cli_run_err);
@@ -160,7 +160,9 @@ static void take(const struct step *step, uint32_t level)
 
         must_equal(step->line, foreseen, expected);
         must_equal(step->line, reported, expected);
-        ck_assert_msg(level < LEVEL_NEWEST || step->has_effects == (json_object_size(expected) > 0), "%s has %zu effects", step->line, json_object_size(expected));
+        ck_assert_msg(level < LEVEL_NEWEST ||
+                          step->has_effects == (json_object_size(expected) > 0),
+                      "%s has %zu effects", step->line, json_object_size(expected));
         json_decref(expected);
         json_decref(after);
     }
@@ -185,9 +187,11 @@ static const struct step steps[] = {
     {"evaluator", "evaluate retract --version=m/1 --suite=s --cause=contamination", true},
     {"approver", "quarantine --version=m/3 --cause=safety", true},
     {"everyone", "release --version=m/3 --report=report --with=approver", true},
-    {"everyone", "incident open --incident=1 --severity=serious --kind=harm --about=model/m", true},
+    {"everyone", "incident open --incident=1 --severity=serious --kind=harm --about=model/m",
+     true},
     {"everyone", "incident close --incident=1 --resolution=fixed --report=report", true},
-    {"everyone", "monitor --endpoint=e --kind=safety --outcome=breach --from=-1h --report=report", true},
+    {"everyone",
+     "monitor --endpoint=e --kind=safety --outcome=breach --from=-1h --report=report", true},
     {"everyone", "base status --base=b --status=advisory --advisory=report", true},
     {"everyone", "dataset quarantine --dataset=d --cause=privacy", true},
     {"everyone", "override --subject=dataset/d --entirely --file=report --with=admin", true},
@@ -197,7 +201,10 @@ static const struct step steps[] = {
     {"everyone", "alias set --model=m --alias=a --environment=production --version=m/2", true},
     {"everyone", "withdraw --version=m/2 --environment=production --approval", true},
     {"everyone", "alias remove --model=m --alias=a --environment=production", true},
-    {"admin", "key revoke --principal=author --public-key=author.pub --compromised-since=1 --with=everyone", true},
+    {"admin",
+     "key revoke --principal=author --public-key=author.pub --compromised-since=1 "
+     "--with=everyone",
+     true},
     {"everyone", "deploy retire --endpoint=e", true},
 };
 
@@ -224,20 +231,23 @@ END_TEST
 /* ---- commands ---- */
 
 #define REVOKE "revoke --version=m/1 --cause=safety"
-static const char revoked[] = "changes    endpoint/e  model/m/version/1  environment/production\n"
-                              "           before: yes: ";
+static const char revoked[] =
+    "changes    endpoint/e  model/m/version/1  environment/production\n"
+    "           before: yes: ";
 
 START_TEST(a_dry_run_writes_nothing)
 {
     open_ledger(LEVEL_NEWEST);
-    cli_as("approver", 0, REVOKE " --with=author --comment=why --documents=store --out=r --dry-run");
+    cli_as("approver", 0,
+           REVOKE " --with=author --comment=why --documents=store --out=r --dry-run");
     cli_must_print("dry run    the event would be allowed\n");
     cli_must_print(revoked);
     cli_must_print("after:  no: ");
     ck_assert(!cli_run_exists("r") && !cli_run_exists("r.pending") && !cli_run_exists("store"));
     cli_as("author", 0, "annotate --subject=model/m --kind=minutes --file=report --dry-run");
     cli_must_print("effects    none;");
-    cli_as("author", TALLY_E_DENIED, "model create --model=m --owner=author --risk-tier=low --record-denial --dry-run");
+    cli_as("author", TALLY_E_DENIED,
+           "model create --model=m --owner=author --risk-tier=low --record-denial --dry-run");
     cli_must_print("dry run    the event would be denied");
     cli_as("approver", 0, REVOKE " --with=author --draft");
     cli_run_write_text("event.json", cli_run_out);
@@ -267,12 +277,15 @@ END_TEST
 START_TEST(a_delayed_policy_states_its_time)
 {
     open_ledger(LEVEL_NEWEST);
-    cli_run_write_text("strict.yaml", "name: test\nroles: [admin, approver, author, deployer, evaluator]\n"
-                                      "environments: [production, staging]\n"
-                                      "rules:\n  - id: 1200\n    permit: anybody\n"
-                                      "  - id: 1201\n    require: approved\n    events: [stage.transitioned]\n"
-"    clauses:\n      - approvals: {role: [approver], count: 1}\n");
-    cli_as("admin", 0, "policy publish --policy=test --file=strict.yaml --delay=1d --with=everyone --dry-run");
+    cli_run_write_text("strict.yaml",
+                       "name: test\nroles: [admin, approver, author, deployer, evaluator]\n"
+                       "environments: [production, staging]\n"
+                       "rules:\n  - id: 1200\n    permit: anybody\n"
+                       "  - id: 1201\n    require: approved\n    events: [stage.transitioned]\n"
+                       "    clauses:\n      - approvals: {role: [approver], count: 1}\n");
+    cli_as(
+        "admin", 0,
+        "policy publish --policy=test --file=strict.yaml --delay=1d --with=everyone --dry-run");
     cli_must_print("changes    endpoint/e  model/m/version/1  environment/production\n"
                    "           when the policy takes effect, at ");
 }
@@ -284,7 +297,10 @@ START_TEST(a_long_list_is_counted)
 
     open_ledger(LEVEL_NEWEST);
     for (unsigned i = 0; i < 300; i++) {
-        (void)snprintf(line, sizeof line, "alias set --model=m --alias=a%u --environment=production --version=m/1 --ack=committed", i);
+        (void)snprintf(line, sizeof line,
+                       "alias set --model=m --alias=a%u --environment=production --version=m/1 "
+                       "--ack=committed",
+                       i);
         cli_as("everyone", 0, line);
     }
     cli_as("approver", 0, REVOKE " --with=author --dry-run");
@@ -303,7 +319,9 @@ static bool at_once(void *context)
     return true;
 }
 
-static enum tally_err without_time(struct tally_client *client, const uint8_t *event, size_t size, const struct tally_ask_result **ret_result, struct tally_diag *diag)
+static enum tally_err without_time(struct tally_client *client, const uint8_t *event,
+                                   size_t size, const struct tally_ask_result **ret_result,
+                                   struct tally_diag *diag)
 {
     static struct tally_ask_result result;
     static struct tally_effects effects;
@@ -313,7 +331,9 @@ static enum tally_err without_time(struct tally_client *client, const uint8_t *e
     result = **ret_result;
     result.effects = &effects;
     *ret_result = &result;
-    return ledger_effects(run->store, bytes_of(event, size), run->chain.time_ms, &(struct ledger_effects_options){.expired = at_once}, run->fixture.arena, &effects, diag);
+    return ledger_effects(run->store, bytes_of(event, size), run->chain.time_ms,
+                          &(struct ledger_effects_options){.expired = at_once},
+                          run->fixture.arena, &effects, diag);
 }
 
 START_TEST(unknown_effects_are_not_none)
@@ -342,7 +362,8 @@ static Suite *make_suite(void)
     TCase *all = tcase_create("all");
 
     tcase_add_checked_fixture(all, NULL, cli_people_close);
-    tcase_add_loop_test(all, effects_are_the_difference_of_status, LEVEL_ROOT_KEYS, LEVEL_NEWEST + 1);
+    tcase_add_loop_test(all, effects_are_the_difference_of_status, LEVEL_STATUS_PROOFS,
+                        LEVEL_NEWEST + 1);
     tcase_add_test(all, a_dry_run_writes_nothing);
     tcase_add_test(all, every_signer_sees_the_effects);
     tcase_add_test(all, a_delayed_policy_states_its_time);

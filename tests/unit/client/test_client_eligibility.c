@@ -2,6 +2,7 @@
  * as the answer to a question that it did not understand. Method: encode and decode; ask a
  * scripted node that refuses or ignores the new fields. */
 #include <string.h>
+#include <tally/effects.h>
 #include <tally/eligibility.h>
 
 #include "client/rpc/rpc.h"
@@ -195,6 +196,21 @@ START_TEST(an_older_node_lists)
 }
 END_TEST
 
+START_TEST(an_older_node_decides_without_effects)
+{
+    const struct tally_ask_result *result = NULL;
+    struct fake_node node;
+    struct tally_client *client = open_node(&node, FAKE_MALFORMED, 7031);
+
+    ck_assert_int_eq(tally_client_effects(client, root, sizeof root, &result, NULL), TALLY_OK);
+    ck_assert_uint_eq(result->outcome.time_ms, sizeof root);
+    ck_assert_ptr_null(result->effects);
+    tally_client_result_free(result);
+    tally_client_close(client);
+    fake_node_close(&node);
+}
+END_TEST
+
 static Suite *make_suite(void)
 {
     Suite *suite = suite_create("client eligibility");
@@ -206,6 +222,7 @@ static Suite *make_suite(void)
     tcase_add_test(all, a_full_page_of_answers);
     tcase_add_loop_test(all, an_older_node_is_asked, 0, sizeof questions / sizeof questions[0]);
     tcase_add_loop_test(all, an_older_node_lists, 0, sizeof listings / sizeof listings[0]);
+    tcase_add_test(all, an_older_node_decides_without_effects);
     suite_add_tcase(suite, all);
     return suite;
 }
