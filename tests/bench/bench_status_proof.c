@@ -348,8 +348,14 @@ static void serve_versions(struct ledger_run *run, uint64_t versions)
             (void)snprintf(format, sizeof format,
                            "{\"alias_set\": {\"alias\": \"a%" PRIu64 "\", \"environment\": "
                            "\"production\", \"version\": \"%s/version/%" PRIu64 "\", "
-                           "\"new_root\": \"%%H\"}}", number, model, number);
-            events[number - first] = fixture_event(fixture, &(struct fixture_spec){.type = EVENT_ALIAS_SET, .who = FIXTURE_EVERYONE, .subject = model, .payload = fixture_payload(fixture, format, &root)});
+                           "\"new_root\": \"%%H\"}}",
+                           number, model, number);
+            events[number - first] = fixture_event(
+                fixture,
+                &(struct fixture_spec){.type = EVENT_ALIAS_SET,
+                                       .who = FIXTURE_EVERYONE,
+                                       .subject = model,
+                                       .payload = fixture_payload(fixture, format, &root)});
         }
         const struct bytes batch = fixture_batch(fixture, FIXTURE_EVERYONE, events, VERSIONS);
 

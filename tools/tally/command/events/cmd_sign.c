@@ -194,8 +194,8 @@ static const struct cli_exit exits[] = {
     {TALLY_E_MALFORMED, "the file is not a .pending file, or is damaged"},
     {TALLY_E_SIGNATURE, "a signature in the file does not verify"},
     {TALLY_E_NOT_FOUND, "a file does not exist"},
-    {TALLY_E_SIGNERS, "the key is not one of the event's required signers"},
     {TALLY_E_DENIED, "with --dry-run: the event would be denied"},
+    {TALLY_E_SIGNERS, "the key is not one of the event's required signers"},
 };
 const struct cli_command command_sign = {
     .name = "sign",
