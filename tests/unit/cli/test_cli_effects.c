@@ -198,7 +198,7 @@ static const struct step steps[] = {
     {"everyone", "dataset quarantine --dataset=d --cause=privacy", true},
     {"everyone", "override --subject=dataset/d --entirely --file=report --with=admin", true},
     {"everyone", "dataset withdraw --dataset=d --scope=part --records-count=3", true},
-    {"admin", "policy publish --policy=test --file=longer.yaml --with=everyone", true},
+    {"admin", "policy publish --policy=test --file=shorter.yaml --with=everyone", true},
     {"approver", "revoke --version=m/3 --cause=safety --with=author", true},
     {"everyone", "alias set --model=m --alias=a --environment=production --version=m/2", true},
     {"everyone", "withdraw --version=m/2 --environment=production --approval", true},
@@ -217,7 +217,7 @@ static void open_ledger(uint32_t level)
     cli_serving_write("two", 2);
     cli_serving_write("three", 3);
     cli_serving_approve("m", "2", "two");
-    cli_run_write_text("longer.yaml", "name: test\nkeep_withdrawn: 5d\n"
+    cli_run_write_text("shorter.yaml", "name: test\nkeep_withdrawn: 12h\n"
                                       "roles: [admin, approver, author, deployer, evaluator]\n"
                                       "environments: [production, staging]\n"
                                       "rules:\n  - id: 1200\n    permit: anybody\n");

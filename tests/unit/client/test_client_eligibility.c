@@ -119,6 +119,27 @@ START_TEST(a_full_page_of_answers)
 }
 END_TEST
 
+START_TEST(effects_response)
+{
+    static const struct tally_answer no = {.check.answer = TALLY_E_REVOKED, .as_of_ms = 1};
+    static const struct tally_effect item = {TALLY_EFFECT_STARTS, {.next_answer = &no}, 7};
+    static const struct tally_effects effects = {&item, 1, 3, 2, true};
+    const struct rpc_response response = {.kind = RPC_EFFECTS, .ask.effects = &effects};
+    struct buffer *bytes = NULL;
+    struct rpc_response decoded;
+
+    ck_assert_int_eq(rpc_response_encode(&response, &bytes, NULL), TALLY_OK);
+    ck_assert_int_eq(rpc_response_decode(buffer_bytes(bytes), arena, &decoded, NULL), TALLY_OK);
+    const struct tally_effects *again = decoded.ask.effects;
+
+    ck_assert(again->total == 3 && again->refused == 2 && again->complete);
+    ck_assert(again->items_count == 1 && again->items[0].from_ms == 7);
+    ck_assert_int_eq(again->items[0].kind, TALLY_EFFECT_STARTS);
+    ck_assert_int_eq(again->items[0].item.next_answer->check.answer, TALLY_E_REVOKED);
+    buffer_release(bytes);
+}
+END_TEST
+
 /* ---- older nodes ---- */
 
 static struct tally_client *open_node(struct fake_node *node, enum fake_act first,
@@ -219,6 +240,7 @@ static Suite *make_suite(void)
     tcase_add_checked_fixture(all, setup, teardown);
     tcase_add_test(all, a_question);
     tcase_add_loop_test(all, a_serving_query, 0, 3);
+    tcase_add_test(all, effects_response);
     tcase_add_test(all, a_full_page_of_answers);
     tcase_add_loop_test(all, an_older_node_is_asked, 0, sizeof questions / sizeof questions[0]);
     tcase_add_loop_test(all, an_older_node_lists, 0, sizeof listings / sizeof listings[0]);

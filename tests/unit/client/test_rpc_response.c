@@ -2,7 +2,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <tally/effects.h>
 
 #include "base/limits.h"
 #include "client/rpc/rpc.h"
@@ -335,21 +334,6 @@ START_TEST(ask_response)
 }
 END_TEST
 
-START_TEST(effects_response)
-{
-    static const struct tally_answer no = {.check.answer = TALLY_E_REVOKED, .as_of_ms = 1};
-    static const struct tally_effect item = {TALLY_EFFECT_STARTS, {.next_answer = &no}, 7};
-    static const struct tally_effects effects = {&item, 1, 3, 2, true};
-    const struct rpc_response response = {.kind = RPC_EFFECTS, .ask.effects = &effects};
-    const struct tally_effects *again = response_again(&response).ask.effects;
-
-    ck_assert(again->total == 3 && again->refused == 2 && again->complete);
-    ck_assert(again->items_count == 1 && again->items[0].from_ms == 7);
-    ck_assert_int_eq(again->items[0].kind, TALLY_EFFECT_STARTS);
-    ck_assert_int_eq(again->items[0].item.next_answer->check.answer, TALLY_E_REVOKED);
-}
-END_TEST
-
 START_TEST(configs_response)
 {
     static const struct tally_bytes proofs[] = {{(const uint8_t *)"a", 1},
@@ -483,7 +467,6 @@ static Suite *make_suite(void)
     tcase_add_test(tc, live_response);
     tcase_add_test(tc, approvals_response);
     tcase_add_test(tc, ask_response);
-    tcase_add_test(tc, effects_response);
     tcase_add_test(tc, configs_response);
     tcase_add_test(tc, error_response);
     tcase_add_test(tc, long_text_is_cut);
