@@ -218,9 +218,9 @@ static void open_ledger(uint32_t level)
     cli_serving_write("three", 3);
     cli_serving_approve("m", "2", "two");
     cli_run_write_text("shorter.yaml", "name: test\nkeep_withdrawn: 12h\n"
-                                      "roles: [admin, approver, author, deployer, evaluator]\n"
-                                      "environments: [production, staging]\n"
-                                      "rules:\n  - id: 1200\n    permit: anybody\n");
+                                       "roles: [admin, approver, author, deployer, evaluator]\n"
+                                       "environments: [production, staging]\n"
+                                       "rules:\n  - id: 1200\n    permit: anybody\n");
 }
 
 START_TEST(effects_are_the_difference_of_status)
