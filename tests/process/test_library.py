@@ -98,6 +98,7 @@ def gated(cluster):
     by("approver", "approve", "version=m/1", status=NOT_FOUND, says="no request is open")
     by("author", "request", "version=m/1", "environment=production")
     by("approver", "approve", "version=m/1")
+    by("author", "request", "version=m/1", "environment=production", says="has already requested this")
     by("author", "promote", "version=m/1", "environment=production")
     load(OK)
     by("deployer", "deploy start", "endpoint=e", "version=m/1")
