@@ -4,6 +4,23 @@
 
 #include "rpc.pb-c.h"
 
+static bool fill_inputs(struct arena *arena, const struct tally_approvals_result *from,
+                        Tally__ApprovalsResponse *to)
+{
+    Tally__VersionInput *inputs = arena_zalloc(arena, from->inputs_count, sizeof *inputs);
+
+    to->inputs = arena_zalloc(arena, from->inputs_count, sizeof(void *));
+    if (inputs == NULL || to->inputs == NULL) return false;
+    to->n_inputs = from->inputs_count;
+    for (size_t i = 0; i < from->inputs_count; i++) {
+        to->inputs[i] = &inputs[i];
+        tally__version_input__init(&inputs[i]);
+        inputs[i].subject = (char *)from->inputs[i].subject;
+        inputs[i].reason = (char *)from->inputs[i].reason;
+    }
+    return true;
+}
+
 bool rpc_inputs_fill(struct arena *arena, const struct tally_approvals_result *from,
                      Tally__ApprovalsResponse *to)
 {
@@ -31,7 +48,7 @@ bool rpc_inputs_fill(struct arena *arena, const struct tally_approvals_result *f
         training[i].hash = (ProtobufCBinaryData){.len = sizeof from->training[i].hash,
                                                  .data = (uint8_t *)from->training[i].hash};
     }
-    return true;
+    return fill_inputs(arena, from, to);
 }
 
 enum tally_err rpc_inputs_take(struct arena *arena, const Tally__ApprovalsResponse *from,
@@ -41,8 +58,12 @@ enum tally_err rpc_inputs_take(struct arena *arena, const Tally__ApprovalsRespon
         arena_zalloc(arena, from->n_licences, sizeof *licences);
     struct tally_training_content *training =
         arena_zalloc(arena, from->n_training, sizeof *training);
+    struct tally_version_input *inputs = arena_zalloc(arena, from->n_inputs, sizeof *inputs);
 
-    if (licences == NULL || training == NULL) return TALLY_E_NO_MEMORY;
+    if (licences == NULL || training == NULL || inputs == NULL) return TALLY_E_NO_MEMORY;
+    for (size_t i = 0; i < from->n_inputs; i++)
+        inputs[i] =
+            (struct tally_version_input){from->inputs[i]->subject, from->inputs[i]->reason};
     for (size_t i = 0; i < from->n_licences; i++)
         licences[i] = (struct tally_input_licence){
             from->licences[i]->input, from->licences[i]->licence, from->licences[i]->stated_by};
@@ -54,6 +75,8 @@ enum tally_err rpc_inputs_take(struct arena *arena, const Tally__ApprovalsRespon
         training[i].data_set = from->training[i]->data_set;
         memcpy(training[i].hash, from->training[i]->hash.data, sizeof training[i].hash);
     }
+    to->inputs = inputs;
+    to->inputs_count = from->n_inputs;
     to->licences = licences;
     to->licences_count = from->n_licences;
     to->training = training;

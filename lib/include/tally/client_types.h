@@ -453,6 +453,10 @@ struct tally_approvals_result {
     /* One entry for each of `approvals`, in the same order. They are empty below feature level
      * 4, while no policy is in force, and for a request that is stuck. */
     const struct tally_approval_metrics *metrics;
+    /* If the query names a version, at most 512 of its inputs: the declared ones, as in struct
+     * tally_answer, and then those that a maker attributed. Older nodes list none. */
+    const struct tally_version_input *inputs;
+    size_t inputs_count;
 };
 
 /* The result of a dry run with tally_client_ask(). */

@@ -18,6 +18,14 @@ struct tally_input_licence {
     const char *stated_by; /* The subject whose registration states it; "" if none does. */
 };
 
+/* A base, a data set or a source version that a version is built from, directly or through
+ * others. */
+struct tally_version_input {
+    const char *subject; /* The subject of the input. */
+    /* The reason for a no that a finding about it gives, such as "input_revoked"; or "". */
+    const char *reason;
+};
+
 /* A hash that identifies a data set on which a version was trained. */
 struct tally_training_content {
     const char *data_set; /* The subject of the data set. */

@@ -368,7 +368,8 @@ static enum tally_err add_version(struct asking *asking, struct tally_approvals_
 
     err = registration_get(entries, version, &registration);
     if (err == TALLY_OK) err = put_results(asking, registration_results(&registration), result);
-    if (err == TALLY_OK) err = version_inputs_put(entries, version, result);
+    if (err == TALLY_OK)
+        err = version_inputs_put(entries, version, asking->gate.govern.time_ms, result);
     if (err == TALLY_OK)
         err = asking->gate.governance.level >= LEVEL_EVIDENCE ? add_current(asking, version)
                                                               : add_requests(asking, version);

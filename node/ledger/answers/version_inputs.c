@@ -1,5 +1,6 @@
 #include "ledger/answers/version_inputs.h"
 
+#include "governance/eligibility/concerns.h"
 #include "governance/eligibility/input_licences.h"
 
 enum { LISTED_MAX = 512 };
@@ -49,15 +50,52 @@ static enum tally_err put_training(struct arena *arena, const struct provenance 
     return TALLY_OK;
 }
 
+static const char *reason_of(const struct concerns *concerns,
+                             const struct provenance_item *item)
+{
+    uint32_t reasons = 0;
+
+    for (uint32_t i = 0; i < concerns->count; i++)
+        if (concerns->items[i].item == item && !concerns->items[i].of_other_behaviour)
+            reasons |= UINT32_C(1) << concerns->items[i].reason;
+    if (reasons & REASON(INPUT_REVOKED)) return "input_revoked";
+    if (reasons & REASON(INPUT_QUARANTINED)) return "input_quarantined";
+    if (reasons & REASON(DATA_QUARANTINED)) return "data_quarantined";
+    if (reasons & REASON(DATA_WITHDRAWN)) return "data_withdrawn";
+    return reasons & REASON(EVALUATION_FAILED) ? "evaluation_failed" : "";
+}
+
+static enum tally_err put_inputs(struct arena *arena, const struct concerns *concerns,
+                                 struct tally_approvals_result *result)
+{
+    const struct provenance *provenance = &concerns->provenance;
+    struct tally_version_input *list = arena_zalloc(arena, provenance->count, sizeof *list);
+    uint32_t count = 0;
+
+    if (list == NULL) return TALLY_E_NO_MEMORY;
+    for (uint32_t i = 1; i < provenance->count && count < LISTED_MAX; i++) {
+        const struct provenance_item *item = &provenance->items[i];
+
+        if (provenance_by_makers(item))
+            list[count++] =
+                (struct tally_version_input){item->subject, reason_of(concerns, item)};
+    }
+    result->inputs = list;
+    result->inputs_count = count;
+    return TALLY_OK;
+}
+
 enum tally_err version_inputs_put(const struct entries *entries, const char *version,
-                                  struct tally_approvals_result *result)
+                                  uint64_t time_ms, struct tally_approvals_result *result)
 {
     struct registration registration;
-    struct provenance provenance = {.count = 0};
-    enum tally_err err = registration_get(entries, version, &registration);
+    struct concerns concerns = {.count = 0};
+    struct inquiry inquiry;
+    enum tally_err err = inquiry_open(entries, time_ms, &inquiry);
 
-    if (err == TALLY_OK)
-        err = provenance_read(entries, version, &registration, NULL, &provenance);
-    if (err == TALLY_OK) err = put_licences(entries, &provenance, result);
-    return err == TALLY_OK ? put_training(entries->arena, &provenance, result) : err;
+    if (err == TALLY_OK) err = registration_get(entries, version, &registration);
+    if (err == TALLY_OK) err = concerns_find(&inquiry, version, &registration, &concerns);
+    if (err == TALLY_OK) err = put_inputs(entries->arena, &concerns, result);
+    if (err == TALLY_OK) err = put_licences(entries, &concerns.provenance, result);
+    return err == TALLY_OK ? put_training(entries->arena, &concerns.provenance, result) : err;
 }
