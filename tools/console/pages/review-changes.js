@@ -1,4 +1,5 @@
 // The parts of the review page about the artifact: its inputs with their licences, and how it differs from another version.
+import { askJson } from '../api.js';
 import { decimalText } from '../ui/decimals.js';
 import { inert } from '../ui/inert.js';
 import { personLink, subjectLink, subjectName } from '../ui/names.js';
@@ -26,6 +27,24 @@ async function withSourceData(inputs) {
   return [...all.values()];
 }
 
+/** Adds the inputs that it has through source versions and weights. @param {Input[]} inputs @param {any} facts */
+async function withInherited(inputs, facts) {
+  /** @type {Record<string, string[]>} */
+  const kinds = {
+    base: ['Base model', 'base_model.registered'],
+    dataset: ['Training data', 'dataset.registered'],
+    model: ['Source version', 'version.registered'],
+  };
+  /** @param {{subject: string}} input @returns {Promise<Input>} */
+  async function read({ subject }) {
+    const [kind, type] = kinds[subject.split('/')[0]];
+    return { kind, subject, row: (await allowedRecords(subject, type))[0] };
+  }
+  const named = new Set(inputs.map(({ subject }) => subject));
+  const others = [...facts.data, ...facts.sources].filter(({ subject }) => !named.has(subject));
+  return [...inputs, ...(await Promise.all(others.map(read)))];
+}
+
 /** @param {Input} input @returns {Promise<Licensed>} */
 async function withLicence(input) {
   const corrections = input.subject.startsWith('model/')
@@ -39,11 +58,12 @@ async function withLicence(input) {
 async function inputsOf(registered) {
   const { base_model: base, run, merge } = registered.payload;
   const model = registered.subject.split('/version/')[0];
-  const [[pinned], data, merged, [started]] = await Promise.all([
+  const [[pinned], data, merged, [started], facts] = await Promise.all([
     referred(registered, 'REL_BASE'),
     referred(registered, 'REL_TRAINED_ON'),
     referred(registered, 'REL_MERGES'),
     run ? allowedRecords(`${model}/run/${run}`, 'run.started') : [],
+    askJson('version', { version: registered.subject }),
   ]);
   /** @type {Input[]} */
   const inputs = [
@@ -56,7 +76,7 @@ async function inputsOf(registered) {
     ...(merge?.sources ?? []).map((/** @type {any} */ source) => ({ kind: 'Source version', subject: source.version })),
     ...merged.map((row) => ({ kind: 'Source version', subject: row.subject, row })),
   ];
-  return Promise.all((await withSourceData(inputs)).map(withLicence));
+  return Promise.all((await withInherited(await withSourceData(inputs), facts)).map(withLicence));
 }
 
 /** @param {Licensed} input @param {any} facts Of an open request. */

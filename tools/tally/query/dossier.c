@@ -4,11 +4,14 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cli/count.h"
 #include "cli/out.h"
 #include "client/workflow/history.h"
 #include "crypto/hash.h"
+#include "formats/event/event_types.h"
 #include "formats/event/event_values.h"
 #include "log/cluster.h"
+#include "query/request_licences.h"
 
 enum { RESULTS_MAX = 64, VALUES_MAX = 32, TEXT_SIZE = 512 };
 
@@ -160,6 +163,58 @@ static enum tally_err read_inputs(struct work *work, const struct event *registe
     }
     if (err == TALLY_OK) (void)json_object_set(work->dossier, "data", data);
     json_decref(data);
+    return err;
+}
+
+/* Returns the state that a finding with this reason gives an input, or NULL. */
+static const char *state_for(const char *reason)
+{
+    static const char *const states[][2] = {{"input_revoked", "revoked"},
+                                            {"input_quarantined", "in quarantine"},
+                                            {"data_quarantined", "in quarantine"},
+                                            {"data_withdrawn", "consent withdrawn"},
+                                            {"evaluation_failed", "failed an evaluation"}};
+
+    for (size_t i = 0; i < CLI_COUNT(states); i++)
+        if (strcmp(states[i][0], reason) == 0) return states[i][1];
+    return reason[0] == '\0' ? NULL : reason;
+}
+
+static enum tally_err add_known(struct work *work, const struct tally_version_input *known)
+{
+    const enum event_subject_kind kind = event_subject_kind(known->subject, NULL);
+    json_t *input = json_object_get(work->dossier, "base");
+    json_t *list = json_object_get(work->dossier, kind == SUBJECT_DATASET ? "data" : "sources");
+
+    if (kind != SUBJECT_DATASET && kind != SUBJECT_BASE && kind != SUBJECT_VERSION)
+        return TALLY_OK;
+    if (strcmp(out_text_in(input, "subject"), known->subject) != 0) {
+        const enum tally_err err = add_input(work, known->subject, list);
+        size_t at = 0;
+
+        if (err != TALLY_OK) return err;
+        json_array_foreach(list, at, input)
+        {
+            if (strcmp(out_text_in(input, "subject"), known->subject) == 0) break;
+        }
+    }
+    set(input, "state", state_for(known->reason));
+    return TALLY_OK;
+}
+
+/* The registration names only the direct inputs, and their records show only the findings under
+ * their own names. The node adds what its eligibility answer is based on. */
+static enum tally_err read_known(struct work *work, const char *version)
+{
+    const struct tally_approvals_query query = {.version = version};
+    const struct tally_approvals_result *result = NULL;
+    enum tally_err err = cluster_calls->approvals(work->client, &query, &result, work->diag);
+
+    if (err != TALLY_OK) return err;
+    for (size_t i = 0; i < result->inputs_count && err == TALLY_OK; i++)
+        err = add_known(work, &result->inputs[i]);
+    if (err == TALLY_OK) err = request_licences_add(result, work->dossier);
+    cluster_calls->free_result(result);
     return err;
 }
 
@@ -326,6 +381,7 @@ enum tally_err dossier_read(struct tally_client *client, const char *version,
     enum tally_err err = history_read(cluster_of(client), version, 0, arena, &history, diag);
 
     if (err == TALLY_OK) err = read_version(&work, &history);
+    if (err == TALLY_OK) err = read_known(&work, version);
     if (err == TALLY_OK)
         *ret_dossier = work.dossier;
     else
@@ -377,7 +433,25 @@ static enum tally_err find_live(struct tally_client *client, const char *version
     return TALLY_OK;
 }
 
-/* Finds the version that was most recently approved in the environment, by searching ever
+/* Sets *ret_active if the version that this event approved may still run. */
+static enum tally_err take_approved(struct tally_client *client, const struct event *event,
+                                    json_t **ret_active, struct tally_diag *diag)
+{
+    const struct tally_question question = {
+        .check = {.manifest_root = event->transition.manifest_root.bytes,
+                  .environment = event->environment,
+                  .version = event->subject}};
+    const struct tally_answer *answer = NULL;
+    const enum tally_err err = cluster_calls->answer(client, &question, &answer, diag);
+
+    if (err != TALLY_OK) return err;
+    if (answer->check.answer == TALLY_OK)
+        *ret_active = json_pack("{s:s}", "version", event->subject);
+    cluster_calls->free_result(answer);
+    return TALLY_OK;
+}
+
+/* Finds the most recently approved version that may run in the environment, by searching ever
  * larger suffixes of the log. */
 static enum tally_err find_approved(struct tally_client *client, const char *version,
                                     const char *environment, uint64_t size, struct arena *arena,
@@ -395,15 +469,15 @@ static enum tally_err find_approved(struct tally_client *client, const char *ver
 
         query.to = query.from;
         query.from = query.to > part ? query.to - part : 0;
-        const enum tally_err err =
-            history_query(cluster_of(client), &query, arena, &history, diag);
+        enum tally_err err = history_query(cluster_of(client), &query, arena, &history, diag);
         if (err != TALLY_OK) return err;
         for (uint32_t i = history.count; i > 0 && *ret_active == NULL; i--) {
             const struct event *event = &history.events[i - 1].event;
 
             if (is_sibling(event->subject, version) &&
                 strcmp(event->environment, environment) == 0)
-                *ret_active = json_pack("{s:s}", "version", event->subject);
+                err = take_approved(client, event, ret_active, diag);
+            if (err != TALLY_OK) return err;
         }
     }
     return TALLY_OK;

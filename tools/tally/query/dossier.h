@@ -14,7 +14,8 @@ struct json_t;
 
 /* {version, registered_by, registered, event, manifest_root, kind, pickle, config, base
  * {subject, state}, data and sources [{subject, state}], rejections [{by, time, event, cause}],
- * results [{kind, suite, result, by, time, event, metrics}]}; what is absent is left out.
+ * results [{kind, suite, result, by, time, event, metrics}], licences}; what is absent is left
+ * out. `data` and `sources` include inherited inputs, and `sources` the other bases of those.
  * json_decref() it. Errors: of the client, TALLY_E_NOT_FOUND, TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err dossier_read(struct tally_client *client, const char *version,
                                             struct arena *arena, struct json_t **ret_dossier,
@@ -26,8 +27,8 @@ bool dossier_has_input(const struct json_t *list, const char *subject);
 /* Return the differences from another version as a list of texts, such as "rank: 8 -> 16". */
 struct json_t *dossier_compare(const struct json_t *dossier, const struct json_t *other);
 /* Find the other version of the same model that is in use in an environment: the one that is
- * live at an endpoint there, or else the one that was approved last. *ret_active is {version,
- * endpoint}, or NULL if there is none. Errors: as history_read. */
+ * live at an endpoint there, or else the last approved one that may run. *ret_active is
+ * {version, endpoint}, or NULL if there is none. Errors: as history_read. */
 TALLY_NODISCARD enum tally_err dossier_active(struct tally_client *client, const char *version,
                                               const char *environment, struct arena *arena,
                                               struct json_t **ret_active,

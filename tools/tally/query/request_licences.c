@@ -4,16 +4,10 @@
 #include <string.h>
 
 #include "cli/out.h"
-#include "log/cluster.h"
 
-enum tally_err request_licences_read(struct tally_client *client, const char *version,
-                                     json_t *dossier, struct tally_diag *diag)
+enum tally_err request_licences_add(const struct tally_approvals_result *result,
+                                    json_t *dossier)
 {
-    const struct tally_approvals_query query = {.version = version};
-    const struct tally_approvals_result *result = NULL;
-    const enum tally_err err = cluster_calls->approvals(client, &query, &result, diag);
-
-    if (err != TALLY_OK) return err;
     json_t *list = json_array();
 
     for (size_t i = 0; i < result->licences_count; i++) {
@@ -25,7 +19,6 @@ enum tally_err request_licences_read(struct tally_client *client, const char *ve
                                               "licence", stated ? item->licence : NULL,
                                               "stated_by", stated ? item->stated_by : NULL));
     }
-    cluster_calls->free_result(result);
     return json_object_set_new(dossier, "licences", list) == 0 ? TALLY_OK : TALLY_E_NO_MEMORY;
 }
 

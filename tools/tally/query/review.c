@@ -10,7 +10,6 @@
 #include "governance/eligibility/notice.h"
 #include "log/cluster.h"
 #include "query/dossier.h"
-#include "query/request_licences.h"
 #include "query/request_metrics.h"
 #include "query/review_documents.h"
 
@@ -238,9 +237,6 @@ static enum tally_err add_facts(struct inbox *inbox, json_t *row)
     enum tally_err err = dossier_read(inbox->client, out_text_in(row, "version"), inbox->arena,
                                       &dossier, inbox->diag);
 
-    if (err == TALLY_OK)
-        err = request_licences_read(inbox->client, out_text_in(row, "version"), dossier,
-                                    inbox->diag);
     if (err == TALLY_OK) err = add_active(inbox, dossier, row);
     (void)json_object_set_new(row, "facts", dossier);
     return err;

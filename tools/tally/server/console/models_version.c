@@ -7,7 +7,6 @@
 #include "formats/event/event_types.h"
 #include "query/answer.h"
 #include "query/dossier.h"
-#include "query/request_licences.h"
 #include "server/console/models.h"
 
 static enum tally_err find_version(const struct models_source *source,
@@ -138,6 +137,5 @@ enum tally_err models_version(const struct models_source *source,
 
     if (err == TALLY_OK)
         err = dossier_read(client, version, source->arena, &facts, source->diag);
-    if (err == TALLY_OK) err = request_licences_read(client, version, facts, source->diag);
     return finish(err, facts, out);
 }
