@@ -68,7 +68,8 @@ struct pack_verdict {
     uint64_t index, time_ms; /* of the approval */
     uint64_t valid_until_ms; /* 0: no end is known */
     bool expired; /* a yes that has ended by this machine's clock; the page must not use it */
-    uint32_t approvers_count, warnings_count;
+    uint32_t approvers_count, warnings_count, inputs_count;
+    const struct tally_input *inputs; /* none in a proof of feature level 3 */
     const char *const *approvers;
     const struct tally_warning *warnings; /* without their texts */
 };

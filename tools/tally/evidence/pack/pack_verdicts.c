@@ -60,6 +60,21 @@ static const uint8_t *take_name(const struct pack *pack, const char *name, struc
     return NULL;
 }
 
+static enum tally_err take_inputs(const struct tally_answer *answer, struct arena *arena,
+                                  struct pack_verdict *to)
+{
+    struct tally_input *inputs = arena_zalloc(arena, answer->inputs_count + 1, sizeof *inputs);
+
+    if (inputs == NULL) return TALLY_E_NO_MEMORY;
+    to->inputs = inputs;
+    for (size_t i = 0; i < answer->inputs_count; i++) {
+        inputs[to->inputs_count++] = answer->inputs[i];
+        inputs[i].subject = copy(arena, inputs[i].subject, strlen(inputs[i].subject));
+        if (inputs[i].subject == NULL) return TALLY_E_NO_MEMORY;
+    }
+    return TALLY_OK;
+}
+
 static enum tally_err take_answer(const struct tally_answer *answer, struct arena *arena,
                                   struct pack_verdict *to)
 {
@@ -91,7 +106,7 @@ static enum tally_err take_answer(const struct tally_answer *answer, struct aren
             .type = copy(arena, warning->type, strlen(warning->type)), .index = warning->index};
         if (warnings[i].type == NULL) return TALLY_E_NO_MEMORY;
     }
-    return TALLY_OK;
+    return take_inputs(answer, arena, to);
 }
 
 /* A proof under another checkpoint could be a yes from before a revocation. */

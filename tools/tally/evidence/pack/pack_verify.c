@@ -247,19 +247,25 @@ static json_t *verdicts_json(const struct pack *pack)
 
     for (uint32_t i = 0; i < pack->verdicts_count; i++) {
         const struct pack_verdict *verdict = &pack->verdicts[i];
-        json_t *warnings = json_array();
+        json_t *warnings = json_array(), *inputs = json_array();
 
+        for (uint32_t k = 0; k < verdict->inputs_count; k++)
+            (void)json_array_append_new(
+                inputs,
+                json_pack("{s:s, s:o}", "subject", verdict->inputs[k].subject, "manifest_root",
+                          out_json_hex(verdict->inputs[k].manifest_root, TALLY_HASH_BYTES)));
         for (uint32_t k = 0; k < verdict->warnings_count; k++)
             (void)json_array_append_new(warnings, json_string(verdict->warnings[k].type));
         const char *reason = verdict->expired ? "verdict_expired" : verdict->reason;
         const uint64_t until_ms = verdict->valid_until_ms;
 
         (void)json_array_append_new(
-            list, json_pack("{s:s, s:s, s:b, s:s, s:s, s:o, s:o, s:o?}", "version",
+            list, json_pack("{s:s, s:s, s:b, s:s, s:s, s:o, s:o, s:o, s:o?}", "version",
                             verdict->version, "environment", verdict->environment, "may_run",
                             reason[0] == '\0', "reason", reason, "recipe", verdict->recipe,
-                            "warnings", warnings, "as_of", out_json_time(pack->time_ms),
-                            "valid_until", until_ms == 0 ? NULL : out_json_time(until_ms)));
+                            "warnings", warnings, "inputs", inputs, "as_of",
+                            out_json_time(pack->time_ms), "valid_until",
+                            until_ms == 0 ? NULL : out_json_time(until_ms)));
     }
     return list;
 }

@@ -47,6 +47,30 @@ static void mark_references(struct summary *summary, const struct event *event)
     }
 }
 
+static bool is_proven_input(const struct pack *pack, const char *subject)
+{
+    for (uint32_t i = 0; i < pack->verdicts_count; i++)
+        for (uint32_t k = 0; k < pack->verdicts[i].inputs_count; k++)
+            if (strcmp(pack->verdicts[i].inputs[k].subject, subject) == 0) return true;
+    return false;
+}
+
+/* From edition 3 on, the inputs include the inherited ones, which the verdict names. */
+static void mark_proven_inputs(struct summary *summary)
+{
+    const struct page *page = summary->page;
+
+    for (uint32_t i = 0; i < page->pack->count && page->pack->edition >= 3; i++) {
+        const struct page_event *event = &page->events[i];
+        const bool registers = event->type == EVENT_BASE_MODEL_REGISTERED ||
+                               event->type == EVENT_DATASET_REGISTERED ||
+                               event->type == EVENT_VERSION_REGISTERED;
+
+        if (event->allowed && registers && is_proven_input(page->pack, event->subject))
+            summary->parts[i] = PART_INPUT;
+    }
+}
+
 /* A pack can also have deployments of other artifacts. */
 static enum tally_err find_deployments(struct summary *summary, const struct tally_hash *root)
 {
@@ -90,6 +114,7 @@ static enum tally_err find_parts(struct summary *summary)
         (void)snprintf(summary->run, sizeof summary->run, "%s/run/%s", summary->model,
                        event->version_registered.run);
     }
+    mark_proven_inputs(summary);
     return artifact == NULL ? TALLY_OK : find_deployments(summary, &artifact->manifest_root);
 }
 
