@@ -21,17 +21,23 @@ static void append(uint32_t number, bool allowed, struct fixture_spec spec)
 static void tell_inputs(void)
 {
     struct event_ref from[] = {{.rel = REL_BASE}, {.rel = REL_TRAINED_ON}};
+    const struct tally_hash roots[] = {fixture_hash(11), fixture_hash(12), fixture_hash(13)};
 
     append(BASE, true,
-           (struct fixture_spec){
-               .type = EVENT_BASE_MODEL_REGISTERED, .who = FIXTURE_AUTHOR, .id = 1});
+           (struct fixture_spec){.type = EVENT_BASE_MODEL_REGISTERED,
+                                 .who = FIXTURE_AUTHOR,
+                                 .id = 1,
+                                 .manifest_root = &roots[0]});
     append(OTHER_BASE, true,
            (struct fixture_spec){.type = EVENT_BASE_MODEL_REGISTERED,
                                  .who = FIXTURE_AUTHOR,
                                  .id = 302000,
-                                 .subject = "base/c"});
+                                 .subject = "base/c",
+                                 .manifest_root = &roots[1]});
     append(DATASET, true,
-           (struct fixture_spec){.type = EVENT_DATASET_REGISTERED, .who = FIXTURE_AUTHOR});
+           (struct fixture_spec){.type = EVENT_DATASET_REGISTERED,
+                                 .who = FIXTURE_AUTHOR,
+                                 .manifest_root = &roots[2]});
     append(MODEL, true,
            (struct fixture_spec){.type = EVENT_MODEL_CREATED, .who = FIXTURE_AUTHOR});
     from[0].event_hash = report_story.hashes[BASE];
@@ -47,6 +53,7 @@ static void tell_inputs(void)
 static void tell_versions(void)
 {
     struct event_ref ref = {.rel = REL_CORRECTS};
+    const struct tally_hash second = fixture_hash(14), third = fixture_hash(15);
 
     append(VERSION, true,
            (struct fixture_spec){.type = EVENT_VERSION_REGISTERED,
@@ -76,6 +83,7 @@ static void tell_versions(void)
            (struct fixture_spec){.type = EVENT_VERSION_REGISTERED,
                                  .who = FIXTURE_AUTHOR,
                                  .subject = "model/m/version/2",
+                                 .manifest_root = &second,
                                  .base_subject = "base/c",
                                  .base = &report_story.hashes[OTHER_BASE],
                                  .refs = &ref,
@@ -84,6 +92,7 @@ static void tell_versions(void)
            (struct fixture_spec){.type = EVENT_VERSION_REGISTERED,
                                  .who = FIXTURE_AUTHOR,
                                  .subject = "model/m/version/3",
+                                 .manifest_root = &third,
                                  .base_subject = "base/c",
                                  .base = &report_story.hashes[OTHER_BASE]});
     append(DENIED, false,

@@ -6,10 +6,14 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cli/out.h"
+#include "query/dossier.h"
 #include "support/check_main.h"
 #include "support/command/cli_fleet.h"
 #include "support/command/cli_people.h"
 #include "support/command/cli_run.h"
+#include "support/command/cli_serving.h"
+#include "support/command/ledger_cluster.h"
 
 #define AS       cli_fleet_as
 #define EVALUATE "evaluate --version=a/1 --tests=report --result=passed "
@@ -164,7 +168,8 @@ START_TEST(derived_follows_merges)
     cli_fleet_register("a/2", 2, "--merges=a/1");
     AS("author", 0, "base register --base=merged a2");
     cli_fleet_register("c/1", 3, "");
-    AS("author", 0, "register --model=c --version=2 --base=base/merged c1");
+    cli_serving_write("c2", 4);
+    AS("author", 0, "register --model=c --version=2 --base=base/merged c2");
     cli_fleet_export();
     ck_assert_uint_eq(ask("derived --dataset=dataset/d"), 3);
     expect(1, "subject", "model/a/version/2");
@@ -288,6 +293,67 @@ START_TEST(thresholds_decide_what_passed)
 }
 END_TEST
 
+/* c/1 has the weights of a/1 and names no data, and a/2 is made from a/1. */
+START_TEST(views_agree_on_inherited_data)
+{
+    go_live("a/1", 1, "");
+    cli_fleet_register("c/1", 1, "");
+    cli_fleet_register("a/2", 2, "--merges=a/1");
+    cli_fleet_register("c/2", 3, "");
+    AS("author", 0, "dataset register --dataset=copy bytes");
+    AS("everyone", 0, "dataset quarantine --dataset=copy --cause=privacy");
+    for (int i = 0; i < 2; i++) {
+        const char *version = i == 0 ? "model/c/version/1" : "model/a/version/2";
+        struct tally_diag diag = {""};
+        json_t *facts = NULL;
+
+        ck_assert_int_eq(
+            dossier_read(NULL, version, ledger_cluster.run.fixture.arena, &facts, &diag),
+            TALLY_OK);
+        const json_t *data = json_array_get(json_object_get(facts, "data"), 0);
+
+        ck_assert_str_eq(out_text_in(data, "subject"), "dataset/d");
+        ck_assert_str_eq(out_text_in(data, "state"), "in quarantine");
+        json_decref(facts);
+    }
+    cli_fleet_export();
+    ck_assert_uint_eq(ask("derived --dataset=d"), 3);
+    expect(1, "subject", "model/c/version/1");
+    ck_assert_uint_eq(ask("derived --dataset=copy"), 3);
+    (void)ask("bundle --subject=model/c/version/1");
+    ck_assert_ptr_nonnull(strstr(cli_run_out, "dataset/d"));
+    ck_assert_int_eq(
+        cli_run(
+            "report pack --subject=model/a/version/2 --from-log=log --trust=trust --out=pack"),
+        0);
+    ck_assert_int_eq(cli_run("verify --trust=trust --json pack"), 0);
+    ck_assert_ptr_nonnull(strstr(cli_run_out, "dataset/d"));
+    const char *page = (const char *)cli_run_read("pack/evidence.html").data;
+    const char *data = strstr(strstr(page, "<dt>Built from"), "dataset/d");
+
+    ck_assert(data != NULL && data < strstr(page, "<dt>Review"));
+}
+END_TEST
+
+/* A request is not compared with a version that neither serves nor may run. */
+START_TEST(retired_version_is_not_in_use)
+{
+    struct tally_diag diag = {""};
+    json_t *active = NULL;
+
+    for (uint32_t i = 1; i <= 2; i++) {
+        cli_fleet_register(i == 1 ? "a/1" : "a/2", i, "");
+        cli_fleet_approve(i == 1 ? "a/1" : "a/2");
+    }
+    AS("everyone", 0, "retire --version=a/2 --cause=safety");
+    ck_assert_int_eq(dossier_active(NULL, "model/a/version/3", "production",
+                                    ledger_cluster.run.fixture.arena, &active, &diag),
+                     TALLY_OK);
+    ck_assert_str_eq(out_text_in(active, "version"), "model/a/version/1");
+    json_decref(active);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("report_fleet");
@@ -301,6 +367,8 @@ int main(void)
     tcase_add_test(all, overdue_ages_each_suite);
     tcase_add_test(all, overdue_lists_expired_approvals);
     tcase_add_test(all, derived_follows_merges);
+    tcase_add_test(all, views_agree_on_inherited_data);
+    tcase_add_test(all, retired_version_is_not_in_use);
     tcase_add_loop_test(all, pack_has_findings_under_other_names, 0, 2);
     tcase_add_test(all, pack_tells_starts_from_stops);
     tcase_add_test(all, pack_tells_what_records_mean);

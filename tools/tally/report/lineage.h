@@ -1,0 +1,30 @@
+/* lineage - What the reports `bundle` and `derived` share: maps of subjects and hashes, and the
+ * origins of a version. The default error is TALLY_E_NO_MEMORY. One thread. */
+#ifndef REPORT_LINEAGE_H
+#define REPORT_LINEAGE_H
+
+#include "governance/eligibility/provenance.h"
+#include "report/report.h"
+
+/* A map is a JSON object whose values are texts. A hash is a key in hexadecimal. */
+bool lineage_has(const struct json_t *map, const char *key);
+TALLY_NODISCARD enum tally_err lineage_note(struct json_t *map, const char *key,
+                                            const char *value);
+TALLY_NODISCARD enum tally_err lineage_note_hash(struct json_t *map,
+                                                 const struct tally_hash *hash,
+                                                 const char *value);
+/* Returns NULL if the map lacks the hash. */
+const char *lineage_at_hash(const struct json_t *map, const struct tally_hash *hash);
+
+/* Calls `each` for every origin that a run or version names. `maps[0]` maps events to their
+ * subjects. Errors: also those of `each`. */
+TALLY_NODISCARD enum tally_err
+lineage_each_origin(struct report *report, const struct replay_item *item,
+                    enum tally_err (*each)(struct report *, const char *, const char *));
+/* Reads the inputs on which the version's eligibility answer is based. Errors: those of the
+ * entries. */
+TALLY_NODISCARD enum tally_err lineage_provenance(const struct entries *entries,
+                                                  const char *version,
+                                                  struct provenance *ret_provenance);
+
+#endif

@@ -1,0 +1,281 @@
+/* report bundle: the records of a version and of its inputs. */
+#include <jansson.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "cli/out.h"
+#include "crypto/hash.h"
+#include "report/bundle_part.h"
+#include "report/judgement.h"
+#include "report/lineage.h"
+
+/* maps[0]: event hash -> subject, for kept events; maps[1]: the bundle's subjects; maps[2]:
+ * records that are included individually; maps[3]: subject -> its one shared string; state: the
+ * version's artifact. */
+
+struct bytes_of_version {
+    struct tally_hash root, weights; /* weights: zeros when the registration names none */
+};
+
+static bool is_input(const struct event *event)
+{
+    const enum event_subject_kind kind = event_subject_kind(event->subject, NULL);
+
+    return kind == SUBJECT_BASE || kind == SUBJECT_DATASET || kind == SUBJECT_CODE ||
+           kind == SUBJECT_RUN || kind == SUBJECT_RECIPE ||
+           event->type == EVENT_VERSION_REGISTERED;
+}
+
+/* Does it name an event about the version? */
+static bool refers(const struct report *report, const struct event *event)
+{
+    for (uint32_t i = 0; i < event->refs_count; i++) {
+        const char *subject = lineage_at_hash(report->maps[0], &event->refs[i].event_hash);
+
+        if (subject != NULL && strcmp(subject, report->subject) == 0) return true;
+    }
+    return false;
+}
+
+static enum tally_err note_bytes(struct report *report, const struct event *event)
+{
+    const struct event_artifact *artifact;
+    struct bytes_of_version *bytes;
+
+    if (event->type != EVENT_VERSION_REGISTERED || strcmp(event->subject, report->subject) != 0)
+        return TALLY_OK;
+    artifact = event_artifact(event, event_type_info(event->type)->artifact);
+    ASSERT(artifact != NULL); /* else it would not have been decoded */
+    bytes = arena_alloc(report->arena, sizeof *bytes);
+    if (bytes == NULL) return TALLY_E_NO_MEMORY;
+    *bytes = (struct bytes_of_version){artifact->manifest_root, artifact->weights};
+    report->state = bytes;
+    return TALLY_OK;
+}
+
+/* Returns whether the event brings the version's artifact to an endpoint or removes it. */
+static bool deploys(const struct report *report, const struct event *event)
+{
+    const struct bytes_of_version *bytes = report->state;
+    const struct tally_hash *root = bytes == NULL ? NULL : &bytes->root;
+
+    if (root == NULL) return false;
+    switch (event->type) {
+    case EVENT_DEPLOYMENT_ROLLED_BACK:
+        if (hash_equal(&event->deployment.to_root, root)) return true;
+        return hash_equal(&event->deployment.manifest_root, root);
+    case EVENT_DEPLOYMENT_STARTED:
+    case EVENT_DEPLOYMENT_ACTIVATED:
+    case EVENT_DEPLOYMENT_FAILED:
+    case EVENT_DEPLOYMENT_RETIRED:
+        return hash_equal(&event->deployment.manifest_root, root);
+    default:
+        return false;
+    }
+}
+
+/* A failure of the same weights under another name also belongs to the version. Only the state
+ * tells whether a result with metrics is one. */
+static bool may_fail(const struct event *event)
+{
+    enum { RESULT_FAILED = 2 };
+
+    return event->type == EVENT_EVALUATION_RECORDED &&
+           (event->judged.verdict == RESULT_FAILED || event->metrics.count > 0);
+}
+
+/* An incident.opened event names the affected subject in its `about` field. */
+static enum tally_err check_about(struct report *report, const struct replay_item *item)
+{
+    enum tally_err err = TALLY_OK;
+    json_t *payload;
+    const char *about;
+
+    if (item->event.type != EVENT_INCIDENT_OPENED) return TALLY_OK;
+    payload = report_payload(item);
+    if (payload == NULL) return TALLY_E_NO_MEMORY;
+    about = json_string_value(json_object_get(payload, "about"));
+    if ((about != NULL && strcmp(about, report->subject) == 0) || refers(report, &item->event))
+        err = lineage_note(report->maps[1], item->event.subject, "");
+    json_decref(payload);
+    return err;
+}
+
+static enum tally_err bundle(struct report *report, const struct replay_item *item)
+{
+    const struct event *event = &item->event;
+    const bool is_it =
+        item->record.kind == RECORD_EVENT && strcmp(event->subject, report->subject) == 0;
+    char number[24], model[LIMIT_SUBJECT_SIZE + 1], hex[OUT_HEX_SIZE];
+    enum tally_err err;
+
+    if (is_it) report->found = true;
+    if (!is_it && !report_allowed(item)) return TALLY_OK;
+    err = check_about(report, item);
+    if (err == TALLY_OK && report_allowed(item)) err = note_bytes(report, event);
+    if (err != TALLY_OK) return err;
+    (void)report_model_of(report->subject, model);
+    if (refers(report, event) || deploys(report, event)) {
+        (void)snprintf(number, sizeof number, "%llu", (unsigned long long)item->record.index);
+        err = lineage_note(report->maps[2], number, "");
+    } else if (!is_it && !is_input(event) && !may_fail(event) &&
+               strcmp(event->subject, model) != 0 &&
+               !lineage_has(report->maps[1], event->subject)) {
+        return TALLY_OK;
+    }
+    /* The model is always in the bundle, so a reference to one of its events adds nothing. */
+    if (err == TALLY_OK && strcmp(event->subject, model) == 0) return report_keep(report, item);
+    if (err == TALLY_OK && !lineage_has(report->maps[3], event->subject))
+        err = lineage_note(report->maps[3], event->subject, event->subject);
+    if (err != TALLY_OK) return err;
+    if (json_object_set(report->maps[0], out_hex(event->hash.bytes, hex),
+                        json_object_get(report->maps[3], event->subject)) != 0)
+        return TALLY_E_NO_MEMORY;
+    return report_keep(report, item);
+}
+
+static enum tally_err add_origin(struct report *report, const char *subject, const char *how)
+{
+    return lineage_note(report->maps[1], subject, how);
+}
+
+/* Returns whether a kept event belongs to the bundle. */
+static bool in_bundle(const struct report *report, const struct replay_item *item)
+{
+    char number[24];
+
+    (void)snprintf(number, sizeof number, "%llu", (unsigned long long)item->record.index);
+    return lineage_has(report->maps[1], item->event.subject) ||
+           lineage_has(report->maps[2], number);
+}
+
+/* Finds other versions with the same artifact or weights, and adds their subjects to
+ * maps[0]. */
+static enum tally_err find_twins(struct report *report, const struct replay_item *item)
+{
+    const struct bytes_of_version *bytes = report->state;
+    const struct event *event = &item->event;
+    const struct event_artifact *artifact;
+
+    if (bytes == NULL || event->type != EVENT_VERSION_REGISTERED || !report_allowed(item))
+        return TALLY_OK;
+    artifact = event_artifact(event, event_type_info(event->type)->artifact);
+    return hash_equal(&artifact->manifest_root, &bytes->root) ||
+                   (!hash_is_zero(&bytes->weights) &&
+                    hash_equal(&artifact->weights, &bytes->weights))
+               ? lineage_note(report->maps[0], event->subject, "")
+               : TALLY_OK;
+}
+
+static enum tally_err find_failures(struct report *report, const struct replay_item *item)
+{
+    struct judgement judgement;
+    char number[24];
+
+    if (!may_fail(&item->event) || !lineage_has(report->maps[0], item->event.subject))
+        return TALLY_OK;
+    const enum tally_err err =
+        judgement_of(report, &item->event, item->record.index, &judgement);
+    if (err != TALLY_OK || !judgement.adverse) return err;
+    (void)snprintf(number, sizeof number, "%llu", (unsigned long long)item->record.index);
+    return lineage_note(report->maps[2], number, "");
+}
+
+static enum tally_err find_origins(struct report *report, const struct replay_item *item)
+{
+    const bool made = report_allowed(item) && (item->event.type == EVENT_RUN_STARTED ||
+                                               item->event.type == EVENT_DATASET_REGISTERED ||
+                                               item->event.type == EVENT_VERSION_REGISTERED);
+
+    /* An event that only refers to the version does not add its own origins. */
+    return made && lineage_has(report->maps[1], item->event.subject)
+               ? lineage_each_origin(report, item, add_origin)
+               : TALLY_OK;
+}
+
+/* Adds the data sets that the version was tested on, and the recipes that approved it. */
+static enum tally_err find_tests(struct report *report, const struct replay_item *item)
+{
+    char recipe[LIMIT_SUBJECT_SIZE + 1];
+    enum tally_err err = TALLY_OK;
+
+    if (event_recipe(&item->event) != NULL && in_bundle(report, item)) {
+        (void)snprintf(recipe, sizeof recipe, RECIPE_PREFIX "%s", event_recipe(&item->event));
+        return lineage_note(report->maps[1], recipe, "");
+    }
+    if (item->event.type != EVENT_EVALUATION_RECORDED || !in_bundle(report, item))
+        return TALLY_OK;
+    for (uint32_t i = 0; i < item->event.refs_count && err == TALLY_OK; i++) {
+        const char *subject = lineage_at_hash(report->maps[0], &item->event.refs[i].event_hash);
+
+        if (item->event.refs[i].rel == REL_TESTED_ON && subject != NULL)
+            err = lineage_note(report->maps[1], subject, "");
+    }
+    return err;
+}
+
+static enum tally_err bundle_row(struct report *report, const struct replay_item *item)
+{
+    struct judgement judgement = {.miss = ""};
+    const enum tally_err err =
+        report_allowed(item)
+            ? judgement_of(report, &item->event, item->record.index, &judgement)
+            : TALLY_OK;
+
+    if (err != TALLY_OK) return err;
+    json_t *row = report_event(report, item);
+    (void)json_object_set_new(row, "part", json_string(bundle_part(&item->event)));
+    (void)json_object_set_new(row, "missed_threshold", json_string(judgement.miss));
+    return report_add(report, row);
+}
+
+static enum tally_err visit_member(struct report *report, const struct replay_item *item)
+{
+    return in_bundle(report, item) ? report->visit(report, item) : TALLY_OK;
+}
+
+static enum tally_err add_inputs(struct report *report)
+{
+    struct provenance provenance = {.count = 0};
+    enum tally_err err = lineage_provenance(replay_entries(report->replay, &report->refusal),
+                                            report->subject, &provenance);
+
+    for (uint32_t i = 0; i < provenance.count && err == TALLY_OK; i++)
+        if (provenance_by_makers(&provenance.items[i]))
+            err = lineage_note(report->maps[1], provenance.items[i].subject, "");
+    return err;
+}
+
+enum tally_err report_bundle_each(struct report *report, report_item_fn *visit)
+{
+    char model[LIMIT_SUBJECT_SIZE + 1];
+    size_t before;
+    enum tally_err err;
+
+    (void)report_model_of(report->subject, model);
+    err = add_inputs(report); /* the version itself is the first */
+    if (err == TALLY_OK) err = lineage_note(report->maps[1], model, "");
+    do {
+        before = json_object_size(report->maps[1]);
+        if (err == TALLY_OK) err = report_each_kept(report, find_origins);
+    } while (err == TALLY_OK && json_object_size(report->maps[1]) > before);
+    if (err == TALLY_OK) err = report_each_kept(report, find_twins);
+    if (err == TALLY_OK) err = report_each_kept(report, find_failures);
+    if (err == TALLY_OK) err = report_each_kept(report, find_tests);
+    report->visit = visit;
+    return err == TALLY_OK ? report_each_kept(report, visit_member) : err;
+}
+
+static enum tally_err bundle_state(struct report *report, struct ledger_replay *replay)
+{
+    (void)replay;
+    return report_bundle_each(report, bundle_row);
+}
+
+static const char *const bundle_columns[] = {REPORT_EVENT_COLUMNS, "part", "missed_threshold",
+                                             NULL};
+const struct report_kind report_bundle = {.command = "report bundle",
+                                          .columns = bundle_columns,
+                                          .head = REPORT_EVENT_HEAD,
+                                          .record = bundle,
+                                          .state = bundle_state};
