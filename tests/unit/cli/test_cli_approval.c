@@ -349,8 +349,10 @@ START_TEST(changes)
     write_adapter("served", "{\"peft_type\": \"LORA\", \"r\": 8, \"lora_alpha\": 16}");
     cli_as("author", 0, REGISTER "old --version=2 --out=2");
     write_adapter("adapter", "{\"peft_type\": \"LORA\", \"r\": 16, \"lora_alpha\": 16}");
-    weights_write("adapter/adapter_model.safetensors",
-                  "{\"a\":{\"dtype\":\"F32\",\"shape\":[3],\"data_offsets\":[0,12]}}", 12);
+    /* With the same weights, each version would have the data of both. */
+    FILE *weights = fopen("adapter/adapter_model.safetensors", "r+");
+    ck_assert(weights != NULL && fseek(weights, -2, SEEK_END) == 0);
+    ck_assert(fputs("!?", weights) >= 0 && fclose(weights) == 0);
     cli_as("author", 0, REGISTER "dataset/new --version=3 --out=3");
     cli_as("evaluator", 0,
            "evaluate --version=m/2 --category=quality --suite=s --tests=report --result=passed "
