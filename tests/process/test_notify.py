@@ -420,7 +420,7 @@ def recovery(machines):
         return [m["data"]["record"]["subject"].split("/")[1] for m in lines(name + ".out")]
 
     machines.type("n1", "tallyd setup --name=n1 --site=a --address=10.0.0.1")
-    machines.type("n9", "tally setup --name=acme --people=alice:admin+author,bob:admin LINE1")
+    machines.type("n9", "tally setup --name=acme --people=alice:admin+author+deployer,bob:admin LINE1")
     machines.type("n9", "scp ledger.genesis 10.0.0.1:")
     machines.type("n1", "tallyd run --config=n1.yaml")
     machines.type("n9", "tally cluster status")
@@ -431,8 +431,15 @@ def recovery(machines):
     check(result.status != 0, result.text)
     for name in ("runs", "stops"):
         targets = to_file(name, "events: [model.created], start: beginning")
+        targets += to_file(name + "-no", "types: [ineligible], start: beginning")
         Path(name + ".yaml").write_text("state: acme\ntargets:\n" + targets)
     create("kept")
+    for line in (
+        "environment register --environment=live --kind=production --with=bob",
+        "endpoint register --endpoint=e --environment=live --kind=online",
+        "observe --endpoint=e --method=files --root=" + os.urandom(32).hex(),
+    ):
+        machines.type("n9", f"tally {line} --key=alice")
     machines.type("n9", "tally snapshot save snapshot")
     for name in ("lost1", "lost2", "lost3"):
         create(name)
@@ -455,6 +462,8 @@ def recovery(machines):
     with notifier("stops.yaml", *ledger):
         create("last")
         until(lambda: story("stops") == [*before, "acme", "new", "last"], "only one recovery")
+        until(lambda: len(lines("stops-no.out")) >= 2, "the no before and after the recovery")
+    check([m["data"]["reason"] for m in lines("stops-no.out")] == ["unknown"] * 2, lines("stops-no.out"))
     check(lines("runs.out")[4]["type"] == "recovery", lines("runs.out"))
 
 

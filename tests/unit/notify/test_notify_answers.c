@@ -14,6 +14,7 @@
 #include "support/command/cli_serving.h"
 #include "support/command/cli_team.h"
 #include "support/command/ledger_cluster.h"
+#include "support/ledger/policy_run.h"
 
 #define AS     cli_fleet_as
 #define DAY_MS TEAM_DAY_MS
@@ -167,6 +168,21 @@ START_TEST(revocation_at_each_level)
 }
 END_TEST
 
+/* At level 3 a revocation under another model is only a warning. */
+START_TEST(upgrade)
+{
+    cli_serving_open(LEVEL_STATUS_PROOFS);
+    cli_serving_deploy("e", "m/1", "adapter", "");
+    AS("author", 0, "model create --model=copy --owner=author --risk-tier=low");
+    cli_serving_approve("copy", "1", "adapter");
+    AS("approver", 0, "revoke --version=copy/1 --cause=safety --with=author");
+    ck_assert_str_eq(told_from(0, 0, 0), "");
+    policy_run_upgrade(run, LEVEL_ELIGIBILITY);
+    ck_assert_str_eq(told_from(0, 0, 0), "endpoint/e model/m/version/1 revoked;");
+    cli_people_close();
+}
+END_TEST
+
 /* A policy that takes effect in an hour shortens the grace period from a day to two hours. */
 START_TEST(delayed_policy)
 {
@@ -221,6 +237,7 @@ int main(void)
     tcase_add_test(tc, each_place_once);
     tcase_add_test(tc, expiry);
     tcase_add_test(tc, restart_repeats_no_expiry);
+    tcase_add_test(tc, upgrade);
     tcase_add_test(tc, delayed_policy);
     tcase_add_loop_test(tc, revocation_at_each_level, 3, LEVEL_NEWEST + 1);
     tcase_add_test(tc, work_follows_the_record);

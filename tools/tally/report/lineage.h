@@ -13,7 +13,7 @@ TALLY_NODISCARD enum tally_err lineage_note(struct json_t *map, const char *key,
 TALLY_NODISCARD enum tally_err lineage_note_hash(struct json_t *map,
                                                  const struct tally_hash *hash,
                                                  const char *value);
-/* Returns NULL if the map lacks the hash. */
+/* Returns NULL if `map` lacks the hash. */
 const char *lineage_at_hash(const struct json_t *map, const struct tally_hash *hash);
 
 /* Calls `each` for every origin that a run or version names. `maps[0]` maps events to their
