@@ -44,3 +44,13 @@ def test_a_base_may_be_a_hub_id(adapter, ledger, tmp_path, monkeypatch):
     assert event["artifacts"][0]["manifest_root"] == tally_ledger.manifest_root(snapshot)
     with pytest.raises(RefusedError):
         ledger.approved(adapter.folder, environment="production", base="org/tiny")
+
+
+def test_a_data_set_may_name_its_sources(ledger, tmp_path):
+    data = tmp_path / "train.jsonl"
+    data.write_text('{"text": "raw"}\n')
+    ledger.command("dataset register", data, dataset="raw")
+    data.write_text('{"text": "clean"}\n')
+    ledger.command("dataset register", data, dataset="clean", derived_from="raw")
+    with pytest.raises(tally_ledger.errors.DeniedError, match="dataset_unknown"):
+        ledger.command("dataset register", data, dataset="other", derived_from="absent")

@@ -14,10 +14,11 @@
 #include "support/command/cli_team.h"
 #include "support/command/ledger_cluster.h"
 
-#define PROMOTE  "promote --environment=production --version="
-#define WITHDRAW "dataset withdraw --scope=all --effective=2020-01-01 --dataset="
-#define CORRECT  "correct --file=report --subject="
-#define RUN      "run start --base=b --method=lora --hyper-parameters=report "
+#define PROMOTE   "promote --environment=production --version="
+#define WITHDRAW  "dataset withdraw --scope=all --effective=2020-01-01 --dataset="
+#define CORRECT   "correct --file=report --subject="
+#define RUN       "run start --base=b --method=lora --hyper-parameters=report "
+#define HALF_ROOT "0123456789abcdef0123456789abcdef"
 
 static uint64_t opened_size; /* of the ledger after the set-up */
 
@@ -89,7 +90,7 @@ static void setup_level_4(void)
 
 /* The files of two data sets. The large ones do not list the file that they have in common. */
 static const unsigned pairs[][4] = {
-    {1, 1, 1, 2}, {1, 2, 1, 1}, {1, 2, 2, 3}, {1, 150, 150, 300}};
+    {1, 1, 1, 2}, {1, 2, 1, 1}, {1, 2, 2, 3}, {1, 151, 151, 250}};
 
 START_TEST(a_finding_reaches_a_later_data_set)
 {
@@ -301,6 +302,12 @@ START_TEST(level_4_connects_nothing)
     cli_must_say("needs feature level 5");
     ck_assert_int_ne(cli_run(CORRECT "dataset/old --licence=mit --cluster=u --key=ria"), 0);
     cli_must_say("needs feature level 5");
+    cli_run_write_text("e.json",
+                       "{\"subject\": \"dataset/x\", \"dataset_registered\": {\"name\": \"x\", "
+                       "\"derived_from\": [\"dataset/old\"]}, \"artifacts\": [{\"role\": "
+                       "\"data\", \"manifest_root\": \"" HALF_ROOT HALF_ROOT "\"}]}");
+    cli_as("ria", TALLY_E_MALFORMED, "append e.json");
+    cli_must_say("requires feature level 5");
 }
 END_TEST
 
