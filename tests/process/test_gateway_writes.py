@@ -173,6 +173,16 @@ def registrations_equal_those_of_the_command(gateway):
     gateway.command("register", options, 400)
 
 
+def data_sets_overlap(gateway):
+    files = [{"path": f"{n}.csv", "size": 1, "sha256": digest(f"row {n}")} for n in range(199)]
+    gateway.command("dataset-register", {"dataset": "old"}, artifact={"files": files[:100]})
+    new = gateway.command("dataset-register", {"dataset": "new"}, artifact={"files": files[99:]})
+    check("files in common with dataset/old" in str(new["notes"]), new)
+    options = {"subject": "dataset/new", "licence": "mit", "file": digest("reasons")}
+    body = {"event_id": new_id(), "options": options}
+    check("correction_by_two" in str(gateway.ask("/v1/commands/correct", body, 422)), "one signer")
+
+
 def documents_replace_files(gateway):
     content = b'{"accuracy": 0.93}'
     Path("report.json").write_bytes(content)
@@ -298,6 +308,7 @@ def main(cluster):
     try:
         unsafe_sidecars_are_refused(gateway.address)
         registrations_equal_those_of_the_command(gateway)
+        data_sets_overlap(gateway)
         documents_replace_files(gateway)
         used = denials_and_retries(gateway)
         callers_sign_for_themselves(gateway, key, cluster.status()["ledger_id"])

@@ -306,7 +306,7 @@ START_TEST(level_4_connects_nothing)
                        "{\"subject\": \"dataset/x\", \"dataset_registered\": {\"name\": \"x\", "
                        "\"derived_from\": [\"dataset/old\"]}, \"artifacts\": [{\"role\": "
                        "\"data\", \"manifest_root\": \"" HALF_ROOT HALF_ROOT "\"}]}");
-    cli_as("ria", TALLY_E_MALFORMED, "append e.json");
+    cli_as("ria", TALLY_E_MALFORMED, "append --ack=committed e.json");
     cli_must_say("requires feature level 5");
 }
 END_TEST

@@ -44,7 +44,9 @@ function badges(rows) {
 
 /** @param {Row} row The record that registered or opened the subject. @param {Row[]} rows */
 function details(row, rows) {
-  const corrected = rows.find(({ type, payload }) => type === 'correction.recorded' && (payload.licence || payload.kind));
+  const corrected = rows.find(
+    ({ type, payload }) => type === 'correction.recorded' && (payload.licence || payload.kind),
+  );
   const { name, source, revision, environment, about } = row.payload;
   const { licence, kind } = (corrected ?? row).payload;
   const links = (/** @type {string[] | undefined} */ subjects) => subjects?.map((one) => h.div(subjectLink(one)));
