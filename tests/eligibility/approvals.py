@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from evidence import is_about, suite_of
+from dataclasses import replace
+
+from evidence import is_about, is_under, suite_of
 from history import SERVICE, Clause, Policy, Step
 from licences import are_accepted
 from lineage import Subject, are_twins
@@ -46,24 +48,34 @@ class Approvals(Recipes):
         """Is the request open, and was it made under the policy in force?"""
         return self.is_open(request) and request.policy == self.policy and request.step.id > self.published
 
+    def has_failed_since(self, result: Record, since: int, version: Subject, environment: str) -> bool:
+        """Did a result of the same suite fail after a step, or miss a threshold of the promotion?"""
+        clauses = self.clauses(version, environment, self.tier(version))
+        return any(
+            each.step.word == "failed"
+            or any(
+                is_about(clause, each.step) and self.misses(clause, each, version, environment) for clause in clauses
+            )
+            for each in self.complete(self.results(version, result.step.command))
+            if each.step.id > since and suite_of(each) == suite_of(result)
+        )
+
     def evidence_counts(self, request: Step) -> bool | None:
         """Do the results that a request lists still count?"""
-        version, environment = self.lineage.subjects[request.subject], request.environment
-        clauses = self.clauses(version, environment, self.tier(version))
-
-        def fails(result: Record) -> bool:
-            about = (each for each in clauses if is_about(each, result.step) and result.step.word != "inconclusive")
-            return result.step.word == "failed" or any(
-                self.misses(each, result, version, environment) for each in about
-            )
-
+        version = self.lineage.subjects[request.subject]
         return all(
-            listed in self.passes()
-            and not any(
-                each.step.id > listed.step.id and suite_of(each) == suite_of(listed) and fails(each)
-                for each in self.results(version, listed.step.command)
-            )
-            for listed in map(self.records.__getitem__, request.listed)
+            each in self.passes() and not self.has_failed_since(each, each.step.id, version, request.environment)
+            for each in map(self.records.__getitem__, request.listed)
+        )
+
+    def is_outdated(self, vote: Step) -> bool:
+        """Was a result that the voter could see retracted after the vote, or followed by a failure?"""
+        version = self.lineage.subjects[vote.subject]
+        return any(
+            any(ending.step.id > vote.id for ending in each.endings[:1])
+            or self.has_failed_since(each, vote.id, version, vote.environment)
+            for each in self.all_results(version)
+            if each.step.id < vote.id and each.step.word != "failed" and is_under(each, version)
         )
 
     def repeated_request(self, step: Step) -> Record | None:
@@ -76,7 +88,7 @@ class Approvals(Recipes):
         version = self.lineage.subjects[step.subject]
         if {version.name, version.model} & self.ended or self.obstacles(version) & BLOCKED:
             return False
-        return self.evidence_counts(step)
+        return all(self.records[each] in self.passes() for each in step.listed)
 
     # ---- Votes and promotions ----
 
@@ -102,7 +114,7 @@ class Approvals(Recipes):
             for vote in (self.records[each].step for each in step.listed)
             if vote.by[0] not in self.compromised and not self.is_suspended(vote.by[0], vote.id)
             if self.reach("voter has kept the role", self.has_held(vote.by[0], ("approver",), step.subject, vote.id))
-            if not self.is_excluded(vote.by[0], step)
+            if not self.is_excluded(vote.by[0], step) and not self.reach("vote is outdated", self.is_outdated(vote))
         }
 
     def is_licensed(self, subject: Subject) -> bool:
@@ -137,6 +149,11 @@ class Approvals(Recipes):
             self.meets(each, version, step.environment, clauses + self.recipe_clauses(step)) for each in clauses
         ):
             return False
+        draft = Record(
+            step, self.now, self.roles, self.policy, version.own, version.root, self.level, version, frozenset()
+        )
+        if any(each.reason == "evaluation_failed" for each in self.concerns(version, self.approval(draft))):
+            return False
         return self.evidence_counts(request.step) if request else True
 
     def recipe_clauses(self, step: Step) -> tuple[Clause, ...]:
@@ -151,7 +168,9 @@ class Approvals(Recipes):
         listed = [self.records[each] for each in request.step.listed] if request else []
         if (proposal := self.proposal(step.other)) and (recipe := proposal.step.recipe):
             listed += filter(None, [self.qualifying_result(recipe, version)])
-            record.chain += self.recipe_votes(step) + self.making_of(recipe, version)
+            record.chain += self.recipe_votes(step) + [
+                replace(each, chain=[]) for each in self.making_of(recipe, version)
+            ]
         valid_until = met.valid_for[tier] and self.now + met.valid_for[tier]
         return self.with_dependencies(Approval(record, tier, met, valid_until, 0, kept, listed=tuple(listed)), version)
 

@@ -82,7 +82,7 @@ def options(step: Step) -> Iterator[tuple[str, str]]:
     yield from (("tested-on", ",".join(map(short, step.tested_on))), ("licence", step.licence))
     yield "scope", ",".join(step.scopes)
     yield "events", ",".join(TYPES[each] for each in step.commands)
-    yield "report", step.report
+    yield from (("report", step.report), ("level", str(step.level or "")))
     if step.code:
         yield "code", f"$step{step.code}"
     if step.since:

@@ -13,6 +13,7 @@
  *   dry STEP NAME,... JSON         the same, but only ask what the decision would be
  *   answer|check|proof|replay Q    answer a question through one surface (surfaces.c)
  *   status                         list everything that is serving, with its answer
+ *   preview                        the same, with the answer after an upgrade
  *
  * A principal whose name begins with "job" is a service. NAME.1 stands for another key of NAME.
  * In an event, "@STEP" stands for the hash of an earlier event and "#STEP" for its index.

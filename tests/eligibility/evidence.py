@@ -6,12 +6,12 @@ docs/reference/policy-language.md.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Container, Iterable, Iterator
 from dataclasses import replace
 from fractions import Fraction
 
 from history import ENVIRONMENTS, SERVICE, Clause, Limit, Step, model_of
-from lineage import Subject, are_twins
+from lineage import Subject, are_twins, overlap
 from state import Approval, Baselines, Record, State, holds
 from thresholds import RELATIVE, has_absolute, is_missed, lacks, misses_absolute, values
 
@@ -32,6 +32,21 @@ def is_under(result: Record, version: Subject) -> bool:
     return model_of(result.step.subject) == version.model
 
 
+def accepts_artifact(clause: Clause, result: Record, roots: Container[str]) -> bool:
+    """The result of a copy counts only if it is an evaluation, and independence is not required."""
+    return result.root in roots or (result.step.command == "evaluate" and not clause.exclude_author)
+
+
+def is_for(clause: Clause, result: Record, version: Subject) -> bool:
+    """Was a result of the version recorded where the clause demands it?"""
+    return is_under(result, version) and accepts_artifact(clause, result, [version.root])
+
+
+def plain_clause(result: Record) -> Clause:
+    category, suite = suite_of(result)
+    return Clause(category=category, suite=suite)
+
+
 def thresholds_for(clauses: Iterable[Clause], step: Step) -> list[Clause]:
     """Return the clauses that have thresholds for a result. One without `suite` needs its metrics."""
     about = (each for each in clauses if each.limits and is_about(each, step))
@@ -47,12 +62,17 @@ class Evidence(State):
         return [each for each in self.all("evaluate") if each.root == root]
 
     def is_result_of(self, result: Record, version: Subject) -> bool:
-        assert result.subject
-        shared = result.step.command == "evaluate" and version.behaviour is not None
-        return result.root == version.root or (shared and result.subject.behaviour == version.behaviour)
+        """Is this a result of the version's artifact, or of a copy?"""
+        if result.root == version.root:
+            return True
+        behaviour = self.lineage.first.get(version.root, version).behaviour
+        return behaviour is not None and self.lineage.first[result.root].behaviour == behaviour
 
     def results(self, version: Subject, command: str = "evaluate") -> list[Record]:
         return [each for each in self.all(command) if self.is_result_of(each, version)]
+
+    def all_results(self, version: Subject) -> list[Record]:
+        return [each for command in ("evaluate", "attest", "assess") for each in self.results(version, command)]
 
     def is_disowned(self, result: Record) -> bool:
         """Did the result's own recorder retract it, or was it overridden, with keys that are not compromised?"""
@@ -103,8 +123,8 @@ class Evidence(State):
             tested |= lineage.first[digest].own
         for data in (each for each in lineage.attested_inputs(version) if each.kind == "dataset"):
             listed = (each.files & data.files for each in lineage.subjects.values() if each is not data)
-            contents = data.contains.union(*listed, *(each.own for each in lineage.shared_with(data)))
-            overlaps = data.index < result.step.id and any(lineage.overlap(data, each) for each in named)
+            contents = data.contains.union(*listed, *(each.own for each in data.shares))
+            overlaps = data.index < result.step.id and any(overlap(data, each) for each in named)
             if data.root == digest or contents & tested or overlaps:
                 return True
         return False
@@ -113,19 +133,24 @@ class Evidence(State):
         undeclared = clause.test_data == "declared" and not result.step.tested_on
         return bool(clause.test_data) and (undeclared or self.is_on_training_data(result, version))
 
-    def reuses_report(self, result: Record, version: Subject) -> bool:
+    def reuses_report(self, result: Record) -> bool:
+        """Did an evaluation that is still not retracted name the report first, for another behaviour?"""
         if not result.step.report or result.level < 5:
             return False
-        first = next(each for each in self.all("evaluate") if each.level > 4 and each.step.report == result.step.report)
+        first = result  # an evaluation takes the place of a retracted first one
+        for each in self.all("evaluate"):
+            if each.level > 4 and each.step.report == result.step.report and each.step.id <= result.step.id:
+                if first is result or any(ending.step.id < each.step.id for ending in first.endings):
+                    first = each
         assert first.subject and result.subject
-        return not are_twins(first.subject, result.subject)
+        return not first.endings and not are_twins(first.subject, result.subject)
 
     def evaluation_warnings(self, version: Subject, approval: Approval) -> Iterator[str]:
         valid = [each for each in self.results(version) if self.trusted(each) and not each.endings]
         for each in {(model_of(each.step.subject), suite_of(each)): each for each in valid}.values():
             if self.is_on_training_data(each, version):
                 yield "tested_on_training_data"
-            if self.reuses_report(each, version):
+            if self.reuses_report(each):
                 yield "reused_report"
         complete = (each.step for each in valid if each.step.word != "inconclusive")
         for step in {(model_of(each.subject), each.test): each for each in complete}.values():
@@ -261,7 +286,7 @@ class Evidence(State):
         if clause.test_data:
             if self.reach(clause.test_data + " refuses a result", self.refuses_data(clause, result, version)):
                 return False
-        if clause.digest and self.reuses_report(result, version):
+        if clause.digest and self.reuses_report(result):
             return False
         return self.accepts_recorder(clause, result, version, approved)
 
@@ -285,7 +310,7 @@ class Evidence(State):
             if not self.reach("other clauses pass a result", self.is_measured_pass(result, all_, version, environment)):
                 return ""
         fresh = not 0 < clause.max_age < self.now - result.time
-        return "counts" if fresh and is_under(result, version) and self.accepts(clause, result, version) else ""
+        return "counts" if fresh and is_for(clause, result, version) and self.accepts(clause, result, version) else ""
 
     def meets(self, clause: Clause, version: Subject, environment: str, clauses: Iterable[Clause]) -> bool:
         """Does an `evidence` clause hold for a promotion that must meet all these clauses?"""
@@ -321,36 +346,38 @@ class Evidence(State):
     def with_dependencies(self, approval: Approval, version: Subject) -> Approval:
         """Add the results that a new approval depends on, and their baselines."""
         environment, clauses = approval.record.step.environment, approval.kept
-        results = sorted(self.results(version) + self.results(version, "attest"), key=lambda each: each.step.id)
+        results = self.all_results(version)
         counted = {
             (suite_of(each), clause): each
             for clause in clauses
             for each in results
             if is_about(clause, each.step)
-            if Evidence.reading(self, clause, each, version, environment, clauses) == "counts"
+            if self.reading(clause, each, version, environment, clauses) == "counts"
         }
         suites = {suite for suite, _ in counted}
         passes = (each for each in results if each.clears or each.step.word == "passed")
-        others = {suite_of(each): each for each in passes if is_under(each, version) and self.is_valid(each)}
+        others = {
+            suite_of(each): each for each in passes if is_for(plain_clause(each), each, version) and self.is_valid(each)
+        }
         relied: list[tuple[Record, Clause | None]] = [(each, clause) for (_, clause), each in counted.items()]
         relied += [(each, None) for suite, each in others.items() if suite not in suites]
         baselines = {
             (clause, limit, each.step.test): sum(self.baselines(clause, limit, each, version, environment), [])
             for (_, clause), each in counted.items()
             for limit in clause.limits
-            if limit.kind in RELATIVE and self.level > 4
+            if limit.kind in RELATIVE
         }
         return approval._replace(relied=tuple(relied), baselines=baselines)
 
     def is_replaced(self, lost: Record, clause: Clause | None, version: Subject, approval: Approval) -> bool:
         authors = self.authors(version, approved=True)
         retractions = (each for each in lost.endings if each.step.command.endswith("retract"))
-        by_author = any(each.level < 5 or each.parties & authors for each in retractions)
+        by_author = self.trusted(lost) and any(each.level < 5 or each.step.by[0] in authors for each in retractions)
+        clause = clause or plain_clause(lost)
         return any(
-            self.counts(clause, each, version, approval) if clause else each.step.word == "passed"
+            self.counts(clause, each, version, approval)
             for each in self.results(version, lost.step.command)
-            if each.step.id > lost.step.id and suite_of(each) == suite_of(lost)
-            if is_under(each, version) and self.is_valid(each)
+            if each.step.id > lost.step.id and suite_of(each) == suite_of(lost) and is_for(clause, each, version)
             if by_author or not self.reach("an author would replace a result", bool(each.parties & authors))
         )
 
@@ -361,15 +388,21 @@ class Evidence(State):
             if not self.is_valid(result)
         )
 
-    def satisfies_clauses(self, passes: list[Record], version: Subject, approval: Approval) -> bool:
+    def satisfies_clauses(self, passes: list[Record], roots: set[str], version: Subject, approval: Approval) -> bool:
         """Does each clause of an approval that is about their test count one of these passes?"""
 
         def is_exempt(clause: Clause, result: Record) -> bool:
             depends = any(by == clause and suite_of(each) == suite_of(result) for each, by in approval.relied)
             return not clause.suite and not depends and lacks(clause.limits, result.step.metrics)
 
+        def satisfies(clause: Clause, result: Record) -> bool:
+            if result.level < 5:
+                return not (clause.exclude_author and result.step.by[0] in self.authors(version, approved=True))
+            counts = accepts_artifact(clause, result, roots) and self.counts(clause, result, version, approval)
+            return counts or is_exempt(clause, result)
+
         return all(
-            any(is_exempt(clause, each) or self.counts(clause, each, version, approval) for each in passes)
+            any(satisfies(clause, each) for each in passes)
             for clause in approval.kept
             if is_about(clause, passes[0].step)
         )
@@ -377,10 +410,9 @@ class Evidence(State):
     def stale_time(self, version: Subject, environment: str) -> int:
         """Return the first moment at which a clause of the policy in force lacks recent results, or 0."""
         approval, ends = self.approvals[version.name, environment], []
-        in_force = approval._replace(kept=self.clauses(version, environment, approval.tier))
-        for clause in in_force.kept:
-            own = (each for each in self.results(version) if clause.max_age and is_under(each, version))
-            times = {suite_of(each): each.time for each in own if self.counts(clause, each, version, in_force)}
+        for clause in self.clauses(version, environment, approval.tier):
+            own = (each for each in self.results(version) if clause.max_age and is_for(clause, each, version))
+            times = {suite_of(each): each.time for each in own if self.counts(clause, each, version, approval)}
             if len(times) >= clause.suites:
                 ends.append(sorted(times.values())[-clause.suites] + clause.max_age + 1)
         return min(ends, default=0)

@@ -7,6 +7,7 @@ subjects that are likely to matter. Some of its steps are denied on purpose.
 from __future__ import annotations
 
 from collections.abc import Callable
+from functools import partial
 from random import Random
 
 from generator_registrations import MODELS, TEAMS, NothingToChoose, Registrations
@@ -75,7 +76,9 @@ class Generator(Registrations):
             for person in list(dict.fromkeys(self.random.sample(people, len(people))))[: model.policy.votes[tier]]:
                 votes.append(self.do("approve", version.name, by=(person,), environment=environment, target=request))
             if self.chance(0.5 if "vera" in people else 0.12):  # something happens between the votes and the promotion
-                self.pick((self.wait, self.change_approver, self.rotate_key, lambda: self.late_result(version)))()
+                self.pick(
+                    (self.wait, self.change_approver, self.rotate_key, self.retract, lambda: self.late_result(version))
+                )()
         listed = tuple(filter(None, votes))
         return bool(self.do("promote", version.name, environment=environment, target=request, listed=listed))
 
@@ -359,8 +362,8 @@ class Generator(Registrations):
         else:
             self.do("wait", "", by=(), time=model.now + self.pick((1, DAY, 8 * DAY, 31 * DAY)))
 
-    def upgrade(self) -> None:
-        self.do("cluster upgrade", "ledger/test-ledger")
+    def upgrade(self, level: int) -> None:
+        self.do("cluster upgrade", "ledger/test-ledger", level=level)
 
     def opening(self) -> list[Callable[[], object]]:
         return [self.register_input, self.release_version, self.release_version]
@@ -380,14 +383,14 @@ class Generator(Registrations):
             self.register_export: 1.5, self.train_on_export: 2, self.correct: 0.8, self.deprecate_base: 0.5,
         }  # fmt: skip
 
-    def generate(self, actions: int, level: int) -> None:
-        """Play the set-up and so many actions, each of which has one or more steps, and upgrade to `level`."""
+    def generate(self, actions: int, upgrades: list[int]) -> None:
+        """Play the set-up and so many actions, each of which has one or more steps, with upgrades to these levels."""
         weights = self.weights()
         # Each history leaves out some actions and favours others, because findings hide each other.
         biased = [weight * self.pick((0, 1, 1, 3)) + 0.01 for weight in weights.values()]
         plan = self.opening() + self.random.choices(list(weights), biased, k=actions)
-        for _ in range(self.model.level, level):
-            plan.insert(self.random.randrange(3, len(plan)), self.upgrade)
+        for position, level in zip(sorted(self.random.sample(range(3, len(plan)), len(upgrades))), upgrades):
+            plan.insert(position, partial(self.upgrade, level))
         self.set_up()
         for action in plan:
             try:

@@ -120,7 +120,10 @@ class EvidenceGenerator(Generator):
         approval = self.pick(list(self.model.approvals.values()))
         result = self.pick([*approval.listed, *(each for each, _ in approval.relied)]).step
         by = result.by if self.chance(0.5) else self.signers("evaluate", result.subject, 1)
-        self.do(result.command + " retract", result.subject, by=by, target=result.id)
+        if result.command == "assess" or self.chance(0.1):
+            self.do("key revoke", "principal/" + result.by[0], target=result.id)
+        else:
+            self.do(result.command + " retract", result.subject, by=by, target=result.id)
         self.measure(self.model.lineage.subjects[result.subject], self.pick((0, 0.3)))
 
     def contest(self) -> None:

@@ -132,9 +132,6 @@ class Registrations:
                 self.do("role grant", "principal/val", word="steward", other="code")
             self.do("code register", "code/" + name, by=(person,), artifact=Artifact(name))
 
-    def some_code(self, probability: float) -> int:
-        return self.pick(list(self.model.code)) if self.chance(probability) else 0
-
     def register_input(self) -> None:
         kind = self.pick(("base", "dataset"))
         like = self.pick((kind, kind, kind, "", "", "version" if kind == "base" else "", "base"))
@@ -163,7 +160,7 @@ class Registrations:
         if self.chance(0.2) and self.subjects("version"):
             names[0] = self.subject("version").name
         run = self.fresh(model + "/run/r")
-        started = self.do("run start", run, names=tuple(names), code=self.some_code(0.6))
+        started = self.do("run start", run, names=tuple(names), code=self.pick((0, *self.model.code)))
         return run if started and self.do("run complete", run, root=root) else ""
 
     def train_again(self) -> None:
@@ -187,7 +184,7 @@ class Registrations:
             names += dict.fromkeys(self.pick(versions).name for _ in range(2 if kind == "merge" else 1))
         run = self.train(model, artifact.root) if self.chance(0.2) else ""
         name = self.fresh(model + "/version/v")
-        return self.add_version(name, kind, artifact, names, other=run, code=self.some_code(0.1))
+        return self.add_version(name, kind, artifact, names, other=run)
 
     def add_version(self, name: str, kind: str, artifact: Artifact, names: Sequence[str], **fields: Any) -> Subject:
         if not self.do("register", name, word=kind, artifact=artifact, names=tuple(names), **fields):

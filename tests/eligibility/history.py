@@ -137,6 +137,7 @@ class Step:
     listed: tuple[int, ...] = ()  # the evidence of a request, or the votes of a promotion
     test: Test | None = None
     tier: int = 0
+    level: int = 0  # of an upgrade
     time: int = 0  # an expiry, an effective date, the end of a monitored period, or a policy's start
     since: int = 0  # the start of a monitored period
     policy: Policy | None = None
@@ -144,7 +145,7 @@ class Step:
     tested_on: tuple[str, ...] = ()
     report: str = ""  # of an evaluation
     licence: str = ""
-    code: int = 0  # the step that registered the code of a run or a version
+    code: int = 0  # the step that registered the code of a run
     scopes: tuple[str, ...] = ()  # of a delegation
     commands: tuple[str, ...] = ()  # of a delegation
     recipe: Recipe | None = None  # of a proposal; a promotion names its recipe in `other`

@@ -86,6 +86,10 @@ class AllLevels(Rules):
         return (listed <= set(self.passes()) and not failed) or None
 
     @below_level_5
+    def is_outdated(self, vote: Step) -> bool:
+        return False
+
+    @below_level_5
     def complete(self, results: list[Record]) -> list[Record]:
         return results
 
@@ -111,6 +115,33 @@ class AllLevels(Rules):
             approval = approval._replace(met=self.policy, kept=self.clauses(version, step.environment, tier))
         return self.with_dependencies(approval, version)
 
+    @below_level_5
+    def with_dependencies(self, approval: Approval, version: Subject) -> Approval:
+        """Add what the approval will depend on after the upgrade. It keeps no baselines."""
+        own = (each for each in self.all_results(version) if is_under(each, version) and self.is_valid(each))
+        passes = [each for each in own if each.step.word in ("passed", "measured")]
+        counted = {
+            (suite_of(each), clause): each
+            for clause in approval.kept
+            for each in passes
+            if is_about(clause, each.step) and self.is_pass_for(clause, each, approval)
+        }
+        suites = {suite for suite, _ in counted}
+        others = {
+            (suite_of(each), None): each
+            for each in passes
+            if each.step.word == "passed" and suite_of(each) not in suites
+        }
+        return approval._replace(relied=tuple((each, by) for (_, by), each in (*counted.items(), *others.items())))
+
+    def counts(self, clause: Clause, result: Record, version: Subject, approval: Approval) -> bool:
+        lacks_baseline = (
+            approval.record.level < 5 and clause in approval.kept and clause.limits and not has_absolute(clause)
+        )
+        if lacks_baseline and (result, clause) not in approval.relied:
+            return False
+        return super().counts(clause, result, version, approval)
+
     # ---- After an approval ----
 
     @below_level_5
@@ -131,7 +162,7 @@ class AllLevels(Rules):
             record.clears = any(has_absolute(each) for each in clauses if each not in lacking)
 
     @below_level_5
-    def is_cleared(self, failure: Record, passes: list[Record], version: Subject, approval: Approval | None) -> bool:
+    def is_cleared(self, failure: Record, passes: list[Record], *_: object) -> bool:
         return bool(passes)
 
     @staticmethod

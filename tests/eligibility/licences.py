@@ -50,8 +50,7 @@ def licences(state: State, version: Subject) -> Iterator[tuple[str, list[str]]]:
     for subject in (version, *state.lineage.attested_inputs(version)):
         if stated_at(state, subject):
             yield subject.kind, stated(state, subject)
-        shared = state.lineage.shared_with(subject) if subject.kind == "dataset" else []
-        for digest in subject.contains.union(subject.files, *(each.own for each in shared)):
+        for digest in subject.contains.union(subject.files, *(each.own for each in subject.shares)):
             first = first_licensed(state, digest)
             if not subject.is_version and digest in subject.own:
                 yield subject.kind, stated(state, first) if first else [""]

@@ -29,9 +29,10 @@ class Subject:
     givers: frozenset[str] = frozenset()  # of the delegations that it and its run used: authors, but not makers
     behaviour: tuple[str, frozenset[str]] | None = None  # the digest, and the primary weights that it covers
     run: Subject | None = None  # of a version
-    code: tuple[Subject, ...] = ()  # what it and its run name
+    code: tuple[Subject, ...] = ()  # of a run, or of the run of a version
     files: frozenset[str] = frozenset()  # of a data set: those that it lists, and its primary digests
     shares: tuple[Subject, ...] = ()  # the data sets that it names with --shares-files-with
+    named_by: tuple[Subject, ...] = ()  # those that name it in that way
     is_old: bool = False  # it was registered below level 5
 
     def __post_init__(self) -> None:
@@ -46,8 +47,13 @@ def has_same_behaviour(one: Subject, other: Subject) -> bool:
 
 
 def are_twins(one: Subject, other: Subject) -> bool:
-    """Does `other` contain the weights of `one`, with the same behaviour?"""
-    return bool(one.own & other.contains) and has_same_behaviour(one, other)
+    """Do two subjects have own weights in common, and the same behaviour?"""
+    return bool(one.own & other.own) and has_same_behaviour(one, other)
+
+
+def overlap(one: Subject, other: Subject) -> bool:
+    named = [(each, other) for each in one.shares] + [(each, one) for each in other.shares]
+    return bool(one.files & other.files) or any(each.own & data.contains for each, data in named)
 
 
 class Input(NamedTuple):
@@ -79,44 +85,37 @@ class Lineage:
         elif not subject.contains:
             subject.contains = subject.own = frozenset([artifact.root])
         if subject.kind == "dataset":
-            subject.files = subject.own if subject.is_old else subject.own | artifact.files
-            for origin in self.first_data_sets(subject):
-                subject.files |= origin.files - origin.own
+            subject.files = subject.own - {subject.root} | (frozenset() if subject.is_old else artifact.files)
         if subject.is_version and not subject.has_source:
             known = subject.own & frozenset().union(*(each.own for each in self.subjects.values()))
             kinds = {subject.kind} | {each.kind for each in map(self.origin, known) if not each.has_source}
             subject.kind = next((each for each in ("merge", "quantised") if each in kinds), subject.kind)
 
-    def first_data_sets(self, data: Subject) -> list[Subject]:
-        """Return the other data sets that were the first with own weights of this one."""
-        earlier = [each for each in self.subjects.values() if each.kind == "dataset" and each.index < data.index]
-        firsts = (next((each for each in earlier if digest in each.own), None) for digest in sorted(data.own))
-        return list(filter(None, firsts))
-
-    def shared_with(self, data: Subject) -> list[Subject]:
-        """Return the data sets that a data set, or the first one with its weights, names as sharing files."""
-        return [other for each in (data, *self.first_data_sets(data)) for other in each.shares]
-
-    def overlap(self, one: Subject, other: Subject) -> bool:
-        named = [(each, other) for each in self.shared_with(one)] + [(each, one) for each in self.shared_with(other)]
-        return bool(one.files & other.files) or any(each.own & data.contains for each, data in named)
+    def connect(self, data: Subject) -> None:
+        """Give a new data set what is known about the first ones with its weights."""
+        for other in data.shares:
+            other.named_by += (data,)
+        for first in map(self.origin, sorted(data.own)):
+            if first is not data and first.kind == "dataset":
+                data.files |= first.files
+                data.named += first.named
+                data.shares += first.shares
+                data.named_by += first.named_by
 
     def reaches(self, weights: frozenset[str], origin: Subject | None, subject: Subject) -> bool:
         """Does a finding or an incident about these weights of `origin` concern a subject?"""
-        if weights & subject.contains:
+        if weights & subject.contains or any(weights & each.own for each in subject.shares):
             return True
-        if origin is None or origin.kind != "dataset":
-            return False
-        return bool(
-            origin.files & (subject.files | subject.contains)
-            or any(each.own & subject.contains for each in origin.shares)
-            or (subject.kind == "dataset" and any(weights & each.own for each in self.shared_with(subject)))
+        return origin is not None and (
+            origin in subject.named_by or bool(origin.files & (subject.files | subject.contains))
         )
 
     def add(self, subject: Subject) -> None:
         self.subjects[subject.name] = subject
         if subject.kind != "run":
             self.first.setdefault(subject.root, subject)
+        if subject.kind == "dataset" and not subject.is_old:
+            self.connect(subject)
         self._inputs.clear()
 
     def complete(self, run: Subject, root: str, index: int) -> None:
@@ -163,8 +162,6 @@ class Lineage:
             inherited = ([each] if each.is_version else self.parents(each) for each in origins)
             return [parent for parents in inherited for parent in parents]
         parents = list(subject.named)
-        if subject.kind == "dataset":
-            parents += [source for each in self.first_data_sets(subject) for source in each.named]
         if subject.is_version:
             for claim in self.claims(subject.contains):
                 if claim.model == subject.model:

@@ -12,7 +12,7 @@ from typing import NamedTuple
 
 from evidence import Evidence
 from history import DAY, REASONS, Answer, Question, model_of
-from lineage import Input, Subject, are_twins, has_same_behaviour
+from lineage import Input, Subject, has_same_behaviour
 from monitoring import Monitoring
 from state import Approval, Record, Served, finding_of
 from thresholds import is_as_strict
@@ -106,13 +106,16 @@ class Model(Evidence, Monitoring):
             each
             for each in self.passes()
             if each.clears and each.step.id > failure.step.id and each.step.test == failure.step.test
+            if each.step.command == "evaluate" or each.root in (version.root, failed.root, target.root)
             if (self.is_result_of(each, version) and each.covers(version))
             or (any(self.is_result_of(each, one) for one in (failed, target)) and (each.covers(target) or not binding))
         ]
 
-    def is_cleared(self, failure: Record, passes: list[Record], version: Subject, approval: Approval | None) -> bool:
+    def is_cleared(
+        self, failure: Record, passes: list[Record], target: Subject, version: Subject, approval: Approval | None
+    ) -> bool:
         authors = self.authors(version, approved=True)
-        if not failure.parties & authors:
+        if failure.step.by[0] not in authors:
             passes = [
                 each
                 for each in passes
@@ -121,7 +124,8 @@ class Model(Evidence, Monitoring):
             ]
         if not passes or approval is None:
             return bool(passes)
-        return self.reach("clauses count a clearing pass", self.satisfies_clauses(passes, version, approval))
+        roots = {failure.root, target.root, version.root}
+        return self.reach("clauses count a clearing pass", self.satisfies_clauses(passes, roots, version, approval))
 
     def is_released(self, quarantine: Record, target: Subject, version: Subject, binding: bool) -> bool:
         releases = (each for each in quarantine.endings if each.step.command.endswith("release"))
@@ -144,7 +148,7 @@ class Model(Evidence, Monitoring):
                     continue
                 if kind == "failure":
                     passes = self.clearing_passes(finding, target, version, binding)
-                    if not target.is_version or self.is_cleared(finding, passes, version, approval):
+                    if not target.is_version or self.is_cleared(finding, passes, target, version, approval):
                         continue
                     assert finding.subject
                     binding &= has_same_behaviour(finding.subject, target)
@@ -182,9 +186,8 @@ class Model(Evidence, Monitoring):
 
     # ---- Approvals ----
 
-    @staticmethod
-    def is_untraced(version: Subject) -> bool:
-        return version.kind in ("merge", "quantised") and not version.has_source
+    def is_untraced(self, version: Subject) -> bool:
+        return any(each.kind in ("merge", "quantised") and not each.has_source for each in self.ancestors(version))
 
     # ---- The answer ----
 
@@ -248,8 +251,9 @@ class Model(Evidence, Monitoring):
             if for_cause and each.weights & weights and each.step.id > approved:
                 yield "rolled_back"
         for each in self.newest(self.all("reject")):
-            if each.subject and are_twins(each.subject, version) and not self.has_ended(each, version):
-                yield "rejected"
+            if each.subject and each.weights & weights and has_same_behaviour(each.subject, version):
+                if not self.has_ended(each, version):
+                    yield "rejected"
 
     def policy_warnings(self, version: Subject, environment: str) -> Iterator[str]:
         approval = self.approvals[version.name, environment]

@@ -32,7 +32,7 @@ from session import Failure, Session
 A1, A2, B1 = "model/a/version/v1", "model/a/version/v2", "model/b/version/v1"
 FILES = Artifact("files", frozenset(["weights"]))
 DATA = Artifact("data", frozenset(["rows"]))
-REVIEWERS = ("gail", "gus")
+REVIEWERS, JOB = ("gail", "gus"), (SERVICE,)
 
 
 class Script:
@@ -85,7 +85,7 @@ def release_before_the_upgrade(script: Script) -> None:
     script.approve(A1)
     quarantine = script.do("quarantine", A1)
     release = script.do("release", A1, ("gus", "val"), target=quarantine)
-    script.generator.upgrade()
+    script.generator.upgrade(4)
     script.administer("key revoke", "principal/gus", target=release)
     script.expect(Question("files", "production"), "quarantined")
 
@@ -94,7 +94,7 @@ def environment_gains_rules(script: Script) -> None:
     """After the upgrade, the rules of production apply to an environment of that kind."""
     script.set_up()
     script.approve(A1, environment="production-eu")
-    script.generator.upgrade()
+    script.generator.upgrade(4)
     script.expect(Question("files", "production-eu"), "", "stricter_policy")
 
 
@@ -182,26 +182,31 @@ def giver_is_no_maker(script: Script) -> None:
     script.expect(Question("files", "production"), "")
 
 
+def train_by_recipe(script: Script, limit: Limit) -> dict[str, Any]:
+    """Let the service make and evaluate A2 as recipe/r1 demands. Return the fields of its result."""
+    code = script.do("code register", "code/trainer", artifact=Artifact("trainer"))
+    recipe = Recipe("a", "production", 0, ("base",), "trainer", ("data",), (), HOLDOUT, (limit,))
+    proposal = script.do("recipe propose", "recipe/r1", recipe=recipe, time=START + DAY)
+    script.do("recipe approve", "recipe/r1", ("vic",), target=proposal)
+    run = "model/a/run/r1"
+    script.do("run start", run, JOB, names=("base/b1", "dataset/d1"), code=code)
+    script.do("run complete", run, JOB, root="new")
+    script.do("register", A2, JOB, word="adapter", artifact=Artifact("new"), names=("base/b1",), other=run)
+    result: dict[str, Any] = {"word": "measured", "test": HOLDOUT, "metrics": (Metric("auc", "", "0.8"),)}
+    script.do("evaluate", A2, JOB, **result)
+    return result
+
+
 def baseline_of_a_recipe(script: Script) -> None:
     """Only the evaluator of a recipe's test supplies the baseline. An incident about the model stops nothing."""
     script.set_up()
     delegate(script)
     script.approve(A1)
-    code = script.do("code register", "code/trainer", artifact=Artifact("trainer"))
-    limits = (Limit("auc", "", "max_drop", "0"),)
-    recipe = Recipe("a", "production", 0, ("base",), "trainer", ("data",), (), HOLDOUT, limits)
-    proposal = script.do("recipe propose", "recipe/r1", recipe=recipe, time=START + DAY)
-    script.do("recipe approve", "recipe/r1", ("vic",), target=proposal)
     script.do("incident open", "incident/i1", ("ops",), other="model/a")
-    run, job = "model/a/run/r1", (SERVICE,)
-    script.do("run start", run, job, names=("base/b1", "dataset/d1"), code=code)
-    script.do("run complete", run, job, root="new")
-    script.do("register", A2, job, word="adapter", artifact=Artifact("new"), names=("base/b1",), other=run)
-    result: dict[str, Any] = {"word": "measured", "test": HOLDOUT, "metrics": (Metric("auc", "", "0.8"),)}
-    script.do("evaluate", A2, job, **result)
+    result = train_by_recipe(script, Limit("auc", "", "max_drop", "0"))
     for recorder, reason, warnings in (("gus", "not_approved", ()), (SERVICE, "", ("incident",))):
         script.do("evaluate", A1, (recorder,), **result)
-        script.generator.do("promote", A2, by=job, environment="production", other="recipe/r1")
+        script.generator.do("promote", A2, by=JOB, environment="production", other="recipe/r1")
         script.expect(Question("new", "production"), reason, *warnings)
 
 

@@ -51,7 +51,7 @@ class Recipes(Model, Delegations):
         origins = [data, *(next(each for each in subjects if digest in each.contains) for digest in data.contains)]
         alone = frozenset().union(*(each.own for each in subjects if each.root in recipe.data))
         parts = [next(each for each in subjects if file in each.files) for file in data.files - data.own - alone]
-        parts += [self.lineage.origin(digest) for each in self.lineage.shared_with(data) for digest in each.own]
+        parts += [self.lineage.origin(digest) for each in data.shares for digest in each.own]
         return (
             all(map(is_named, origins))
             and all(is_named(each) or each.root in recipe.data for each in parts)
@@ -85,7 +85,7 @@ class Recipes(Model, Delegations):
         weights = version.own | (version.contains - frozen)
         earlier = (each for each in lineage.subjects.values() if each.index < version.index)
         return (
-            all(each.step.by[0] == SERVICE and self.trusted(each) for each in making)
+            all(each.step.by[0] == SERVICE and self.is_signed_safely(each) for each in making)
             and code is not None
             and code.root == recipe.code
             and any(each.kind == "dataset" for each in run.named)

@@ -7,7 +7,7 @@ generator's policy (history.Policy).
 from __future__ import annotations
 
 from approvals import BLOCKED, Approvals
-from history import DAY, ENDPOINTS, NEWEST_LEVEL, ROLES_FOR, SERVICE, Question, Step, model_of
+from history import DAY, ENDPOINTS, ROLES_FOR, SERVICE, Question, Step, model_of
 from lineage import Subject
 from state import Record, Served, finding_of, has_quorum, holds
 
@@ -34,7 +34,7 @@ class Rules(Approvals):
         if command == "deploy rollback" and self.level < 4:  # the model does not know its choice
             return len(self.candidates(Question(step.to_root, ENDPOINTS[step.subject]))) == 1
         if command == "cluster upgrade":
-            return self.level < NEWEST_LEVEL
+            return self.level < step.level
         names = [*step.names, *step.shares, *step.tested_on]
         if command not in ("base register", "dataset register", "run start", "register"):
             names.append(step.subject)

@@ -6,11 +6,12 @@ import json
 import subprocess
 from collections import Counter
 from collections.abc import Callable
+from copy import copy
 from functools import lru_cache
 from random import Random
 
 import events
-from history import ENDPOINTS, ENVIRONMENTS, EXIT_STATUS, PEOPLE, Answer, History, Policy, Question, Step
+from history import ENDPOINTS, ENVIRONMENTS, EXIT_STATUS, NEWEST_LEVEL, PEOPLE, Answer, History, Policy, Question, Step
 from legacy import AllLevels
 from metamorphic import Observation, violation
 
@@ -134,8 +135,8 @@ class Session:
             fields["old_key_id"] = driver.call("key " + self.key_of(step.by[0], step.id))
             fields["public_key"] = driver.call("public " + self.key_of(step.by[0], step.id, 1))
         elif step.command == "cluster upgrade":
-            support = [{"member": 1, "signature": driver.call(f"support {model.level + 1}")}]
-            fields = {"feature_level": model.level + 1, "support": support}
+            support = [{"member": 1, "signature": driver.call(f"support {step.level}")}]
+            fields = {"feature_level": step.level, "support": support}
         keys = ",".join(self.key_of(person, step.id) for person in step.by)
         return f"{step.id} {keys} {json.dumps(events.event(step, model, fields))}"
 
@@ -164,7 +165,7 @@ class Session:
             self.driver.send(f"clock {model.now}")
         else:
             if step.command == "cluster upgrade":
-                self.check_status(step)
+                self.check_status(step, preview=True)
                 self.observed = {}
             allowed = model.allows(step)
             if allowed is None:
@@ -239,8 +240,12 @@ class Session:
 
         self.driver.send("answer " + words_of(question), observe)
 
-    def check_status(self, step: Step) -> None:
+    def check_status(self, step: Step, preview: bool = False) -> None:
+        """Compare the listing. Its `preview` has the answers after an upgrade to the newest level."""
         model = self.model
+        if preview:
+            model = copy(model)
+            model.level = NEWEST_LEVEL
         expected = {}
         for each, question in model.status():
             item = f"{each.place} {each.how} {each.environment} {each.version} {events.digest(each.root)}"
@@ -255,7 +260,7 @@ class Session:
                 expected[item](answer)
 
         self.coverage["surface status"] += 1
-        self.driver.send("status", compare)
+        self.driver.send("preview" if preview else "status", compare)
 
     def check_endpoint(self, step: Step, random: Random) -> None:
         """Ask about an artifact at its endpoint, where the deployed model limits the question."""

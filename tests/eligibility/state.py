@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from fractions import Fraction
 from typing import NamedTuple
 
@@ -152,11 +152,13 @@ class State:
         """Return how often a person's key was rotated before a step."""
         return sum(each.step.by[0] == person and each.step.id < before for each in self.all("key rotate"))
 
-    def trusted(self, record: Record) -> bool:
-        """Is the record free of signatures by compromised keys?"""
+    def is_signed_safely(self, record: Record) -> bool:
         index = record.step.id
-        signed = all(index < self.compromised.get(person, index + 1) for person in record.step.by)
-        return signed and all(map(self.trusted, record.chain))
+        return all(index < self.compromised.get(person, index + 1) for person in record.step.by)
+
+    def trusted(self, record: Record) -> bool:
+        """Are the record and its authorisation chain free of signatures by compromised keys?"""
+        return not self.compromised or (self.is_signed_safely(record) and all(map(self.trusted, record.chain)))
 
     def corrections(self, subject: str) -> list[Record]:
         return [each for each in self.all("correct") if each.step.subject == subject]
@@ -189,7 +191,7 @@ class State:
         subject.givers = frozenset(givers).union(run.givers if run else ())
         subject.shares = tuple(subjects[name] for name in step.shares)
         subject.run, subject.is_old = run, self.level < 5
-        named_code = [self.code[step.code]] if step.code and not subject.is_old else []
+        named_code = [self.code[step.code]] if step.code and not self.code[step.code].is_old else []
         subject.code = (*named_code, *(run.code if run else ()))
         if step.artifact and kind != "code":
             self.lineage.weigh(subject, step.artifact)
@@ -214,7 +216,7 @@ class State:
         elif command == "key revoke":
             self.compromised[step.subject.removeprefix("principal/")] = step.target
         elif command == "cluster upgrade":
-            self.level += 1
+            self.level = step.level
         elif step.policy:
             self.pending = step
             self.advance(self.now)
@@ -225,6 +227,8 @@ class State:
         if command == "incident open" and step.other in ENDPOINTS:
             served = (each.root for each in self.serving if each.place == step.other)
             weights = weights.union(*map(self.lineage.weights_of, served))
+        if command == "assess":
+            step = replace(step, word="passed", test=Test("risk_assessment", "", ""))
         parties = frozenset((step.by[0], *givers))
         record = Record(step, self.now, self.roles, self.policy, weights, root, self.level, subject, parties)
         self.records[step.id] = record

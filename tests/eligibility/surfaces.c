@@ -147,11 +147,10 @@ static void ask_replay(struct driver *driver, const struct asked *asked)
 }
 
 /* What `tally status` lists: "SUBJECT HOW ENVIRONMENT VERSION ROOT|ANSWER;" for each item.
- * Below level 4, the answers are those that `tally cluster upgrade` announces. */
-static void list_serving(struct driver *driver)
+ * In a preview, the answers are those that `tally cluster upgrade` announces. */
+static void list_serving(struct driver *driver, bool preview)
 {
-    struct tally_serving_query query = {.next_level = ledger_level(driver->run.ledger) <
-                                                      LEVEL_ELIGIBILITY};
+    struct tally_serving_query query = {.next_level = preview};
     struct tally_serving_result page;
 
     do {
@@ -182,8 +181,8 @@ bool surfaces_reply(struct driver *driver, const char *verb, char *request)
                     {"replay", ask_replay}};
     struct asked asked;
 
-    if (strcmp(verb, "status") == 0) {
-        list_serving(driver);
+    if (strcmp(verb, "status") == 0 || strcmp(verb, "preview") == 0) {
+        list_serving(driver, verb[0] == 'p');
         return true;
     }
     for (size_t i = 0; i < sizeof surfaces / sizeof surfaces[0]; i++) {
