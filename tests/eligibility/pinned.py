@@ -232,6 +232,15 @@ def overridden_failure_on_training_data(script: Script) -> None:
     script.expect(Question("files", "production", version=A2), "evaluation_failed")
 
 
+def rule_of_a_source_after_the_upgrade(script: Script) -> None:
+    """After the upgrade, a rule of the same policy matches a quantised copy through its source."""
+    script.set_up()
+    script.do("register", B1, word="quantised", artifact=Artifact("smaller"), names=("base/b1", A1))
+    script.approve(B1)
+    script.generator.upgrade(5)
+    script.expect(Question("smaller", "production"), "", "stricter_policy")
+
+
 PINNED: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (3, Policy(), release_before_the_upgrade),
     (3, Policy(), environment_gains_rules),
@@ -245,4 +254,5 @@ PINNED: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (4, Policy(services=True, recipe_votes=1), baseline_of_a_recipe),
     (4, Policy(quality=(Clause("holdout"),), independent=True), clause_with_other_settings),
     (4, Policy(), overridden_failure_on_training_data),
+    (4, Policy(quality=(Clause(subject="model/a"),)), rule_of_a_source_after_the_upgrade),
 ]

@@ -338,6 +338,17 @@ static enum tally_err add_kind(struct inquiry *inquiry, const struct verdict *ve
     return TALLY_OK;
 }
 
+/* Has the upgrade to feature level 5 made further rules match the version, by its ancestors? */
+static bool inherited_rules(const struct inquiry *inquiry, const struct verdict *verdict)
+{
+    const struct provenance *provenance = &verdict->concerns.provenance;
+
+    if (!inquiry_at_level_5(inquiry) || verdict->terms.complete) return false;
+    for (uint32_t i = 1; i < provenance->count; i++)
+        if (provenance_is_ancestor(&provenance->items[i])) return true;
+    return false;
+}
+
 /* Compare with the policy in force. *requirements become those of that policy. */
 static enum tally_err add_policy(struct inquiry *inquiry, const struct verdict *verdict,
                                  const struct setting *environment,
@@ -352,7 +363,8 @@ static enum tally_err add_policy(struct inquiry *inquiry, const struct verdict *
     if (err == TALLY_OK) err = in_force_version(inquiry->entries, inquiry->time_ms, &version);
     inquiry_expect(inquiry, inquiry->governance.effective_ms);
     if (err != TALLY_OK || version == 0) return err;
-    if (version == verdict->stage.policy && !gained_rules(verdict, environment))
+    if (version == verdict->stage.policy && !gained_rules(verdict, environment) &&
+        !inherited_rules(inquiry, verdict))
         return TALLY_OK;
     err = policy_note_get(inquiry->entries, version, &note);
     if (err == TALLY_OK)
