@@ -241,6 +241,19 @@ def rule_of_a_source_after_the_upgrade(script: Script) -> None:
     script.expect(Question("smaller", "production"), "", "stricter_policy")
 
 
+def reused_report_after_the_approval(script: Script) -> None:
+    """A pass that names the report of another model does not clear a failure of a recipe's test."""
+    script.set_up()
+    delegate(script)
+    result = train_by_recipe(script, Limit("auc", "", "at_least", "0.8"))
+    script.do("promote", A2, JOB, environment="production", other="recipe/r1")
+    script.do("evaluate", A1, report="report", **result)
+    script.do("evaluate", A2, JOB, word="failed", test=HOLDOUT)
+    for report, reason in (("report", "evaluation_failed"), ("another report", "")):
+        script.do("evaluate", A2, JOB, report=report, **result)
+        script.expect(Question("new", "production"), reason)
+
+
 PINNED: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (3, Policy(), release_before_the_upgrade),
     (3, Policy(), environment_gains_rules),
@@ -255,4 +268,5 @@ PINNED: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (4, Policy(quality=(Clause("holdout"),), independent=True), clause_with_other_settings),
     (4, Policy(), overridden_failure_on_training_data),
     (4, Policy(quality=(Clause(subject="model/a"),)), rule_of_a_source_after_the_upgrade),
+    (5, Policy(services=True, recipe_votes=1), reused_report_after_the_approval),
 ]

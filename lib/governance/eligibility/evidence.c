@@ -152,6 +152,7 @@ static enum tally_err clause_counts(const struct evidence *evidence,
                                .authors =
                                    has_author(evidence, &result->by) ? 1U << RECORDER : 0};
     const struct bytes recorder = text_bytes(clause->recorder);
+    bool reuses = false;
     enum tally_err err = TALLY_OK;
 
     facts.kind = (enum policy_evidence_kind)result->kind;
@@ -163,7 +164,10 @@ static enum tally_err clause_counts(const struct evidence *evidence,
     if (facts.measured && facts.limits == POLICY_LIMITS_NONE)
         err = put_limits(evidence, &view, &facts);
     if (err == TALLY_OK) err = evidence_baselines(arena, evidence->terms, clause, &view);
-    *ret_counts = err == TALLY_OK && requirement_accepts_tests(clause, &facts.test_digest) &&
+    if (err == TALLY_OK && recorder.size > 0) /* the clause is that of a recipe */
+        err = result_reuses_report(evidence->inquiry->entries, result, &reuses);
+    *ret_counts = err == TALLY_OK && !reuses &&
+                  requirement_accepts_tests(clause, &facts.test_digest) &&
                   (recorder.size == 0 || bytes_equal(recorder, result->by.items[0])) &&
                   policy_evidence_read(&need, &view, &facts) == READING_PASS;
     return err;
