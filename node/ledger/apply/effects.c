@@ -1,7 +1,7 @@
 #include "base/assert.h"
 #include "formats/event/level.h"
 #include "ledger/apply/apply.h"
-#include "ledger/apply/endpoint_upgrade.h"
+#include "ledger/apply/level5_indexes.h"
 
 enum tally_err effects_subject_state_put(struct ledger *ledger, const struct entry_key *key,
                                          const struct subject_state *subject_state)
@@ -100,6 +100,6 @@ enum tally_err effects_put(struct ledger *ledger, const struct event *event,
     if (err == TALLY_OK) err = govern_change(govern, event, facts);
     /* An upgrade or a recovery may have raised the level. */
     if (err == TALLY_OK && !indexed && facts->governance.level >= LEVEL_ENDPOINTS)
-        err = endpoint_upgrade(ledger, diag);
+        err = level5_indexes_build(ledger, diag);
     return err;
 }

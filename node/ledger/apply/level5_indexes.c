@@ -1,4 +1,4 @@
-#include "ledger/apply/endpoint_upgrade.h"
+#include "ledger/apply/level5_indexes.h"
 
 #include "base/alloc.h"
 #include "governance/rules/release/versions_in_use.h"
@@ -78,7 +78,7 @@ static enum tally_err add_approved(const struct entries *entries, struct bytes k
                                   (const char *)key.data + 2 + sizeof root.bytes);
 }
 
-enum tally_err endpoint_upgrade(struct ledger *ledger, struct tally_diag *diag)
+enum tally_err level5_indexes_build(struct ledger *ledger, struct tally_diag *diag)
 {
     const enum tally_err err = visit(ledger, text_bytes("wendpoint/"), add_endpoint, diag);
 
