@@ -136,7 +136,8 @@ static enum tally_err put_limits(const struct evidence *evidence, struct policy_
     return err;
 }
 
-/* `facts` has what `result` does not tell: the metrics, the data, the model and the artifact. */
+/* `facts` has what `result` does not tell: the metrics, the data, the model and the
+ * artifact. */
 static enum tally_err clause_counts(const struct evidence *evidence,
                                     const struct requirement *clause,
                                     const struct result *result, struct policy_result facts,

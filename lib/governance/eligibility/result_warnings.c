@@ -17,8 +17,8 @@ static bool is_incomplete(const struct result *result)
     return result->verdict == POLICY_VERDICT_INCONCLUSIVE && !result->measured;
 }
 
-/* Is the result valid, and is no newer one of its model and suite? With `tests`, only a complete
- * run of these tests counts as newer. */
+/* Is the result valid, and is no newer one of its model and suite? With `tests`, only a
+ * complete run of these tests counts as newer. */
 static enum tally_err is_current(const struct evidence *evidence, const struct result *result,
                                  const struct tally_hash *tests, bool *ret_current)
 {

@@ -59,8 +59,8 @@ TALLY_NODISCARD enum tally_err view_baselines(struct view_maker *maker);
 /* Add the facts about the request, and the votes that a transition relies on. Call it after
  * view_results(). */
 TALLY_NODISCARD enum tally_err view_request(struct view_maker *maker);
-/* Judge the results by the thresholds of the matching rules, and mark the votes that have lapsed
- * with their evidence. Call it after view_baselines(). */
+/* Judge the results by the thresholds of the matching rules, and mark the votes that have
+ * lapsed with their evidence. Call it after view_baselines(). */
 void view_apply_limits(struct view_maker *maker);
 
 #endif

@@ -44,7 +44,8 @@ static inline struct hashes registration_own(const struct registration *registra
 {
     return (struct hashes){registration->own_count, registration->keys.items};
 }
-/* The key of its results and passes (results.h, content.h); it borrows from the registration. */
+/* The key of its results and passes (results.h, content.h); it borrows from the
+ * registration. */
 static inline const struct tally_hash *
 registration_results(const struct registration *registration)
 {

@@ -4,10 +4,11 @@
 #include "governance/rules/release/versions_in_use.h"
 #include "governance/state/approved_artifacts.h"
 #include "governance/state/endpoint_index.h"
+#include "governance/state/registration.h"
 #include "ledger/ledger_internal.h"
 
-/* The state cannot be changed while its keys are visited, so they are collected first. A key may
- * occur twice. */
+/* The state cannot be changed while its keys are visited, so they are collected first. A key
+ * may occur twice. */
 struct keys {
     struct bytes prefix;
     struct arena *arena;
@@ -49,6 +50,7 @@ static enum tally_err visit(struct ledger *ledger, struct bytes prefix,
     if (err == TALLY_OK)
         err = store_scan_back(ledger->store, STORE_STATE, prefix, add_stored, &keys, diag);
     if (err == TALLY_OK) state_pending(ledger->state, add_pending, &keys);
+    if (err == TALLY_OK) state_pending_subjects(ledger->state, add_pending, &keys);
     for (uint32_t i = 0; i < keys.count && err == TALLY_OK; i++) {
         arena_reset(arena, 0);
         err = add(&entries, keys.items[i]);
@@ -78,9 +80,22 @@ static enum tally_err add_approved(const struct entries *entries, struct bytes k
                                   (const char *)key.data + 2 + sizeof root.bytes);
 }
 
+/* Runs name code by the hash of its registration. */
+static enum tally_err add_code(const struct entries *entries, struct bytes key)
+{
+    const char *path = (const char *)key.data + 1;
+    struct subject_state code;
+    bool found = false;
+    const enum tally_err err = subject_state_find(entries, path, key.size - 1, &found, &code);
+
+    if (err != TALLY_OK || !code.registered) return err;
+    return registered_path_put(entries, &code.registration, path);
+}
+
 enum tally_err level5_indexes_build(struct ledger *ledger, struct tally_diag *diag)
 {
-    const enum tally_err err = visit(ledger, text_bytes("wendpoint/"), add_endpoint, diag);
+    enum tally_err err = visit(ledger, text_bytes("wendpoint/"), add_endpoint, diag);
 
-    return err == TALLY_OK ? visit(ledger, bytes_of("x", 2), add_approved, diag) : err;
+    if (err == TALLY_OK) err = visit(ledger, bytes_of("x", 2), add_approved, diag);
+    return err == TALLY_OK ? visit(ledger, text_bytes("scode/"), add_code, diag) : err;
 }

@@ -407,6 +407,11 @@ void state_pending(struct ledger_state *state, state_visit *visit, void *context
             visit(context, state->puts[i].key, state->puts[i].value);
 }
 
+void state_pending_subjects(struct ledger_state *state, state_visit *visit, void *context)
+{
+    subject_cache_pending(state->subject_cache, visit, context);
+}
+
 /* Order by family and key, because the store inserts faster next to the previous key. Each key
  * is put once, so the order has no other effect. */
 static int compare_puts(const void *a, const void *b)

@@ -123,6 +123,18 @@ void subject_cache_told(struct subject_cache *subject_cache, state_visit *visit,
     subject_cache->told = NULL;
 }
 
+void subject_cache_pending(const struct subject_cache *subject_cache, state_visit *visit,
+                           void *context)
+{
+    for (const struct entry *entry = subject_cache->changed; entry != NULL;
+         entry = entry->next_changed) {
+        uint8_t value[SUBJECT_STATE_SIZE_MAX];
+
+        visit(context, bytes_of(entry->key, entry->key_size),
+              bytes_of(value, subject_state_encode(&entry->state.subject_state, value)));
+    }
+}
+
 enum tally_err subject_cache_put(struct subject_cache *subject_cache,
                                  struct ledger_state *state)
 {

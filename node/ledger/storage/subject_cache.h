@@ -29,6 +29,9 @@ void subject_cache_changed(struct subject_cache *subject_cache,
                            struct state_subject *subject_state, bool told);
 /* Like state_written(), for subject states that changed with `told` set. */
 void subject_cache_told(struct subject_cache *subject_cache, state_visit *visit, void *context);
+/* Visit each subject state that changed since the last flush. */
+void subject_cache_pending(const struct subject_cache *subject_cache, state_visit *visit,
+                           void *context);
 /* Write the changed subject states with state_add(). Errors: TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err subject_cache_put(struct subject_cache *subject_cache,
                                                  struct ledger_state *state);

@@ -21,8 +21,10 @@
 #define PROMOTE  "promote --environment=production --version="
 #define ASSESS   "assess --substantial-modification=no --report=report "
 #define ANY      "{evidence: {kind: quality}}"
-#define AUC      "{evidence: {kind: quality, suite: holdout, metrics: [{name: auc, at_least: 0.8}]}}"
-#define VOTE     "{approvals: {count: 1, role: [approver], exclude: [author]}}"
+#define AUC                                                                                    \
+    "{evidence: {kind: quality, suite: holdout, "                                              \
+    "metrics: [{name: auc, at_least: 0.8}]}}"
+#define VOTE "{approvals: {count: 1, role: [approver], exclude: [author]}}"
 
 /* Publish a policy that permits everything and has these further rules. */
 static void publish_rules(const char *rules)
@@ -379,13 +381,16 @@ START_TEST(a_copy_has_the_rules_and_the_authors_of_its_source)
 }
 END_TEST
 
+/* With _i == 1 the approver wrote the code, and with _i == 2 it is older than the upgrade. */
 START_TEST(training_code_passes_on_its_authors_and_incidents)
 {
+    open_at(_i == 2 ? LEVEL_ELIGIBILITY : LEVEL_EVIDENCE);
     publish(VOTE);
     ck_assert_int_eq(mkdir("code", 0755), 0);
     cli_run_write_text("code/train.py", "print(1)");
     team_adapter("trained", 3, "");
-    team_do(_i == 0 ? "ann" : "val", "code register --code=t code");
+    team_do(_i == 1 ? "val" : "ann", "code register --code=t code");
+    if (_i == 2) upgrade();
     team_do("ann",
             "run start --run=m/r --method=lora --hyper-parameters=report --base=b --code=t "
             "--trained-on=d");
@@ -458,10 +463,10 @@ int main(void)
     tcase_add_test(all, a_report_is_for_one_behaviour);
     tcase_add_test(all, a_copy_has_the_tier_and_the_incidents_of_its_source);
     tcase_add_test(all, a_copy_has_the_rules_and_the_authors_of_its_source);
-    tcase_add_loop_test(all, training_code_passes_on_its_authors_and_incidents, 0, 2);
     tcase_add_checked_fixture(upgraded, NULL, team_close);
     tcase_add_test(upgraded, an_old_approval_gets_its_clauses_and_its_late_pass);
     tcase_add_test(upgraded, a_newer_threshold_does_not_stop_an_old_approval);
+    tcase_add_loop_test(upgraded, training_code_passes_on_its_authors_and_incidents, 0, 3);
     suite_add_tcase(suite, all);
     suite_add_tcase(suite, upgraded);
     return check_main(suite);

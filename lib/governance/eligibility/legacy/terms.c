@@ -27,8 +27,8 @@ static enum tally_err read_clauses(const struct entries *entries, uint64_t versi
     return err;
 }
 
-/* The fingerprint covers exactly the parts that were not stored. A recipe's clause is not in the
- * policy. */
+/* The fingerprint covers exactly the parts that were not stored. A recipe's clause is not in
+ * the policy. */
 static enum tally_err complete_clauses(const struct entries *entries, uint64_t policy_version,
                                        struct requirements *kept)
 {
@@ -128,8 +128,8 @@ static enum tally_err add_result(const struct entries *entries, const struct res
     return depend(entries->arena, result, 0, terms);
 }
 
-/* A relative limit has no baseline any more. A clause with no other limit would count any value,
- * so it counts none. */
+/* A relative limit has no baseline any more. A clause with no other limit would count any
+ * value, so it counts none. */
 static void forget_baselines(struct terms *terms)
 {
     for (uint32_t i = 0; i < terms->passes_count; i++) {

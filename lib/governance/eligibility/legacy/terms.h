@@ -6,9 +6,9 @@
 #include "governance/state/registration.h"
 #include "governance/state/terms.h"
 
-/* Add the rest of each clause from the policy with this version, which decided the approval, and
- * the results that the approval depends on. Complete terms are left as they are. Errors: those
- * of the entries. */
+/* Add the rest of each clause from the policy with this version, which decided the approval,
+ * and the results that the approval depends on. Complete terms are left as they are. Errors:
+ * those of the entries. */
 TALLY_NODISCARD enum tally_err legacy_terms_complete(const struct entries *entries,
                                                      const char *version,
                                                      const struct registration *registration,

@@ -1,5 +1,6 @@
-/* origins - Adds to a new registration what feature level 5 knows about where the artifact comes
- * from: its behaviour, its run and code, and their authors. Errors are those of the entries. */
+/* origins - Adds to a new registration what feature level 5 knows about where the artifact
+ * comes from: its behaviour, its run and code, and their authors. Errors are those of the
+ * entries. */
 #ifndef GOVERNANCE_RULES_ORIGINS_H
 #define GOVERNANCE_RULES_ORIGINS_H
 

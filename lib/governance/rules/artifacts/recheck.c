@@ -159,8 +159,8 @@ static bool is_limit(const struct work *work, const struct policy_rule *rule,
            clause->evidence.kind == work->kind;
 }
 
-/* Collect the policy's clauses with thresholds for the evaluation's kind: those of the rules that
- * match the view, or all if it is NULL. */
+/* Collect the policy's clauses with thresholds for the evaluation's kind: those of the rules
+ * that match the view, or all if it is NULL. */
 static enum tally_err find_limits(const struct work *work, const struct policy_view *view,
                                   struct terms *ret_terms)
 {

@@ -1,5 +1,6 @@
-/* listed_passes - Finds the passes that an approval depends on below feature level 5: those that
- * its request lists. `event` is the stage.transitioned. Errors are those of the entries. */
+/* listed_passes - Finds the passes that an approval depends on below feature level 5: those
+ * that its request lists. `event` is the stage.transitioned. Errors are those of the
+ * entries. */
 #ifndef GOVERNANCE_RULES_LEGACY_LISTED_PASSES_H
 #define GOVERNANCE_RULES_LEGACY_LISTED_PASSES_H
 

@@ -52,7 +52,8 @@ static bool counts(const struct policy_evidence_need *need, const struct policy_
            policy_evidence_read(need, view, result) == READING_PASS;
 }
 
-/* Depend on the result at `position` if it is the newest that the clause counts in its suite. */
+/* Depend on the result at `position` if it is the newest that the clause counts in its
+ * suite. */
 static enum tally_err add_if_newest(struct arena *arena, const struct facts_view *facts,
                                     const struct policy_evidence_need *need,
                                     uint32_t requirement, uint32_t position,
