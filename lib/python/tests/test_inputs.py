@@ -6,7 +6,13 @@ import pytest
 from support import BIN, good
 
 import tally_ledger
-from tally_ledger.errors import InvalidError, MismatchError, NotFoundError, RefusedError
+from tally_ledger.errors import (
+    DeniedError,
+    InvalidError,
+    MismatchError,
+    NotFoundError,
+    RefusedError,
+)
 
 COMMIT = "0123456789abcdef0123456789abcdef01234567"
 
@@ -52,5 +58,6 @@ def test_a_data_set_may_name_its_sources(ledger, tmp_path):
     ledger.command("dataset register", data, dataset="raw")
     data.write_text('{"text": "clean"}\n')
     ledger.command("dataset register", data, dataset="clean", derived_from="raw")
-    with pytest.raises(tally_ledger.errors.DeniedError, match="dataset_unknown"):
+    with pytest.raises(DeniedError) as denial:
         ledger.command("dataset register", data, dataset="other", derived_from="absent")
+    assert "dataset_unknown" in denial.value.rules
