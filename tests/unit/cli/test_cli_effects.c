@@ -203,11 +203,11 @@ static const struct step steps[] = {
     {"everyone", "alias set --model=m --alias=a --environment=production --version=m/2", true},
     {"everyone", "withdraw --version=m/2 --environment=production --approval", true},
     {"everyone", "alias remove --model=m --alias=a --environment=production", true},
+    {"everyone", "deploy retire --endpoint=e", true},
     {"admin",
-     "key revoke --principal=author --public-key=author.pub --compromised-since=1 "
+     "key revoke --principal=everyone --public-key=everyone.pub --compromised-since=1 "
      "--with=everyone",
      true},
-    {"everyone", "deploy retire --endpoint=e", true},
 };
 
 static void open_ledger(uint32_t level)
