@@ -22,6 +22,8 @@
 #include "base/assert.h"
 #include "base/os/clock.h"
 #include "formats/event/level.h"
+#include "governance/state/subject.h"
+#include "ledger/storage/entries.h"
 #include "store/store.h"
 #include "support/command/cli_run.h"
 #include "support/command/ledger_cluster.h"
@@ -338,11 +340,15 @@ static void serve_versions(struct ledger_run *run, uint64_t versions)
     ASSERT(arena_open(0, &fixture->arena) == TALLY_OK);
     for (uint64_t first = 0; first < versions; first += VERSIONS) {
         struct bytes events[VERSIONS];
+        const struct entries stored = entries_stored(run->store, fixture->arena, NULL);
 
         arena_reset(fixture->arena, 0);
+        ASSERT(ledger_flush(run->ledger, NULL) == TALLY_OK);
         for (uint64_t number = first; number < first + VERSIONS; number++) {
             const struct tally_hash root = fixture_hash(1000 + number);
             char model[32], format[256];
+            struct subject_state state;
+            bool found;
 
             (void)snprintf(model, sizeof model, "model/m%u", (unsigned)(number % MODELS));
             (void)snprintf(format, sizeof format,
@@ -350,11 +356,14 @@ static void serve_versions(struct ledger_run *run, uint64_t versions)
                            "\"production\", \"version\": \"%s/version/%" PRIu64 "\", "
                            "\"new_root\": \"%%H\"}}",
                            number, model, number);
+            ASSERT(subject_state_find(&stored, model, strlen(model), &found, &state) ==
+                   TALLY_OK);
             events[number - first] = fixture_event(
                 fixture,
                 &(struct fixture_spec){.type = EVENT_ALIAS_SET,
                                        .who = FIXTURE_EVERYONE,
                                        .subject = model,
+                                       .expected_head = &state.head,
                                        .payload = fixture_payload(fixture, format, &root)});
         }
         const struct bytes batch = fixture_batch(fixture, FIXTURE_EVERYONE, events, VERSIONS);
