@@ -54,7 +54,8 @@ class Approvals(Recipes):
         return any(
             each.step.word == "failed"
             or any(
-                is_about(clause, each.step) and self.misses(clause, each, version, environment) for clause in clauses
+                is_about(clause, each.step) and "miss" in self.faults(clause, each, version, environment)
+                for clause in clauses
             )
             for each in self.complete(self.results(version, result.step.command))
             if each.step.id > since and suite_of(each) == suite_of(result)

@@ -199,21 +199,26 @@ class Evidence(State):
             )
             yield next(filter(None, found), [])
 
-    def misses(self, clause: Clause, result: Record, version: Subject, environment: str) -> bool:
-        """Does the result miss a limit for a promotion, or is the baseline for one of its metrics missing?"""
-        missed = False
+    def faults(self, clause: Clause, result: Record, version: Subject, environment: str) -> set[str]:
+        """Return what the limits of a promotion find in the metrics that a result has: "miss" or "no baseline"."""
+        faults = set()
         for limit in clause.limits:
             found = values(limit, result.step.metrics)
             if not self.reach("metric is present", bool(found)):
                 continue
-            if limit.kind not in RELATIVE:
-                missed |= self.reach(limit.kind + " is missed", is_missed(limit, found, []))
-                continue
-            for baseline in self.baselines(clause, limit, result, version, environment):
-                missed |= not self.reach("baseline exists", bool(baseline)) or self.reach(
-                    limit.kind + " is missed", is_missed(limit, found, baseline)
-                )
-        return missed
+            is_relative = limit.kind in RELATIVE
+            for baseline in self.baselines(clause, limit, result, version, environment) if is_relative else [[]]:
+                if is_relative and not self.reach("baseline exists", bool(baseline)):
+                    faults.add("no baseline")
+                elif self.reach(limit.kind + " is missed", is_missed(limit, found, baseline)):
+                    faults.add("miss")
+        return faults
+
+    @staticmethod
+    def lacks_kept(clause: Clause, step: Step, baselines: Baselines) -> bool:
+        """Did the approval compare a limit with a version in use, but not on the tests of this result?"""
+        compared = {(limit, test) for (each, limit, test), found in baselines.items() if each == clause and found}
+        return any((limit, step.test) not in compared for limit, _ in compared)
 
     @staticmethod
     def misses_kept(clause: Clause, step: Step, baselines: Baselines) -> bool:
@@ -253,7 +258,8 @@ class Evidence(State):
         lacking = [clause for clause, _ in judges if lacks(clause.limits, step.metrics)]
         if self.reach("result lacks a metric", any(thresholds_for(lacking, each) for each in (step, *earlier))):
             return "neither"
-        return "pass" if step.word == "passed" or len(lacking) < len(judges) else "neither"
+        met = any(clause not in lacking and not self.lacks_kept(clause, step, kept) for clause, kept in judges)
+        return "pass" if step.word == "passed" or met else "neither"
 
     def judge_evaluation(self, record: Record) -> None:
         """Decide whether an evaluation that was just recorded is a failure, and whether it clears any."""
@@ -293,7 +299,7 @@ class Evidence(State):
     def is_measured_pass(self, result: Record, clauses: Iterable[Clause], version: Subject, environment: str) -> bool:
         judges = thresholds_for(clauses, result.step)
         return bool(judges) and not any(
-            lacks(each.limits, result.step.metrics) or self.misses(each, result, version, environment)
+            lacks(each.limits, result.step.metrics) or self.faults(each, result, version, environment)
             for each in judges
         )
 
@@ -304,7 +310,7 @@ class Evidence(State):
         word = result.step.word
         if word == "inconclusive":
             return ""
-        if self.misses(clause, result, version, environment) or word == "failed":
+        if self.faults(clause, result, version, environment) or word == "failed":
             return "" if self.is_disowned(result) else "fails"
         if word == "measured" and not clause.limits:
             if not self.reach("other clauses pass a result", self.is_measured_pass(result, all_, version, environment)):
@@ -338,6 +344,7 @@ class Evidence(State):
             bool(judges)
             and not any(lacks(each.limits, step.metrics) for each in judges)
             and not any(self.misses_kept(each, step, approval.baselines) for each in judges)
+            and not any(self.lacks_kept(each, step, approval.baselines) for each in judges)
             and self.accepts(clause, result, version, approved=True)
         )
 
@@ -355,10 +362,12 @@ class Evidence(State):
             if self.reading(clause, each, version, environment, clauses) == "counts"
         }
         suites = {suite for suite, _ in counted}
-        passes = (each for each in results if each.clears or each.step.word == "passed")
-        others = {
-            suite_of(each): each for each in passes if is_for(plain_clause(each), each, version) and self.is_valid(each)
-        }
+        passes = (
+            each
+            for each in results
+            if self.reading(plain_clause(each), each, version, environment, clauses) == "counts"
+        )
+        others = {suite_of(each): each for each in passes}
         relied: list[tuple[Record, Clause | None]] = [(each, clause) for (_, clause), each in counted.items()]
         relied += [(each, None) for suite, each in others.items() if suite not in suites]
         baselines = {

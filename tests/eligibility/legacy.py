@@ -98,7 +98,7 @@ class AllLevels(Rules):
         word = result.step.word
         if word == "inconclusive" or (word == "measured" and not clause.limits):
             return "" if self.is_disowned(result) else "fails"
-        if word == "failed" or self.misses(clause, result, version, environment):
+        if word == "failed" or self.faults(clause, result, version, environment):
             return "" if self.is_disowned(result) else "fails"
         fresh = not 0 < clause.max_age < self.now - result.time
         return "counts" if fresh and self.accepts(clause, result, version) else ""
@@ -118,7 +118,7 @@ class AllLevels(Rules):
     @below_level_5
     def with_dependencies(self, approval: Approval, version: Subject) -> Approval:
         """Add what the approval will depend on after the upgrade. It keeps no baselines."""
-        own = (each for each in self.all_results(version) if is_under(each, version) and self.is_valid(each))
+        own = (each for each in self.all_results(version) if is_under(each, version) and not self.is_retracted(each))
         passes = [each for each in own if each.step.word in ("passed", "measured")]
         counted = {
             (suite_of(each), clause): each

@@ -104,11 +104,11 @@ class Lineage:
 
     def reaches(self, weights: frozenset[str], origin: Subject | None, subject: Subject) -> bool:
         """Does a finding or an incident about these weights of `origin` concern a subject?"""
-        if weights & subject.contains or any(weights & each.own for each in subject.shares):
-            return True
-        return origin is not None and (
-            origin in subject.named_by or bool(origin.files & (subject.files | subject.contains))
-        )
+        if origin and origin.kind == "dataset":
+            if origin in subject.named_by or origin.files & subject.files:
+                return True
+            weights |= origin.files
+        return bool(weights & subject.contains) or any(weights & each.own for each in subject.shares)
 
     def add(self, subject: Subject) -> None:
         self.subjects[subject.name] = subject

@@ -105,7 +105,7 @@ class Recipes(Model, Delegations):
         tested = [each for each in results if each.step.test == recipe.test]
         if any(each.step.word == "failed" for each in results):
             return None
-        if any(self.misses(clause, each, version, recipe.environment) for each in self.complete(tested)):
+        if any(self.faults(clause, each, version, recipe.environment) for each in self.complete(tested)):
             return None
         qualifying = (
             each
