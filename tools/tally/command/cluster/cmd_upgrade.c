@@ -136,7 +136,11 @@ static enum tally_err list_changes(struct cli *cli, struct tally_client *client,
     changes->unknown = !can_preview(client, status);
     if (!changes->unknown)
         err = serving_each(cli->output, client, query, add_change, changes->items);
-    if (err == TALLY_OK && !cli_flag(cli, "json"))
+    /* The dry run of the last upgrade prints the same list as its effects. */
+    const bool repeated = cli_flag(cli, "dry-run") && cli_text(cli, "key") != NULL &&
+                          status->feature_level + 1 == LEVEL_NEWEST;
+
+    if (err == TALLY_OK && !cli_flag(cli, "json") && !repeated)
         print_changes(cli->output, status->feature_level, changes);
     return err;
 }
