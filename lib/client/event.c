@@ -104,10 +104,24 @@ static enum tally_err tell(const struct batch *batch, struct arena *arena,
     return TALLY_OK;
 }
 
-enum tally_err tally_batch_sign(const void *trust, size_t trust_size, const char *const *json,
-                                size_t count, const struct tally_signer *signers,
-                                size_t signers_count, struct tally_batch **ret_batch,
-                                struct tally_diag *diag)
+/* Fills in only the events of a batch. */
+static enum tally_err unsigned_batch(const struct bytes *events, uint32_t count,
+                                     struct arena *arena, struct batch *ret_batch,
+                                     struct tally_diag *diag)
+{
+    struct event *decoded = arena_zalloc(arena, count, sizeof *decoded);
+    enum tally_err err = decoded == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+
+    for (uint32_t i = 0; i < count && err == TALLY_OK; i++)
+        err = event_decode(events[i], arena, &decoded[i], diag);
+    *ret_batch = (struct batch){.events = decoded, .events_count = count};
+    return err;
+}
+
+static enum tally_err make_batch(const void *trust, size_t trust_size, const char *const *json,
+                                 size_t count, const struct tally_signer *signers,
+                                 size_t signers_count, bool sign,
+                                 struct tally_batch **ret_batch, struct tally_diag *diag)
 {
     struct draft_fill fill = {.signers = signers, .time_ms = clock_wall_ms()};
     struct receipt_judge *judge = NULL;
@@ -125,12 +139,31 @@ enum tally_err tally_batch_sign(const void *trust, size_t trust_size, const char
     if (judge != NULL) fill.ledger_id = &receipt_judge_trust(judge)->ledger_id;
     if (err == TALLY_OK) err = make_events(json, count, &fill, arena, &events, diag);
     if (err == TALLY_OK)
-        err = sign_batch(events, (uint32_t)count, signers, fill.signers_count, fill.ledger_id,
-                         arena, &batch, diag);
+        err = sign ? sign_batch(events, (uint32_t)count, signers, fill.signers_count,
+                                fill.ledger_id, arena, &batch, diag)
+                   : unsigned_batch(events, (uint32_t)count, arena, &batch, diag);
     if (err == TALLY_OK) err = tell(&batch, arena, ret_batch);
     receipt_judge_close(judge);
     if (err != TALLY_OK) arena_close(arena);
     return err;
+}
+
+enum tally_err tally_batch_sign(const void *trust, size_t trust_size, const char *const *json,
+                                size_t count, const struct tally_signer *signers,
+                                size_t signers_count, struct tally_batch **ret_batch,
+                                struct tally_diag *diag)
+{
+    return make_batch(trust, trust_size, json, count, signers, signers_count, true, ret_batch,
+                      diag);
+}
+
+enum tally_err tally_batch_prepare(const void *trust, size_t trust_size,
+                                   const char *const *json, size_t count,
+                                   const struct tally_signer *signers, size_t signers_count,
+                                   struct tally_batch **ret_batch, struct tally_diag *diag)
+{
+    return make_batch(trust, trust_size, json, count, signers, signers_count, false, ret_batch,
+                      diag);
 }
 
 void tally_batch_free(struct tally_batch *batch)

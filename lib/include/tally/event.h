@@ -163,6 +163,14 @@ tally_batch_sign(const void *trust, size_t trust_size, const char *const *events
                  size_t events_count, const struct tally_signer *signers, size_t signers_count,
                  struct tally_batch **ret_batch, struct tally_diag *diag);
 
+/* Builds the events as tally_batch_sign() does, but calls no signer. Use it for a dry run. The
+ * `data` of the batch is NULL, and only the node checks the ledger id and the required signers
+ * that an event sets itself. */
+TALLY_API TALLY_NODISCARD enum tally_err tally_batch_prepare(
+    const void *trust, size_t trust_size, const char *const *events, size_t events_count,
+    const struct tally_signer *signers, size_t signers_count, struct tally_batch **ret_batch,
+    struct tally_diag *diag);
+
 /* Frees a batch. NULL is accepted. */
 TALLY_API void tally_batch_free(struct tally_batch *batch);
 
