@@ -209,7 +209,8 @@ def denials_and_retries(gateway):
     first = gateway.command("model-create", creation("once"), event_id=(used := new_id()))
     reordered = dict(reversed(creation("once").items()))
     retry = gateway.command("model-create", reordered, event_id=used)
-    check({**retry, "receipt": ""} == {**first, "receipt": ""}, f"{retry} is not {first}")
+    varying = {"receipt": "", "effects": ""}
+    check(retry | varying == first | varying, f"{retry} is not {first}")
     gateway.command("model-create", creation("other"), 409, event_id=used)
     gateway.command("model-create", creation("x"), 400, event_id=used[:12] + "4" + used[13:])
     problem = gateway.command("model-create", creation("once"), 422, event_id=(free := new_id()))

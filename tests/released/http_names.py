@@ -38,6 +38,10 @@ def posts(services, facts, note):
         yield server, "/v1/drafts", facts["draft"]
         yield server, "/v1/dry-runs", {"event": event}
         yield server, "/v1/batches", facts["batch"]
+        yield server, "/v1/dry-runs/drafts", facts["draft"]
+        yield server, "/v1/dry-runs/batches", facts["batch"]
+    yield "gateway", "/v1/dry-runs/documents", b"a document"
+    yield "gateway", "/v1/dry-runs/commands/model-create", facts["command"]
     yield "gateway", "/v1/documents", b"a document"
     yield "gateway", "/v1/commands/model-create", facts["command"]
     yield "witness", "/add-checkpoint", f"old {note.splitlines()[1]}\n\n{note}".encode()

@@ -25,15 +25,17 @@ static const struct api_schema input = {"Input", "A base model or a data set.",
                                         API_FIELDS(input_fields)};
 
 static const struct api_field warning_fields[] = {
-    TEXT("type", "The kind of warning."),
+    TEXT("type", "The kind of warning, such as incident, reused_report or missed_other_tests. "
+                 "Later releases may add kinds."),
     TEXT("text", "The warning, for people."),
     NUMBER("index", "The record that caused it, or 0.", MAYBE),
 };
 static const struct api_schema warning = {"Warning", "A fact that does not prevent a yes.",
                                           API_FIELDS(warning_fields)};
 
-/* The members of answer_add_json(). */
-#define ANSWER_FIELDS                                                                          \
+/* The members of answer_add_json(), and those that name the artifact and the environment. */
+#define ANSWER_FIELDS RESULT_FIELDS, ARTIFACT_FIELDS
+#define RESULT_FIELDS                                                                          \
     NUMBER("status", "The exit status of `tally check`: 0 for yes."),                          \
         TEXT("reason", "The name of the reason, such as not_approved."),                       \
         TEXT("why", "The answer, for people."), TEXT("warning", "All warnings as one text."),  \
@@ -44,8 +46,9 @@ static const struct api_schema warning = {"Warning", "A fact that does not preve
         TIME("valid_until", "When a yes expires.", .nullable = true),                          \
         NUMBER("valid_until_ms", "The same in milliseconds since 1970.", .nullable = true),    \
         FLAG("automatic", "The version was approved through a recipe."),                       \
-        TEXT("recipe", "That recipe, or an empty string."),                                    \
-        TEXT("environment", "The name of the environment."),                                   \
+        TEXT("recipe", "That recipe, or an empty string.")
+#define ARTIFACT_FIELDS                                                                        \
+    TEXT("environment", "The name of the environment."),                                       \
         HASH("manifest_root", "The manifest root of the artifact."),                           \
         TEXT("version", "The subject of the version, or an empty string.")
 
@@ -70,12 +73,15 @@ const struct api_schema answer_schema = {"Answer", "The output of `tally check -
 
 /* ---- status ---- */
 
+#define PLACE_FIELDS                                                                           \
+    TEXT("how", "The entry is live, a rollout, observed or an alias."),                        \
+        TEXT("endpoint", "The subject of the endpoint, or an empty string for an alias."),     \
+        TEXT("deployment", "The name of the deployment, or an empty string."),                 \
+        TEXT("replica", "The name of the observed replica, or an empty string."),              \
+        TEXT("alias", "The name of the alias, or an empty string.")
+
 static const struct api_field serving_fields[] = {
-    TEXT("how", "The entry is live, a rollout, observed or an alias."),
-    TEXT("endpoint", "The subject of the endpoint, or an empty string for an alias."),
-    TEXT("deployment", "The name of the deployment, or an empty string."),
-    TEXT("replica", "The name of the observed replica, or an empty string."),
-    TEXT("alias", "The name of the alias, or an empty string."),
+    PLACE_FIELDS,
     FLAG("may_run", "The artifact may run there."),
     FLAG("differs", "The artifact was observed there, but is not deployed there."),
     ANSWER_FIELDS,
@@ -146,6 +152,45 @@ static const struct api_field status_fields[] = {
 };
 const struct api_schema status_schema = {"Status", "The output of `tally status --json`.",
                                          API_FIELDS(status_fields)};
+
+/* ---- effects ---- */
+
+static const struct api_field effect_answer_fields[] = {
+    FLAG("may_run", "The artifact may run there."),
+    RESULT_FIELDS,
+};
+static const struct api_schema effect_answer = {
+    "EffectAnswer", "The answer without or with an event.", API_FIELDS(effect_answer_fields)};
+
+static const struct api_field effect_fields[] = {
+    TEXT("effect", "This is changes (the answer or its warnings), stops or starts (serving)."),
+    PLACE_FIELDS,
+    ARTIFACT_FIELDS,
+    TIME("from", "When a delayed policy causes the effect.", .nullable = true),
+    NUMBER("from_ms", "The same in milliseconds since 1970.", .nullable = true),
+    PART("before", &effect_answer, "The answer without the event; null if it starts serving.",
+         .nullable = true),
+    PART("after", &effect_answer, "The answer with the event; null if it stops serving.",
+         .nullable = true),
+};
+static const struct api_schema effect = {
+    "Effect", "What an event does to one artifact that is serving.", API_FIELDS(effect_fields)};
+
+static const struct api_field effects_fields[] = {
+    FLAG("known", "A dry run has reported the effects. Otherwise the event may have any."),
+    FLAG("complete", "The effects are known, and there are no more than `total`."),
+    NUMBER("total", "The number of effects, including those that `items` omits.",
+           .nullable = true),
+    NUMBER("refused", "How many of them turn a yes into a no, or start with a no.",
+           .nullable = true),
+    LIST("items", &effect, "At most 256 effects. Those with a new no come first.",
+         .nullable = true),
+};
+const struct api_schema effects_schema = {"Effects",
+                                          "The unverified result of a dry run. An event has no "
+                                          "effects only if `complete` is true and "
+                                          "`total` is 0.",
+                                          API_FIELDS(effects_fields)};
 
 /* ---- pending ---- */
 

@@ -179,11 +179,12 @@ static enum tally_err keep(struct call *call, const struct document *document)
     const struct documents *store = call->api->documents;
     const struct document_id *id = &document->id;
     enum tally_err err = id->salted ? TALLY_OK : refuse_erased(call, id); /* a salt is new */
+    const bool stores = !call->route->dry_run;
 
-    if (err == TALLY_OK && call->response.status == 0 && !documents_has(store, id))
+    if (err == TALLY_OK && call->response.status == 0 && stores && !documents_has(store, id))
         err = charge(call, document);
     if (err != TALLY_OK || call->response.status != 0) return err;
-    err = documents_put(store, document, &call->diag);
+    if (stores) err = documents_put(store, document, &call->diag);
     if (err != TALLY_OK) return err;
     return call_json(
         call,
@@ -237,6 +238,21 @@ const struct route route_upload = {
     "without a salt is safe.",
     .access = ACCESS_FULL,
     .writes = true,
+    ROUTE_PARAMETERS(upload_parameters),
+    .admit_content = admit_upload,
+    .response = &stored,
+    .errors = upload_errors,
+    .handle = post_document,
+};
+const struct route route_upload_dry_run = {
+    "POST",
+    "/v1/dry-runs/documents",
+    "evaluateDocument",
+    "Check an upload without storing it",
+    "The dry run neither uses nor checks the caller's quota and the free disk space.",
+    .access = ACCESS_FULL,
+    .writes = true,
+    .dry_run = true,
     ROUTE_PARAMETERS(upload_parameters),
     .admit_content = admit_upload,
     .response = &stored,

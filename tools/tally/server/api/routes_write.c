@@ -9,6 +9,7 @@
 #include "server/api/response.h"
 #include "server/api/routes.h"
 #include "server/api/write_draft.h"
+#include "server/api/write_effects.h"
 #include "server/api/write_schemas.h"
 #include "server/api/writer.h"
 
@@ -26,7 +27,8 @@ static struct write_draft draft_for(struct call *call)
                                 .ledger_id = &call->api->writer->ledger_id,
                                 .arena = call->arena,
                                 .notes = json_array(),
-                                .diag = &call->diag};
+                                .diag = &call->diag,
+                                .skip_effects = call_flag(call, "skip_effects")};
 }
 
 static enum tally_err make(struct call *call, const struct write_request *request,
@@ -63,12 +65,14 @@ static const char *why_of(const struct write_draft *draft)
 
 /* ---- drafts -------------------------------------------------------------------------- */
 
-static json_t *describe_expected(const struct write_draft *draft)
+/* `follows`: the event is not the first of its batch. */
+static json_t *describe_expected(const struct write_draft *draft, bool follows)
 {
-    return json_pack("{s:s, s:o, s:b, s:s}", "verdict",
+    return json_pack("{s:s, s:o, s:b, s:s, s:o}", "verdict",
                      draft->dry_run->outcome.allowed ? "allow" : "deny", "failed_rules",
                      failed_rules(draft), "precondition", draft->dry_run->slip, "why",
-                     why_of(draft) == NULL ? "" : why_of(draft));
+                     why_of(draft) == NULL ? "" : why_of(draft), "effects",
+                     write_effects_expected(draft->dry_run, follows));
 }
 
 /* The response has no hash and no decoded fields, so that a caller cannot sign or check
@@ -81,8 +85,8 @@ static json_t *describe_draft(const struct write_draft *draft)
     if (text == NULL) return NULL;
     base64_encode(event.data, event.size, text);
     return json_pack("{s:s%, s:o, s:o, s:O}", "event", text, BASE64_TEXT_SIZE(event.size),
-                     "expected", describe_expected(draft), "salts", write_draft_salts(draft),
-                     "notes", draft->notes);
+                     "expected", describe_expected(draft, false), "salts",
+                     write_draft_salts(draft), "notes", draft->notes);
 }
 
 static enum tally_err post_draft(struct call *call)
@@ -99,34 +103,65 @@ static enum tally_err post_draft(struct call *call)
     err = make(call, &request, &draft);
     if (err == TALLY_OK) err = write_draft_ask(&draft);
     if (err == TALLY_OK && draft.dry_run->outcome.allowed)
-        err = call->api->signed_documents_only ? write_draft_check_store(&draft)
-                                               : write_draft_store(&draft);
+        err = call->api->signed_documents_only || call->route->dry_run
+                  ? write_draft_check_store(&draft)
+                  : write_draft_store(&draft);
     err = err == TALLY_OK ? call_json(call, describe_draft(&draft)) : refuse(call, err, &draft);
     write_draft_end(&draft);
     json_decref(draft.notes);
     return err;
 }
 
-static enum tally_err post_dry_run(struct call *call)
+/* Returns the expected decision of an encoded event, or NULL after setting a problem. */
+static json_t *expect(struct call *call, const struct event *event, bool follows)
 {
-    struct tally_client *client = NULL;
-    enum tally_err err = require_writer(call);
-
-    if (err == TALLY_OK) err = call_client(call, &client);
-    if (err != TALLY_OK) return err;
     struct write_draft draft = draft_for(call);
+    struct tally_client *client = NULL;
+    json_t *expected = NULL;
+    enum tally_err err = call_client(call, &client);
 
     draft.cluster = cluster_of(client);
-    err = write_request_event(call->body, call->arena, &draft.event, &call->diag);
+    draft.event = *event;
     if (err == TALLY_OK) err = write_draft_ask(&draft);
-    err = err == TALLY_OK ? call_json(call, describe_expected(&draft))
-                          : refuse(call, err, &draft);
+    if (err == TALLY_OK) expected = describe_expected(&draft, follows);
+    if (expected == NULL) (void)refuse(call, err == TALLY_OK ? TALLY_E_NO_MEMORY : err, &draft);
     write_draft_end(&draft);
     json_decref(draft.notes);
-    return err;
+    return expected;
+}
+
+static enum tally_err post_dry_run(struct call *call)
+{
+    struct event event;
+    enum tally_err err = require_writer(call);
+
+    if (err == TALLY_OK)
+        err = write_request_event(call->body, call->arena, &event, &call->diag);
+    if (err != TALLY_OK) return err;
+    json_t *expected = expect(call, &event, false);
+
+    return expected == NULL ? TALLY_OK : call_json(call, expected);
 }
 
 /* ---- batches ------------------------------------------------------------------------- */
+
+static enum tally_err evaluate_batch(struct call *call, struct bytes encoded)
+{
+    struct batch batch;
+    const enum tally_err err = writer_check_batch(call, encoded, &batch);
+
+    if (err != TALLY_OK) return err;
+    json_t *list = json_array();
+
+    for (uint32_t i = 0; i < batch.events_count; i++) {
+        json_t *expected = expect(call, &batch.events[i], i > 0);
+
+        if (json_array_append_new(list, expected) == 0) continue;
+        json_decref(list);
+        return expected == NULL ? TALLY_OK : TALLY_E_NO_MEMORY;
+    }
+    return call_json(call, json_pack("{s:o}", "expected", list));
+}
 
 static enum tally_err post_batch(struct call *call)
 {
@@ -135,7 +170,8 @@ static enum tally_err post_batch(struct call *call)
 
     if (err == TALLY_OK)
         err = write_request_batch(call->body, call->arena, &batch, &call->diag);
-    return err == TALLY_OK ? writer_send_batch(call, batch) : err;
+    if (err != TALLY_OK) return err;
+    return call->route->dry_run ? evaluate_batch(call, batch) : writer_send_batch(call, batch);
 }
 
 /* ---- commands ------------------------------------------------------------------------ */
@@ -143,7 +179,7 @@ static enum tally_err post_batch(struct call *call)
 /* Builds the event and puts it into the state. TALLY_E_DENIED: a precondition would fail. As on
  * the command line, the documents of an event that would be denied are not stored, and a dry
  * run that a node cannot perform leaves the decision to the append. An event that is
- * recorded in any case, and brings no documents, needs no dry run. */
+ * recorded in any case, and brings no documents, does not depend on a dry run. */
 static enum tally_err prepare(struct call *call, const struct write_request *request,
                               struct write_draft *draft, struct sidecar_entry *entry)
 {
@@ -163,7 +199,8 @@ static enum tally_err prepare(struct call *call, const struct write_request *req
                : err;
 }
 
-/* Sets entry->event to the event of this id, which an earlier request may have built. */
+/* Sets entry->event to the event of this id, which an earlier request may have built. A dry
+ * run builds none, and gets TALLY_E_NOT_FOUND instead. */
 static enum tally_err find_event(struct call *call, const struct write_request *request,
                                  struct write_draft *draft, struct sidecar_entry *entry)
 {
@@ -175,7 +212,7 @@ static enum tally_err find_event(struct call *call, const struct write_request *
     memcpy(entry->id, request->id, sizeof entry->id);
     enum tally_err err = sidecar_state_get(writer->state, entry, call->arena, &call->diag);
 
-    if (err == TALLY_E_NOT_FOUND) {
+    if (err == TALLY_E_NOT_FOUND && !call->route->dry_run) {
         err = prepare(call, request, draft, entry);
         /* The failure may be the effect of the same request on another connection. */
         if (err != TALLY_OK &&
@@ -188,23 +225,61 @@ static enum tally_err find_event(struct call *call, const struct write_request *
                      "repeat the earlier request exactly, or use a new id");
 }
 
-static enum tally_err post_command(struct call *call)
+static enum tally_err take_command(struct call *call, struct write_request *ret_request)
 {
     const struct writer *writer = call->api->writer;
-    struct sidecar_entry entry = {0};
-    struct write_request request;
 
     if (writer == NULL || writer->signer == NULL)
         return call_fail(call, TALLY_E_NOT_FOUND,
                          "this gateway has no key; start it with --key=FILE --state=DIR, or "
                          "use /v1/drafts and /v1/batches");
-    enum tally_err err = write_request_decode(call_text(call, "name"), call->body, call->arena,
-                                              &request, &call->diag);
+    const enum tally_err err = write_request_decode(call_text(call, "name"), call->body,
+                                                    call->arena, ret_request, &call->diag);
+
+    ret_request->signers = writer->signer;
+    ret_request->signers_count = 1;
+    return err;
+}
+
+/* If an earlier request has built the event of this id, the command would send that event. */
+static enum tally_err post_command_dry_run(struct call *call)
+{
+    struct sidecar_entry entry = {0};
+    struct write_request request = {0};
+    struct tally_client *client = NULL;
+    enum tally_err err = take_command(call, &request);
+
+    if (err == TALLY_OK) err = call_client(call, &client);
     if (err != TALLY_OK) return err;
     struct write_draft draft = draft_for(call);
 
-    request.signers = writer->signer;
-    request.signers_count = 1;
+    draft.cluster = cluster_of(client);
+    err = find_event(call, &request, &draft, &entry);
+    if (err == TALLY_OK)
+        err = event_decode(entry.event, call->arena, &draft.event, &call->diag);
+    else if (err == TALLY_E_NOT_FOUND)
+        err = write_draft_make(&draft, &request);
+    if (err == TALLY_OK) err = write_draft_ask(&draft);
+    if (err == TALLY_OK && draft.dry_run->outcome.allowed)
+        err = write_draft_check_store(&draft);
+    err =
+        err == TALLY_OK
+            ? call_json(call, json_pack("{s:o, s:O}", "expected",
+                                        describe_expected(&draft, false), "notes", draft.notes))
+            : refuse(call, err, &draft);
+    write_draft_end(&draft);
+    json_decref(draft.notes);
+    return err;
+}
+
+static enum tally_err post_command(struct call *call)
+{
+    struct sidecar_entry entry = {0};
+    struct write_request request = {0};
+    enum tally_err err = take_command(call, &request);
+
+    if (err != TALLY_OK) return err;
+    struct write_draft draft = draft_for(call);
     const enum tally_err found = find_event(call, &request, &draft, &entry);
     json_t *members = json_pack("{s:O, s:s*}", "notes", draft.notes, "why", why_of(&draft));
 
@@ -214,10 +289,17 @@ static enum tally_err post_command(struct call *call)
     } else if (found != TALLY_OK) {
         err = refuse(call, found, &draft);
     }
+    /* The draft must end before the call is deferred, but the writer needs its dry run. */
+    const struct tally_ask_result *dry_run = draft.dry_run;
+
+    draft.dry_run = NULL;
     write_draft_end(&draft);
     json_decref(draft.notes);
-    if (found == TALLY_OK) return writer_send_event(call, entry.event, members);
-    json_decref(members);
+    if (found == TALLY_OK)
+        err = writer_send_event(call, entry.event, dry_run, members);
+    else
+        json_decref(members);
+    tally_client_result_free(dry_run);
     return err;
 }
 
@@ -301,4 +383,48 @@ const struct route route_command = {
     .response = &command_result_schema,
     .errors = record_errors,
     .handle = post_command,
+};
+const struct route route_draft_dry_run = {
+    "POST",
+    "/v1/dry-runs/drafts",
+    "evaluateDraft",
+    "Build an unsigned event without storing its documents",
+    "The response is that of `/v1/drafts`.",
+    .access = ACCESS_FULL,
+    .writes = true,
+    .dry_run = true,
+    .request = &draft_request_schema,
+    .response = &draft_result_schema,
+    .errors = draft_errors,
+    .handle = post_draft,
+};
+const struct route route_batch_dry_run = {
+    "POST",
+    "/v1/dry-runs/batches",
+    "evaluateBatch",
+    "Evaluate a signed batch without recording it",
+    "Each event is evaluated as if it were the only one of the batch.",
+    .access = ACCESS_FULL,
+    .writes = true,
+    .dry_run = true,
+    .request = &batch_request_schema,
+    .response = &batch_dry_run_schema,
+    .errors = dry_run_errors,
+    .handle = post_batch,
+};
+const struct route route_command_dry_run = {
+    "POST",
+    "/v1/dry-runs/commands/{name}",
+    "evaluateCommand",
+    "Evaluate a command without recording its event",
+    "Only a sidecar has this route. It signs and stores nothing, and leaves the event id "
+    "unused.",
+    .access = ACCESS_FULL,
+    .writes = true,
+    .dry_run = true,
+    ROUTE_PARAMETERS(command_parameters),
+    .request = &command_request_schema,
+    .response = &command_dry_run_schema,
+    .errors = draft_errors,
+    .handle = post_command_dry_run,
 };

@@ -84,7 +84,8 @@ enum tally_err write_draft_make(struct write_draft *draft, const struct write_re
 enum tally_err write_draft_ask(struct write_draft *draft)
 {
     const struct bytes event = draft->event.bytes;
-    const enum tally_err err = draft->cluster.calls->ask(
+    const struct cluster_calls *calls = draft->cluster.calls;
+    const enum tally_err err = (draft->skip_effects ? calls->ask : calls->effects)(
         draft->cluster.client, event.data, event.size, &draft->dry_run, draft->diag);
 
     for (size_t i = 0; err == TALLY_OK && i < draft->dry_run->remarks_count; i++)

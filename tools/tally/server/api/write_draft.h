@@ -15,6 +15,7 @@ struct write_draft {
     struct arena *arena;
     struct json_t *notes;    /* an array that receives notes, and errors too long for `diag` */
     struct tally_diag *diag; /* receives the errors of all functions */
+    bool skip_effects;       /* the dry run only decides */
 
     struct event event;                     /* in the arena */
     const struct tally_ask_result *dry_run; /* or NULL */

@@ -153,6 +153,9 @@ static const struct api_schema artifact_schema = {
     {"public_key", API_TEXT,                                                                   \
      .text = "The key in hex: 32 bytes of Ed25519, 01 and a P-256 point, or a passkey as it "  \
              "was enrolled."}
+#define SKIP_EFFECTS                                                                           \
+    {"skip_effects", API_FLAG, .text = "Leave the effects unknown, which is faster.",          \
+     .optional = true}
 
 static const struct api_field command_fields[] = {
     EVENT_ID(.optional = false),
@@ -160,6 +163,7 @@ static const struct api_field command_fields[] = {
     ARTIFACT,
     {"record_denial", API_FLAG, .text = "Record a denial even if only a precondition fails.",
      .optional = true},
+    SKIP_EFFECTS,
 };
 const struct api_schema command_request_schema = {
     "CommandRequest", "An event for the sidecar to sign and record.",
@@ -218,6 +222,7 @@ static const struct api_field batch_fields[] = {
      .min = 1, .max = LIMIT_EVENT_SIGNERS, .schema = &signature_schema},
     {"documents", API_OBJECT, .text = "Documents to store once their event is allowed.",
      .optional = true, .list = true, .max = WRITE_BATCH_EVENTS_MAX, .schema = &attached_schema},
+    SKIP_EFFECTS,
 };
 const struct api_schema batch_request_schema = {"BatchRequest", "A signed batch.",
                                                 API_FIELDS(batch_fields)};
@@ -234,6 +239,12 @@ const struct api_schema batch_request_schema = {"BatchRequest", "A signed batch.
      .text = "The receipt still lacks the outside witnesses that the trust file requires. "    \
              "Get it later from `/v1/receipts/{index}?witnessed=true`.",                       \
      .optional = true}
+#define EFFECTS(...)                                                                           \
+    {"effects", API_OBJECT,                                                                    \
+     .text = "What the event changes for the artifacts that are serving.",                     \
+     .schema = &effects_schema, __VA_ARGS__}
+#define EXPECTED                                                                               \
+    {"expected", API_OBJECT, .text = "The result of a dry run.", .schema = &expected_schema}
 #define RECEIPT "The text of a .tlog-proof file, which the gateway has verified."
 
 /* An outcome has all of these members but the last. */
@@ -246,6 +257,7 @@ static const struct api_field result_fields[] = {
     {"event_hash", API_HASH, .text = "The hash of the recorded event."},
     {"receipt", API_TEXT, .text = RECEIPT},
     UNWITNESSED,
+    EFFECTS(.optional = false),
     NOTES,
 };
 const struct api_schema command_result_schema = {"CommandResult", "The record of a command.",
@@ -271,6 +283,7 @@ static const struct api_field denial_fields[] = {
      .schema = &outcome_schema},
     {"why", API_TEXT, .text = "The facts behind the denial, if they are known.",
      .optional = true},
+    EFFECTS(.optional = true),
 };
 const struct api_schema denial_schema = {"Denial", "Further members of a denial.",
                                          API_FIELDS(denial_fields)};
@@ -280,10 +293,22 @@ static const struct api_field expected_fields[] = {
     RULES,
     {"precondition", API_FLAG, .text = "Only preconditions fail, which the caller can fix."},
     {"why", API_TEXT, .text = "The facts behind the decision, or an empty string."},
+    EFFECTS(.optional = false),
 };
 const struct api_schema expected_schema = {
     "ExpectedDecision", "The decision that the event would get now. It is not a promise.",
     API_FIELDS(expected_fields)};
+
+static const struct api_field command_dry_run_fields[] = {EXPECTED, NOTES};
+const struct api_schema command_dry_run_schema = {"CommandDryRun", "The dry run of a command.",
+                                                  API_FIELDS(command_dry_run_fields)};
+
+static const struct api_field batch_dry_run_fields[] = {
+    {"expected", API_OBJECT, .text = "The results, in the order of the events.", .list = true,
+     .schema = &expected_schema},
+};
+const struct api_schema batch_dry_run_schema = {"BatchDryRun", "The dry run of a batch.",
+                                                API_FIELDS(batch_dry_run_fields)};
 
 static const struct api_field salt_fields[] = {
     {"kind", API_TEXT, .text = "The kind of the event's commitment."},
@@ -294,7 +319,7 @@ static const struct api_schema salt_schema = {"Salt", "The salt of a commitment.
 
 static const struct api_field drafted_fields[] = {
     {"event", API_BASE64, .text = "The encoded event. Decode and check it before you sign."},
-    {"expected", API_OBJECT, .text = "The result of a dry run.", .schema = &expected_schema},
+    EXPECTED,
     {"salts", API_OBJECT, .text = "The salts of the commitments that the gateway added.",
      .list = true, .schema = &salt_schema},
     NOTES,

@@ -11,6 +11,7 @@
 #include "formats/record/batch.h"
 #include "query/denial.h"
 #include "server/api/erased.h"
+#include "server/api/write_effects.h"
 #include "server/api/write_request.h"
 
 enum { QUEUED_EVENTS_MAX = 4096 };
@@ -26,6 +27,7 @@ struct sending {
     size_t documents_count;
     json_t *members;    /* of the response */
     json_t *outcomes;   /* the array in `members`, or NULL for a command */
+    json_t *effects;    /* an array with those of each event, if it is allowed */
     json_t *denial;     /* the failed rules of the first denied event, or NULL */
     enum tally_err err; /* of the first event that has no receipt */
 };
@@ -152,8 +154,11 @@ static void add_outcome(struct sending *sending, const struct tally_recorded *re
         "verdict", is_allowed(recorded) ? "allow" : "deny", "failed_rules", rules, "event_hash",
         out_json_hex(recorded->event_hash, TALLY_HASH_BYTES), "receipt",
         (const char *)recorded->receipt.data, recorded->receipt.size);
+    json_t *effects = is_allowed(recorded)
+                          ? json_incref(json_array_get(sending->effects, sending->ended))
+                          : write_effects_none();
 
-    ALLOCATED(outcome != NULL);
+    ALLOCATED(json_object_set_new(outcome, "effects", effects) == 0);
     if (recorded->unwitnessed)
         ALLOCATED(json_object_set_new(outcome, "unwitnessed", json_true()) == 0);
     if (!is_allowed(recorded) && sending->denial == NULL) sending->denial = json_incref(rules);
@@ -167,6 +172,7 @@ static void finish(struct sending *sending, enum tally_err err)
 {
     struct call *call = sending->call;
 
+    json_decref(sending->effects);
     if (err != TALLY_OK) {
         json_decref(sending->members);
         json_decref(sending->denial);
@@ -213,7 +219,8 @@ static void on_synced(struct sidecar_waiter *waiter, enum tally_err err)
     if (err != TALLY_OK) finish(sending, err);
 }
 
-enum tally_err writer_send_event(struct call *call, struct bytes event, json_t *members)
+enum tally_err writer_send_event(struct call *call, struct bytes event,
+                                 const struct tally_ask_result *dry_run, json_t *members)
 {
     struct sending *sending = arena_zalloc(call->arena, 1, sizeof *sending);
     const enum tally_err err =
@@ -225,6 +232,10 @@ enum tally_err writer_send_event(struct call *call, struct bytes event, json_t *
         json_decref(members);
         return err;
     }
+    sending->effects = dry_run == NULL
+                           ? write_effects_find(call, &sending->event, 1)
+                           : json_pack("[o]", write_effects_if_allowed(dry_run, false));
+    ALLOCATED(sending->effects != NULL);
     sending->waiter.synced = on_synced;
     sending->call = call_defer(call);
     sending->events = &sending->event;
@@ -247,6 +258,7 @@ enum tally_err writer_send_batch(struct call *call, struct bytes batch)
     *sending = (struct sending){.events = decoded.events, .count = decoded.events_count};
     err = take_documents(call, sending);
     if (err != TALLY_OK) return err;
+    sending->effects = write_effects_find(call, sending->events, sending->count);
     sending->call = call_defer(call);
     sending->outcomes = json_array();
     sending->members = json_pack("{s:o}", "outcomes", sending->outcomes);
@@ -256,6 +268,17 @@ enum tally_err writer_send_batch(struct call *call, struct bytes batch)
         on_recorded, sending, &sending->call->diag);
     if (err != TALLY_OK) finish(sending, err);
     return TALLY_OK;
+}
+
+enum tally_err writer_check_batch(struct call *call, struct bytes batch,
+                                  struct batch *ret_batch)
+{
+    const enum tally_err err =
+        batch_check(batch, &call->api->writer->ledger_id, call->arena, ret_batch, &call->diag);
+
+    if (err != TALLY_OK) return err;
+    return take_documents(
+        call, &(struct sending){.events = ret_batch->events, .count = ret_batch->events_count});
 }
 
 /* ---- opening and closing ------------------------------------------------------------- */

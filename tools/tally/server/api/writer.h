@@ -9,6 +9,7 @@
 
 #include <tally/service.h>
 
+#include "formats/record/batch.h"
 #include "server/api/call.h"
 #include "server/api/sidecar_state.h"
 
@@ -30,13 +31,20 @@ void writer_close(struct writer *writer);
 /* These functions return TALLY_OK once they have taken over the call, or else an error.
  *
  * writer_send_event() signs and sends an event that is in the state and in the call's arena.
- * `members` is an object with further members of the response, and is released. */
+ * `dry_run` is its dry run, or NULL if it has had none. `members` is an object with further
+ * members of the response, and is released. */
 TALLY_NODISCARD enum tally_err writer_send_event(struct call *call, struct bytes event,
+                                                 const struct tally_ask_result *dry_run,
                                                  struct json_t *members);
 /* Verifies and sends an encoded Batch that is in the call's arena. Each of the `documents` in
  * the call's body is stored once an event that commits to it is allowed, unless it was
  * erased. */
 TALLY_NODISCARD enum tally_err writer_send_batch(struct call *call, struct bytes batch);
+
+/* Checks a batch and its documents as writer_send_batch() does, but sends nothing, and leaves
+ * the call to the caller. */
+TALLY_NODISCARD enum tally_err writer_check_batch(struct call *call, struct bytes batch,
+                                                  struct batch *ret_batch);
 
 /* Sets a problem with status 422 and the members of the object `members`, which is released.
  * Its detail names the first of the object's failed_rules. Returns TALLY_OK. */
