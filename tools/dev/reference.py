@@ -346,7 +346,8 @@ def py_class(prefix: str, node: ast.ClassDef) -> Entry:
             case ast.Assign(targets=[ast.Name(id=name)], value=ast.Constant(value=value)):
                 body.append(f"{name} = {value!r}")
             case ast.Assign(
-                targets=[ast.Name(id=name)], value=ast.Call(func=ast.Name(id="_awaited"))
+                targets=[ast.Name(id=name)],
+                value=ast.Call(func=ast.Name(id="_awaited" | "_awaited_recording")),
             ):
                 awaited.append(f"`Ledger.{name}()`")
             case ast.FunctionDef(name="__init__") if "\nArgs:\n" in entry.text:

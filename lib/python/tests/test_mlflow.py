@@ -260,6 +260,22 @@ def test_the_tag_of_a_prompt_exempts_no_model(server, logged, monkeypatch):
     assert "version_retired" in recorded("model/disguised")[-1]
 
 
+def test_a_stopped_version_is_logged(server, logged, cluster, people, monkeypatch, caplog):  # noqa: F811
+    monkeypatch.setattr("tally_ledger.mlflow.caller", lambda: "author")
+    root = tally_ledger.manifest_root((files := logged()).folder)
+    add_version(server.client, "deleted", files)
+    approve(cluster, "deleted/1")
+    people.admin.command(
+        "endpoint register", kind="online", endpoint="deleted", environment="production"
+    )
+    people.deployer.add_version("deleted/1", endpoint="deleted", root=root)
+    server.store.delete_model_version("deleted", 1)
+    [line] = [one.getMessage() for one in caplog.records if one.name == "tally_ledger.mlflow"]
+    assert re.search(
+        r"retire of deleted/1 by author.*live at endpoint/deleted\) must not run", line
+    )
+
+
 def test_overwritten_files_neither_get_nor_keep_a_name(server, logged, cluster):
     client, name, files = server.client, "overwritten", logged(weights="first")
     add_version(client, name, files)

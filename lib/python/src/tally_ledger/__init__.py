@@ -11,6 +11,8 @@ Example:
 """
 
 from . import errors
+from ._dry_run import DryRun
+from ._effects import Effect, Effects
 from ._folder import manifest_root
 from ._ledger import Ledger, connect
 from ._present import Answer, AnswerWarning, Input, check_proof
@@ -26,6 +28,9 @@ __all__ = [
     "Answer",
     "AnswerWarning",
     "DeniedError",
+    "DryRun",
+    "Effect",
+    "Effects",
     "EncryptedKey",
     "Event",
     "Input",

@@ -14,6 +14,8 @@ from typing import TYPE_CHECKING, Any, SupportsFloat, TypeVar
 
 from ._calls import ask, call, chars, closing, enter_network, setting, text, waits
 from ._documents import Store
+from ._dry_run import DryRun, dry_run_of, records
+from ._effects import Effects, refusals
 from ._files import rereadable
 from ._folder import Progress, manifest_root, manifests
 from ._gate import Decision, Gate, milliseconds
@@ -21,7 +23,7 @@ from ._options import Option, option
 from ._pages import Pages
 from ._present import Answer, Question, is_root, refusal
 from ._present import subject as subject_of
-from ._receipt import Receipt, denied, failed, trusted, verify
+from ._receipt import Receipt, denied, trusted, verify
 from ._reports import Report, as_file
 from ._runs import producer
 from ._seeds import hides_seeds
@@ -43,6 +45,7 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 Folder = TypeVar("Folder", bound=str | os.PathLike[str])
 log = logging.getLogger("tally_ledger")
+BRIEF_MS = 3000  # the longest wait for a dry run on which a write does not depend
 
 
 class Ledger:
@@ -54,6 +57,11 @@ class Ledger:
     The methods that record an event return its receipt, verified against the trust file. They raise
     `DeniedError` if the ledger's rules deny the event, and `DeadlineError` if the outcome is
     unknown. Their `**more` arguments are further options, as in `command()`.
+
+    The receipt has the event's `effects` on the artifacts that are serving, and each new no among
+    them is logged as a warning. With `dry_run=True`, these methods sign, record and store nothing,
+    and return a `DryRun`, even if the event would be denied. With `skip_effects=True`, they leave
+    the effects unknown, which is faster.
     """
 
     def __init__(
@@ -78,6 +86,7 @@ class Ledger:
         self._timeout_s, self._timeout_ms = timeout_s, max(1, round(timeout_s * 1000))
         self._signers = Signers(keys)
         self._idle: dict[bool, list[Any]] = {True: [], False: []}  # clients that no thread uses
+        self._idle_brief: list[Any] = []  # the same with a short time limit
         self._lock = threading.Lock()
         self._opened: Service | None = None
         if outbox:
@@ -99,7 +108,7 @@ class Ledger:
         """Close the connections. Without an outbox, first wait for the posted events."""
         if self._opened:
             self._opened.close()
-        for clients in self._idle.values():
+        for clients in (*self._idle.values(), self._idle_brief):
             clients.clear()
 
     # ---- eligibility ----
@@ -292,18 +301,42 @@ class Ledger:
 
     # ---- record ----
 
+    @records
     @waits
-    def record(self, event: Event, *, record_denial: bool = True) -> Receipt:
+    def record(
+        self,
+        event: Event,
+        *,
+        record_denial: bool = True,
+        dry_run: bool = False,
+        skip_effects: bool = False,
+    ) -> Receipt | DryRun:
         """Record an event and wait for its receipt.
 
         Args:
             event: The event, in the JSON form that `tally append` accepts. `tally events` lists the
                 types, and `tally events describe TYPE` shows an example.
-            record_denial: If False, do a dry run first, as the commands of `tally` do. If only
-                preconditions fail, such as a duplicate name or a missing signature, raise
-                `DeniedError` without recording the denial.
+            record_denial: If False, and only preconditions fail, such as a duplicate name or a
+                missing signature, raise `DeniedError` without recording the denial, as the commands
+                of `tally` do.
+            dry_run: Only evaluate the event, and return a `DryRun`.
+            skip_effects: Leave the receipt's effects unknown. With `record_denial`, that saves a
+                round trip.
         """
-        return self._record(event, None, self._documents, record_denial=record_denial)
+        if dry_run:
+            return self._dry_run(event)
+        return self._record(
+            event, None, self._documents, record_denial=record_denial, skip_effects=skip_effects
+        )
+
+    @waits
+    def _dry_run(self, event: Event, *, brief: bool = False) -> DryRun:
+        self._signers.demand()
+        trust = self._opened.trust if self._opened else trusted(self._trust)
+        batch = self._batch(lib.tally_batch_prepare, event, trust)
+        encoded = batch.events[0]
+        with self._client(brief=brief) as client:
+            return ask(dry_run_of, lib.tally_client_effects, client, encoded.data, encoded.size)
 
     @waits
     def _record(
@@ -313,16 +346,24 @@ class Ledger:
         folder: str | os.PathLike[str] | None,
         *,
         record_denial: bool,
+        skip_effects: bool,
     ) -> Receipt:
         """Record an event. Its staged documents are stored first, unless a denial is expected."""
-        service = self._service()
+        service, expected = self._service(), None
         if record_denial and not staged:
+            if not skip_effects:
+                with contextlib.suppress(TallyError):  # the event must still reach an outbox
+                    expected = self._dry_run(event, brief=True)
             receipt = service.record(event)
         else:
             batch = self._sign(event, service.trust)
-            allowed, why = self._ask_first(
-                batch.events[0], event.get("subject", ""), record_denial=record_denial
+            expected = self._ask_first(
+                batch.events[0],
+                event.get("subject", ""),
+                record_denial=record_denial,
+                skip_effects=skip_effects,
             )
+            allowed, why = (expected.allowed, expected.why) if expected else (True, "")
             if allowed:
                 self._store(staged, folder)
             try:
@@ -331,10 +372,13 @@ class Ledger:
                 raise _explained(denial, why) from None
             if not allowed:
                 self._store(staged, folder)
+        effects = expected.effects if expected and expected.allowed else Effects()
+        for refusal_text in refusals(effects):
+            log.warning("after record %d, %s", receipt.index, refusal_text)
         if erasure := event.get("erasure_executed"):
             with self._client() as client:
                 Store(folder, self._trust, client).erase(erasure["commitments"])
-        return receipt
+        return replace(receipt, effects=effects)
 
     def _store(self, staged: Any, folder: str | os.PathLike[str] | None) -> None:
         if staged:
@@ -351,7 +395,8 @@ class Ledger:
     def post(self, event: Event) -> Posted:
         """Queue an event without waiting for the ledger, and return a future for its receipt.
 
-        With an outbox, the event is on disk when the method returns.
+        With an outbox, the event is on disk when the method returns. The receipt's effects are
+        unknown; to learn them, first call `record()` with `dry_run=True`.
         """
         return self._service().post(event)
 
@@ -359,6 +404,7 @@ class Ledger:
         """Report how many events are waiting for a receipt, and why the queue is stalled."""
         return self._service().waiting()
 
+    @records
     def register(
         self,
         folder: str | os.PathLike[str],
@@ -372,7 +418,7 @@ class Ledger:
         quantises: str | None = None,
         run: str | None = None,
         **more: Option,
-    ) -> Receipt:
+    ) -> Receipt | DryRun:
         """Register a folder as a version of a model, as `tally register` does.
 
         Args:
@@ -391,7 +437,7 @@ class Ledger:
         """
         if run is not None:
             run = producer(self._history, model, run, lambda: manifest_root(folder))
-        return self.command(
+        return self._command(
             "register",
             folder,
             model=model,
@@ -404,6 +450,7 @@ class Ledger:
             **more,
         )
 
+    @records
     def evaluate(
         self,
         version: str,
@@ -416,7 +463,7 @@ class Ledger:
         result: str | None = None,
         metrics: Mapping[str, SupportsFloat] | None = None,
         **more: Option,
-    ) -> Receipt:
+    ) -> Receipt | DryRun:
         """Record the result of evaluating a version, as `tally evaluate` does.
 
         Args:
@@ -431,7 +478,7 @@ class Ledger:
             metrics: The measured values, if there is no result file.
         """
         with as_file(report) as path:
-            return self.command(
+            return self._command(
                 "evaluate",
                 version=version,
                 category=category,
@@ -443,9 +490,10 @@ class Ledger:
                 **more,
             )
 
+    @records
     def monitor(
         self, endpoint: str, /, *, kind: str, from_: str, report: Report, **more: Option
-    ) -> Receipt:
+    ) -> Receipt | DryRun:
         """Record what was measured at an endpoint over a period, as `tally monitor` does.
 
         Args:
@@ -455,51 +503,66 @@ class Ledger:
             report: The report, from which the metrics are read as in `evaluate()`.
         """
         with as_file(report) as path:
-            return self.command(
+            return self._command(
                 "monitor", endpoint=endpoint, kind=kind, from_=from_, report=path, **more
             )
 
-    def request(self, version: str, /, *, environment: str, **more: Option) -> Receipt:
+    @records
+    def request(self, version: str, /, *, environment: str, **more: Option) -> Receipt | DryRun:
         """Request approval of a version for an environment, as `tally request` does."""
-        return self.command("request", version=version, environment=environment, **more)
+        return self._command("request", version=version, environment=environment, **more)
 
-    def renew(self, version: str, /, *, environment: str, **more: Option) -> Receipt:
+    @records
+    def renew(self, version: str, /, *, environment: str, **more: Option) -> Receipt | DryRun:
         """Request the renewal of an approval.
 
         The commands "approve" and "promote" complete the renewal. The request does not affect the
         current approval.
         """
-        return self.request(version, environment=environment, **more)
+        return self._command("request", version=version, environment=environment, **more)
 
-    def withdraw_approval(self, version: str, /, *, environment: str, **more: Option) -> Receipt:
+    @records
+    def withdraw_approval(
+        self, version: str, /, *, environment: str, **more: Option
+    ) -> Receipt | DryRun:
         """End a version's approval in one environment, as `tally withdraw --approval` does."""
-        return self.command(
+        return self._command(
             "withdraw", version=version, environment=environment, approval=True, **more
         )
 
+    @records
     def add_version(
         self, version: str, /, *, endpoint: str, root: str | os.PathLike[str], **more: Option
-    ) -> Receipt:
+    ) -> Receipt | DryRun:
         """Record that a version is live at an endpoint, in addition to those already there.
 
         The method records two events: `tally deploy start`, which receives `more`, and then `tally
         deploy activate --add`. `root` is the folder or the manifest root of the artifact that the
         endpoint has loaded. If the activation is denied, the rollout stays in progress.
+
+        A dry run can evaluate only the first event, so its effects are incomplete.
         """
-        self.command("deploy start", endpoint=endpoint, version=version, **more)
-        return self.command("deploy activate", endpoint=endpoint, root=root, add=True)
+        started = self._command("deploy start", endpoint=endpoint, version=version, **more)
+        if isinstance(started, DryRun):
+            return replace(started, effects=replace(started.effects, complete=False))
+        skip = more.get("skip_effects")
+        return self._command(
+            "deploy activate", endpoint=endpoint, root=root, add=True, skip_effects=skip
+        )
 
-    def remove_version(self, version: str, /, *, endpoint: str, **more: Option) -> Receipt:
+    @records
+    def remove_version(self, version: str, /, *, endpoint: str, **more: Option) -> Receipt | DryRun:
         """Record that one version has left an endpoint, as `tally deploy retire --version` does."""
-        return self.command("deploy retire", endpoint=endpoint, version=version, **more)
+        return self._command("deploy retire", endpoint=endpoint, version=version, **more)
 
+    @records
     def command(
         self,
         name: str,
         folder: str | os.PathLike[str] | None = None,
         /,
         **options: Option,
-    ) -> Receipt:
+    ) -> Receipt | DryRun:
         """Record the event that a command of `tally` would record.
 
         If only preconditions fail, the denial is not recorded unless you pass `record_denial=True`.
@@ -513,11 +576,19 @@ class Ledger:
         Example:
             ledger.command("deploy start", endpoint="scoring", version="scorer/1")
         """
+        return self._command(name, folder, **options)
+
+    def _command(
+        self, name: str, folder: str | os.PathLike[str] | None = None, /, **options: Option
+    ) -> Receipt | DryRun:
         self._signers.demand()
         record_denial = bool(options.pop("record_denial", False))
+        dry_run, skip = options.pop("dry_run", False), bool(options.pop("skip_effects", False))
         store = self._store_of(options)
         event, staged = self._stage(name, folder, {**options, "documents": store})
-        return self._record(event, staged, store, record_denial=record_denial)
+        if dry_run:
+            return self._dry_run(event)
+        return self._record(event, staged, store, record_denial=record_denial, skip_effects=skip)
 
     @waits
     def draft(
@@ -531,8 +602,10 @@ class Ledger:
 
         The event includes its id, so recording the same draft again is idempotent. Its documents
         are put into the document store at once; pass `dry_run=True` if it will not be recorded.
+        `record()` with `dry_run=True` returns its expected decision and its effects.
         """
         dry_run, store = options.pop("dry_run", False), self._store_of(options)
+        options.pop("skip_effects", None)
         event, staged = self._stage(name, folder, {**options, "documents": store})
         if not dry_run:
             self._store(staged, store)
@@ -689,10 +762,12 @@ class Ledger:
         options.timeout_ms, options.fresh = self._timeout_ms, fresh
         return options
 
-    def open_client(self, *, fresh: bool) -> Any:
+    def open_client(self, *, fresh: bool, brief: bool = False) -> Any:
         enter_network()
         keep: list[Any] = []
         options = self._options(keep, fresh=fresh)
+        if brief:
+            options.timeout_ms = min(BRIEF_MS, 1 + self._timeout_ms // 3)
         client = ffi.new("struct tally_client **")
         call(lib.tally_client_open_as, options, self._certificate(keep), client)
         return ffi.gc(client[0], closing(lib.tally_client_close))
@@ -704,13 +779,13 @@ class Ledger:
         self._idle[True].clear()
 
     @contextlib.contextmanager
-    def _client(self, *, fresh: bool = True) -> Iterator[Any]:
+    def _client(self, *, fresh: bool = True, brief: bool = False) -> Iterator[Any]:
         enter_network()
-        idle = self._idle[fresh]
+        idle = self._idle_brief if brief else self._idle[fresh]
         client = None
         with contextlib.suppress(IndexError):  # another thread may take the last one
             client = idle.pop()
-        client = client or self.open_client(fresh=fresh)
+        client = client or self.open_client(fresh=fresh, brief=brief)
         try:
             yield client
         finally:
@@ -724,27 +799,31 @@ class Ledger:
             return ask(then, function, client, *arguments)
 
     def _sign(self, event: Event, trust: bytes) -> Any:
+        return self._batch(lib.tally_batch_sign, event, trust)
+
+    def _batch(self, function: Any, event: Event, trust: bytes) -> Any:
         batch = ffi.new("struct tally_batch **")
         signers = self._signers
         chars = ffi.new("char[]", json.dumps(event).encode())
         events = ffi.new("char *[1]", [chars])
-        call(
-            lib.tally_batch_sign, trust, len(trust), events, 1, signers.array, signers.count, batch
-        )
+        call(function, trust, len(trust), events, 1, signers.array, signers.count, batch)
         return ffi.gc(batch[0], lib.tally_batch_free)
 
-    def _ask_first(self, event: Any, subject: str, *, record_denial: bool) -> tuple[bool, str]:
-        """Do a dry run. Return whether it allows the event, and the facts behind a denial.
+    def _ask_first(
+        self, event: Any, subject: str, *, record_denial: bool, skip_effects: bool
+    ) -> DryRun | None:
+        """Do a dry run, or return None if the node cannot.
 
         Unless `record_denial` is set, raise DeniedError if only preconditions would fail.
         """
+        function = lib.tally_client_ask if skip_effects else lib.tally_client_effects
         # An older node does not support dry runs.
         with contextlib.suppress(TallyError if record_denial else MalformedError):
-            allowed, rules, why = self._ask(_dry_run, lib.tally_client_ask, event.data, event.size)
-            if rules and not record_denial:
-                raise _explained(self._denied(rules, event, subject), why)
-            return allowed, why
-        return True, ""
+            expected = self._ask(dry_run_of, function, event.data, event.size)
+            if expected.precondition and expected.failed_rules and not record_denial:
+                raise _explained(self._denied(expected.failed_rules, event, subject), expected.why)
+            return expected
+        return None
 
     def _denied(self, rules: tuple[int, ...], event: Any, subject: str) -> DeniedError:
         """Return the denial, with the reason why no delegation covers the event."""
@@ -773,12 +852,6 @@ def _copy(
         if folder is not None:
             assert files and files.manifest
             files.manifest.copy(folder)
-
-
-def _dry_run(result: Any) -> tuple[bool, tuple[int, ...], str]:
-    """Return the verdict, the failed rules if all are preconditions, and the facts behind them."""
-    rules = failed(result.outcome.failed_rules_count, result.outcome.failed_rules)
-    return not rules, rules if result.slip else (), text(result.why)
 
 
 def _explained(denial: DeniedError, why: str) -> DeniedError:

@@ -53,7 +53,8 @@ class AnswerWarning:
     """A concern about an artifact that does not prevent it from running.
 
     Attributes:
-        type: A stable identifier, such as "incident".
+        type: A stable identifier, such as "incident", "reused_report" or "missed_other_tests".
+            Later releases may add types.
         text: A human-readable description.
         index: The index of the record that causes the warning, or 0 if no single record does.
     """
@@ -135,7 +136,13 @@ def _input(found: Any) -> Input:
 
 def answer_of(found: Any) -> Answer:
     """Convert a struct tally_gate_result."""
-    answer, result = found.answer, found.answer.check
+    answer, unverified = node_answer(found.answer), text(found.unverified)
+    return replace(answer, cached=found.cached, verified=found.verified, unverified=unverified)
+
+
+def node_answer(answer: Any) -> Answer:
+    """Convert a struct tally_answer."""
+    result = answer.check
     warnings = [answer.warnings[i] for i in range(answer.warnings_count)]
     return Answer(
         approved=result.answer == lib.TALLY_OK,
@@ -154,10 +161,8 @@ def answer_of(found: Any) -> Answer:
         warnings=tuple(AnswerWarning(text(w.type), text(w.text), w.index) for w in warnings),
         valid_until=moment(answer.valid_until_ms) if answer.valid_until_ms else None,
         model=text(answer.model),
-        cached=found.cached,
         recipe=text(answer.recipe),
-        verified=found.verified,
-        unverified=text(found.unverified),
+        unverified="it is the response of one node",
     )
 
 

@@ -11,6 +11,7 @@ from datetime import datetime, timezone
 from typing import Any
 
 from ._calls import call, digest, setting, text, waits
+from ._effects import Effects
 from ._files import read, replace_file, save_receipt
 from ._folder import data_manifests
 from ._tally import ffi, lib
@@ -38,6 +39,9 @@ class Receipt:
         witnessed: False if the outside witnesses that the trust file requires have not cosigned
             yet. The event is recorded, but `verify()` rejects the receipt until `refresh()` has
             completed it.
+        effects: What the event changes for the artifacts that are serving, according to a dry run
+            just before it was sent. The receipt does not prove them. They are unknown unless a
+            method has just recorded the event and waited for it.
     """
 
     data: bytes = field(repr=False)
@@ -54,6 +58,7 @@ class Receipt:
     cosigners: tuple[str, ...]
     record: dict[str, Any] = field(repr=False)
     witnessed: bool = True
+    effects: Effects = field(default=Effects(), compare=False, repr=False)
 
     def save(self, path: str | os.PathLike[str]) -> None:
         """Write the receipt to a file, which is usually named `*.tlog-proof`.

@@ -14,7 +14,7 @@ import asyncio
 import functools
 import math
 import time
-from typing import TYPE_CHECKING, Any, Concatenate, ParamSpec, TypeVar
+from typing import TYPE_CHECKING, Any, Concatenate, ParamSpec, TypeVar, cast
 
 from . import _ledger, _watch
 from ._calls import background
@@ -25,6 +25,7 @@ if TYPE_CHECKING:
 
     from typing_extensions import Self
 
+    from ._dry_run import AwaitedRecording, Recording
     from ._present import Answer
 
 P = ParamSpec("P")
@@ -39,6 +40,10 @@ def _awaited(
 
     functools.update_wrapper(start, method)
     return start
+
+
+def _awaited_recording(method: Recording[P]) -> AwaitedRecording[P]:
+    return cast("AwaitedRecording[P]", _awaited(cast("Any", method)))
 
 
 class Watch:
@@ -109,16 +114,16 @@ class Ledger:
 
     close = _awaited(_ledger.Ledger.close)
     check = _awaited(_ledger.Ledger.check)
-    record = _awaited(_ledger.Ledger.record)
-    register = _awaited(_ledger.Ledger.register)
-    evaluate = _awaited(_ledger.Ledger.evaluate)
-    monitor = _awaited(_ledger.Ledger.monitor)
-    request = _awaited(_ledger.Ledger.request)
-    renew = _awaited(_ledger.Ledger.renew)
-    withdraw_approval = _awaited(_ledger.Ledger.withdraw_approval)
-    add_version = _awaited(_ledger.Ledger.add_version)
-    remove_version = _awaited(_ledger.Ledger.remove_version)
-    command = _awaited(_ledger.Ledger.command)
+    record = _awaited_recording(_ledger.Ledger.record)
+    register = _awaited_recording(_ledger.Ledger.register)
+    evaluate = _awaited_recording(_ledger.Ledger.evaluate)
+    monitor = _awaited_recording(_ledger.Ledger.monitor)
+    request = _awaited_recording(_ledger.Ledger.request)
+    renew = _awaited_recording(_ledger.Ledger.renew)
+    withdraw_approval = _awaited_recording(_ledger.Ledger.withdraw_approval)
+    add_version = _awaited_recording(_ledger.Ledger.add_version)
+    remove_version = _awaited_recording(_ledger.Ledger.remove_version)
+    command = _awaited_recording(_ledger.Ledger.command)
     draft = _awaited(_ledger.Ledger.draft)
     document = _awaited(_ledger.Ledger.document)
     delegations = _awaited(_ledger.Ledger.delegations)

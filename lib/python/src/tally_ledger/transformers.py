@@ -78,7 +78,7 @@ class Run(TrainerCallback):  # type: ignore[misc]
     ) -> None:
         self._ledger, self._first, self.name = ledger, name, name
         self._base, self._check_base = base, check_base
-        self._start: dict[str, Option] = {"base": base, "method": method, **more}
+        self._start: dict[str, Option] = {"base": base, "method": method, **_real(more)}
         self._state: Any = None  # None before the start is recorded, and after the end
         self._began = 0.0
         # "run" is the attempt's subject, "counted" the part of the Trainer's total_flos that
@@ -154,7 +154,7 @@ class Run(TrainerCallback):  # type: ignore[misc]
         process has no run in progress. In distributed training, only the main process records the
         run.
         """
-        return self._end("run complete", output_root=folder, **more)
+        return self._end("run complete", output_root=folder, **_real(more))
 
     def __enter__(self) -> Self:
         return self
@@ -183,6 +183,13 @@ class Run(TrainerCallback):  # type: ignore[misc]
         receipt = self._ledger.command(command, run=self.name, **took, **options)
         self._state = None
         return receipt
+
+
+def _real(options: dict[str, Option]) -> dict[str, Option]:
+    """Refuse a dry run, after which a Run would count an event as recorded."""
+    if options.get("dry_run"):
+        raise InvalidError("a Run has no dry run", "pass dry_run=True to Ledger.command() instead")
+    return options
 
 
 def _settings(args: Any, model: Any) -> bytes:

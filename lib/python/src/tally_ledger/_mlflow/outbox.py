@@ -30,6 +30,7 @@ from sqlalchemy import delete, func, insert, select, update
 from sqlalchemy.schema import CreateTable
 
 from .._calls import setting
+from .._effects import refusals
 from .._ledger import connect
 from ..errors import (
     DeniedError,
@@ -53,6 +54,7 @@ if TYPE_CHECKING:
     from sqlalchemy.orm import Session
 
     from .._ledger import Ledger
+    from .._receipt import Receipt
 
 TESTED = "3.18"
 LEASE_MS = 120_000  # how long other workers leave a change alone
@@ -355,7 +357,7 @@ class Outbox(SqlAlchemyStore):  # type: ignore[misc]
             if not event:
                 return None
             try:
-                return ledger.record(event, record_denial=False).index
+                return _reported(change, ledger.record(event, record_denial=False))
             except DeniedError as denial:
                 ended = {"subject_absent", "subject_ended"}.issuperset(denial.rules)
                 if ended and change.command in ("retire", "model archive"):
@@ -440,6 +442,17 @@ class Outbox(SqlAlchemyStore):  # type: ignore[misc]
             event = draft_version(ledger, folder, str(self._subject(name)), version, tags)
         self._files.remember(uri, listing, root_of(event))
         return event
+
+
+def _reported(change: Row[Any], receipt: Receipt) -> int:
+    """Log the answers that a change has turned to no, and return the index of its record."""
+    what = f"{change.command} of {change.name}" + (f"/{change.version}" if change.version else "")
+    by = f" by {change.person}" if change.person else ""
+    for refusal in refusals(receipt.effects):
+        log.warning("after MLflow's %s%s (record %d), %s", what, by, receipt.index, refusal)
+    if not receipt.effects.complete:
+        log.info("the effects of MLflow's %s%s are not fully known", what, by)
+    return receipt.index
 
 
 def registration(name: str, version: int) -> tuple[Any, ...]:

@@ -1,0 +1,108 @@
+"""Dry runs, and the types of the methods that offer one."""
+
+# A ParamSpec cannot exclude `dry_run`, so the overloads overlap. The first match applies.
+# mypy: disable-error-code="overload-overlap"
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any, Concatenate, Literal, ParamSpec, Protocol, cast, overload
+
+from ._calls import digest, text
+from ._effects import Effect, Effects
+from ._present import node_answer
+from ._receipt import Receipt, failed, moment
+from ._tally import lib
+
+if TYPE_CHECKING:
+    from collections.abc import Awaitable, Callable
+
+P = ParamSpec("P")
+WAYS = ("live", "rollout", "observed", "alias")  # in the order of enum tally_serving_how
+
+
+@dataclass(frozen=True)
+class DryRun:
+    """The decision that an event would get now, and its effects. It is not a promise.
+
+    Attributes:
+        allowed: True if the rules would allow the event.
+        failed_rules: The numbers of the rules that would deny it.
+        rules: The names of those rules, as in `DeniedError.rules`.
+        precondition: True if only preconditions would fail.
+        why: The facts behind the decision, or "".
+        effects: Its effects. A denied event has none, and those of an event that is already
+            recorded are unknown.
+    """
+
+    allowed: bool
+    failed_rules: tuple[int, ...]
+    rules: tuple[str, ...]
+    precondition: bool
+    why: str
+    effects: Effects
+
+
+def _effect(found: Any) -> Effect:
+    item = found.item
+    return Effect(
+        kind=text(lib.tally_effect_kind_name(found.kind)),
+        how=WAYS[item.how] if item.how < len(WAYS) else "unknown",
+        subject=text(item.subject),
+        name=text(item.name),
+        environment=text(item.environment),
+        version=text(item.version),
+        manifest_root=digest(item.manifest_root),
+        before=node_answer(item.answer) if item.answer else None,
+        after=node_answer(item.next_answer) if item.next_answer else None,
+        from_=moment(found.from_ms) if found.from_ms else None,
+    )
+
+
+def dry_run_of(result: Any) -> DryRun:
+    """Convert a struct tally_ask_result."""
+    outcome, found, effects = result.outcome, result.effects, Effects()
+    if found and not outcome.repeated:
+        effects = Effects(
+            known=True,
+            complete=found.complete,
+            total=found.total,
+            refused=found.refused,
+            items=tuple(_effect(found.items[i]) for i in range(found.items_count)),
+        )
+    rules = failed(outcome.failed_rules_count, outcome.failed_rules)
+    names = tuple(text(lib.tally_rule(rule).name) for rule in rules)
+    return DryRun(outcome.allowed, rules, names, result.slip, text(result.why), effects)
+
+
+class Recording(Protocol[P]):
+    """The type of a method that records an event, or only evaluates it with `dry_run=True`."""
+
+    @overload
+    def __call__(self, *args: Any, dry_run: Literal[True], **kwargs: Any) -> DryRun: ...
+    @overload
+    def __call__(self, *args: Any, dry_run: Literal[False], **kwargs: Any) -> Receipt: ...
+    @overload
+    def __call__(self, *args: Any, dry_run: bool, **kwargs: Any) -> Receipt | DryRun: ...
+    @overload
+    def __call__(self, *args: P.args, **kwargs: P.kwargs) -> Receipt: ...
+
+
+class AwaitedRecording(Protocol[P]):
+    """The same for asyncio."""
+
+    @overload
+    def __call__(self, *args: Any, dry_run: Literal[True], **kwargs: Any) -> Awaitable[DryRun]: ...
+    @overload
+    def __call__(
+        self, *args: Any, dry_run: Literal[False], **kwargs: Any
+    ) -> Awaitable[Receipt]: ...
+    @overload
+    def __call__(self, *args: Any, dry_run: bool, **kwargs: Any) -> Awaitable[Receipt | DryRun]: ...
+    @overload
+    def __call__(self, *args: P.args, **kwargs: P.kwargs) -> Awaitable[Receipt]: ...
+
+
+def records(method: Callable[Concatenate[Any, P], Receipt | DryRun]) -> Recording[P]:
+    """Tell type checkers that a method returns a Receipt unless it gets `dry_run`."""
+    return cast("Recording[P]", method)

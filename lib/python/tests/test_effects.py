@@ -1,0 +1,119 @@
+"""Dry runs, and the effects of an event on what is serving."""
+
+import asyncio
+from types import SimpleNamespace
+
+import pytest
+from test_eligibility import PRODUCTION, approved_version, people  # noqa: F401
+
+import tally_ledger
+from tally_ledger import DryRun, Effects, _ledger, aio
+from tally_ledger._effects import refusals
+
+pytestmark = pytest.mark.usefixtures("adapter")
+
+
+def serve(people, model, parent):  # noqa: F811
+    """Make version 1 of a new model live at an endpoint of the same name."""
+    folder = approved_version(people, model, parent)
+    people.admin.command("endpoint register", kind="online", endpoint=model, **PRODUCTION)
+    assert people.deployer.add_version(f"{model}/1", endpoint=model, root=folder).effects.none
+    return folder
+
+
+def events(ledger):
+    return [record["index"] for record in ledger.follow(wait=False) if "event" in record]
+
+
+def test_a_yes_that_turns_to_no_is_returned_and_logged(people, tmp_path, caplog):  # noqa: F811
+    folder = serve(people, "stopped", tmp_path)
+    options = {"version": "stopped/1", "cause": "safety"}
+    expected = people.approver.command("quarantine", dry_run=True, **options)
+    assert people.approver.check(folder, **PRODUCTION).approved
+    assert (expected.allowed, expected.rules) == (True, ())
+    assert "must not run" not in caplog.text
+    receipt = people.approver.record(people.approver.draft("quarantine", **options))
+    for effects in (expected.effects, receipt.effects):
+        [item] = effects.items
+        assert (effects.complete, effects.total, effects.refused) == (True, 1, 1)
+        assert (item.kind, item.how, item.subject) == ("changes", "live", "endpoint/stopped")
+        assert (item.before.approved, item.after.reason) == (True, "quarantined")
+        assert item.refused
+        assert not item.after.verified
+    assert "stopped/version/1 (live at endpoint/stopped) must not run in production" in caplog.text
+    assert receipt == people.approver.verify(receipt)
+
+    [item] = people.deployer.remove_version("stopped/1", endpoint="stopped").effects.items
+    assert (item.kind, item.after, item.refused) == ("stops", None, False)
+
+
+def test_every_method_has_a_dry_run_without_a_trace(people, cluster, tmp_path):  # noqa: F811
+    folder, version = serve(people, "tried", tmp_path), "tried/1"
+    people.admin.command("endpoint register", kind="online", endpoint="tried-too", **PRODUCTION)
+    report, store = tmp_path / "report.json", tmp_path / "store"
+    report.write_text('{"accuracy": 0.5}')
+    store.mkdir()
+    before, dry = events(people.admin), {"dry_run": True}
+    with tally_ledger.connect(key=cluster.key("author"), documents=store) as ledger:
+        results = [
+            ledger.register(folder, model="tried", version="2", base="base/tiny-llama", **dry),
+            ledger.evaluate(version, category="quality", suite="s", report=report, **dry),
+            ledger.monitor("tried", kind="drift", from_="-1d", report=report, **dry),
+            ledger.request(version, environment="staging", reason="ready", **dry),
+            ledger.renew(version, **PRODUCTION, **dry),
+            ledger.withdraw_approval(version, **PRODUCTION, **dry),
+            ledger.remove_version(version, endpoint="tried", **dry),
+            ledger.record(ledger.draft("deprecate", version=version, cause="age", **dry), **dry),
+            ledger.add_version(version, endpoint="tried-too", root=folder, **dry),
+        ]
+        denied = ledger.command(
+            "model create", model="tried", owner="author", risk_tier="low", **dry
+        )
+
+        async def awaited():
+            return await aio.Ledger(people.approver).withdraw_approval(version, **PRODUCTION, **dry)
+
+        assert asyncio.run(awaited()).effects.refused == 1
+    assert all(isinstance(result, DryRun) and result.effects.known for result in results)
+    assert not results[-1].effects.complete
+    assert (denied.allowed, denied.precondition, denied.rules) == (False, True, ("subject_exists",))
+    assert denied.effects.none
+    assert events(people.admin) == before
+    assert not [path for path in store.rglob("*") if path.is_file()]
+
+
+def test_a_dry_run_signs_nothing(people):  # noqa: F811
+    signed = []
+    key = bytes.fromhex("3d4017c3e843895a92b70aa74d1b7ebc9c982ccf2ec4968cc0cd55f12af4660c")
+    people.admin.command("principal register", principal="mute", kind="human")
+    people.admin.record({"subject": "principal/mute", "key_enrolled": {"public_key": key.hex()}})
+    with tally_ledger.connect(key=tally_ledger.Signer("mute", key, signed.append)) as ledger:
+        result = ledger.command("deprecate", version="scorer/1", cause="age", dry_run=True)
+    assert (result.effects.known, signed) == (True, [])
+
+
+def test_unknown_effects_are_not_none(ledger, monkeypatch):
+    def creation(name):
+        return ledger.draft("model create", model=name, owner="author", risk_tier="low")
+
+    event = creation("repeated")
+    assert ledger.record(event).effects.none
+    unknown = [
+        ledger.record(event),
+        ledger.record(event, dry_run=True),
+        ledger.record(creation("skipped"), skip_effects=True),
+        ledger.record(creation("skipped-too"), skip_effects=True, record_denial=False),
+        ledger.post(creation("posted")).result(),
+    ]
+    # An older node answers only the request without effects.
+    older = {name: getattr(_ledger.lib, name) for name in dir(_ledger.lib)}
+    older["tally_client_effects"] = older["tally_client_ask"]
+    monkeypatch.setattr(_ledger, "lib", SimpleNamespace(**older))
+    unknown += [ledger.record(creation("older"), dry_run=dry) for dry in (True, False)]
+    assert [result.effects for result in unknown] == [Effects()] * len(unknown)
+    assert not Effects().none
+
+
+@pytest.mark.parametrize(("refused", "lines"), [(None, 0), (0, 0), (300, 1)])
+def test_refusals_that_are_not_listed_are_counted(refused, lines):
+    assert len(refusals(Effects(refused=refused))) == lines
