@@ -22,6 +22,7 @@ from runner.console import console
 from runner.http_api import Client, sandbox
 from runner.passkeys import EDDSA, ES256, Authenticator, enrol, localhost
 from runner.person import Person
+from runner.serving_story import serve_version
 from support import check, good, run, until
 
 HOST = f"127.{random.randint(20, 219)}.{random.randint(2, 251)}.9"
@@ -99,6 +100,7 @@ def the_whole_day(person, device):
     person.step("who", "no trust file yet", "officer", "validator")
     person.click("[data-principal=officer] button")
     person.step("confirm", "You, officer, approve scorer 1 for production.", root, "MEANING_APPROVE")
+    person.sees(".effects", "no-effects", "changes nothing for any serving artifact")
     person.sees("dialog", "lifetime", "The policy requires the approval to expire after 200 days, counted from")
     signed_hash = person.browser.ask("document.querySelector('.statement > .note code').textContent")
     check(person.count("prompts") == 0, "a prompt came before the event was shown")
@@ -397,6 +399,50 @@ def files_pass_between_the_page_and_the_command_line(person):
         check(not person.browser.ask("document.querySelector('[data-action=cosign]')"), "the page offers to sign")
 
 
+def effects_come_before_the_prompt(person):
+    def shows(selector, *texts):
+        person.sees(selector, "effects", *texts)
+        check("changes nothing" not in person.browser.ask("document.querySelector('.effects').innerText"), texts)
+        check(person.count("prompts") == 0, "a prompt came before the effects")
+
+    def with_effects(change, selector, *texts):
+        with person.browser.spoilt("v1/drafts", edit_json(lambda draft: change(draft["expected"]))):
+            start_finding(person, "quarantine", 3)
+            person.step("confirm")
+        shows(selector, *texts)
+
+    def many(expected):
+        effects = expected["effects"]
+        [item, other] = effects["items"]
+        warnings = [{"type": kind, "text": MARKUP + "\u202e"} for kind in ("reused_report", "missed_other_tests")]
+        warned = item | {"after": item["before"] | {"warnings": warnings}}
+        effects.update(items=[other | {"effect": "stops", "after": None}, *6 * [warned]], total=300, refused=0)
+
+    serve_version(3, "north", "south")
+    person.browser.ask("import('./sign/identity.js').then(({remember}) => remember('officer'))")
+    stops = "2 serving artifacts must not run", "scorer 3, live at north (production)", "live at south", "Must not run"
+    with_effects(lambda _: None, "dialog .effects .callout.danger", *stops)
+
+    unknown = {"known": False, "complete": False, "total": None, "refused": None, "items": None}
+    for change in lambda expected: expected.update(effects=unknown), lambda expected: expected.pop("effects"):
+        with_effects(change, "dialog .effects .callout.warning", "are unknown")
+    partial = {"known": True, "complete": False, "total": 0, "refused": 0, "items": []}
+    with_effects(lambda expected: expected.update(effects=partial), "dialog .effects .callout", "not fully known")
+    texts = "stops at least 1 serving", "<img src=x", "reused report", "limit missed", "Show 2 more", "omits 293"
+    with_effects(many, "dialog .effects .callout.danger", *texts)
+    markup = person.browser.ask("document.querySelector('.effects').innerHTML")
+    check("<img" not in markup and "\u202e" not in markup, "a warning did not stay inert text")
+
+    run("tally", *"revoke --key=bob --version=scorer/3 --cause=age --with=officer.pub --out=live".split())
+    person.open_file("live.pending")
+    shows("main .effects .callout.danger", *stops)
+    tally("deploy retire --key=carol --endpoint=south --ack=committed")  # after the page was built
+    person.click("[data-action=cosign]")
+    person.step("confirm")
+    person.sees("dialog .effects .callout.danger", "effects", "1 serving artifact must not run", "live at north")
+    check(person.count("prompts") == 0, "a prompt came before the effects")
+
+
 def a_person_without_a_passkey_gets_the_command(person):
     person.browser.ask("import('./sign/identity.js').then(({remember}) => remember('bob'))")
     tally("request --key=alice --version=assistant/1 --environment=production --ack=committed")
@@ -445,6 +491,7 @@ def main():
         reject(person)
         quarantine_and_revoke(person)
         files_pass_between_the_page_and_the_command_line(person)
+        effects_come_before_the_prompt(person)
         a_person_without_a_passkey_gets_the_command(person)
         other_sites_cannot_post()
         good("tally", "audit")

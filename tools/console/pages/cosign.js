@@ -70,15 +70,16 @@ async function commentOf({ event, comment }) {
 }
 
 /**
- * Returns a message that explains why the event should not be signed or sent, or null.
+ * Returns either a message that explains why the event should not be signed or sent, or its effects if they are known.
  * @param {Pending} pending
+ * @returns {Promise<{obstacle?: Element, effects?: Message}>}
  */
-async function obstacleOf({ bytes, event, hash }) {
+async function prospectOf({ bytes, event, hash }) {
   const found = await receiptOf({ event: hex(hash) }).catch(() => null);
   if (found) {
     const link = h.a({ href: `#/record/${found.index}` }, `record ${found.index}`);
     const title = found.allowed ? 'This event is already recorded' : 'The ledger has denied this event';
-    return callout(found.allowed ? 'success' : 'danger', title, h.p('It is ', link, '.'));
+    return { obstacle: callout(found.allowed ? 'success' : 'danger', title, h.p('It is ', link, '.')) };
   }
   const root = event[event.chosen].manifest_root;
   if (
@@ -89,9 +90,9 @@ async function obstacleOf({ bytes, event, hash }) {
     refuse('MISMATCH', `the event names another artifact than the one that is registered as ${event.subject}`);
   // A read-only console has no dry runs, but a person can still sign there and save the file.
   const { status, body } = await post('dry-runs', { event: toBase64(bytes) });
-  if (status === 200) return body.verdict === 'allow' ? null : foreseenDenial(body);
-  if (status !== 400 && status !== 409) return null;
-  return callout('warning', 'The ledger would not accept this event', h.p(sentenceOf(body.detail)));
+  if (status === 200) return body.verdict === 'allow' ? { effects: body.effects } : { obstacle: foreseenDenial(body) };
+  if (status !== 400 && status !== 409) return {};
+  return { obstacle: callout('warning', 'The ledger would not accept this event', h.p(sentenceOf(body.detail))) };
 }
 
 /**
@@ -123,9 +124,9 @@ async function nextSteps(pending, owners, details) {
         ];
       const sign = () =>
         runSteps(TITLE, async (steps) => {
-          const obstacle = await obstacleOf(pending); // the page may have been open for long
+          const { obstacle, effects } = await prospectOf(pending); // the page may have been open for long
           if (obstacle) await steps.end('foreseen', obstacle);
-          await confirmAndSign(steps, pending, owners, key, details);
+          await confirmAndSign(steps, pending, owners, key, { ...details, effects });
           // The address then holds the new signature too, so that reloading the page does not lose it.
           history.replaceState(null, '', cosignAddress(writePending(schemaNow(), pending), pending.comment));
           await finish(steps, pending, owners, key);
@@ -161,10 +162,10 @@ async function eventView(text, attached) {
     const bytes = bytesOf(attached);
     pending.comment = { salt: bytes.subarray(0, 32), content: bytes.subarray(32) };
   }
-  const [owners, comment, obstacle] = await Promise.all([
+  const [owners, comment, { obstacle, effects }] = await Promise.all([
     provenSigners(pending.event),
     commentOf(pending),
-    obstacleOf(pending),
+    prospectOf(pending),
   ]);
   const unseen = (pending.event.commitments?.length ?? 0) > (comment === undefined ? 0 : 1);
   const notes = [
@@ -191,7 +192,7 @@ async function eventView(text, attached) {
   return [
     obstacle,
     !obstacle && card('Next step', await nextSteps(pending, owners, { comment, notes }), about),
-    card('The event', statement(pending, owners, { comment, notes })),
+    card('The event', statement(pending, owners, { comment, notes, effects: obstacle ? null : effects })),
   ];
 }
 

@@ -66,7 +66,8 @@ const decide = (title, command, ask) =>
         continue;
       }
       const owners = await provenSigners(pending.event);
-      const details = { comment: comment.trim(), notes, expires: intent.expires, others: true };
+      const { effects } = expected;
+      const details = { comment: comment.trim(), notes, effects, expires: intent.expires, others: true };
       if (await confirmAndSign(steps, pending, owners, key, details)) return finish(steps, pending, owners, key);
     }
   });

@@ -1,6 +1,7 @@
 // Shows what a signature will say: a plain sentence, and then every field of the event. Both come from the decoded
 // bytes of a Pending, never from the values with which a page built them.
 import { hex } from '../verify/bytes.js';
+import { effectsView } from './effects.js';
 import { causeWord } from './intents.js';
 import { person, subjectName } from '../ui/names.js';
 import { typeOf } from '../ui/proof.js';
@@ -25,7 +26,7 @@ const ACTS = {
 };
 
 /** @type {Record<string, string>} */
-const EFFECTS = {
+const MEANINGS = {
   approval_granted:
     'Your approval applies only to the files that are registered for this version. You can withdraw it until the version is promoted.',
   approval_rejected: 'A rejection closes the request. The requester can make a new one.',
@@ -97,10 +98,11 @@ const signerList = ({ event, signatures }, owners) =>
 /**
  * @param {Pending} pending
  * @param {Owners} owners
- * @param {{signer?: string, comment?: string, notes?: unknown}} parts `signer` is the principal who is about to sign.
- *   The caller has checked `comment` against the event's commitment.
+ * @param {{signer?: string, comment?: string, notes?: unknown, effects: Message | undefined | null}} parts `signer` is
+ *   the principal who is about to sign. The caller has checked `comment` against the event's commitment. `effects` are
+ *   those of a dry run; they are undefined if they are unknown, and null if the event cannot take effect any more.
  */
-export function statement(pending, owners, { signer, comment, notes }) {
+export function statement(pending, owners, { signer, comment, notes, effects }) {
   const { chosen, [pending.event.chosen]: payload, ...envelope } = pending.event;
   const [actor, act] = [person(envelope.actor), actOf(pending.event)];
   const sentence =
@@ -112,7 +114,8 @@ export function statement(pending, owners, { signer, comment, notes }) {
   return h.div(
     { class: 'statement' },
     h.p({ class: 'sentence' }, sentence),
-    EFFECTS[chosen] && h.p(EFFECTS[chosen]),
+    MEANINGS[chosen] && h.p(MEANINGS[chosen]),
+    effects !== null && effectsView(effects),
     notes,
     comment ? [h.h3('Comment'), h.blockquote({ dir: 'auto' }, comment)] : null,
     envelope.required_signers.length > 1 && [h.h3('Signatures'), signerList(pending, owners)],

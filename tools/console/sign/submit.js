@@ -78,6 +78,7 @@ export async function submit(pending) {
       client_data: signer.client_data && toBase64(signer.client_data),
     })),
     documents: pending.comment && [{ salt: hex(pending.comment.salt), content: toBase64(pending.comment.content) }],
+    skip_effects: true, // the signer has seen them
   });
   const outcome = body.outcomes?.[0];
   if (!outcome) {

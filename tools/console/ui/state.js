@@ -42,6 +42,8 @@ const CONCERNS = new Map([
   ['outside_finding', 'adverse finding'],
   ['monitoring_breach', 'monitoring breach'],
   ['data_withdrawal', 'data withdrawn'],
+  ['missed_other_tests', 'limit missed on other tests'],
+  ['reused_report', 'reused report'],
   ['closed_incident', 'earlier incident'], // added by the pages of models
   ['closed_incident', 'past incident'], // added by version-state.js
 ]);

@@ -1,0 +1,99 @@
+// Shows what an event would change for the artifacts that are serving (docs/reference/effects.md). Unknown or
+// incomplete effects never look like an absence of effects. Nothing is a link, because it would leave the dialog.
+import { inert } from '../ui/inert.js';
+import { subjectName } from '../ui/names.js';
+import { stateBadge } from '../ui/state.js';
+import { badge, callout, h } from '../ui/ui.js';
+import { counted, moment, word } from '../ui/words.js';
+
+/** @typedef {import('./encoder.js').Message} Message */
+
+const OPEN_MAX = 5; // further effects are folded, so that the rest of the event stays near
+
+const WAYS = new Map([
+  ['live', 'live at'],
+  ['rollout', 'rolling out to'],
+  ['observed', 'observed at'],
+]);
+
+/** @param {Message} item */
+function title({ how, endpoint, replica, alias, environment, version, manifest_root: root }) {
+  const place = how === 'alias' ? `target of the alias ${alias}` : `${WAYS.get(how) ?? how} ${subjectName(endpoint)}`;
+  return h.p(
+    h.b(inert(version ? subjectName(version) : `Artifact ${root.slice(0, 12)}`)),
+    inert(`, ${place}${replica ? `, replica ${replica}` : ''}${environment ? ` (${environment})` : ''}`),
+  );
+}
+
+/** @param {Message | null} answer */
+const state = (answer) => (answer ? stateBadge(answer, { serving: true }) : badge('neutral', 'Not serving'));
+
+/**
+ * The warnings of one answer that the other lacks.
+ * @param {Message | null} answer
+ * @param {Message | null} other
+ * @param {string} label
+ */
+const onlyIn = (answer, other, label) =>
+  (answer?.warnings ?? [])
+    .filter((/** @type {Message} */ { type, text }) =>
+      (other?.warnings ?? []).every((/** @type {Message} */ one) => one.type !== type || one.text !== text),
+    )
+    .map((/** @type {Message} */ { type, text }) => h.p(`${label} (${inert(word(type))}): `, h.bdi(inert(text))));
+
+/** @param {Message} item */
+function effect(item) {
+  const { before, after, from_ms: from } = item;
+  const until = after?.valid_until_ms;
+  return h.li(
+    title(item),
+    h.p(state(before), ' becomes ', state(after), from ? [' from ', moment(from), ' UTC'] : null),
+    after && !after.may_run ? h.p('The answer would be: ', h.bdi(inert(after.why))) : null,
+    after?.may_run && before?.may_run && until !== before.valid_until_ms
+      ? h.p(until ? ['It may then run until ', moment(until), ' UTC.'] : 'Its approval then has no end.')
+      : null,
+    onlyIn(after, before, 'New warning'),
+    after?.may_run ? onlyIn(before, after, 'Warning that ends') : null,
+  );
+}
+
+/**
+ * @param {Message} effects
+ * @returns {[import('../ui/ui.js').Tone, string]}
+ */
+function headline({ complete, total, refused, items }) {
+  const stopped = items.filter((/** @type {Message} */ item) => item.effect === 'stops').length;
+  const some = (/** @type {number} */ count, all = complete) =>
+    `${all ? '' : 'at least '}${counted(count, 'serving artifact')}`;
+  if (refused > 0) return ['danger', `After this event, ${some(refused)} must not run`];
+  if (stopped > 0) return ['danger', `This event stops ${some(stopped, complete && total === items.length)}`];
+  if (total > 0) return ['warning', `This event affects ${some(total)}`];
+  return ['warning', 'The effects on serving artifacts are not fully known'];
+}
+
+/** @param {Message | undefined} effects */
+function content(effects) {
+  if (effects?.known !== true)
+    return callout(
+      'warning',
+      'The effects on serving artifacts are unknown',
+      h.p(
+        'This event may stop something that is serving. The console has no report of its effects, for example ',
+        'because the node runs an older release or the console is read-only.',
+      ),
+    );
+  const { complete, total, items } = effects;
+  if (complete && total === 0) return h.p('The node reports that this changes nothing for any serving artifact.');
+  const folded = items.slice(OPEN_MAX);
+  return callout(
+    ...headline(effects),
+    items.length > 0 && h.ul(items.slice(0, OPEN_MAX).map(effect)),
+    folded.length > 0 && h.details(h.summary(`Show ${folded.length} more`), h.ul(folded.map(effect))),
+    total > items.length && h.p(`The list omits ${counted(total - items.length, 'further effect')}.`),
+    !complete && h.p('The node has not examined everything that is serving, so the event may have further effects.'),
+    h.p({ class: 'note' }, 'This is the unverified result of a dry run on one node.'),
+  );
+}
+
+/** @param {Message | undefined} effects The `effects` of a dry run, or undefined if there was none. */
+export const effectsView = (effects) => h.div({ class: 'effects' }, content(effects));
