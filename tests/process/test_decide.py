@@ -417,6 +417,7 @@ def effects_come_before_the_prompt(person):
         warnings = [{"type": kind, "text": MARKUP + "\u202e"} for kind in ("reused_report", "missed_other_tests")]
         warned = item | {"after": item["before"] | {"warnings": warnings}}
         effects.update(items=[other | {"effect": "stops", "after": None}, *6 * [warned]], total=300, refused=0)
+        expected["remarks"] = ["a remark on " + MARKUP]
 
     serve_version(3, "north", "south")
     person.browser.ask("import('./sign/identity.js').then(({remember}) => remember('officer'))")
@@ -430,6 +431,7 @@ def effects_come_before_the_prompt(person):
     with_effects(lambda expected: expected.update(effects=partial), "dialog .effects .callout", "not fully known")
     texts = "stops at least 1 serving", "<img src=x", "reused report", "limit missed", "Show 2 more", "omits 293"
     with_effects(many, "dialog .effects .callout.danger", *texts)
+    shows("dialog .effects .callout.warning", "may not do what you intend", "a remark on <img")
     markup = person.browser.ask("document.querySelector('.effects').innerHTML")
     check("<img" not in markup and "\u202e" not in markup, "a warning did not stay inert text")
 

@@ -82,6 +82,12 @@ def test_every_method_has_a_dry_run_without_a_trace(people, cluster, tmp_path): 
     assert not [path for path in store.rglob("*") if path.is_file()]
 
 
+def test_a_dry_run_has_the_remarks(people, tmp_path):  # noqa: F811
+    approved_version(people, "remarked", tmp_path)
+    people.author.request("remarked/1", environment="staging")
+    assert people.author.request("remarked/1", environment="staging", dry_run=True).remarks
+
+
 def test_a_dry_run_signs_nothing(people):  # noqa: F811
     signed = []
     key = bytes.fromhex("3d4017c3e843895a92b70aa74d1b7ebc9c982ccf2ec4968cc0cd55f12af4660c")

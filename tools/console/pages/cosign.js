@@ -70,9 +70,9 @@ async function commentOf({ event, comment }) {
 }
 
 /**
- * Returns either a message that explains why the event should not be signed or sent, or its effects if they are known.
+ * Returns either a message that explains why the event should not be signed or sent, or the result of its dry run.
  * @param {Pending} pending
- * @returns {Promise<{obstacle?: Element, effects?: Message}>}
+ * @returns {Promise<{obstacle?: Element, expected?: Message}>}
  */
 async function prospectOf({ bytes, event, hash }) {
   const found = await receiptOf({ event: hex(hash) }).catch(() => null);
@@ -90,7 +90,7 @@ async function prospectOf({ bytes, event, hash }) {
     refuse('MISMATCH', `the event names another artifact than the one that is registered as ${event.subject}`);
   // A read-only console has no dry runs, but a person can still sign there and save the file.
   const { status, body } = await post('dry-runs', { event: toBase64(bytes) });
-  if (status === 200) return body.verdict === 'allow' ? { effects: body.effects } : { obstacle: foreseenDenial(body) };
+  if (status === 200) return body.verdict === 'allow' ? { expected: body } : { obstacle: foreseenDenial(body) };
   if (status !== 400 && status !== 409) return {};
   return { obstacle: callout('warning', 'The ledger would not accept this event', h.p(sentenceOf(body.detail))) };
 }
@@ -124,9 +124,9 @@ async function nextSteps(pending, owners, details) {
         ];
       const sign = () =>
         runSteps(TITLE, async (steps) => {
-          const { obstacle, effects } = await prospectOf(pending); // the page may have been open for long
+          const { obstacle, expected = {} } = await prospectOf(pending); // the page may have been open for long
           if (obstacle) await steps.end('foreseen', obstacle);
-          await confirmAndSign(steps, pending, owners, key, { ...details, effects });
+          await confirmAndSign(steps, pending, owners, key, { ...details, expected });
           // The address then holds the new signature too, so that reloading the page does not lose it.
           history.replaceState(null, '', cosignAddress(writePending(schemaNow(), pending), pending.comment));
           await finish(steps, pending, owners, key);
@@ -162,7 +162,7 @@ async function eventView(text, attached) {
     const bytes = bytesOf(attached);
     pending.comment = { salt: bytes.subarray(0, 32), content: bytes.subarray(32) };
   }
-  const [owners, comment, { obstacle, effects }] = await Promise.all([
+  const [owners, comment, { obstacle, expected = {} }] = await Promise.all([
     provenSigners(pending.event),
     commentOf(pending),
     prospectOf(pending),
@@ -192,7 +192,7 @@ async function eventView(text, attached) {
   return [
     obstacle,
     !obstacle && card('Next step', await nextSteps(pending, owners, { comment, notes }), about),
-    card('The event', statement(pending, owners, { comment, notes, effects: obstacle ? null : effects })),
+    card('The event', statement(pending, owners, { comment, notes, expected: obstacle ? undefined : expected })),
   ];
 }
 

@@ -66,8 +66,7 @@ const decide = (title, command, ask) =>
         continue;
       }
       const owners = await provenSigners(pending.event);
-      const { effects } = expected;
-      const details = { comment: comment.trim(), notes, effects, expires: intent.expires, others: true };
+      const details = { comment: comment.trim(), notes, expected, expires: intent.expires, others: true };
       if (await confirmAndSign(steps, pending, owners, key, details)) return finish(steps, pending, owners, key);
     }
   });

@@ -95,5 +95,15 @@ function content(effects) {
   );
 }
 
-/** @param {Message | undefined} effects The `effects` of a dry run, or undefined if there was none. */
-export const effectsView = (effects) => h.div({ class: 'effects' }, content(effects));
+/** @param {Message} expected The result of a dry run, or an empty object if there was none. */
+export const effectsView = ({ effects, remarks = [] }) =>
+  h.div(
+    { class: 'effects' },
+    content(effects),
+    remarks.length > 0 &&
+      callout(
+        'warning',
+        'This event may not do what you intend',
+        h.ul(remarks.map((/** @type {string} */ text) => h.li(h.bdi(inert(text))))),
+      ),
+  );

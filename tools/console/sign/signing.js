@@ -100,15 +100,15 @@ export async function requireUnexpired(steps, expires) {
  * @param {Pending} pending
  * @param {Owners} owners
  * @param {import('./identity.js').Passkey} key One of the event's missing signers.
- * @param {{comment?: string, notes?: unknown, effects: Message | undefined, expires?: number, others?: boolean}}
- *   details `effects` are those of a dry run. With `others`, the step offers to sign as another person.
+ * @param {{comment?: string, notes?: unknown, expected: Message, expires?: number, others?: boolean}} details
+ *   `expected` is as for statement(). With `others`, the step offers to sign as another person.
  */
 export async function confirmAndSign(steps, pending, owners, key, { expires, others, ...details }) {
   const required = missingSigners(pending).find((one) => equal(one.key_id, key.keyId));
   if (!required || owners.get(hex(key.keyId))?.principal !== key.principal)
     return contradicted(`the passkey that the console reports for ${key.principal}`);
   const shown = statement(pending, owners, { ...details, signer: key.principal });
-  const kind = pending.event.chosen === 'approval_granted' && !details.effects?.refused ? 'primary' : 'primary danger';
+  const kind = pending.event.chosen === 'approval_granted' && !details.expected.effects?.refused ? 'primary' : 'primary danger';
   /** @type {import('./steps.js').Choice[]} */
   const choices = [{ text: 'Sign with passkey', id: 'sign', kind }];
   if (others) choices.unshift({ text: 'Not you?', id: 'other-person', kind: '' });

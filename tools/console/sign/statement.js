@@ -98,11 +98,11 @@ const signerList = ({ event, signatures }, owners) =>
 /**
  * @param {Pending} pending
  * @param {Owners} owners
- * @param {{signer?: string, comment?: string, notes?: unknown, effects: Message | undefined | null}} parts `signer` is
- *   the principal who is about to sign. The caller has checked `comment` against the event's commitment. `effects` are
- *   those of a dry run; they are undefined if they are unknown, and null if the event cannot take effect any more.
+ * @param {{signer?: string, comment?: string, notes?: unknown, expected?: Message}} parts `signer` is the principal who
+ *   is about to sign. The caller has checked `comment` against the event's commitment. `expected` is the result of a
+ *   dry run, or an empty object without one. Omit it only if the event cannot be signed.
  */
-export function statement(pending, owners, { signer, comment, notes, effects }) {
+export function statement(pending, owners, { signer, comment, notes, expected }) {
   const { chosen, [pending.event.chosen]: payload, ...envelope } = pending.event;
   const [actor, act] = [person(envelope.actor), actOf(pending.event)];
   const sentence =
@@ -115,7 +115,7 @@ export function statement(pending, owners, { signer, comment, notes, effects }) 
     { class: 'statement' },
     h.p({ class: 'sentence' }, sentence),
     MEANINGS[chosen] && h.p(MEANINGS[chosen]),
-    effects !== null && effectsView(effects),
+    expected && effectsView(expected),
     notes,
     comment ? [h.h3('Comment'), h.blockquote({ dir: 'auto' }, comment)] : null,
     envelope.required_signers.length > 1 && [h.h3('Signatures'), signerList(pending, owners)],

@@ -33,6 +33,7 @@ class DryRun:
         why: The facts behind the decision, or "".
         effects: Its effects. A denied event has none, and those of an event that is already
             recorded are unknown.
+        remarks: Sentences that tell how an allowed event misses its purpose.
     """
 
     allowed: bool
@@ -41,6 +42,7 @@ class DryRun:
     precondition: bool
     why: str
     effects: Effects
+    remarks: tuple[str, ...] = ()
 
 
 def _effect(found: Any) -> Effect:
@@ -72,7 +74,8 @@ def dry_run_of(result: Any) -> DryRun:
         )
     rules = failed(outcome.failed_rules_count, outcome.failed_rules)
     names = tuple(text(lib.tally_rule(rule).name) for rule in rules)
-    return DryRun(outcome.allowed, rules, names, result.slip, text(result.why), effects)
+    remarks = tuple(text(result.remarks[i]) for i in range(result.remarks_count))
+    return DryRun(outcome.allowed, rules, names, result.slip, text(result.why), effects, remarks)
 
 
 class Recording(Protocol[P]):

@@ -65,14 +65,24 @@ static const char *why_of(const struct write_draft *draft)
 
 /* ---- drafts -------------------------------------------------------------------------- */
 
+static json_t *remarks_of(const struct write_draft *draft)
+{
+    json_t *list = json_array();
+
+    for (size_t i = 0; i < draft->dry_run->remarks_count; i++)
+        (void)json_array_append_new(list, json_string(draft->dry_run->remarks[i]));
+    return list;
+}
+
 /* `follows`: the event is not the first of its batch. */
 static json_t *describe_expected(const struct write_draft *draft, bool follows)
 {
-    return json_pack("{s:s, s:o, s:b, s:s, s:o}", "verdict",
+    return json_pack("{s:s, s:o, s:b, s:s, s:o, s:o}", "verdict",
                      draft->dry_run->outcome.allowed ? "allow" : "deny", "failed_rules",
                      failed_rules(draft), "precondition", draft->dry_run->slip, "why",
                      why_of(draft) == NULL ? "" : why_of(draft), "effects",
-                     write_effects_expected(draft->dry_run, follows));
+                     write_effects_expected(draft->dry_run, follows), "remarks",
+                     remarks_of(draft));
 }
 
 /* The response has no hash and no decoded fields, so that a caller cannot sign or check

@@ -294,6 +294,8 @@ static const struct api_field expected_fields[] = {
     {"precondition", API_FLAG, .text = "Only preconditions fail, which the caller can fix."},
     {"why", API_TEXT, .text = "The facts behind the decision, or an empty string."},
     EFFECTS(.optional = false),
+    {"remarks", API_TEXT, .text = "How an allowed event misses its purpose, for people.",
+     .list = true},
 };
 const struct api_schema expected_schema = {
     "ExpectedDecision", "The decision that the event would get now. It is not a promise.",
