@@ -152,7 +152,7 @@ class Evidence(State):
                 yield "tested_on_training_data"
             if self.reuses_report(each):
                 yield "reused_report"
-        complete = (each.step for each in valid if each.step.word != "inconclusive")
+        complete = (each.step for each in valid if each.step.word != "inconclusive" and each.step.metrics)
         for step in {(model_of(each.subject), each.test): each for each in complete}.values():
             for clause in approval.kept:
                 other_tests = not is_about(clause, step) and is_about(clause._replace(digest=""), step)

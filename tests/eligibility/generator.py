@@ -334,6 +334,10 @@ class Generator(Registrations):
         )
         self.do("incident open", self.fresh("incident/i"), other=about)
 
+    def incident_about_origin(self) -> None:
+        origins = list(self.model.origins(self.approved()[0]))
+        self.do("incident open", self.fresh("incident/i"), other=self.pick(origins))
+
     def monitor(self) -> None:
         served = self.pick([each for each in self.model.serving if each.how != "alias"])
         for outcome in self.pick((("breach",), ("within",), ("breach", "within"), ("breach", "breach", "within"))):
@@ -381,6 +385,7 @@ class Generator(Registrations):
             self.change_policy: 1.5, self.incident: 1.5, self.monitor: 1.5, self.wait: 6,
             self.release_twin: 3, self.quantise: 2, self.change_approver: 1, self.rotate_key: 1,
             self.register_export: 1.5, self.train_on_export: 2, self.correct: 0.8, self.deprecate_base: 0.5,
+            self.incident_about_origin: 0.7,
         }  # fmt: skip
 
     def generate(self, actions: int, upgrades: list[int]) -> None:

@@ -1,4 +1,4 @@
-"""The reference model: "Licences of inputs" in docs/reference/eligibility.md, and the `licences` clause."""
+"""The reference model: "Licences" in docs/reference/policy-language.md."""
 
 from __future__ import annotations
 

@@ -195,7 +195,7 @@ class Lineage:
         records = [each for version in known for digest in version.own for each in self.making(digest)]
         for version in ancestors:
             if not (approved and version.is_old):
-                records += [version, *version.code]
+                records += [version, *(each for each in version.code if not each.is_old)]
         return frozenset().union(*(each.parties | each.givers for each in records))
 
     def inputs_without(self, version: Subject, without: Container[str]) -> list[Input]:

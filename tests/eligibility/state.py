@@ -191,7 +191,7 @@ class State:
         subject.givers = frozenset(givers).union(run.givers if run else ())
         subject.shares = tuple(subjects[name] for name in step.shares)
         subject.run, subject.is_old = run, self.level < 5
-        named_code = [self.code[step.code]] if step.code and not self.code[step.code].is_old else []
+        named_code = [self.code[step.code]] if step.code and not subject.is_old else []
         subject.code = (*named_code, *(run.code if run else ()))
         if step.artifact and kind != "code":
             self.lineage.weigh(subject, step.artifact)
