@@ -13,7 +13,7 @@ from fractions import Fraction
 from history import ENVIRONMENTS, SERVICE, Clause, Limit, Step, model_of
 from lineage import Subject, are_twins, overlap
 from state import Approval, Baselines, Record, State, holds
-from thresholds import RELATIVE, has_absolute, is_missed, lacks, misses_absolute, values
+from thresholds import RELATIVE, has_absolute, is_as_strict, is_missed, lacks, misses_absolute, values
 
 
 def is_about(clause: Clause, step: Step) -> bool:
@@ -45,6 +45,13 @@ def is_for(clause: Clause, result: Record, version: Subject) -> bool:
 def plain_clause(result: Record) -> Clause:
     category, suite = suite_of(result)
     return Clause(category=category, suite=suite)
+
+
+def was_counted(clause: Clause, result: Record, approval: Approval) -> bool:
+    """Did the approval count the result for this clause, or for one that demands no less of it?"""
+    wanted = clause._replace(max_age=0, suites=1)
+    met = (by for each, by in approval.relied if by and each is result)
+    return any(each == clause or (not clause.digest and is_as_strict(each, wanted)) for each in met)
 
 
 def thresholds_for(clauses: Iterable[Clause], step: Step) -> list[Clause]:
@@ -339,6 +346,8 @@ class Evidence(State):
         step = result.step
         if not is_about(clause, step) or step.word in ("failed", "inconclusive"):
             return False
+        if was_counted(clause, result, approval):
+            return self.is_valid(result)
         judges = [clause] if clause.limits or step.word == "passed" else thresholds_for(approval.kept, step)
         return (
             bool(judges)

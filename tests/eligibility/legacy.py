@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 from typing import Any
 
-from evidence import is_about, is_under, suite_of, thresholds_for
+from evidence import is_about, is_under, suite_of, thresholds_for, was_counted
 from history import Clause, Policy, Step, model_of
 from lineage import Subject
 from monitoring import Breach
@@ -138,7 +138,7 @@ class AllLevels(Rules):
         lacks_baseline = (
             approval.record.level < 5 and clause in approval.kept and clause.limits and not has_absolute(clause)
         )
-        if lacks_baseline and (result, clause) not in approval.relied:
+        if lacks_baseline and not was_counted(clause, result, approval):
             return False
         return super().counts(clause, result, version, approval)
 

@@ -32,6 +32,7 @@ from session import Failure, Session
 A1, A2, B1 = "model/a/version/v1", "model/a/version/v2", "model/b/version/v1"
 FILES = Artifact("files", frozenset(["weights"]))
 DATA = Artifact("data", frozenset(["rows"]))
+NO_DROP = Limit("auc", "", "max_drop", "0")
 REVIEWERS, JOB = ("gail", "gus"), (SERVICE,)
 
 
@@ -203,7 +204,7 @@ def baseline_of_a_recipe(script: Script) -> None:
     delegate(script)
     script.approve(A1)
     script.do("incident open", "incident/i1", ("ops",), other="model/a")
-    result = train_by_recipe(script, Limit("auc", "", "max_drop", "0"))
+    result = train_by_recipe(script, NO_DROP)
     for recorder, reason, warnings in (("gus", "not_approved", ()), (SERVICE, "", ("incident",))):
         script.do("evaluate", A1, (recorder,), **result)
         script.generator.do("promote", A2, by=JOB, environment="production", other="recipe/r1")
@@ -254,6 +255,16 @@ def reused_report_after_the_approval(script: Script) -> None:
         script.expect(Question("new", "production"), reason)
 
 
+def old_result_of_a_relative_limit(script: Script) -> None:
+    """The result that an approval of level 4 counted still becomes stale after the policy is published again."""
+    script.set_up()
+    script.approve(A1, script.do("evaluate", A1, word="measured", test=HOLDOUT, metrics=(Metric("auc", "", "0.8"),)))
+    script.generator.upgrade(5)
+    script.administer("policy publish", "policy/generated", policy=script.session.model.policy)
+    script.do("wait", "", (), time=START + 2 * DAY)
+    script.expect(Question("files", "production"), "", "stale_evaluation")
+
+
 PINNED: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (3, Policy(), release_before_the_upgrade),
     (3, Policy(), environment_gains_rules),
@@ -269,4 +280,5 @@ PINNED: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (4, Policy(), overridden_failure_on_training_data),
     (4, Policy(quality=(Clause(subject="model/a"),)), rule_of_a_source_after_the_upgrade),
     (5, Policy(services=True, recipe_votes=1), reused_report_after_the_approval),
+    (4, Policy(quality=(Clause(limits=(NO_DROP,), max_age=DAY),)), old_result_of_a_relative_limit),
 ]

@@ -181,15 +181,20 @@ static void put_data(const struct evidence *evidence, const struct test_data_lis
     facts->names_data = number < list->count && list->items[number].named;
 }
 
-/* The approval itself judged the results that it depends on, with the roles of that moment. */
+/* The approval itself judged the results that it depends on, with the roles and the baselines
+ * of that moment. That also holds for a clause of a later policy that demands no more. */
 static bool was_counted(const struct terms *terms, const struct requirement *clause,
                         const struct result *result)
 {
     for (uint32_t i = 0; i < terms->passes_count; i++) {
         const struct approval_pass *pass = &terms->passes[i];
 
-        if (pass->index == result->index && pass->requirement != 0 &&
-            clause == &terms->requirements.items[pass->requirement - 1])
+        if (pass->index != result->index || !was_for(terms, pass, clause)) continue;
+        const struct requirement *met = &terms->requirements.items[pass->requirement - 1];
+
+        if (met == clause ||
+            (hash_is_zero(&clause->tests) && met->test_data >= clause->test_data &&
+             thresholds_imply(&met->thresholds, &clause->thresholds)))
             return true;
     }
     return false;
