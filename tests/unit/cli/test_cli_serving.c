@@ -224,6 +224,7 @@ START_TEST(an_upgrade_lists_what_will_change)
     cli_must_print("changes    endpoint/e  model/m/version/1  environment/production\n"
                    "           before: yes: ");
     cli_must_print("           after:  no: ");
+    cli_serving_ask(0, "cluster upgrade --dry-run --key=ann"); /* which may not upgrade */
     cli_serving_ask(0, "cluster upgrade --dry-run --json");
     cli_must_print("\"reason\": \"revoked\"");
     ck_assert_uint_eq(ledger_cluster.appends, appends);

@@ -136,11 +136,7 @@ static enum tally_err list_changes(struct cli *cli, struct tally_client *client,
     changes->unknown = !can_preview(client, status);
     if (!changes->unknown)
         err = serving_each(cli->output, client, query, add_change, changes->items);
-    /* The dry run of the last upgrade prints the same list as its effects. */
-    const bool repeated = cli_flag(cli, "dry-run") && cli_text(cli, "key") != NULL &&
-                          status->feature_level + 1 == LEVEL_NEWEST;
-
-    if (err == TALLY_OK && !cli_flag(cli, "json") && !repeated)
+    if (err == TALLY_OK && !cli_flag(cli, "json"))
         print_changes(cli->output, status->feature_level, changes);
     return err;
 }
@@ -258,8 +254,7 @@ static enum tally_err run(struct cli *cli)
     }
     changes.items = json_array();
     if (changes.items == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
-    err =
-        cli_text(cli, "key") == NULL ? dry_run(cli, &changes) : sign_and_upgrade(cli, &changes);
+    err = cli_flag(cli, "dry-run") ? dry_run(cli, &changes) : sign_and_upgrade(cli, &changes);
     json_decref(changes.items);
     return err;
 }
