@@ -6,7 +6,7 @@ docs/reference/policy-language.md.
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterable, Iterator
+from collections.abc import Callable, Container, Iterable, Iterator
 from dataclasses import replace
 from fractions import Fraction
 
@@ -236,27 +236,32 @@ class Evidence(State):
 
     # ---- What a result is ----
 
-    def current_approvals(self, result: Record) -> list[Approval]:
+    def current_approvals(self, is_wanted: Callable[[Subject], bool]) -> list[Approval]:
         return [
             each
             for (name, _), each in self.approvals.items()
-            if self.is_result_of(result, self.lineage.subjects[name]) and name not in self.ended
+            if is_wanted(self.lineage.subjects[name]) and name not in self.ended
             if not each.withdrawn and not 0 < each.valid_until <= self.now
         ]
 
-    def judges(self, result: Record) -> list[list[tuple[Clause, Baselines]]]:
-        """Return the sets of clauses with thresholds, of which the most favourable one judges a new result."""
-        if approvals := self.current_approvals(result):
-            kept = ((clause, each.baselines) for each in approvals for clause in each.kept)
-            return [[each for each in kept if each[0].limits and is_about(each[0], result.step)]]
+    def own_approvals(self, result: Record) -> list[Approval]:
+        return self.current_approvals(lambda each: self.is_result_of(result, each))
+
+    def by_approvals(self, result: Record, approvals: list[Approval]) -> str:
+        kept = ((clause, each.baselines) for each in approvals for clause in each.kept)
+        return self.verdict(result, [each for each in kept if each[0].limits and is_about(each[0], result.step)])
+
+    def by_policy(self, result: Record) -> str:
+        """Return the verdict in the environment where the result fares best."""
         assert result.subject
         tier = self.tier(result.subject)
         required = (self.clauses(result.subject, each, tier) for each in ENVIRONMENTS)
         about = ([each for each in some if has_absolute(each) and is_about(each, result.step)] for some in required)
-        return [[(each, {}) for each in some] for some in about if some] or [[]]
+        verdicts = {self.verdict(result, [(each, {}) for each in some]) for some in about}
+        return next((each for each in ("pass", "neither", "failure") if each in verdicts), "")
 
     def verdict(self, result: Record, judges: list[tuple[Clause, Baselines]]) -> str:
-        """Return "failure", "neither" or "pass"."""
+        """Return "failure", "neither" or "pass", or "" if none of the thresholds applies."""
         assert result.subject
         step = result.step
         if any(self.misses_kept(clause, step, baselines) for clause, baselines in judges):
@@ -266,15 +271,23 @@ class Evidence(State):
         if self.reach("result lacks a metric", any(thresholds_for(lacking, each) for each in (step, *earlier))):
             return "neither"
         met = any(clause not in lacking and not self.lacks_kept(clause, step, kept) for clause, kept in judges)
-        return "pass" if step.word == "passed" or met else "neither"
+        return "pass" if met else ""
 
     def judge_evaluation(self, record: Record) -> None:
         """Decide whether an evaluation that was just recorded is a failure, and whether it clears any."""
         if record.step.word in ("failed", "inconclusive"):
             return
-        verdicts = {self.verdict(record, each) for each in self.judges(record)}
-        record.clears = "pass" in verdicts
-        if self.reach("result is a measured failure", verdicts == {"failure"}):
+        version = record.subject
+        assert version
+        own = self.own_approvals(record)
+        related = self.current_approvals(lambda each: each.model == version.model and bool(each.own & version.own))
+        verdict = self.by_approvals(record, own) if own else self.by_policy(record)
+        if not verdict and not any(self.is_production(each.record.step.environment) for each in own):
+            verdict = self.by_approvals(record, related)
+        if not verdict and (record.step.word == "passed" or self.by_policy(record) == "pass"):
+            verdict = "pass"
+        record.clears = verdict == "pass"
+        if self.reach("result is a measured failure", verdict == "failure"):
             record.step = replace(record.step, word="failed")
             self.findings.append(record)
 

@@ -147,7 +147,7 @@ class AllLevels(Rules):
     @below_level_5
     def judge_evaluation(self, record: Record) -> None:
         step = record.step
-        kept = (clause._replace(digest="") for each in self.current_approvals(record) for clause in each.kept)
+        kept = (clause._replace(digest="") for each in self.own_approvals(record) for clause in each.kept)
         clauses = [each for each in kept if each.limits and is_about(each, step)]
         if not clauses or step.word == "failed":
             return

@@ -83,7 +83,7 @@ struct facts {
     struct tally_hash actor_key;   /* that signed with the meaning that the type requires */
     enum recheck recheck;          /* evaluation.recorded: by the thresholds that apply to it */
     const char *recheck_text;
-    bool recheck_by_policy; /* no current approval judged it */
+    bool recheck_by_policy; /* those were the thresholds of the policy */
     const char
         *failure_text;     /* stage.transitioned: a failure that its clauses leave; or NULL */
     struct result result;  /* that the event records */

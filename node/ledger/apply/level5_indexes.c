@@ -1,6 +1,7 @@
 #include "ledger/apply/level5_indexes.h"
 
 #include "base/alloc.h"
+#include "governance/eligibility/verdict.h"
 #include "governance/rules/release/versions_in_use.h"
 #include "governance/state/approved_artifacts.h"
 #include "governance/state/endpoint_index.h"
@@ -73,11 +74,21 @@ static enum tally_err add_endpoint(const struct entries *entries, struct bytes k
 static enum tally_err add_approved(const struct entries *entries, struct bytes key)
 {
     struct tally_hash root;
+    struct names versions;
 
     if (key.size <= 2 + sizeof root.bytes) return entry_damaged(entries, "approved artifact");
     memcpy(root.bytes, key.data + 2, sizeof root.bytes);
-    return approved_artifacts_add(entries, &root, &root,
-                                  (const char *)key.data + 2 + sizeof root.bytes);
+    const char *environment = (const char *)key.data + 2 + sizeof root.bytes;
+    enum tally_err err = verdict_versions(entries, &root, text_bytes(environment), &versions);
+
+    for (uint32_t i = 0; i < versions.count && err == TALLY_OK; i++) {
+        struct registration version;
+
+        err = registration_get(entries, versions.items[i], &version);
+        if (err == TALLY_OK)
+            err = approved_artifacts_add(entries, versions.items[i], &version, environment);
+    }
+    return err;
 }
 
 /* Runs name code by the hash of its registration. */

@@ -278,6 +278,24 @@ START_TEST(an_environment_keeps_its_lower_threshold)
 }
 END_TEST
 
+/* An approval for staging has no thresholds. With _i == 1 that of m/1 precedes the upgrade. */
+START_TEST(staging_hides_neither_a_miss_nor_a_pass)
+{
+    open_at(_i == 0 ? LEVEL_EVIDENCE : LEVEL_ELIGIBILITY);
+    publish_for("environments: [production],", AUC);
+    measured("m/1", "0.9");
+    team_approve("m/1");
+    if (_i == 1) upgrade();
+    team_do("ops", "promote --environment=staging --version=m/3");
+    measured("m/3", "0.4");
+    team_answer("a", _i == 0 ? "yes outside_finding" : "evaluation_failed");
+    team_do("ops", "promote --environment=staging --version=m/4");
+    typed("eve", "m/4", "failed");
+    measured("m/4", "0.9");
+    team_approve("m/4");
+}
+END_TEST
+
 /* ---- behaviour ---- */
 
 START_TEST(a_failed_prompt_does_not_stop_the_live_version)
@@ -429,12 +447,14 @@ END_TEST
 
 START_TEST(a_newer_threshold_does_not_stop_an_old_approval)
 {
-    open_at(LEVEL_ELIGIBILITY);
-    team_approve("m/4");
-    upgrade();
+    open_at(_i == 0 ? LEVEL_ELIGIBILITY : LEVEL_EVIDENCE);
+    team_approve("m/1");
+    if (_i == 0) upgrade();
     publish(AUC);
-    measured("m/4", "0.75");
-    team_answer("b", "yes stricter_policy");
+    measured("m/3", "0.9");
+    team_approve("m/3");
+    measured("m/1", "0.75");
+    team_answer("a", "yes stricter_policy");
 }
 END_TEST
 
@@ -465,8 +485,9 @@ int main(void)
     tcase_add_test(all, a_copy_has_the_rules_and_the_authors_of_its_source);
     tcase_add_checked_fixture(upgraded, NULL, team_close);
     tcase_add_test(upgraded, an_old_approval_gets_its_clauses_and_its_late_pass);
-    tcase_add_test(upgraded, a_newer_threshold_does_not_stop_an_old_approval);
+    tcase_add_loop_test(upgraded, a_newer_threshold_does_not_stop_an_old_approval, 0, 2);
     tcase_add_loop_test(upgraded, training_code_passes_on_its_authors_and_incidents, 0, 3);
+    tcase_add_loop_test(upgraded, staging_hides_neither_a_miss_nor_a_pass, 0, 2);
     suite_add_tcase(suite, all);
     suite_add_tcase(suite, upgraded);
     return check_main(suite);

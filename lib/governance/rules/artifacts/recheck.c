@@ -1,6 +1,7 @@
 #include "governance/rules/artifacts/recheck.h"
 
 #include "governance/eligibility/ancestry.h"
+#include "governance/eligibility/corrected.h"
 #include "governance/eligibility/legacy/terms.h"
 #include "governance/eligibility/requirements.h"
 #include "governance/eligibility/verdict.h"
@@ -9,13 +10,16 @@
 #include "governance/rules/govern.h"
 #include "governance/state/approved_artifacts.h"
 
+enum { KIND_PRODUCTION = 4 }; /* of EnvironmentKind in event.proto */
+
 struct work {
     const struct govern *govern;
     const struct event *event;
     const struct registration *artifact;
     struct inquiry inquiry;
-    uint8_t kind; /* enum policy_evidence_kind */
-    bool approved;
+    uint8_t kind;                 /* enum policy_evidence_kind */
+    bool approved, in_production; /* of the current approvals that were found so far */
+    bool by_policy;
     enum recheck found;
     const char *text;
 };
@@ -110,6 +114,19 @@ static enum tally_err by_terms(struct work *work, const struct terms *terms)
 
 /* ---- approvals ---- */
 
+static enum tally_err note_approval(struct work *work, struct bytes environment)
+{
+    const struct entries *entries = &work->govern->entries;
+    struct setting setting;
+    uint8_t kind = 0;
+    enum tally_err err = setting_of_environment(entries, environment, &setting);
+
+    if (err == TALLY_OK) err = corrected_kind(entries, &setting, UINT64_MAX, &kind);
+    work->approved = true;
+    work->in_production |= kind == KIND_PRODUCTION;
+    return err;
+}
+
 /* An approval that was withdrawn or has expired, or whose version has ended, is not current. */
 static enum tally_err by_approval(struct work *work, const char *version,
                                   struct bytes environment)
@@ -127,24 +144,36 @@ static enum tally_err by_approval(struct work *work, const char *version,
     if (err != TALLY_OK || !stage.approved || state.ended ||
         (terms.expires_ms != 0 && terms.expires_ms <= work->govern->time_ms))
         return err;
-    work->approved = true;
-    if (inquiry_at_level_5(&work->inquiry) && terms_automatic(&terms))
-        err = legacy_terms_complete(entries, version, work->artifact, stage.policy, &terms);
+    if (!inquiry_at_level_5(&work->inquiry)) return by_terms(work, &terms);
+    if (terms_automatic(&terms) && !terms.complete) {
+        struct registration approved;
+
+        err = registration_get(entries, version, &approved);
+        if (err == TALLY_OK)
+            err = legacy_terms_complete(entries, version, &approved, stage.policy, &terms);
+    }
+    if (err == TALLY_OK) err = note_approval(work, environment);
     return err == TALLY_OK ? by_terms(work, &terms) : err;
 }
 
-static enum tally_err by_approvals(struct work *work, const struct tally_hash *root,
-                                   const struct names *environments)
+/* With `own_model`, only the approvals of the evaluated version's model judge. */
+static enum tally_err by_approvals(struct work *work, const struct approved_artifacts *approved,
+                                   bool own_model)
 {
+    const struct names *environments = &approved->environments;
     enum tally_err err = TALLY_OK;
 
-    for (uint32_t i = 0; i < environments->count && err == TALLY_OK; i++) {
-        const struct bytes environment = text_bytes(environments->items[i]);
-        struct names versions;
+    for (uint32_t i = 0; i < approved->roots.count; i++) {
+        for (uint32_t k = 0; k < environments->count && err == TALLY_OK; k++) {
+            const struct bytes environment = text_bytes(environments->items[k]);
+            struct names versions;
 
-        err = verdict_versions(&work->govern->entries, root, environment, &versions);
-        for (uint32_t k = 0; k < versions.count && err == TALLY_OK; k++)
-            err = by_approval(work, versions.items[k], environment);
+            err = verdict_versions(&work->govern->entries, &approved->roots.items[i],
+                                   environment, &versions);
+            for (uint32_t n = 0; n < versions.count && err == TALLY_OK; n++)
+                if (!own_model || subject_same_top(versions.items[n], work->event->subject))
+                    err = by_approval(work, versions.items[n], environment);
+        }
     }
     return err;
 }
@@ -213,6 +242,8 @@ static enum tally_err by_policy(struct work *work)
     const char *text = "";
     struct policy_view view;
     struct terms limits;
+
+    if (work->govern->policy.version == 0) return TALLY_OK;
     enum tally_err err = find_limits(work, NULL, &limits);
 
     if (err != TALLY_OK || limits.requirements.count == 0) return err;
@@ -234,28 +265,49 @@ static enum tally_err by_policy(struct work *work)
 
 /* ---- the evaluation ---- */
 
+static enum tally_err judge_legacy(struct work *work)
+{
+    struct tally_hash root = work->artifact->root;
+    struct approved_artifacts approved = {.roots = {1, &root}};
+    const enum tally_err err =
+        limited_environments_get(&work->govern->entries, &root, &approved.environments);
+
+    return err == TALLY_OK ? by_approvals(work, &approved, false) : err;
+}
+
+/* The first source that has thresholds for the result decides. An approval keeps its clauses,
+ * so the policy cannot make the result of an approved version a failure, and the approvals of
+ * other behaviour cannot stop a version in production. */
 static enum tally_err judge(struct work *work, const struct facts *facts)
 {
     const struct entries *entries = &work->govern->entries;
-    const struct registration *artifact = work->artifact;
+    const char *subject = work->event->subject;
     struct approved_artifacts approved;
-    enum tally_err err;
 
-    if (!inquiry_at_level_5(&work->inquiry)) {
-        err = limited_environments_get(entries, &artifact->root, &approved.environments);
-        return err == TALLY_OK ? by_approvals(work, &artifact->root, &approved.environments)
-                               : err;
-    }
     if (evidence_verdict(work->event, facts) != POLICY_VERDICT_PASSED &&
         work->event->judged.verdict != METRIC_MEASURED)
         return TALLY_OK;
-    err = approved_artifacts_get(entries, registration_results(artifact), &approved);
-    for (uint32_t i = 0; i < approved.roots.count && err == TALLY_OK; i++)
-        err = by_approvals(work, &approved.roots.items[i], &approved.environments);
-    if (err != TALLY_OK || work->approved || work->govern->policy.version == 0 ||
-        artifact->index == 0)
+    enum tally_err err = approved_with_results(entries, work->artifact, &approved);
+
+    if (err == TALLY_OK) err = by_approvals(work, &approved, false);
+    if (err != TALLY_OK || work->found != RECHECK_NONE || work->artifact->index == 0)
         return err;
-    return by_policy(work);
+    const bool is_approved = work->approved;
+
+    if (!is_approved) err = by_policy(work);
+    work->by_policy = work->found != RECHECK_NONE;
+    if (err != TALLY_OK || work->by_policy) return err;
+    if (!work->in_production && event_subject_kind(subject, NULL) == SUBJECT_VERSION) {
+        err = approved_with_weights(entries, subject, work->artifact, &approved);
+        if (err == TALLY_OK) err = by_approvals(work, &approved, true);
+    }
+    if (err != TALLY_OK || work->found != RECHECK_NONE || !is_approved ||
+        work->event->judged.verdict != METRIC_MEASURED)
+        return err;
+    err = by_policy(work);
+    if (work->found != RECHECK_MET) work->found = RECHECK_NONE;
+    work->text = "";
+    return err;
 }
 
 enum tally_err recheck_evaluation(const struct govern *govern, const struct event *event,
@@ -268,10 +320,11 @@ enum tally_err recheck_evaluation(const struct govern *govern, const struct even
                             inquiry_of(&govern->entries, &facts->governance, govern->time_ms),
                         .kind = evidence_kind(event),
                         .text = ""};
-    const enum tally_err err = judge(&work, facts);
+    const enum tally_err err =
+        inquiry_at_level_5(&work.inquiry) ? judge(&work, facts) : judge_legacy(&work);
 
     facts->recheck = work.found;
     facts->recheck_text = work.text;
-    facts->recheck_by_policy = !work.approved;
+    facts->recheck_by_policy = work.by_policy;
     return err;
 }

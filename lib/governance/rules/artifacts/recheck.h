@@ -1,6 +1,6 @@
 /* recheck - Judges a new evaluation by the thresholds that apply to it: those of the current
- * approvals of its artifact or, from feature level 5 on, else those of the policy. A typed
- * verdict therefore cannot hide a miss. */
+ * approvals of its artifact or, from feature level 5 on, else those of the policy or of the
+ * approvals of the same weights. A typed verdict therefore cannot hide a miss. */
 #ifndef GOVERN_RECHECK_H
 #define GOVERN_RECHECK_H
 

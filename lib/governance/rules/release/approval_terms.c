@@ -97,8 +97,7 @@ enum tally_err approval_terms_put(const struct govern *govern, const struct even
     if (err == TALLY_OK) err = terms_put(entries, event->subject, environment, &terms);
     if (err != TALLY_OK) return err;
     if (!terms.complete) return legacy_terms_index(entries, event, &terms);
-    const struct registration *version = &facts->usage.provenance.items[0].registration;
-
-    return approved_artifacts_add(entries, registration_results(version), &version->root,
+    return approved_artifacts_add(entries, event->subject,
+                                  &facts->usage.provenance.items[0].registration,
                                   event->environment);
 }
