@@ -1,5 +1,7 @@
 #include "ledger/apply/level5_indexes.h"
 
+#include <stdlib.h>
+
 #include "base/alloc.h"
 #include "governance/eligibility/verdict.h"
 #include "governance/rules/release/versions_in_use.h"
@@ -36,6 +38,12 @@ static bool add_stored(void *context, struct bytes key, struct bytes value)
     return true;
 }
 
+static int compare_keys(const void *a, const void *b)
+{
+    return bytes_compare(*(const struct bytes *)a, *(const struct bytes *)b);
+}
+
+/* The keys are sorted, because each node has flushed a different part of them. */
 static enum tally_err visit(struct ledger *ledger, struct bytes prefix,
                             enum tally_err (*add)(const struct entries *, struct bytes key),
                             struct tally_diag *diag)
@@ -52,7 +60,9 @@ static enum tally_err visit(struct ledger *ledger, struct bytes prefix,
         err = store_scan_back(ledger->store, STORE_STATE, prefix, add_stored, &keys, diag);
     if (err == TALLY_OK) state_pending(ledger->state, add_pending, &keys);
     if (err == TALLY_OK) state_pending_subjects(ledger->state, add_pending, &keys);
+    if (keys.count > 0) qsort(keys.items, keys.count, sizeof *keys.items, compare_keys);
     for (uint32_t i = 0; i < keys.count && err == TALLY_OK; i++) {
+        if (i > 0 && bytes_equal(keys.items[i], keys.items[i - 1])) continue;
         arena_reset(arena, 0);
         err = add(&entries, keys.items[i]);
     }

@@ -173,6 +173,22 @@ START_TEST(observations_from_before_the_upgrade_count)
 }
 END_TEST
 
+/* The store yields the endpoints in one order, and writes that are not flushed in another. All
+ * nodes must build the same list, because an approval keeps the first of equal baselines. */
+START_TEST(the_upgrade_lists_the_versions_in_use_by_endpoint)
+{
+    open_at(LEVEL_ELIGIBILITY);
+    team_approve("m/1");
+    publish("  - {id: 1200, require: gate, events: [stage.transitioned], clauses: [{evidence: "
+            "{kind: quality, metrics: [{name: auc, max_drop: 0.01}]}}]}\n");
+    team_do("ops", "observe --endpoint=e --method=files --root=a");
+    team_do("ops", "observe --endpoint=f --method=files --root=b");
+    upgrade();
+    evaluate("m/3", "0.8");
+    team_denied("ops", "evaluate model/m/version/1 with the same suite", PROMOTE_3);
+}
+END_TEST
+
 /* ---- delegations ---- */
 
 #define CREATE "model create --owner=ann --risk-tier=low --model=new"
@@ -293,6 +309,7 @@ static Suite *make_suite(void)
     tcase_add_test(all, a_breach_ends_with_a_later_period);
     tcase_add_test(all, every_serving_version_is_compared);
     tcase_add_test(all, observations_from_before_the_upgrade_count);
+    tcase_add_test(all, the_upgrade_lists_the_versions_in_use_by_endpoint);
     tcase_add_test(all, a_delegation_lapses_with_its_giver);
     tcase_add_test(all, nothing_new_serves_on_a_deprecated_base);
     tcase_add_test(all, the_cause_fairness_needs_level_5);
