@@ -15,6 +15,12 @@ from lineage import Subject, are_twins, overlap
 from state import Approval, Baselines, Record, State, holds
 from thresholds import RELATIVE, has_absolute, is_as_strict, is_missed, lacks, misses_absolute, values
 
+JUDGEMENTS = ("", "met", "lacking", "missed")  # "": the clause has no thresholds for the result
+
+
+def worst(judgements: Iterable[str]) -> str:
+    return max(judgements, key=JUDGEMENTS.index, default="")
+
 
 def is_about(clause: Clause, step: Step) -> bool:
     test = step.test
@@ -247,47 +253,46 @@ class Evidence(State):
     def own_approvals(self, result: Record) -> list[Approval]:
         return self.current_approvals(lambda each: self.is_result_of(result, each))
 
+    def judgement(self, result: Record, clause: Clause, approval: Approval | None) -> str:
+        """Return one of JUDGEMENTS for a new result and a clause of an approval or of the policy."""
+        assert result.subject
+        step, baselines = result.step, approval.baselines if approval else {}
+        if not clause.limits or not is_about(clause, step):
+            return ""
+        if self.misses_kept(clause, step, baselines):
+            return "missed"
+        if lacks(clause.limits, step.metrics):
+            suite = (each.step for each in self.results(result.subject) if suite_of(each) == suite_of(result))
+            demanded = any(thresholds_for([clause], each) for each in suite)
+            return "lacking" if self.reach("metric is demanded", demanded) else ""
+        comparable = has_absolute(clause) or (approval and approval.record.level > 4)
+        return "met" if comparable and not self.lacks_kept(clause, step, baselines) else ""
+
     def by_approvals(self, result: Record, approvals: list[Approval]) -> str:
-        kept = ((clause, each.baselines) for each in approvals for clause in each.kept)
-        return self.verdict(result, [each for each in kept if each[0].limits and is_about(each[0], result.step)])
+        return worst(self.judgement(result, clause, each) for each in approvals for clause in each.kept)
 
     def by_policy(self, result: Record) -> str:
-        """Return the verdict in the environment where the result fares best."""
+        """Return the judgement in the environment where the result fares best."""
         assert result.subject
-        tier = self.tier(result.subject)
-        required = (self.clauses(result.subject, each, tier) for each in ENVIRONMENTS)
-        about = ([each for each in some if has_absolute(each) and is_about(each, result.step)] for some in required)
-        verdicts = {self.verdict(result, [(each, {}) for each in some]) for some in about}
-        return next((each for each in ("pass", "neither", "failure") if each in verdicts), "")
-
-    def verdict(self, result: Record, judges: list[tuple[Clause, Baselines]]) -> str:
-        """Return "failure", "neither" or "pass", or "" if none of the thresholds applies."""
-        assert result.subject
-        step = result.step
-        if any(self.misses_kept(clause, step, baselines) for clause, baselines in judges):
-            return "failure"
-        earlier = [each.step for each in self.results(result.subject)[:-1] if suite_of(each) == suite_of(result)]
-        lacking = [clause for clause, _ in judges if lacks(clause.limits, step.metrics)]
-        if self.reach("result lacks a metric", any(thresholds_for(lacking, each) for each in (step, *earlier))):
-            return "neither"
-        met = any(clause not in lacking and not self.lacks_kept(clause, step, kept) for clause, kept in judges)
-        return "pass" if met else ""
+        required = (self.clauses(result.subject, each, self.tier(result.subject)) for each in ENVIRONMENTS)
+        found = (worst(self.judgement(result, clause, None) for clause in each) for each in required)
+        return min(filter(None, found), key=JUDGEMENTS.index, default="")
 
     def judge_evaluation(self, record: Record) -> None:
         """Decide whether an evaluation that was just recorded is a failure, and whether it clears any."""
-        if record.step.word in ("failed", "inconclusive"):
-            return
         version = record.subject
         assert version
+        if record.step.word in ("failed", "inconclusive"):
+            return
         own = self.own_approvals(record)
-        related = self.current_approvals(lambda each: each.model == version.model and bool(each.own & version.own))
-        verdict = self.by_approvals(record, own) if own else self.by_policy(record)
-        if not verdict and not any(self.is_production(each.record.step.environment) for each in own):
-            verdict = self.by_approvals(record, related)
-        if not verdict and (record.step.word == "passed" or self.by_policy(record) == "pass"):
-            verdict = "pass"
-        record.clears = verdict == "pass"
-        if self.reach("result is a measured failure", verdict == "failure"):
+        found = self.by_approvals(record, own) if own else self.by_policy(record)
+        if not found and not any(self.is_production(each.record.step.environment) for each in own):
+            related = self.current_approvals(lambda each: each.model == version.model and bool(each.own & version.own))
+            found = self.by_approvals(record, related)
+        record.clears = found == "met" or (
+            not found and (record.step.word == "passed" or self.by_policy(record) == "met")
+        )
+        if self.reach("result is a measured failure", found == "missed"):
             record.step = replace(record.step, word="failed")
             self.findings.append(record)
 
