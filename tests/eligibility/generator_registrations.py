@@ -131,6 +131,7 @@ class Registrations:
             if person == "val":
                 self.do("role grant", "principal/val", word="steward", other="code")
             self.do("code register", "code/" + name, by=(person,), artifact=Artifact(name))
+        self.do("code register", "code/copy", by=("gail",), artifact=Artifact("other"))
 
     def register_input(self) -> None:
         kind = self.pick(("base", "dataset"))

@@ -230,7 +230,8 @@ class Model(Evidence, Monitoring):
         """Yield the models, runs and code about which an incident concerns the version."""
         for each in self.ancestors(version):
             yield each.model
-            yield from (origin.name for origin in (each.run, *each.code) if origin and not each.is_old)
+            code = (name for named in each.code for name in self.names_of(named))
+            yield from (origin.name for origin in (each.run, *code) if origin and not each.is_old)
 
     def operation_warnings(self, version: Subject, environment: str) -> Iterator[str]:
         weights = version.contains

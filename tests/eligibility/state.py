@@ -191,11 +191,17 @@ class State:
         subject.givers = frozenset(givers).union(run.givers if run else ())
         subject.shares = tuple(subjects[name] for name in step.shares)
         subject.run, subject.is_old = run, self.level < 5
-        named_code = [self.code[step.code]] if step.code and not subject.is_old else []
+        code = self.code[step.code] if step.code and not subject.is_old else None
+        named_code = [code, self.names_of(code)[0]] if code else []
         subject.code = (*named_code, *(run.code if run else ()))
         if step.artifact and kind != "code":
             self.lineage.weigh(subject, step.artifact)
         return subject
+
+    def names_of(self, code: Subject) -> list[Subject]:
+        """Return every registration of the same code, starting with the first."""
+        artifact = self.records[code.index].step.artifact
+        return [each for each in self.code.values() if self.records[each.index].step.artifact == artifact]
 
     def record(self, step: Step, delegation: Record | None) -> Record:
         """Enter an allowed step. Approvals and deployments are left to the caller."""

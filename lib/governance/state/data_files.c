@@ -37,11 +37,6 @@ static void key_of_file(const struct tally_hash *file, struct entry_key *ret_key
     entry_key_make('G', name, sizeof name, ret_key);
 }
 
-static void decode_path(struct value_reader *reader, void *ret)
-{
-    *(const char **)ret = value_string(reader);
-}
-
 enum tally_err data_file_first_get(const struct entries *entries, const struct tally_hash *file,
                                    const char **ret_path)
 {
@@ -49,7 +44,7 @@ enum tally_err data_file_first_get(const struct entries *entries, const struct t
 
     *ret_path = "";
     key_of_file(file, &key);
-    return value_get(entries, &key, "first data set of a file", decode_path, ret_path);
+    return value_get(entries, &key, "first data set of a file", value_decode_string, ret_path);
 }
 
 enum tally_err data_file_first_put(const struct entries *entries, const struct tally_hash *file,

@@ -17,7 +17,7 @@
  *   E              endpoint_index.h   the environments and deployed models of endpoints
  *   F P W          content.h          findings about weights and data, and passes
  *   H              period.h, in_use.h, delegation.h  breaches; observed versions; lost keys
- *   J              approved_artifacts.h, results.h  approvals by behaviour; reports
+ *   J              approved_artifacts.h, results.h, code.h  approvals; reports; first names
  *   C T            terms.h            the terms of approvals
  *   G              data_files.h       the files that data sets list
  *   K              licences.h         the licences of bases and data sets

@@ -115,11 +115,6 @@ enum tally_err registration_attached(struct arena *arena,
 
 /* ---- from an event to its subject ---- */
 
-static void decode_path(struct value_reader *reader, void *ret)
-{
-    *(const char **)ret = value_string(reader);
-}
-
 enum tally_err registered_path_get(const struct entries *entries,
                                    const struct tally_hash *event, const char **ret_path)
 {
@@ -127,7 +122,7 @@ enum tally_err registered_path_get(const struct entries *entries,
 
     *ret_path = NULL;
     entry_key_make('B', event->bytes, sizeof event->bytes, &key);
-    return value_get(entries, &key, "subject of a registration", decode_path, ret_path);
+    return value_get(entries, &key, "subject of a registration", value_decode_string, ret_path);
 }
 
 enum tally_err registered_path_put(const struct entries *entries,

@@ -94,7 +94,7 @@ const char *environment_kind_word(uint8_t kind);
 /* Where an incident is listed, so that closing it can remove it. */
 struct incident_links {
     uint64_t index;      /* of the record that opened it */
-    const char *setting; /* the model or environment; or "" */
+    const char *setting; /* the model, environment, run or code; or "" */
     struct hashes keys;  /* content keys */
 };
 TALLY_NODISCARD enum tally_err incident_links_get(const struct entries *entries,

@@ -49,6 +49,11 @@ const char *value_string(struct value_reader *reader)
     return bytes_get(bytes, size + 1) == NULL ? "" : string;
 }
 
+void value_decode_string(struct value_reader *reader, void *ret)
+{
+    *(const char **)ret = value_string(reader);
+}
+
 void value_hash(struct value_reader *reader, struct tally_hash *ret_hash)
 {
     bytes_get_copy(&reader->bytes, ret_hash->bytes, sizeof ret_hash->bytes);

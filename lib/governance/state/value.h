@@ -29,6 +29,7 @@ TALLY_NODISCARD enum tally_err value_put(const struct entries *entries,
 /* After an error these return "", zeros or an empty list, and the reader stays in its error
  * state. */
 const char *value_string(struct value_reader *reader);
+value_decode value_decode_string; /* a value that is one string, into a const char * */
 void value_hash(struct value_reader *reader, struct tally_hash *ret_hash);
 bool value_flag(struct value_reader *reader);
 /* Is nothing left to read? Fields that a later feature level appends are absent then. */

@@ -6,6 +6,7 @@
 #include "governance/eligibility/verdict.h"
 #include "governance/rules/release/versions_in_use.h"
 #include "governance/state/approved_artifacts.h"
+#include "governance/state/code.h"
 #include "governance/state/endpoint_index.h"
 #include "governance/state/registration.h"
 #include "ledger/ledger_internal.h"
@@ -107,10 +108,11 @@ static enum tally_err add_code(const struct entries *entries, struct bytes key)
     const char *path = (const char *)key.data + 1;
     struct subject_state code;
     bool found = false;
-    const enum tally_err err = subject_state_find(entries, path, key.size - 1, &found, &code);
+    enum tally_err err = subject_state_find(entries, path, key.size - 1, &found, &code);
 
     if (err != TALLY_OK || !code.registered) return err;
-    return registered_path_put(entries, &code.registration, path);
+    err = registered_path_put(entries, &code.registration, path);
+    return err == TALLY_OK ? code_first_add(entries, path, &code.manifest_root) : err;
 }
 
 enum tally_err level5_indexes_build(struct ledger *ledger, struct tally_diag *diag)

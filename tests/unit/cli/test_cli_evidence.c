@@ -399,7 +399,8 @@ START_TEST(a_copy_has_the_rules_and_the_authors_of_its_source)
 }
 END_TEST
 
-/* With _i == 1 the approver wrote the code, and with _i == 2 it is older than the upgrade. */
+/* With _i == 1 the approver wrote the code, and with _i == 2 it is older than the upgrade. The
+ * same code has three names. */
 START_TEST(training_code_passes_on_its_authors_and_incidents)
 {
     open_at(_i == 2 ? LEVEL_ELIGIBILITY : LEVEL_EVIDENCE);
@@ -407,8 +408,10 @@ START_TEST(training_code_passes_on_its_authors_and_incidents)
     ck_assert_int_eq(mkdir("code", 0755), 0);
     cli_run_write_text("code/train.py", "print(1)");
     team_adapter("trained", 3, "");
-    team_do(_i == 1 ? "val" : "ann", "code register --code=t code");
+    team_do(_i == 1 ? "val" : "ann", "code register --code=first code");
     if (_i == 2) upgrade();
+    team_do("ann", "code register --code=t code");
+    team_do("ann", "code register --code=last code");
     team_do("ann",
             "run start --run=m/r --method=lora --hyper-parameters=report --base=b --code=t "
             "--trained-on=d");
@@ -420,7 +423,7 @@ START_TEST(training_code_passes_on_its_authors_and_incidents)
         return;
     }
     team_approve("m/5");
-    team_do("ops", "incident open --incident=1 --severity=low --kind=harm --about=code/t");
+    team_do("ops", "incident open --incident=1 --severity=low --kind=harm --about=code/last");
     team_answer("trained", "yes incident");
 }
 END_TEST

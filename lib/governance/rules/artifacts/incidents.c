@@ -1,6 +1,7 @@
 #include "governance/rules/artifacts/incidents.h"
 
 #include "governance/rules/artifacts/registrations.h"
+#include "governance/state/code.h"
 #include "governance/state/content.h"
 
 static enum tally_err link_endpoint(const struct entries *entries, const char *path,
@@ -26,8 +27,10 @@ static enum tally_err find_links(const struct entries *entries, const char *abou
     enum tally_err err;
 
     if (kind == SUBJECT_ENDPOINT) return link_endpoint(entries, about, links);
+    if (level >= LEVEL_EVIDENCE && kind == SUBJECT_CODE)
+        return code_first_get(entries, about, &links->setting);
     if (kind == SUBJECT_MODEL || kind == SUBJECT_ENVIRONMENT ||
-        (level >= LEVEL_EVIDENCE && (kind == SUBJECT_RUN || kind == SUBJECT_CODE))) {
+        (level >= LEVEL_EVIDENCE && kind == SUBJECT_RUN)) {
         links->setting = about;
         return TALLY_OK;
     }

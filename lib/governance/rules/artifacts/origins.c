@@ -1,6 +1,7 @@
 #include "governance/rules/artifacts/origins.h"
 
 #include "crypto/hash.h"
+#include "governance/state/code.h"
 #include "governance/state/content.h"
 
 static enum tally_err add_parties(struct arena *arena, const struct bytes *parties,
@@ -41,7 +42,10 @@ static enum tally_err add_code(const struct entries *entries, const struct event
 
         if (event->refs[i].rel == REL_PRODUCED_BY)
             err = registered_path_get(entries, &event->refs[i].event_hash, &code);
-        if (err == TALLY_OK && code != NULL) err = add_origin(entries, code, run);
+        if (err != TALLY_OK || code == NULL) continue;
+        err = add_origin(entries, code, run);
+        if (err == TALLY_OK) err = code_first_get(entries, code, &code);
+        if (err == TALLY_OK) err = add_origin(entries, code, run);
     }
     return err;
 }
@@ -93,5 +97,8 @@ enum tally_err origins_put_code(const struct govern *govern, const struct event 
         add_parties(entries->arena, facts->parties.items, facts->parties.count, &code);
 
     if (err == TALLY_OK) err = registration_put(entries, event->subject, &code);
+    if (err == TALLY_OK)
+        err = code_first_add(entries, event->subject,
+                             &event_artifact(event, "code")->manifest_root);
     return err == TALLY_OK ? registered_path_put(entries, &event->hash, event->subject) : err;
 }

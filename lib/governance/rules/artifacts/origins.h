@@ -9,7 +9,7 @@
 /* Complete facts->registration, for an event that registrations_about() accepts. */
 TALLY_NODISCARD enum tally_err origins_gather(const struct entries *entries,
                                               const struct event *event, struct facts *facts);
-/* Store the authors of the code that a code.registered event registers. */
+/* Store the authors and the first name of the code that a code.registered event registers. */
 TALLY_NODISCARD enum tally_err origins_put_code(const struct govern *govern,
                                                 const struct event *event,
                                                 const struct facts *facts);
