@@ -53,7 +53,7 @@ def are_twins(one: Subject, other: Subject) -> bool:
 
 def overlap(one: Subject, other: Subject) -> bool:
     named = [(each, other) for each in one.shares] + [(each, one) for each in other.shares]
-    return bool(one.files & other.files) or any(each.own & data.contains for each, data in named)
+    return bool(one.files & other.files) or any(each.own & (data.contains | data.files) for each, data in named)
 
 
 class Input(NamedTuple):
