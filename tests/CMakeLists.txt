@@ -169,8 +169,10 @@ if(sim_sources)
 endif()
 
 # tests/eligibility: a reference model and the real ledger play the same generated histories.
-tally_program(eligibility_driver ${CMAKE_CURRENT_SOURCE_DIR}/eligibility/driver.c tally_node_ledger tally_node_store)
-target_sources(eligibility_driver PRIVATE eligibility/surfaces.c)
+tally_program(eligibility_driver ${CMAKE_CURRENT_SOURCE_DIR}/eligibility/driver.c
+  tally_cli tally_node_ledger tally_node_store tally_internal ${POPT})
+target_sources(eligibility_driver PRIVATE eligibility/disclosure.c eligibility/programs.c eligibility/surfaces.c)
+target_link_options(eligibility_driver PRIVATE -Wl,--wrap=clock_wall_ms)
 tally_test(eligibility/histories eligibility 900 ${CMAKE_CURRENT_SOURCE_DIR}/eligibility/run)
 
 # Every mutant applies and compiles; tests/mutation/run without --check shows that the tests kill them.

@@ -132,6 +132,9 @@ static void seal_genesis(struct driver *driver, char *request)
 
 static void close_ledger(struct driver *driver)
 {
+    programs_close();
+    disclosure_close(driver);
+    driver->signs = false;
     replay_close(driver->replay);
     driver->replay = NULL;
     driver->trust = (struct bytes){0};
@@ -233,8 +236,8 @@ static struct bytes encode_event(struct driver *driver, char *names, const char 
     return event;
 }
 
-/* The batch of one event, with the right public keys and signatures of zeros. */
-static struct bytes unsigned_batch(struct driver *driver, struct bytes encoded)
+/* The batch of one event, with the right public keys. Its signatures are zeros before `sign`. */
+static struct bytes batch_of(struct driver *driver, struct bytes encoded)
 {
     struct batch_signer signers[LIMIT_GENESIS_SIGNERS];
     struct event event;
@@ -247,8 +250,12 @@ static struct bytes unsigned_batch(struct driver *driver, struct bytes encoded)
 
         sign_key_id(person->key.public_key, &id);
         for (uint32_t i = 0; i < batch.signers_count; i++) {
-            if (hash_equal(&id, &signers[i].key_id))
-                signers[i].public_key = bytes_of(person->key.public_key, SIGN_PUBLIC_BYTES);
+            if (!hash_equal(&id, &signers[i].key_id)) continue;
+            signers[i].public_key = bytes_of(person->key.public_key, SIGN_PUBLIC_BYTES);
+            if (!driver->signs) continue;
+            driver_must(driver, batch_sign_by(&encoded, 1, &driver->run.fixture.ledger_id,
+                                              signers[i].meaning, SIGNER_OF_PAIR(&person->key),
+                                              &signers[i], &driver->diag));
         }
     }
     return batch_encode(&encoded, 1, signers, batch.signers_count, driver->scratch);
@@ -288,7 +295,7 @@ static void put_decision(const struct ledger_event_result *result)
     }
 }
 
-static void decide_event(struct driver *driver, char *request, bool dry)
+static void decide_event(struct driver *driver, const char *verb, char *request)
 {
     struct ledger_run *run = &driver->run;
     const uint64_t step = next_number(&request);
@@ -299,13 +306,17 @@ static void decide_event(struct driver *driver, char *request, bool dry)
     bool slip;
 
     ASSERT(step < STEPS_MAX);
-    if (dry) {
+    if (strcmp(verb, "effects") == 0) {
+        disclosure_put_effects(driver, event);
+        return;
+    }
+    if (strcmp(verb, "dry") == 0) {
         driver_must(driver, ledger_ask(run->store, event, run->chain.time_ms, driver->scratch,
                                        &result, &slip, &driver->diag));
         put_decision(&result);
         return;
     }
-    const struct bytes batch = unsigned_batch(driver, event);
+    const struct bytes batch = batch_of(driver, event);
 
     apply_block(driver, &batch, &block);
     ASSERT(block.events_count == 1);
@@ -342,8 +353,13 @@ static void reply(struct driver *driver, char *request)
     const char *verb = driver_word(&request);
     struct tally_hash id;
 
-    if (strcmp(verb, "event") == 0 || strcmp(verb, "dry") == 0) {
-        decide_event(driver, request, verb[0] == 'd');
+    if (strcmp(verb, "event") == 0 || strcmp(verb, "dry") == 0 ||
+        strcmp(verb, "effects") == 0) {
+        decide_event(driver, verb, request);
+    } else if (strcmp(verb, "notices") == 0) {
+        disclosure_put_notices(driver);
+    } else if (strcmp(verb, "sign") == 0) {
+        driver->signs = true;
     } else if (strcmp(verb, "clock") == 0) {
         driver->run.chain.time_ms = next_number(&request);
     } else if (strcmp(verb, "open") == 0) {
@@ -357,7 +373,8 @@ static void reply(struct driver *driver, char *request)
         printf("%s", hex_of(driver, &id, sizeof id));
     } else if (strcmp(verb, "public") == 0) {
         printf("%s", hex_of(driver, person_named(request)->key.public_key, SIGN_PUBLIC_BYTES));
-    } else if (!surfaces_reply(driver, verb, request)) {
+    } else if (!surfaces_reply(driver, verb, request) &&
+               !programs_reply(driver, verb, request)) {
         UNREACHABLE("an unknown request");
     }
     printf("\n");

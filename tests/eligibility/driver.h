@@ -11,14 +11,20 @@
  *   clock MS                       set the time of the following events and questions
  *   event STEP NAME,... JSON       apply an event with these signers: "allowed" or "denied ..."
  *   dry STEP NAME,... JSON         the same, but only ask what the decision would be
+ *   effects STEP NAME,... JSON     the same, but list the immediate effects as `status` does
  *   answer|check|proof|replay Q    answer a question through one surface (surfaces.c)
  *   status                         list everything that is serving, with its answer
  *   preview                        the same, with the answer after an upgrade
+ *   notices                        what the notifier has detected since the last such request
+ *   sign                           sign the events of this ledger, so that it passes an audit
+ *   export                         write the folder `log` and the file `trust`, once per ledger
+ *   tally ARGUMENTS                after `export`, run a command: "EXIT_STATUS OUTPUT"
+ *   http METHOD PATH [JSON]        after `export`, call the HTTP API: "STATUS BODY"
  *
  * A principal whose name begins with "job" is a service. NAME.1 stands for another key of NAME.
  * In an event, "@STEP" stands for the hash of an earlier event and "#STEP" for its index.
- * Events are applied as verified and have no valid signatures. Any error ends the process with
- * a message on the standard error. One thread. */
+ * Events are applied as verified. Any error ends the process with a message on the standard
+ * error. One thread. */
 #ifndef ELIGIBILITY_DRIVER_H
 #define ELIGIBILITY_DRIVER_H
 
@@ -29,6 +35,9 @@ struct driver {
     struct arena *scratch;        /* is reset before each request */
     struct ledger_replay *replay; /* of all records; NULL until a question needs it */
     struct bytes trust;           /* the trust file; empty until a proof needs it */
+    struct ledger_replay *followed; /* the notifier's replay; NULL before `notices` */
+    struct answers *answers;        /* its detection */
+    bool signs;                     /* events get valid signatures */
     struct tally_diag diag;
 };
 
@@ -41,5 +50,18 @@ void driver_checkpoint(struct driver *driver);
 
 /* Reply to a request for an answer or for the status. False: `verb` names no surface. */
 bool surfaces_reply(struct driver *driver, const char *verb, char *request);
+/* Print "SUBJECT HOW ENVIRONMENT VERSION ROOT|ANSWER;". A NULL answer is empty. */
+void surfaces_put_item(const struct tally_serving *item, const struct tally_answer *answer);
+
+/* Print the items that the event would change, each with its new answer. */
+void disclosure_put_effects(struct driver *driver, struct bytes event);
+/* Print "ENDPOINT_OR_ALIAS ENVIRONMENT ROOT REASON;" for each new no. */
+void disclosure_put_notices(struct driver *driver);
+void disclosure_close(struct driver *driver);
+
+/* Reply to `export`, `tally` or `http`. False: `verb` is none of them. */
+bool programs_reply(struct driver *driver, const char *verb, char *request);
+/* Remove the exported files, if there are any. */
+void programs_close(void);
 
 #endif

@@ -146,8 +146,18 @@ static void ask_replay(struct driver *driver, const struct asked *asked)
     put_answer(&eligibility.answer);
 }
 
-/* What `tally status` lists: "SUBJECT HOW ENVIRONMENT VERSION ROOT|ANSWER;" for each item.
- * In a preview, the answers are those that `tally cluster upgrade` announces. */
+void surfaces_put_item(const struct tally_serving *item, const struct tally_answer *answer)
+{
+    char root[2 * TALLY_HASH_BYTES + 1];
+
+    bytes_hex(item->manifest_root, TALLY_HASH_BYTES, root);
+    printf("%s %s %s %s %s|", item->subject, tally_serving_how_name(item->how),
+           item->environment, item->version, root);
+    if (answer != NULL) put_answer(answer);
+    printf(";");
+}
+
+/* What `tally status` lists. In a preview, the answers are those that `tally cluster upgrade` announces. */
 static void list_serving(struct driver *driver, bool preview)
 {
     struct tally_serving_query query = {.next_level = preview};
@@ -158,13 +168,8 @@ static void list_serving(struct driver *driver, bool preview)
                                            driver->run.chain.time_ms, &page, &driver->diag));
         for (size_t i = 0; i < page.items_count; i++) {
             const struct tally_serving *item = &page.items[i];
-            char root[2 * TALLY_HASH_BYTES + 1];
 
-            bytes_hex(item->manifest_root, TALLY_HASH_BYTES, root);
-            printf("%s %s %s %s %s|", item->subject, tally_serving_how_name(item->how),
-                   item->environment, item->version, root);
-            put_answer(query.next_level ? item->next_answer : item->answer);
-            printf(";");
+            surfaces_put_item(item, query.next_level ? item->next_answer : item->answer);
         }
         query.after = page.next;
     } while (page.next[0] != '\0');
