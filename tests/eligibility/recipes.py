@@ -120,6 +120,11 @@ class Recipes(Model, Delegations):
         approval = self.approvals.get((version.name, environment))
         if approval and (approval.withdrawn or not approval.record.step.other):
             return True
+        endings = (each for result, _ in (approval.relied if approval else ()) for each in result.endings)
+        if any(
+            each.level > 4 and each.step.command.endswith("retract") and each.step.by[0] != SERVICE for each in endings
+        ):
+            return True
         incidents = (each for each in self.all("incident open") if each.step.subject not in self.ended)
         statuses = (*self.newest(self.all("deprecate")), *self.newest(self.all("reject")), *self.statuses())
         reports = (*incidents, *(each for each in statuses if not self.has_ended(each, version)))

@@ -233,8 +233,35 @@ static enum tally_err check_approvers(struct match *match,
     return err;
 }
 
+/* A renewal would otherwise let the service replace a result that somebody else retracted. */
+static enum tally_err check_retractions(struct match *match, const struct registration *version,
+                                        const struct terms *terms)
+{
+    const struct tally_hash *list = registration_results(version);
+    uint32_t count = 0;
+    enum tally_err err = TALLY_OK;
+
+    if (terms->passes_count > 0) err = results_count(match->entries, list, &count);
+    for (uint32_t i = 0; i < count && err == TALLY_OK; i++) {
+        struct result result;
+
+        err = result_get(match->entries, list, i, &result);
+        if (err != TALLY_OK || result.retractor[0] == '\0' ||
+            strcmp(result.retractor, match->event->actor) == 0)
+            continue;
+        for (uint32_t k = 0; k < terms->passes_count; k++)
+            if (hash_equal(&terms->passes[k].event, &result.event))
+                MATCH_FAULT(match, RULE_RECIPE_HISTORY,
+                            "%s retracted a result that the version's approval depends on "
+                            "(record %" PRIu64 ")",
+                            result.retractor, result.index);
+    }
+    return err;
+}
+
 /* A recipe never reverses what people have decided or reported about the version. */
-static enum tally_err check_history(struct match *match, const struct concerns *concerns)
+static enum tally_err check_history(struct match *match, const struct registration *version,
+                                    const struct concerns *concerns)
 {
     static const char *const reports[FINDING_KIND_LAST + 1] = {
         [FINDING_DEPRECATION] = "a deprecation",
@@ -252,6 +279,7 @@ static enum tally_err check_history(struct match *match, const struct concerns *
         err =
             twins_newest_finding(match->entries, event->subject, text_bytes(event->environment),
                                  1U << FINDING_APPROVAL_WITHDRAWN, &withdrawal);
+    if (err == TALLY_OK) err = check_retractions(match, version, &terms);
     if (err == TALLY_OK && terms.changed_index != 0 && !terms_automatic(&terms))
         MATCH_FAULT(match, RULE_RECIPE_HISTORY,
                     "the version's approval was %s (record %" PRIu64 ")",
@@ -288,7 +316,7 @@ static enum tally_err check_version(struct match *match, const struct decide_gov
     if (err == TALLY_OK) err = check_approvers(match, governed);
     if (err == TALLY_OK) err = match_origin(match, concerns.provenance.items);
     if (err == TALLY_OK) err = match_results(match);
-    return err == TALLY_OK ? check_history(match, &concerns) : err;
+    return err == TALLY_OK ? check_history(match, &registration, &concerns) : err;
 }
 
 enum tally_err recipes_gather_match(const struct govern *govern, const struct event *event,
