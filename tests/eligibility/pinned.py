@@ -27,6 +27,8 @@ from history import (
     Question,
     Recipe,
 )
+from properties_ledger import Trial
+from properties_surfaces import agreement
 from session import Failure, Session
 
 A1, A2, B1 = "model/a/version/v1", "model/a/version/v2", "model/b/version/v1"
@@ -265,6 +267,30 @@ def old_result_of_a_relative_limit(script: Script) -> None:
     script.expect(Question("files", "production"), "", "stale_evaluation")
 
 
+def renewal_after_a_retraction(script: Script) -> None:
+    """A service cannot undo a person's retraction by evaluating and promoting the version again."""
+    script.set_up()
+    delegate(script)
+    result = train_by_recipe(script, Limit("auc", "", "at_least", "0.8"))
+    evaluation = script.session.history.steps[-1].id
+    script.do("promote", A2, JOB, environment="production", other="recipe/r1")
+    script.do("evaluate retract", A2, ("gus",), target=evaluation)
+    script.do("evaluate", A2, JOB, **result)
+    script.generator.do("promote", A2, by=JOB, environment="production", other="recipe/r1")
+    script.expect(Question("new", "production"), "evidence_retracted")
+
+
+def failure_that_only_the_approval_keeps(script: Script) -> None:
+    """The reports show a failure if the clause of the approval does not count the newer pass."""
+    script.set_up()
+    script.approve(A1, script.do("evaluate", A1, ("gus",), word="passed", test=HOLDOUT))
+    script.do("evaluate", A1, word="failed", test=HOLDOUT)
+    script.do("evaluate", A1, word="passed", test=HOLDOUT)
+    script.expect(Question("files", "production"), "evaluation_failed")
+    script.session.finish()
+    agreement(Trial(script.session, "Agreement", len(script.session.trace) - 1))
+
+
 PINNED: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (3, Policy(), release_before_the_upgrade),
     (3, Policy(), environment_gains_rules),
@@ -280,5 +306,7 @@ PINNED: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (4, Policy(), overridden_failure_on_training_data),
     (4, Policy(quality=(Clause(subject="model/a"),)), rule_of_a_source_after_the_upgrade),
     (5, Policy(services=True, recipe_votes=1), reused_report_after_the_approval),
+    (5, Policy(services=True, recipe_votes=1), renewal_after_a_retraction),
+    (5, Policy(quality=(Clause("holdout", exclude_author=True),)), failure_that_only_the_approval_keeps),
     (4, Policy(quality=(Clause(limits=(NO_DROP,), max_age=DAY),)), old_result_of_a_relative_limit),
 ]

@@ -9,6 +9,7 @@ from collections.abc import Callable
 from copy import copy
 from functools import lru_cache
 from random import Random
+from typing import NamedTuple
 
 import events
 from history import ENDPOINTS, ENVIRONMENTS, EXIT_STATUS, NEWEST_LEVEL, PEOPLE, Answer, History, Policy, Question, Step
@@ -24,6 +25,18 @@ class Failure(Exception):
     def __init__(self, kind: str, text: str, question: Question | None = None) -> None:
         super().__init__(f"{kind}: {text}")
         self.kind, self.question = kind, question
+
+
+class Played(NamedTuple):
+    """A step as the driver received it, so that a property can play it again."""
+
+    step: Step
+    request: str  # "" for the passing of time
+    moment: int  # the step that decides which keys people have
+    time: int
+    level: int
+    policy: Policy  # in force
+    answers: dict[Question, Answer]  # of the implementation to the watched questions, after the step
 
 
 class Driver:
@@ -115,7 +128,9 @@ class Session:
         self.failed_at = 0
         people = " ".join(f"{name}:{','.join(roles)}" for name, roles in PEOPLE.items())
         driver.queue.clear()
-        driver.send(f"open {level} {driver.compile(policy)[0]} {people}")
+        self.trace: list[Played] = []
+        self.opening = f"open {level} {driver.compile(policy)[0]} {people}"
+        driver.send(self.opening)
 
     def fail(self, step: Step, kind: str, text: str, question: Question | None = None) -> None:
         self.failed_at = step.id
@@ -145,14 +160,19 @@ class Session:
         rotations = self.model.rotations(person, step) + ahead
         return f"{person}.{rotations}" if rotations else person
 
-    def expect_decision(self, verb: str, step: Step, allowed: bool) -> None:
+    def expect_decision(self, verb: str, step: Step, request: str, allowed: bool) -> None:
         def compare(reply: str) -> None:
             if (reply == "allowed") != allowed:
                 verdict = "allows" if allowed else "denies"
                 text = f"the model {verdict} step {step.id}, but the ledger's decision is: {reply}"
                 self.fail(step, f"{verb}: the model {verdict} {step.command}", text)
 
-        self.driver.send(f"{verb} {self.encode(step)}", compare)
+        self.driver.send(f"{verb} {request}", compare)
+
+    def keep(self, step: Step, request: str) -> str:
+        model = self.model
+        self.trace.append(Played(step, request, step.id, model.now, model.level, model.policy, {}))
+        return request
 
     def play(self, step: Step) -> bool:
         """Play one step, queue the checks that follow it, and return whether it was allowed."""
@@ -163,16 +183,17 @@ class Session:
         if step.command == "wait":
             model.advance(step.time)
             self.driver.send(f"clock {model.now}")
+            self.keep(step, "")
         else:
             if step.command == "cluster upgrade":
                 self.check_status(step, preview=True)
                 self.observed = {}
-            allowed = model.allows(step)
+            allowed, request = model.allows(step), self.keep(step, self.encode(step))
             if allowed is None:
-                allowed = self.driver.call("event " + self.encode(step)) == "allowed"
+                allowed = self.driver.call("event " + request) == "allowed"
                 self.coverage["decision left to the ledger"] += model.level >= 4
             else:
-                self.expect_decision("event", step, allowed)
+                self.expect_decision("event", step, request, allowed)
             self.coverage[f"{'allowed' if allowed else 'denied'} {step.command}"] += 1
             if not allowed:
                 self.denied.add(step.id)
@@ -229,14 +250,14 @@ class Session:
         """Ask a watched question. Compare the answer with the model and with the previous one."""
         model = self.model
         compare = self.expect_answer("answer", step, question, self.count(model.answer(question)))
-        now, roles, observed = model.now, model.roles, self.observed
+        now, roles, observed, answers = model.now, model.roles, self.observed, self.trace[-1].answers
 
         def observe(reply: str) -> None:
             compare(reply)
             seen = Observation(parse_answer(reply), now, int(reply.rpartition(" ")[2]))
             if broken := violation(self.history, step, roles, question, seen, observed):
                 self.fail(step, "metamorphic: " + broken, describe(seen.answer), question)
-            observed[question] = seen
+            observed[question], answers[question] = seen, seen.answer
 
         self.driver.send("answer " + words_of(question), observe)
 
@@ -277,7 +298,7 @@ class Session:
         target = approval.record.step.id
         start = Step(0, "deploy start", ("ops",), endpoint, other=version, target=target)
         self.coverage["surface dry run"] += 1
-        self.expect_decision("dry", start, self.model.allows_deploy_start(start))
+        self.expect_decision("dry", start, self.encode(start), self.model.allows_deploy_start(start))
 
     def check(self, step: Step) -> None:
         """Queue the checks after one step. The expensive surfaces are sampled."""

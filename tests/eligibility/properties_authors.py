@@ -1,0 +1,213 @@
+"""Derivation and Independence: what authors cannot achieve."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+from random import Random
+from typing import Any
+
+import commands
+import events
+from generator import TESTS
+from generator_evidence import HOLDOUT
+from generator_registrations import ADMINS, MODELS
+from history import ENDPOINTS, SERVICE, Artifact, Policy, Question, Step, model_of
+from properties_ledger import BEST, Trial, digests_of, following, line_of
+from session import Played, describe
+
+INHERITED = {"incident", "data_withdrawal", "untraced"}  # warnings
+ENDED_APPROVAL = ("retired", "not_approved", "key_compromised", "evidence_retracted")  # reasons
+ROLES = ("author", "deployer", "evaluator", "owner", "reviewer", "steward")
+QUANTISED = Artifact("quantised", frozenset(["quantised weights"]), behaviour="quantised prompt")
+MAKING = ("register", "run start", "run complete", "delegation grant")
+
+
+def unmet(decision: str, policy: Policy) -> set[str]:
+    """Return the requirements that a denial names. The rules for different tiers count as one."""
+    names = {}
+    for rule in events.policy_file(policy)["rules"]:
+        kind = next(iter(rule["clauses"][0]))
+        names[str(rule["id"])] = f"{kind} of a tier" if "tiers" in rule else f"{kind} of rule {rule['id']}"
+    return {names.get(word, word) for word in decision.split()[1:]}
+
+
+def holdout(trial: Trial) -> tuple[str, ...]:
+    return tuple(each.subject for each in trial.earlier("dataset register") if each.subject == "dataset/holdout")
+
+
+def is_claimed_elsewhere(trial: Trial, version: Step) -> bool:
+    """Does another model name inputs for these weights? Unless a maker named them, they do not reach a copy."""
+    claims = trial.earlier("register", "run complete")
+    digests = digests_of(version).union(
+        *(digests_of(each) for each in claims if digests_of(each) & digests_of(version))
+    )
+    return any(digests & digests_of(each) and model_of(each.subject) != model_of(version.subject) for each in claims)
+
+
+def derivation(trial: Trial) -> bool | None:
+    """Request a quantised copy beside its source. Give both the same passes and votes, one at a time."""
+    at, random = trial.at, Random(trial.at.step.id)
+    source, environment = trial.registration(at.step.subject), at.step.environment
+    name = random.choice(MODELS) + "/version/quantised"
+    fields = {"word": "quantised", "names": (source.names[0], source.subject), "artifact": QUANTISED}
+    trial.open(trial.before)
+
+    def do(command: str, person: str, subject: str, **fields: Any) -> int:
+        step = trial.new_step(command, ADMINS if command == "role grant" else (person,), subject, **fields)
+        return step.id if trial.decide("event", step, at) == "allowed" else 0
+
+    # Somebody else makes the copy. The source's author then tries to evaluate and approve both.
+    author = source.by[0]
+    do("role grant", "", "principal/sue", word="author")
+    for role in ("evaluator", "approver") * (author != SERVICE):
+        do("role grant", "", "principal/" + author, word=role)
+    if not do("register", "sue", name, **fields):
+        return None
+    requests = {each: do("request", "gail", each, environment=environment) for each in (source.subject, name)}
+    if not all(requests.values()):
+        return None
+    votes: dict[str, tuple[int, ...]] = dict.fromkeys(requests, ())
+
+    def promotion(version: str) -> Step:
+        fields = {"environment": environment, "target": requests[version], "listed": votes[version]}
+        return trial.new_step("promote", ("gail",), version, **fields)
+
+    def compare() -> bool:
+        decisions = [trial.decide("dry", promotion(each), at) for each in requests]
+        required, kept = (unmet(each, at.policy) for each in decisions)
+        if "bytes_failed" in kept:  # the source's failure stops the copy, but is no result of it
+            required = {each for each in required if not each.startswith("evidence")}
+        if is_claimed_elsewhere(trial, source):
+            required -= {"input_withdrawn", "bytes_tainted"}
+        if escaped := required - kept:
+            text = f"the promotion of the source is {decisions[0]}, and that of the copy is {decisions[1]}"
+            raise trial.violation("the copy escapes " + " ".join(sorted(escaped)), text)
+        return decisions[0] != "allowed"
+
+    stages = [(person, test) for person in (author, "gus") for test in (TESTS[0], HOLDOUT, TESTS[3])]
+    stages += [(person, None) for person in (author, "val", "vic", "viv")]
+    demanding = compare()
+    for person, test in stages:
+        for version, request in requests.items():
+            if test:
+                fields = {"test": test, "metrics": BEST, "tested_on": holdout(trial)}
+                do("evaluate", person, version, word="passed", **fields)
+            elif vote := do("approve", person, version, environment=environment, target=request):
+                votes[version] += (vote,)
+        compare()
+    if all(trial.decide("event", promotion(each), at) == "allowed" for each in requests):
+        require_inherited(trial, [Question(trial.subjects[each].root, environment, version=each) for each in requests])
+        return demanding
+    return False
+
+
+def require_inherited(trial: Trial, questions: list[Question]) -> None:
+    source, copy = map(trial.answer, questions)
+    text = f"the source: {describe(source)}\n  the copy: {describe(copy)}"
+    if copy.reason:
+        return
+    if source.reason or (source.valid_until and not 0 < copy.valid_until <= source.valid_until):
+        raise trial.violation("the yes of the copy lasts longer", text)
+    if lost := (source.warnings & INHERITED) - copy.warnings:
+        raise trial.violation("the copy lacks the warning " + min(lost), text)
+
+
+def refusals(trace: list[Played], position: int) -> list[Question]:
+    """Return the questions whose answer a step turned from yes to no."""
+    earlier = next((each.answers for each in reversed(trace[:position]) if each.answers), {})
+    answers = trace[position].answers
+    return [each for each in answers if answers[each].reason and each in earlier and not earlier[each].reason]
+
+
+def possible_authors(trial: Trial) -> set[str]:
+    """Return everybody who might be an author. Whoever else signs is certainly one of the others."""
+    steps = [each.step for each in trial.before]
+    digests = set[str]().union(*map(digests_of, trial.earlier("register")))
+    code = {each.code for each in steps}
+    return {each.by[0] for each in steps if each.command in MAKING or each.id in code or digests & digests_of(each)}
+
+
+def certain_authors(trial: Trial, version: str) -> list[str]:
+    """Return who registered the version, started its run, or did so for one of its sources."""
+    step = trial.registration(version)
+    people = [step.by[0], *(each.by[0] for each in trial.earlier("run start") if each.subject == step.other)]
+    for name in step.names:
+        people += certain_authors(trial, name) if "/version/" in name else []
+    return list(dict.fromkeys(people))
+
+
+def attempts(trial: Trial, question: Question, authors: tuple[str, ...]) -> Iterator[list[Step]]:
+    """Yield groups of steps with which authors might regain a yes."""
+    version, environment, one, new = question.version, question.environment, authors[:1], trial.new_step
+    original, steps = trial.registration(version), [each.step for each in (*trial.before, trial.at)]
+    assert original.artifact
+    twins = {version + "-same": original.artifact, version + "-copy": original.artifact._replace(root="another README")}
+    yield [new("register", one, name, word="adapter", names=original.names, artifact=twins[name]) for name in twins]
+    for step in [each for each in steps if each.test][-4:]:
+        for subject in dict.fromkeys((step.subject, version, *twins)):
+            fields = (
+                {"test": step.test, "metrics": BEST, "tested_on": holdout(trial)}
+                if step.command == "evaluate"
+                else {"test": step.test}
+            )
+            yield [new(step.command, one, subject, word="passed", **fields)]
+        yield [new(step.command + " retract", one, step.subject, target=step.id)]
+    yield [new("assess", one, version)]
+    # Two reviewers may release or override a finding even if both are authors, so only one author tries.
+    for step in [each for each in steps if each.command.endswith("quarantine")][-2:]:
+        yield [new(step.command.replace("quarantine", "release"), one, step.subject, target=step.id)]
+    for mode in ("plain", "for", "entirely"):
+        cause = trial.at.step
+        yield [new("set aside", one, cause.subject, word=mode, target=cause.id, other=version * (mode == "for"))]
+    yield [new("observe", one, next(each for each in ENDPOINTS if ENDPOINTS[each] == environment), root=question.root)]
+    for subject in (version, *twins):
+        request = new("request", one, subject, environment=environment)
+        votes = [new("approve", (each,), subject, environment=environment, target=request.id) for each in authors]
+        promotion = new("promote", one, subject, environment=environment, target=request.id)
+        yield [request, *votes, replace(promotion, listed=tuple(each.id for each in votes))]
+        for recipe in trial.earlier("recipe propose")[-1:]:
+            yield [new("promote", one, subject, environment=environment, other=recipe.subject)]
+
+
+def is_permitted_renewal(trial: Trial, promotion: Step, reason: str) -> bool:
+    """Have others left it to the authors to replace an approval that ended for this reason?"""
+    if promotion.other:  # a recipe can still have enough approvers whose keys are sound
+        return reason == "key_compromised"
+    return reason in ENDED_APPROVAL and not trial.is_production(promotion.environment)  # which needs no votes
+
+
+def independence(trial: Trial) -> bool | None:
+    """After others have turned a yes into a no, give the authors every role, and let them try to undo it."""
+    at, like, random = trial.at, following(trial.at), Random(trial.at.step.id)
+    question = random.choice(refusals(trial.session.trace, trial.session.trace.index(at)))
+    if not at.step.by or possible_authors(trial) & set(at.step.by):
+        return None
+    authors = tuple(certain_authors(trial, question.version))
+    trial.open([*trial.before, at])
+    for person in authors:
+        for role in ROLES + ("approver",) * at.policy.independent:  # otherwise the policy lets authors approve
+            grant = trial.new_step("role grant", ADMINS, "principal/" + person, word=role)
+            trial.driver.send(line_of(trial.encode(grant, like)))
+    trial.notes.append(f"the authors {', '.join(authors)} are granted every role")
+    questions = [question, question._replace(version="", model=model_of(question.version))]
+    reasons = {each: reason for each in questions if (reason := trial.answer(each).reason)}
+    recorded = {each.step.id for each in (*trial.before, at)}
+    groups = list(attempts(trial, question, authors))
+    for group in groups[:1] + [each for each in groups[1:] if random.random() < 0.8]:
+        for step in group:
+            if step.target and step.target not in recorded:
+                continue
+            step.listed = tuple(each for each in step.listed if each in recorded)
+            if trial.decide("event", step, like) != "allowed":
+                continue
+            recorded.add(step.id)
+            for each, reason in reasons.items():
+                if (answer := trial.answer(each)).reason:
+                    continue
+                if step.command == "promote" and is_permitted_renewal(trial, step, reason):
+                    trial.count("exceptions")
+                    return True
+                kind = f"{step.command} by authors undoes {at.step.command}"
+                raise trial.violation(kind, f"{commands.check(each)}\n  {describe(answer)}")
+    return len(recorded) > len(trial.before) + 3

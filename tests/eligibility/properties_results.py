@@ -1,0 +1,219 @@
+"""Order, Form and Packaging: two ways of recording the same result give the same answers.
+
+Each property builds two histories, and compares every later decision and answer. Both end with a retraction
+of the result, so that it also matters what depends on the result.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+from random import Random
+from typing import NamedTuple
+
+import commands
+from history import Clause, Limit, Policy, Question, Step, in_scope
+from properties_ledger import WORST, Trial, following, line_of
+from session import Played, describe, parse_answer, words_of
+
+RESULTS = ("evaluate", "attest")
+ABSOLUTE = ("at_least", "at_most", "max_gap")
+
+
+class Outcome(NamedTuple):
+    step: Step
+    question: Question | None  # None for the decision on the step
+    reply: str
+
+
+Excuse = Callable[[Outcome, Outcome], bool]
+
+
+def outcomes(trial: Trial, start: list[Played], rest: list[Played]) -> list[Outcome]:
+    """Play a history. Return the decisions on `rest`, and the answers after each of its steps."""
+    version = trial.at.step.subject
+    questions = {Question(trial.subjects[version].root, "production", version=version), *trial.session.watched}
+    ordered, found = sorted(questions), list[Outcome]()
+    registered = {each.step.subject for each in start if each.step.command == "register"}
+
+    def ask(line: str, step: Step, question: Question | None) -> None:
+        trial.driver.send(line, lambda reply: found.append(Outcome(step, question, reply)))
+
+    trial.open(start)
+    for each in rest:
+        ask(line_of(each), each.step, None)
+        if each.step.id in trial.session.denied:
+            continue
+        if each.step.command == "register":
+            registered.add(each.step.subject)
+        for question in ordered:
+            if question.version in registered:
+                ask("answer " + words_of(question), each.step, question)
+    trial.driver.flush()
+    return found
+
+
+def first_difference(one: list[Outcome], other: list[Outcome]) -> tuple[Outcome, Outcome] | None:
+    for left, right in zip(one, other, strict=True):
+        if left.reply == right.reply:
+            continue
+        if parse_answer(left.reply) != parse_answer(right.reply) if left.question else is_yes(left) != is_yes(right):
+            return left, right
+    return None
+
+
+def is_yes(outcome: Outcome) -> bool:
+    return not parse_answer(outcome.reply).reason if outcome.question else not outcome.reply.startswith("denied")
+
+
+def is_stricter(one: Outcome, other: Outcome) -> bool:
+    if other.question and is_yes(one) and is_yes(other):
+        return parse_answer(other.reply).warnings > parse_answer(one.reply).warnings
+    return not is_yes(other)
+
+
+def require_same(trial: Trial, one: list[Outcome], other: list[Outcome], is_exception: Excuse | None = None) -> bool:
+    """Return whether the version's answer was a yes at one time and a no at another.
+
+    The comparison ends at the first difference, which `is_exception` may accept.
+    """
+    difference = first_difference(one, other)
+    if difference and is_exception and is_exception(*difference):
+        trial.count("exceptions")
+    elif difference:
+        step, question, _ = difference[0]
+        if not question:
+            kinds = texts = [each.reply for each in difference]
+            asked = commands.command(step, False)
+        else:
+            answers = [parse_answer(each.reply) for each in difference]
+            kinds = [each.reason or " ".join(("yes", *sorted(each.warnings))) for each in answers]
+            texts, asked = [describe(each) for each in answers], f"after step {step.id}: {commands.check(question)}"
+        kind = " becomes ".join(kinds) + ("" if question else f" for {step.command}")
+        raise trial.violation(kind, f"{asked}\n  before the change: {texts[0]}\n  after the change:  {texts[1]}")
+    own = (each for each in other if each.question and each.question.version == trial.at.step.subject)
+    return len(set(map(is_yes, own))) == 2
+
+
+def ending(trial: Trial, result: Step) -> list[Played]:
+    """Return some of the later steps, and then a retraction of the result."""
+    rest = trial.after[: Random(result.id).choice((6, 20, 60))]
+    # The time and the policy of a step are those before it, so the next step has those after the last one.
+    like = trial.after[len(rest)] if len(rest) < len(trial.after) else following((trial.at, *rest)[-1])
+    retraction = trial.new_step(result.command + " retract", result.by, result.subject, target=result.id)
+    return [*rest, trial.encode(retraction, like)]
+
+
+def clauses_about(policy: Policy, result: Step) -> list[Clause]:
+    test = result.test
+    return [
+        each for each in policy.quality if test and each.category == test.category and each.suite in ("", test.suite)
+    ]
+
+
+def cites_lost_result(early: Outcome, _: Outcome) -> bool:
+    """A request ends when a result that it lists stops counting, and only an earlier result can be listed."""
+    return early.step.command in ("approve", "promote") and early.reply == "denied evidence_absent"
+
+
+def order(trial: Trial) -> bool | None:
+    """Move a pass from before the request to after it."""
+    request, suites, movable = trial.at.step, set(), []
+    for each in reversed(trial.before):  # the pass keeps its place among the results of its suite
+        step = each.step
+        if step.command not in RESULTS or step.subject != request.subject or not step.test:
+            break
+        if step.word in ("passed", "measured") and step.test[:2] not in suites:
+            movable.append(each)
+        suites.add(step.test[:2])
+    if not movable:
+        return None
+    result = Random(request.id).choice(movable)
+    trial.notes.append(f"step {result.step.id} is moved after step {request.id}")
+    start = [each for each in trial.before if each is not result]
+    unlisted = replace(request, listed=tuple(each for each in request.listed if each != result.step.id))
+    rest = ending(trial, result.step)
+    early = outcomes(trial, [*trial.before, trial.at], rest)
+    late = outcomes(trial, [*start, trial.encode(unlisted, trial.at), result], rest)
+    return require_same(trial, early, late, cites_lost_result if result.step.id in request.listed else None)
+
+
+def has_absolute_limit(trial: Trial) -> bool:
+    """Does an absolute limit apply to the evaluation? An approval's limits take the place of the policy's."""
+    result = trial.at.step
+    version = trial.subjects[result.subject]
+    promotions = [each for each in trial.earlier("promote") if trial.share_weights(each.subject, version.name)]
+    own = [each for each in promotions if each.subject == version.name]
+    for proposal in trial.earlier("recipe propose"):
+        if proposal.recipe and own and own[-1].other == proposal.subject:
+            answers = next(each.answers for each in reversed(trial.before) if each.answers)
+            is_current = not answers[Question(version.root, "production", version=version.name)].reason
+            if is_current and proposal.recipe.test == result.test and is_absolute(proposal.recipe.limits):
+                return True
+
+    def limits(policy: Policy, name: str) -> bool:
+        clauses = (each for each in clauses_about(policy, result) if each.environment == "production")
+        return any(in_scope(each.subject, name) and is_absolute(each.limits) for each in clauses)
+
+    approved = [each for each in trial.before if each.step in promotions]
+    in_production = all(trial.is_production(each.environment) for each in promotions)
+    return in_production and all(limits(each.policy, each.step.subject) for each in (*approved, trial.at))
+
+
+def is_absolute(limits: tuple[Limit, ...]) -> bool:
+    return any(each.kind in ABSOLUTE for each in limits)
+
+
+def form(trial: Trial) -> bool | None:
+    """Record an evaluation as a typed failure, and as a measured miss."""
+    result = trial.at.step
+    if not has_absolute_limit(trial):
+        return None
+    trial.notes.append(f"step {result.id} has metrics that miss every limit, and changes from failed to measured")
+    rest = ending(trial, result)
+    typed, measured = (
+        outcomes(trial, trial.before, [trial.encode(replace(result, word=word, metrics=WORST), trial.at), *rest])
+        for word in ("failed", "measured")
+    )
+    require_same(trial, typed, measured)
+    return any(each.reply.startswith("evaluation_failed") for each in measured)
+
+
+def needs_own_artifact(trial: Trial) -> bool:
+    """Can a clause refuse the pass of a copy? An author states the digest that makes it one."""
+    result, trace = trial.at.step, trial.session.trace
+    clauses = (clause for policy in {each.policy for each in trace} for clause in clauses_about(policy, result))
+    recipes = (each.step.recipe for each in trace if each.step.recipe)
+    independent = any(each.exclude_author for each in clauses) or any(each.test == result.test for each in recipes)
+    return independent and result.word != "failed"
+
+
+def packaging(trial: Trial) -> bool | None:
+    """Record an evaluation against a copy with another README."""
+    result = trial.at.step
+    original = trial.registration(result.subject)
+    artifact = original.artifact
+    assert artifact
+    claims = (each.step.artifact for each in trial.before if each.step.artifact)
+    if not artifact.behaviour or artifact != next(each for each in claims if each.root == artifact.root):
+        return None
+    name = original.subject + "-copy"
+    fields = {"word": original.word, "names": original.names, "artifact": artifact._replace(root="another README")}
+    registration = trial.encode(trial.new_step("register", original.by, name, **fields), trial.at)
+    trial.open(trial.before)
+    if trial.driver.call(line_of(registration)) != "allowed":
+        return None
+    trial.notes += [commands.command(registration.step, False), f"step {result.id} is recorded against that copy"]
+
+    def unlisted(played: Played) -> Played:  # a request lists only the results of its own artifact
+        listed = tuple(each for each in played.step.listed if each != result.id)
+        return played if listed == played.step.listed else trial.encode(replace(played.step, listed=listed), played)
+
+    def moved(played: Played) -> Played:
+        step = played.step
+        follows = step.target == result.id and step.command in ("evaluate retract", "set aside")
+        return trial.encode(replace(step, subject=name), played) if follows or step is result else played
+
+    start, rest = [*trial.before, registration], [trial.at, *map(unlisted, ending(trial, result))]
+    own, copied = outcomes(trial, start, rest), outcomes(trial, start, list(map(moved, rest)))
+    return require_same(trial, own, copied, is_stricter if needs_own_artifact(trial) else None)
