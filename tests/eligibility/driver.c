@@ -236,7 +236,7 @@ static struct bytes encode_event(struct driver *driver, char *names, const char 
     return event;
 }
 
-/* The batch of one event, with the right public keys. Its signatures are zeros before `sign`. */
+/* The batch of one event, with the right public keys. Before `sign`, signatures are zeros. */
 static struct bytes batch_of(struct driver *driver, struct bytes encoded)
 {
     struct batch_signer signers[LIMIT_GENESIS_SIGNERS];

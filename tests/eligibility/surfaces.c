@@ -157,7 +157,8 @@ void surfaces_put_item(const struct tally_serving *item, const struct tally_answ
     printf(";");
 }
 
-/* What `tally status` lists. In a preview, the answers are those that `tally cluster upgrade` announces. */
+/* What `tally status` lists. In a preview, the answers are those that
+ * `tally cluster upgrade` announces. */
 static void list_serving(struct driver *driver, bool preview)
 {
     struct tally_serving_query query = {.next_level = preview};

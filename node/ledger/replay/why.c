@@ -187,7 +187,8 @@ enum tally_err replay_failed(struct ledger_replay *replay, const char *version,
         if (err == TALLY_OK)
             err = approved_with_results(inquiry.entries, &registration, &approved);
     }
-    /* Without an approval every failure counts, but the clauses of an approval can refuse the pass that would clear one. */
+    /* Without an approval every failure counts, but the clauses of an approval can refuse the
+     * pass that would clear one. */
     for (uint32_t i = 0; i <= approved.environments.count && err == TALLY_OK && !*ret_failed;
          i++) {
         const char *environment = i == 0 ? "" : approved.environments.items[i - 1];
