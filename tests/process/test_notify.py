@@ -206,6 +206,7 @@ def release(version, folder):
     tally(f"register --key=alice --model=scorer --version={version} --base=tiny-llama {folder}",
           "--trained-on=loans" if version == 2 else "--json")  # fmt: skip
     tally(f"request --key=alice --version=scorer/{version} --environment=production")
+    tally(f"request --key=alice --version=scorer/{version} --environment=production", says="nothing changes")
     tally(f"approve --key=bob --version=scorer/{version}")
     tally(f"promote --key=carol --version=scorer/{version} --environment=production")
 

@@ -10,6 +10,7 @@
 #include "cli/out.h"
 #include "crypto/hash.h"
 #include "crypto/secret.h"
+#include "governance/state/stage.h"
 #include "report/judgement.h"
 #include "server/runtime/plain.h"
 
@@ -77,21 +78,37 @@ enum tally_err notify_log_learn(struct notify_log *log, const struct replay_item
     return status == 0 ? report_learn(&log->report, item) : TALLY_E_NO_MEMORY;
 }
 
+/* A request that repeats an open one asks nobody for anything new. */
+static enum tally_err is_repetition(struct notify_log *log, const struct event *event,
+                                    bool *ret_repeats)
+{
+    struct request request;
+    bool found = false;
+    enum tally_err err = TALLY_OK;
+
+    if (event->type == EVENT_APPROVAL_REQUESTED)
+        err = request_get(replay_entries(log->report.replay, &log->report.refusal),
+                          &event->hash, &found, &request);
+    *ret_repeats = err == TALLY_OK && found && !hash_equal(&request.name, &event->hash);
+    return err;
+}
+
 enum tally_err notify_topic_of(struct notify_log *log, const struct replay_item *item,
                                struct notify_topic *ret_topic)
 {
     const struct event *event = &item->event;
     const struct event_type_info *info = event_type_info(event->type);
     struct judgement judgement;
+    bool repeats = false;
 
     *ret_topic =
         (struct notify_topic){NOTIFY_DENIAL, info == NULL ? "" : info->name, event->subject};
     if (!report_allowed(item)) return TALLY_OK;
-    const enum tally_err err =
-        judgement_of(&log->report, event, item->record.index, &judgement);
+    enum tally_err err = judgement_of(&log->report, event, item->record.index, &judgement);
 
+    if (err == TALLY_OK) err = is_repetition(log, event, &repeats);
     if (event->type == EVENT_APPROVAL_REQUESTED || event->type == EVENT_RECIPE_PROPOSED)
-        ret_topic->type = NOTIFY_REQUEST;
+        ret_topic->type = repeats ? NOTIFY_RECORD : NOTIFY_REQUEST;
     else if (event->type == EVENT_LEDGER_RECOVERED)
         ret_topic->type = NOTIFY_RECOVERY;
     else if (event->type == EVENT_MONITORING_REPORTED)
