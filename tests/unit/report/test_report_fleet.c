@@ -5,6 +5,7 @@
 #include <jansson.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "cli/out.h"
 #include "query/dossier.h"
@@ -335,6 +336,80 @@ START_TEST(views_agree_on_inherited_data)
 }
 END_TEST
 
+/* Registers a data set with the file that all of them have, or with a file of its own. */
+static void export(const char *name, bool shares)
+{
+    char path[32];
+
+    ck_assert_int_eq(mkdir(name, 0755), 0);
+    (void)snprintf(path, sizeof path, "%s/own.csv", name);
+    cli_run_write_text(path, name);
+    (void)snprintf(path, sizeof path, "%s/common.csv", name);
+    if (shares) cli_run_write_text(path, "common");
+    AS("author", 0, "dataset register --dataset=%s %s", name, name);
+}
+
+static bool has_row(const char *event, const char *subject)
+{
+    const json_t *row;
+    size_t i;
+
+    json_array_foreach(json_object_get(report, "rows"), i, row)
+    {
+        if (strcmp(out_text_in(row, "event"), event) == 0 &&
+            strcmp(out_text_in(row, "subject"), subject) == 0)
+            return true;
+    }
+    return false;
+}
+
+START_TEST(lineage_follows_an_overlap_in_either_order)
+{
+    const char *used = _i == 0 ? "old" : "new", *other = _i == 0 ? "new" : "old";
+    char text[64];
+
+    export("old", true);
+    export("new", true);
+    export("apart", false);
+    (void)snprintf(text, sizeof text, "--trained-on=%s", used);
+    cli_fleet_register("a/1", 1, text);
+    cli_fleet_register("a/2", 2, "--trained-on=apart");
+    AS("everyone", 0, "dataset quarantine --dataset=%s --cause=privacy", other);
+    cli_fleet_export();
+    (void)snprintf(text, sizeof text, "derived --dataset=%s", other);
+    ck_assert_uint_eq(ask(text), 1);
+    expect(0, "subject", "model/a/version/1");
+    (void)snprintf(text, sizeof text, "dataset/%s", other);
+    (void)ask("bundle --subject=model/a/version/1");
+    ck_assert(has_row("dataset.quarantined", text));
+    (void)ask("bundle --subject=model/a/version/2");
+    ck_assert(!has_row("dataset.quarantined", text));
+    ck_assert_int_eq(
+        cli_run(
+            "report pack --subject=model/a/version/1 --from-log=log --trust=trust --out=pack"),
+        0);
+    ck_assert_int_eq(cli_run("verify --trust=trust pack"), 0);
+}
+END_TEST
+
+/* a/2 is made from a/1, and c/1 has the weights of a/1. */
+START_TEST(a_bundle_has_the_findings_against_other_versions)
+{
+    cli_fleet_register("a/1", 1, "");
+    cli_fleet_register("a/2", 2, "--merges=a/1");
+    cli_fleet_register("c/1", 1, "");
+    AS("everyone", 0, "quarantine --version=a/1 --cause=safety");
+    AS("everyone", 0, "release --version=a/1 --report=report --with=approver");
+    AS("everyone", 0, "revoke --version=a/1 --cause=safety --with=approver");
+    cli_fleet_export();
+    (void)ask(_i == 0 ? "bundle --subject=model/a/version/2"
+                      : "bundle --subject=model/c/version/1");
+    ck_assert(has_row("version.revoked", "model/a/version/1"));
+    ck_assert(has_row("version.quarantined", "model/a/version/1"));
+    ck_assert(has_row("version.released", "model/a/version/1"));
+}
+END_TEST
+
 /* A request is not compared with a version that neither serves nor may run. */
 START_TEST(retired_version_is_not_in_use)
 {
@@ -368,6 +443,8 @@ int main(void)
     tcase_add_test(all, overdue_lists_expired_approvals);
     tcase_add_test(all, derived_follows_merges);
     tcase_add_test(all, views_agree_on_inherited_data);
+    tcase_add_loop_test(all, lineage_follows_an_overlap_in_either_order, 0, 2);
+    tcase_add_loop_test(all, a_bundle_has_the_findings_against_other_versions, 0, 2);
     tcase_add_test(all, retired_version_is_not_in_use);
     tcase_add_loop_test(all, pack_has_findings_under_other_names, 0, 2);
     tcase_add_test(all, pack_tells_starts_from_stops);

@@ -84,6 +84,24 @@ static bool may_fail(const struct event *event)
            (event->judged.verdict == RESULT_FAILED || event->metrics.count > 0);
 }
 
+/* A finding against another version, or its ending, may concern the version's weights. */
+static bool may_concern(const struct event *event)
+{
+    if (event->type == EVENT_CORRECTION_RECORDED)
+        return bytes_begin_with(text_bytes(event->correction_recorded.field),
+                                text_bytes(EVENT_OVERRIDE));
+    return event->type == EVENT_VERSION_REVOKED || event->type == EVENT_VERSION_QUARANTINED ||
+           event->type == EVENT_VERSION_RELEASED;
+}
+
+static enum tally_err add_record(struct report *report, uint64_t index)
+{
+    char number[24];
+
+    (void)snprintf(number, sizeof number, "%llu", (unsigned long long)index);
+    return lineage_note(report->maps[2], number, "");
+}
+
 /* An incident.opened event names the affected subject in its `about` field. */
 static enum tally_err check_about(struct report *report, const struct replay_item *item)
 {
@@ -106,7 +124,7 @@ static enum tally_err bundle(struct report *report, const struct replay_item *it
     const struct event *event = &item->event;
     const bool is_it =
         item->record.kind == RECORD_EVENT && strcmp(event->subject, report->subject) == 0;
-    char number[24], model[LIMIT_SUBJECT_SIZE + 1], hex[OUT_HEX_SIZE];
+    char model[LIMIT_SUBJECT_SIZE + 1], hex[OUT_HEX_SIZE];
     enum tally_err err;
 
     if (is_it) report->found = true;
@@ -116,9 +134,8 @@ static enum tally_err bundle(struct report *report, const struct replay_item *it
     if (err != TALLY_OK) return err;
     (void)report_model_of(report->subject, model);
     if (refers(report, event) || deploys(report, event)) {
-        (void)snprintf(number, sizeof number, "%llu", (unsigned long long)item->record.index);
-        err = lineage_note(report->maps[2], number, "");
-    } else if (!is_it && !is_input(event) && !may_fail(event) &&
+        err = add_record(report, item->record.index);
+    } else if (!is_it && !is_input(event) && !may_fail(event) && !may_concern(event) &&
                strcmp(event->subject, model) != 0 &&
                !lineage_has(report->maps[1], event->subject)) {
         return TALLY_OK;
@@ -170,15 +187,12 @@ static enum tally_err find_twins(struct report *report, const struct replay_item
 static enum tally_err find_failures(struct report *report, const struct replay_item *item)
 {
     struct judgement judgement;
-    char number[24];
 
     if (!may_fail(&item->event) || !lineage_has(report->maps[0], item->event.subject))
         return TALLY_OK;
     const enum tally_err err =
         judgement_of(report, &item->event, item->record.index, &judgement);
-    if (err != TALLY_OK || !judgement.adverse) return err;
-    (void)snprintf(number, sizeof number, "%llu", (unsigned long long)item->record.index);
-    return lineage_note(report->maps[2], number, "");
+    return err == TALLY_OK && judgement.adverse ? add_record(report, item->record.index) : err;
 }
 
 static enum tally_err find_origins(struct report *report, const struct replay_item *item)
@@ -234,15 +248,40 @@ static enum tally_err visit_member(struct report *report, const struct replay_it
     return in_bundle(report, item) ? report->visit(report, item) : TALLY_OK;
 }
 
+/* Adds the revocations, quarantines and withdrawals of what the item contains, with their
+ * endings, against whichever subject they were recorded. */
+static enum tally_err add_findings(struct report *report, const struct provenance_item *item)
+{
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t key = 0; key < item->registration.keys.count; key++) {
+        const struct findings *findings = &item->contents[key].findings;
+
+        for (uint32_t i = 0; i < findings->count && err == TALLY_OK; i++) {
+            const struct finding *finding = &findings->items[i];
+
+            if (finding->kind > FINDING_WITHDRAWAL) continue;
+            err = add_record(report, finding->index);
+            for (uint32_t k = 0; k < finding->endings_count && err == TALLY_OK; k++)
+                err = add_record(report, finding->endings[k].index);
+        }
+    }
+    return err;
+}
+
 static enum tally_err add_inputs(struct report *report)
 {
     struct provenance provenance = {.count = 0};
     enum tally_err err = lineage_provenance(replay_entries(report->replay, &report->refusal),
                                             report->subject, &provenance);
 
-    for (uint32_t i = 0; i < provenance.count && err == TALLY_OK; i++)
-        if (provenance_by_makers(&provenance.items[i]))
-            err = lineage_note(report->maps[1], provenance.items[i].subject, "");
+    for (uint32_t i = 0; i < provenance.count && err == TALLY_OK; i++) {
+        const struct provenance_item *item = &provenance.items[i];
+
+        if (!provenance_by_makers(item)) continue;
+        err = lineage_note(report->maps[1], item->subject, "");
+        if (err == TALLY_OK) err = add_findings(report, item);
+    }
     return err;
 }
 

@@ -36,14 +36,10 @@ static enum tally_err derived_row(struct report *report, const struct replay_ite
     return report_add(report, row);
 }
 
-/* Does the item contain weights to which a finding against `origin` would attach? */
-static bool contains(const struct provenance_item *item, const struct registration *origin)
+static bool contains_any(const struct provenance_item *item, const struct hashes *keys)
 {
-    const struct hashes *keys = &item->registration.keys;
-
-    for (uint32_t i = 0; i < origin->own_count; i++)
-        for (uint32_t k = 0; k < keys->count; k++)
-            if (hash_equal(&origin->keys.items[i], &keys->items[k])) return true;
+    for (uint32_t i = 0; i < keys->count; i++)
+        if (hashes_have(&item->registration.keys, &keys->items[i])) return true;
     return false;
 }
 
@@ -53,8 +49,10 @@ static enum tally_err add_unnamed(struct report *report, const char *version, js
     const struct entries *entries = replay_entries(report->replay, &report->refusal);
     struct provenance provenance = {.count = 0};
     struct registration origin;
+    struct hashes attached = {.count = 0}; /* the keys of a finding against the origin */
     enum tally_err err = registration_get(entries, report->subject, &origin);
 
+    if (err == TALLY_OK) err = registration_attached(entries->arena, &origin, &attached);
     if (err == TALLY_OK) err = lineage_provenance(entries, version, &provenance);
     for (uint32_t i = 0; i < provenance.count && err == TALLY_OK; i++) {
         const struct provenance_item *item = &provenance.items[i];
@@ -62,7 +60,7 @@ static enum tally_err add_unnamed(struct report *report, const char *version, js
         /* A version is not derived from a later registration of its own weights. */
         if (!provenance_by_makers(item) ||
             (i == 0 && item->registration.index <= origin.index) ||
-            (strcmp(item->subject, report->subject) != 0 && !contains(item, &origin)))
+            (strcmp(item->subject, report->subject) != 0 && !contains_any(item, &attached)))
             continue;
         if (json_array_append_new(from,
                                   json_string(i == 0 ? report->subject : item->subject)) != 0)
@@ -139,29 +137,6 @@ static bool is_derived_base(const struct report *report, const struct event *eve
     return false;
 }
 
-/* A later data set passes the lineage on if it has a derived source, or if it overlaps the data
- * set that the report is about. */
-static enum tally_err see_data_set(struct report *report, const struct event *event)
-{
-    const struct event_artifact *data = event_artifact(event, "data");
-    const bool asked = strcmp(event->subject, report->subject) == 0;
-    enum tally_err err = TALLY_OK;
-    bool follows = false;
-
-    for (uint32_t i = 0; i < data->files_count + data->primary_count && err == TALLY_OK; i++) {
-        const struct tally_hash *file =
-            i < data->files_count ? &data->files[i] : &data->digests[i - data->files_count];
-
-        if (asked) err = lineage_note_hash(report->maps[3], file, "");
-        follows = follows || lineage_at_hash(report->maps[3], file) != NULL;
-    }
-    for (uint32_t i = 0; i < event->shares_files_with.count; i++)
-        follows = follows || strcmp(event->shares_files_with.items[i], report->subject) == 0;
-    for (uint32_t i = 0; i < event->derived_from.count; i++)
-        follows = follows || lineage_has(report->maps[1], event->derived_from.items[i]);
-    return err == TALLY_OK && follows ? lineage_note(report->maps[1], event->subject, "") : err;
-}
-
 static enum tally_err derived(struct report *report, const struct replay_item *item)
 {
     const struct event *event = &item->event;
@@ -184,8 +159,6 @@ static enum tally_err derived(struct report *report, const struct replay_item *i
         if (err == TALLY_OK && event->type == EVENT_VERSION_REGISTERED)
             err = derived_row(report, item);
     }
-    if (err == TALLY_OK && report->found && event->type == EVENT_DATASET_REGISTERED)
-        err = see_data_set(report, event);
     if (err == TALLY_OK && is_derived_base(report, event))
         err = lineage_note(report->maps[1], event->subject, "");
     if (err == TALLY_OK && lineage_has(report->maps[1], event->subject))
