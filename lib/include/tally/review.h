@@ -19,7 +19,8 @@ struct tally_input_licence {
 };
 
 /* A base, a data set or a source version that a version is built from, directly or through
- * others. */
+ * others. If the query names a data set in place of a version, it is instead a subject whose
+ * revocation, quarantine or withdrawal that data set inherits. */
 struct tally_version_input {
     const char *subject; /* The subject of the input. */
     /* The reason for a no that a finding about it gives, such as "input_revoked"; or "". */

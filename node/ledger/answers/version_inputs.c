@@ -1,6 +1,5 @@
 #include "ledger/answers/version_inputs.h"
 
-#include "governance/eligibility/concerns.h"
 #include "governance/eligibility/input_licences.h"
 
 enum { LISTED_MAX = 512 };
@@ -85,6 +84,38 @@ static enum tally_err put_inputs(struct arena *arena, const struct concerns *con
     return TALLY_OK;
 }
 
+bool version_inputs_inherited(const struct concerns *concerns, uint32_t position)
+{
+    const struct concern *concern = &concerns->items[position];
+
+    for (uint32_t i = 0; i < position; i++)
+        if (concerns->items[i].finding->index == concern->finding->index) return false;
+    return concern->finding->kind <= FINDING_WITHDRAWAL &&
+           strcmp(concern->finding->subject, concerns->provenance.items[0].subject) != 0;
+}
+
+static enum tally_err put_inherited(struct arena *arena, const struct concerns *concerns,
+                                    struct tally_approvals_result *result)
+{
+    static const char *const reasons[] = {[FINDING_REVOCATION] = "input_revoked",
+                                          [FINDING_QUARANTINE] = "data_quarantined",
+                                          [FINDING_WITHDRAWAL] = "data_withdrawn"};
+    struct tally_version_input *list = arena_zalloc(arena, concerns->count + 1, sizeof *list);
+    uint32_t count = 0;
+
+    if (list == NULL) return TALLY_E_NO_MEMORY;
+    for (uint32_t i = 0; i < concerns->count && count < LISTED_MAX; i++) {
+        const struct finding *finding = concerns->items[i].finding;
+
+        if (version_inputs_inherited(concerns, i))
+            list[count++] =
+                (struct tally_version_input){finding->subject, reasons[finding->kind]};
+    }
+    result->inputs = list;
+    result->inputs_count = count;
+    return TALLY_OK;
+}
+
 enum tally_err version_inputs_put(const struct entries *entries, const char *version,
                                   uint64_t time_ms, struct tally_approvals_result *result)
 {
@@ -95,7 +126,10 @@ enum tally_err version_inputs_put(const struct entries *entries, const char *ver
 
     if (err == TALLY_OK) err = registration_get(entries, version, &registration);
     if (err == TALLY_OK) err = concerns_find(&inquiry, version, &registration, &concerns);
-    if (err == TALLY_OK) err = put_inputs(entries->arena, &concerns, result);
+    if (err != TALLY_OK) return err;
+    err = concerns.provenance.items[0].what == ITEM_DATA
+              ? put_inherited(entries->arena, &concerns, result)
+              : put_inputs(entries->arena, &concerns, result);
     if (err == TALLY_OK) err = put_licences(entries, &concerns.provenance, result);
     return err == TALLY_OK ? put_training(entries->arena, &concerns.provenance, result) : err;
 }

@@ -1,9 +1,11 @@
 /* Remarks on events after which the answer of a check is not the one that their actor wants. */
 #include "base/text/text.h"
 #include "crypto/hash.h"
+#include "formats/event/level.h"
 #include "governance/eligibility/eligibility.h"
 #include "governance/rules/artifacts/evidence.h"
 #include "governance/rules/artifacts/findings.h"
+#include "ledger/answers/version_inputs.h"
 #include "ledger/remarks/remarks.h"
 
 enum { STAGES_MAX = 64, SUITE_STEPS = 2 };
@@ -268,6 +270,47 @@ enum tally_err remarks_of_stop(struct remarks *remarks)
 
     for (uint32_t i = 0; i < stages.count && err == TALLY_OK; i++)
         err = tell_running(remarks, stages.items[i].version, stages.items[i].environment);
+    return err;
+}
+
+/* ---- registering a data set ---- */
+
+static void tell_inherited(struct remarks *remarks, const struct concerns *concerns,
+                           const struct concern *concern)
+{
+    static const char *const states[] = {[FINDING_REVOCATION] = "revoked",
+                                         [FINDING_QUARANTINE] = "in quarantine",
+                                         [FINDING_WITHDRAWAL] = "withdrawn"};
+    const struct finding *finding = concern->finding;
+    const char *subject = remarks->event->subject;
+    char line[2 * LIMIT_SUBJECT_SIZE + 80];
+    struct text advice = text_begin(line, sizeof line);
+
+    if (remarks->facts->governance.level >= LEVEL_EVIDENCE)
+        text_put(&advice,
+                 ", or have two people exempt it with 'tally override --subject=%s --for=%s'",
+                 finding->subject, subject);
+    remarks_add(
+        remarks,
+        "%s %s data of %s, which is %s (record %llu), so it inherits that finding; "
+        "leave these data out%s",
+        subject, concern->item == concerns->provenance.items ? "has" : "is derived from",
+        finding->subject, states[finding->kind], (unsigned long long)finding->index, line);
+}
+
+enum tally_err remarks_of_data_set(struct remarks *remarks)
+{
+    const char *subject = remarks->event->subject;
+    struct concerns concerns = {.count = 0};
+    struct registration registration;
+    struct inquiry inquiry;
+    enum tally_err err = inquiry_open(&remarks->after, remarks->govern->time_ms, &inquiry);
+
+    if (err == TALLY_OK) err = registration_get(&remarks->after, subject, &registration);
+    if (err == TALLY_OK) err = concerns_find(&inquiry, subject, &registration, &concerns);
+    for (uint32_t i = 0; i < concerns.count && err == TALLY_OK; i++)
+        if (version_inputs_inherited(&concerns, i))
+            tell_inherited(remarks, &concerns, &concerns.items[i]);
     return err;
 }
 

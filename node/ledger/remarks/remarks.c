@@ -70,6 +70,8 @@ static remarks_of *judge_of(const struct event *event)
     case EVENT_VERSION_RETIRED:
     case EVENT_DATASET_QUARANTINED:
         return remarks_of_stop;
+    case EVENT_DATASET_REGISTERED:
+        return remarks_of_data_set;
     case EVENT_BASE_MODEL_STATUS:
         return event->bytes_changed.status == STATUS_REVOKED ? remarks_of_stop : NULL;
     case EVENT_MONITORING_REPORTED:

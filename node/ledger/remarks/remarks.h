@@ -56,6 +56,8 @@ TALLY_NODISCARD enum tally_err remarks_of_policy(struct remarks *remarks);
 TALLY_NODISCARD enum tally_err remarks_of_start(struct remarks *remarks);
 TALLY_NODISCARD enum tally_err remarks_of_clearing(struct remarks *remarks);
 TALLY_NODISCARD enum tally_err remarks_of_stop(struct remarks *remarks);
+/* The findings that a new data set inherits (answers.c). */
+TALLY_NODISCARD enum tally_err remarks_of_data_set(struct remarks *remarks);
 /* A monitoring report within the limits that leaves a breach (answers.c). */
 TALLY_NODISCARD enum tally_err remarks_of_report(struct remarks *remarks);
 /* Roles, holds, erasures and recipes that achieve nothing (grants.c). */

@@ -191,9 +191,12 @@ START_TEST(a_finding_follows_sources_up_to_an_exempt_data_set)
     cli_must_say("dataset/tokens is derived from data of dataset/raw, which is withdrawn");
     ck_assert(!is_usable("tokens"));
     data_set("again", 5, 6, "");
+    cli_must_say("dataset/again is derived from data of dataset/raw, which is withdrawn");
     ck_assert(!is_usable("again"));
     team_do("ria+rob", "override --subject=dataset/raw --file=report --for=dataset/clean");
     ck_assert(is_usable("tokens"));
+    data_set("later", 7, 8, "--derived-from=clean");
+    ck_assert_ptr_null(strstr(cli_run_err, "inherits"));
     ck_assert(!is_usable("raw"));
     ck_assert(!is_usable("tokens,raw"));
     team_denied("ria", "dataset_unknown", "dataset register --dataset=x --derived-from=y raw");

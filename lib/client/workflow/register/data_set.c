@@ -167,7 +167,7 @@ static enum tally_err connect_data_set(struct workflow_run *run)
     if (err == TALLY_OK) err = list_files(run, &overlaps);
     if (err == TALLY_OK) err = name_data_sets(run, &overlaps);
     if (err == TALLY_OK) tell_related(run, overlaps.related);
-    if (err == TALLY_OK) err = inherited_tell(run, &overlaps);
+    if (err == TALLY_OK) err = inherited_tell_uncompared(run, &overlaps);
     json_decref(overlaps.flagged);
     json_decref(overlaps.related);
     json_decref(overlaps.to_name);

@@ -1,8 +1,7 @@
-/* inherited - Tells the user which withdrawals and quarantines a new data set inherits.
+/* inherited - Warns of findings that a new data set may inherit without the ledger knowing it.
  *
- * The ledger decides this itself whenever the data set is used; the notes only tell the user at
- * once. The JSON objects are sets of subjects. Errors, reported: those of the client,
- * TALLY_E_NO_MEMORY. One thread. */
+ * The node's remarks name those that the ledger knows. The JSON objects are sets of subjects.
+ * Errors, reported: those of the client, TALLY_E_NO_MEMORY. One thread. */
 #ifndef REGISTER_INHERITED_H
 #define REGISTER_INHERITED_H
 
@@ -11,9 +10,8 @@
 /* Add the data sets that were ever withdrawn or quarantined. */
 TALLY_NODISCARD enum tally_err inherited_find_flagged(struct workflow_run *run,
                                                       struct json_t *flagged);
-/* Print a note for each open finding that comes from an overlap or a source in run->payload,
- * and for each that may come from a data set which could not be compared. */
-TALLY_NODISCARD enum tally_err inherited_tell(struct workflow_run *run,
-                                              const struct overlaps *overlaps);
+/* Print a note for each open finding of a data set that could not be compared. */
+TALLY_NODISCARD enum tally_err inherited_tell_uncompared(struct workflow_run *run,
+                                                         const struct overlaps *overlaps);
 
 #endif
