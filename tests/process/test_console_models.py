@@ -33,7 +33,8 @@ def register(ledger, number, base="small", data="old"):
 
 
 def evaluate(ledger, number, rows):
-    report = ledger.write(f"results{number}.csv", "metric,group,value\n" + rows)
+    # Versions that behave differently must not have the same report, so blank lines tell the reports apart.
+    report = ledger.write(f"results{number}.csv", "metric,group,value\n" + rows + "\n" * number)
     options = {"category": "quality", "suite": "holdout", "tests": "p", "result": "passed", "report": report}
     ledger.record("tester", "evaluate", version=f"scorer/{number}", **options)
 
@@ -90,6 +91,10 @@ def make_history(ledger):
     request(ledger, 5)
     ledger.tally("approve", f"--key={ledger.keys}/author", "--ack=committed", version="scorer/5", allowed=(16,))
     ledger.record("officer", "quarantine", version="scorer/6", cause="privacy")
+    for name in "export", "next":
+        ledger.write(f"{name}/common.csv", "common")
+        ledger.record("author", "dataset register", ledger.write(f"{name}/own.csv", name).parent, dataset=name)
+    ledger.record("author", "dataset quarantine", dataset="next", cause="privacy")
     ledger.publish()
 
 
@@ -191,6 +196,13 @@ def version_page(pages):
         browser.wait("document.querySelector('main .mark.bad')")
 
 
+def data_sets(pages):
+    pages.open("subject/dataset%2Fexport", "Inherited findings", "Quarantine")
+    check(pages.texts("#inherited a") == ["next"], f"inherited from {pages.texts('#inherited a')}")
+    pages.open("subject/dataset%2Fnext", "Quarantined")
+    check(not pages.texts("#inherited"), "a data set inherits from itself")
+
+
 def get(url):
     try:
         with urllib.request.urlopen(url, timeout=60) as response:
@@ -201,7 +213,7 @@ def get(url):
 
 def queries(url):
     bad = ["records?limit=201", "records?to=x", "records?type=nothing", "records?related=1", "records?subject=A"]
-    for query in [*bad, "records?type=" + "model.created," * 33, "states?version=model/scorer", "version"]:
+    for query in [*bad, "records?type=" + "model.created," * 33, "states?version=model/scorer", "version", "inherited"]:
         check(get(f"{url}api/{query}")[0] == 400, f"{query} is not refused")
     check(get(url + "api/version?version=model/scorer/version/99")[0] == 404, "a missing version")
 
@@ -221,7 +233,7 @@ def main():
                 browser.call("Page.navigate", url=url + "#/models")
                 browser.click("#use-local")
                 browser.wait("document.querySelector('main .mark.proven')")
-                for part in versions, history, comparison, version_page:
+                for part in versions, history, comparison, data_sets, version_page:
                     part(Pages(browser))
                 complaints = [text for text in browser.complaints if "api/version" not in text]  # of version 99
                 check(not complaints, f"the pages complain: {complaints}")

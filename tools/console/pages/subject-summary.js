@@ -66,19 +66,35 @@ function details(row, rows) {
   ]);
 }
 
+const INHERITED = new Map([
+  ['input_revoked', 'Revocation'],
+  ['data_quarantined', 'Quarantine'],
+  ['data_withdrawn', 'Withdrawal of consent'],
+]);
+
+/** @param {{subject: string, reason: string}[]} inherited */
+const inheritedCard = (inherited) =>
+  card(
+    { title: 'Inherited findings', tone: 'danger', id: 'inherited' },
+    h.p('These findings also apply to this data set, because it contains their data or is derived from them.'),
+    fields(inherited.map(({ subject, reason }) => [INHERITED.get(reason) ?? reason, subjectLink(subject)])),
+  );
+
 /** @param {any} row A row of `tally status`. @param {string} subject */
 const concerns = (row, subject) =>
   row.endpoint === subject ||
   `environment/${row.environment}` === subject ||
   row.inputs.some((/** @type {any} */ input) => input?.subject === subject) ||
+  [row.why, row.warning].some((text) => text.includes(`, about ${subject})`)) ||
   row.warnings.some((/** @type {any} */ one) => one.type === 'incident' && one.text.startsWith(`${subject} `));
 
 /**
  * @param {string} subject
  * @param {Row[]} history The subject's records, newest first; empty if there are too many to read.
  * @param {any[]} serving The rows of `tally status`.
+ * @param {{subject: string, reason: string}[]} inherited The findings that a data set inherits.
  */
-export function subjectSummary(subject, history, serving) {
+export function subjectSummary(subject, history, serving, inherited) {
   const [kind] = subject.split('/');
   const rows = history.filter((row) => row.allowed && row.subject === subject);
   const registration = rows.find((row) => REGISTRATION.test(row.type));
@@ -91,6 +107,7 @@ export function subjectSummary(subject, history, serving) {
         kind === 'principal' &&
         h.a({ class: 'button', href: `#/search/${encodeURIComponent(subject)}` }, 'Find their actions'),
     }),
+    inherited.length > 0 && inheritedCard(inherited),
     registration && card('Details', details(registration, rows)),
     concerned.length > 0 &&
       servingCard(

@@ -57,10 +57,16 @@ const longHistory = (subject) => [
   recordList(backwards({ subject })),
 ];
 
+// The findings against other subjects that a registered data set inherits.
+async function readInherited(subject, rows) {
+  const registered = rows?.some((row) => row.allowed && row.type === 'dataset.registered') ?? true;
+  return subject.startsWith('dataset/') && registered ? (await askJson('inherited', { subject })).inherited : [];
+}
+
 export async function subjectPage(subject) {
   const [rows, { serving }] = await Promise.all([readHistory(subject), readServing()]);
   return [
-    subjectSummary(subject, rows ?? [], serving),
+    subjectSummary(subject, rows ?? [], serving, await readInherited(subject, rows)),
     card('History', rows ? [completeness(subject, rows), recordList([{ rows, from: 0 }])] : longHistory(subject)),
   ];
 }

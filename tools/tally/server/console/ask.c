@@ -323,6 +323,7 @@ static const struct {
     models_answer *write;
 } model_queries[] = {{"/api/records", models_records},
                      {"/api/states", models_states},
+                     {"/api/inherited", models_inherited},
                      {"/api/version", models_version}};
 
 static struct http_response answer_models(const struct ask_settings *settings,

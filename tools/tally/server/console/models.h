@@ -36,5 +36,7 @@ models_answer models_records;
 models_answer models_states;
 /* The `facts` of `version`, as in `tally pending --json`. */
 models_answer models_version;
+/* {inherited: [{subject, reason}]}: the findings of others that the data set `subject` has. */
+models_answer models_inherited;
 
 #endif

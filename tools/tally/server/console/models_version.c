@@ -1,4 +1,4 @@
-/* Describes one version: its state in each environment, and its inputs. */
+/* Describes one version, with its state in each environment and its inputs, or one data set. */
 #include <jansson.h>
 #include <string.h>
 
@@ -138,4 +138,30 @@ enum tally_err models_version(const struct models_source *source,
     if (err == TALLY_OK)
         err = dossier_read(client, version, source->arena, &facts, source->diag);
     return finish(err, facts, out);
+}
+
+enum tally_err models_inherited(const struct models_source *source,
+                                const struct http_request *request, FILE *out)
+{
+    const struct cluster cluster = source->cluster;
+    const struct tally_approvals_query query = {.version = http_query(request, "subject")};
+    const struct tally_approvals_result *result = NULL;
+
+    if (query.version == NULL || event_subject_kind(query.version, NULL) != SUBJECT_DATASET) {
+        tally_diag_set(source->diag, "'subject' must have the form dataset/NAME");
+        return TALLY_E_INVALID;
+    }
+    enum tally_err err =
+        cluster.calls->approvals(cluster.client, &query, &result, source->diag);
+
+    if (err != TALLY_OK) return err;
+    json_t *list = json_array();
+
+    for (size_t i = 0; i < result->inputs_count && err == TALLY_OK; i++)
+        if (json_array_append_new(list,
+                                  json_pack("{s:s, s:s}", "subject", result->inputs[i].subject,
+                                            "reason", result->inputs[i].reason)) != 0)
+            err = TALLY_E_NO_MEMORY;
+    cluster.calls->free_result(result);
+    return finish(err, json_pack("{s:o}", "inherited", list), out);
 }
