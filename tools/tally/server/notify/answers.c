@@ -6,8 +6,8 @@
 
 #include "cli/out.h"
 #include "governance/state/governance.h"
-#include "governance/state/serving.h"
 #include "governance/state/subject.h"
+#include "ledger/effects/place.h"
 #include "report/report.h"
 #include "server/notify/read_sets.h"
 
@@ -200,40 +200,30 @@ static json_t *add_item(struct answers *answers, const struct answer_item *item,
 }
 
 /* Reads the endpoint or the alias with this key. Everything lives in the entries' arena. */
-static enum tally_err read_place(const struct entries *entries, const char *key,
-                                 struct answer_item *ret_place, struct endpoint *ret_served)
+static enum tally_err read_place(const struct entries *entries, const char *text,
+                                 struct answer_item *ret_item, struct endpoint *ret_served)
 {
-    struct about about;
-    enum tally_err err;
+    struct entry_key key;
+    struct place place;
 
-    *ret_place = (struct answer_item){.endpoint = "", .alias = ""};
     *ret_served = (struct endpoint){.count = 0};
-    if (key[0] == TAG_ENDPOINT) {
-        err = about_get(entries, key + 1, strlen(key + 1), &about);
-        if (err != TALLY_OK) return err;
-        ret_place->endpoint = key + 1;
-        ret_place->environment =
-            (const char *)arena_copy(entries->arena, about.environment).data;
-        return ret_place->environment == NULL ? TALLY_E_NO_MEMORY
-                                              : endpoint_get(entries, key + 1, ret_served);
-    }
-    char *model = (char *)arena_copy(entries->arena, text_bytes(key + 1)).data;
-    char *name = arena_alloc(entries->arena, strlen(key));
-    struct served *target = arena_alloc(entries->arena, sizeof *target);
+    entry_key_make(text[0], text + 1, strlen(text + 1), &key);
+    for (size_t i = 0; i < key.size; i++)
+        if (key.data[i] == ' ') key.data[i] = 0;
+    const enum tally_err err = place_read(entries, &key, &place);
 
-    if (model == NULL || name == NULL || target == NULL) return TALLY_E_NO_MEMORY;
-    char *environment = strchr(model, ' '), *alias = strrchr(model, ' ');
+    if (err != TALLY_OK) return err;
+    *ret_served = place.served;
+    *ret_item = (struct answer_item){
+        .endpoint = place.subject, .alias = "", .environment = place.environment};
+    if (place.alias == NULL) return TALLY_OK;
+    char *name = arena_alloc(entries->arena, key.size);
 
-    if (environment == alias) return entry_damaged(entries, "key of an alias");
-    *environment++ = '\0';
-    *alias++ = '\0';
-    (void)snprintf(name, strlen(key), "%s@%s", model, alias);
-    ret_place->alias = name;
-    ret_place->environment = environment;
-    err = alias_get(entries, model, environment, alias, target);
-    if (err == TALLY_OK && environment[0] != '\0' && target->version[0] != '\0')
-        *ret_served = (struct endpoint){.count = 1, .items = target};
-    return err;
+    if (name == NULL) return TALLY_E_NO_MEMORY;
+    (void)snprintf(name, key.size, "%s@%s", place.subject, place.alias);
+    ret_item->endpoint = "";
+    ret_item->alias = name;
+    return TALLY_OK;
 }
 
 /* Adds the items that a place has begun to serve, and ends those that it no longer serves. */
