@@ -70,13 +70,13 @@ class Approvals(Recipes):
         )
 
     def is_outdated(self, vote: Step) -> bool:
-        """Was a result that the voter could see retracted after the vote, or followed by a failure?"""
+        """After the vote, was a result that the voter could see retracted, or any followed by a failure?"""
         version = self.lineage.subjects[vote.subject]
         return any(
-            any(ending.step.id > vote.id for ending in each.endings[:1])
-            or self.has_failed_since(each, vote.id, version, vote.environment)
+            any(ending.step.id > vote.id > each.step.id for ending in each.endings[:1])
+            or self.has_failed_since(each, max(vote.id, each.step.id), version, vote.environment)
             for each in self.all_results(version)
-            if each.step.id < vote.id and each.step.word != "failed" and is_under(each, version)
+            if each.step.word != "failed" and is_under(each, version)
         )
 
     def repeated_request(self, step: Step) -> Record | None:

@@ -46,8 +46,8 @@ TALLY_NODISCARD enum tally_err view_parties(struct view_maker *maker, const stru
 /* Do all results that the request lists still count? Approvers judged them together, so if one
  * stops counting, their votes do too. Call it on a complete view. */
 bool view_evidence_stands(const struct facts *facts);
-/* Has everything that the ledger knew at the vote in this record remained as it was? Below
- * feature level 5 only the listed results matter, and it is always true. */
+/* Since the vote in this record, was no earlier result retracted, and none followed by a
+ * failure? Below feature level 5 only the listed results matter, and it is always true. */
 bool view_vote_stands(const struct facts *facts, uint64_t vote_index);
 
 /* Add the results for the version's artifact, and the principals that recorded them

@@ -245,11 +245,13 @@ bool view_vote_stands(const struct facts *facts, uint64_t vote_index)
 
     for (uint32_t i = 0; i < view->view.results_count; i++) {
         const struct policy_result *result = &view->results[i];
+        const bool seen = result->index < vote_index;
 
-        if (facts->governance.level < LEVEL_EVIDENCE || result->index > vote_index ||
-            result->of_other_model || result->verdict == POLICY_VERDICT_FAILED)
+        if (facts->governance.level < LEVEL_EVIDENCE || result->of_other_model ||
+            result->verdict == POLICY_VERDICT_FAILED)
             continue;
-        if (view->result_retractions[i] > vote_index || failed_since(facts, result, vote_index))
+        if ((seen && view->result_retractions[i] > vote_index) ||
+            failed_since(facts, result, seen ? vote_index : result->index))
             return false;
     }
     return true;

@@ -230,7 +230,7 @@ START_TEST(a_miss_has_the_reach_of_a_failure)
 }
 END_TEST
 
-/* With _i == 1 the request lists no result. */
+/* The first result precedes the request, precedes the vote, or follows it. */
 START_TEST(a_miss_ends_the_votes)
 {
     publish(AUC ", " VOTE);
@@ -238,6 +238,7 @@ START_TEST(a_miss_ends_the_votes)
     team_do("ann", REQUEST "m/1");
     if (_i == 1) measured("m/1", "0.9");
     team_do("val", "approve --version=m/1");
+    if (_i == 2) measured("m/1", "0.9");
     measured("m/1", "0.5");
     measured("m/1", "0.85");
     must_be_denied("m/1", "gate");
@@ -475,7 +476,7 @@ int main(void)
     tcase_add_test(all, a_cleared_failure_stays_cleared_when_the_slots_are_reused);
     tcase_add_test(all, an_approval_keeps_its_baseline);
     tcase_add_loop_test(all, a_miss_has_the_reach_of_a_failure, 0, 2);
-    tcase_add_loop_test(all, a_miss_ends_the_votes, 0, 2);
+    tcase_add_loop_test(all, a_miss_ends_the_votes, 0, 3);
     tcase_add_test(all, an_incomplete_run_cannot_miss);
     tcase_add_test(all, a_result_that_meets_its_thresholds_is_a_pass);
     tcase_add_test(all, an_environment_keeps_its_lower_threshold);
