@@ -443,11 +443,20 @@ class Evidence(State):
             if is_about(clause, passes[0].step)
         )
 
+    def is_usable(self, clause: Clause, result: Record, version: Subject, approval: Approval) -> bool:
+        """An approval below level 5 could also rely on the results of other models."""
+        preceded = approval.record.level < 5 and result.step.id < approval.record.step.id
+        return preceded or is_for(clause, result, version)
+
     def stale_time(self, version: Subject, environment: str) -> int:
         """Return the first moment at which a clause of the policy in force lacks recent results, or 0."""
         approval, ends = self.approvals[version.name, environment], []
         for clause in self.clauses(version, environment, approval.tier):
-            own = (each for each in self.results(version) if clause.max_age and is_for(clause, each, version))
+            own = (
+                each
+                for each in self.results(version)
+                if clause.max_age and self.is_usable(clause, each, version, approval)
+            )
             times = {suite_of(each): each.time for each in own if self.counts(clause, each, version, approval)}
             if len(times) >= clause.suites:
                 ends.append(sorted(times.values())[-clause.suites] + clause.max_age + 1)
