@@ -13,7 +13,7 @@ from typing import NamedTuple
 
 import commands
 from history import Clause, Limit, Policy, Question, Step, in_scope
-from properties_ledger import WORST, Trial, following, line_of
+from properties_ledger import LEVEL, WORST, Trial, following, line_of
 from session import Played, describe, parse_answer, words_of
 
 RESULTS = ("evaluate", "attest")
@@ -113,7 +113,7 @@ def clauses_about(policy: Policy, result: Step) -> list[Clause]:
 
 def cites_lost_result(early: Outcome, _: Outcome) -> bool:
     """A request ends when a result that it lists stops counting, and only an earlier result can be listed."""
-    return early.step.command in ("approve", "promote") and early.reply == "denied evidence_absent"
+    return early.reply in ("denied evidence_absent", "denied request_over")
 
 
 def order(trial: Trial) -> bool | None:
@@ -194,9 +194,9 @@ def packaging(trial: Trial) -> bool | None:
     original = trial.registration(result.subject)
     artifact = original.artifact
     assert artifact
-    claims = (each.step.artifact for each in trial.before if each.step.artifact)
-    if not artifact.behaviour or artifact != next(each for each in claims if each.root == artifact.root):
-        return None
+    first = next(each for each in trial.before if each.step.artifact and each.step.artifact.root == artifact.root)
+    if not artifact.behaviour or first.step.artifact != artifact or first.level < LEVEL:
+        return None  # the artifact has no copies
     name = original.subject + "-copy"
     fields = {"word": original.word, "names": original.names, "artifact": artifact._replace(root="another README")}
     registration = trial.encode(trial.new_step("register", original.by, name, **fields), trial.at)
