@@ -14,6 +14,7 @@
 #include "support/command/cli_people.h"
 #include "support/command/cli_run.h"
 #include "support/command/cli_serving.h"
+#include "support/command/cli_team.h"
 #include "support/command/ledger_cluster.h"
 
 #define AS       cli_fleet_as
@@ -410,6 +411,24 @@ START_TEST(a_bundle_has_the_findings_against_other_versions)
 }
 END_TEST
 
+START_TEST(a_bundle_has_the_failure_of_weights_that_were_saved_again)
+{
+    for (unsigned i = 1; i <= 3; i++) {
+        const char folder[] = {'v', (char)('0' + i), '\0'};
+
+        team_adapter(folder, i < 3 ? 1 : 2, folder);
+        AS("author", 0, "register --model=a --version=%u --base=base/b %s", i, folder);
+    }
+    AS("evaluator", 0,
+       "evaluate --version=a/1 --tests=report --result=failed --category=safety --suite=s");
+    cli_fleet_export();
+    (void)ask("bundle --subject=model/a/version/2");
+    ck_assert(has_row("evaluation.recorded", "model/a/version/1"));
+    (void)ask("bundle --subject=model/a/version/3");
+    ck_assert(!has_row("evaluation.recorded", "model/a/version/1"));
+}
+END_TEST
+
 /* A request is not compared with a version that neither serves nor may run. */
 START_TEST(retired_version_is_not_in_use)
 {
@@ -445,6 +464,7 @@ int main(void)
     tcase_add_test(all, views_agree_on_inherited_data);
     tcase_add_loop_test(all, lineage_follows_an_overlap_in_either_order, 0, 2);
     tcase_add_loop_test(all, a_bundle_has_the_findings_against_other_versions, 0, 2);
+    tcase_add_test(all, a_bundle_has_the_failure_of_weights_that_were_saved_again);
     tcase_add_test(all, retired_version_is_not_in_use);
     tcase_add_loop_test(all, pack_has_findings_under_other_names, 0, 2);
     tcase_add_test(all, pack_tells_starts_from_stops);

@@ -11,11 +11,7 @@
 
 /* maps[0]: event hash -> subject, for kept events; maps[1]: the bundle's subjects; maps[2]:
  * records that are included individually; maps[3]: subject -> its one shared string; state: the
- * version's artifact. */
-
-struct bytes_of_version {
-    struct tally_hash root, weights; /* weights: zeros when the registration names none */
-};
+ * version's manifest root. */
 
 static bool is_input(const struct event *event)
 {
@@ -37,27 +33,25 @@ static bool refers(const struct report *report, const struct event *event)
     return false;
 }
 
-static enum tally_err note_bytes(struct report *report, const struct event *event)
+static enum tally_err note_root(struct report *report, const struct event *event)
 {
-    const struct event_artifact *artifact;
-    struct bytes_of_version *bytes;
-
     if (event->type != EVENT_VERSION_REGISTERED || strcmp(event->subject, report->subject) != 0)
         return TALLY_OK;
-    artifact = event_artifact(event, event_type_info(event->type)->artifact);
+    const struct event_artifact *artifact =
+        event_artifact(event, event_type_info(event->type)->artifact);
+    struct tally_hash *root = arena_alloc(report->arena, sizeof *root);
+
     ASSERT(artifact != NULL); /* else it would not have been decoded */
-    bytes = arena_alloc(report->arena, sizeof *bytes);
-    if (bytes == NULL) return TALLY_E_NO_MEMORY;
-    *bytes = (struct bytes_of_version){artifact->manifest_root, artifact->weights};
-    report->state = bytes;
+    if (root == NULL) return TALLY_E_NO_MEMORY;
+    *root = artifact->manifest_root;
+    report->state = root;
     return TALLY_OK;
 }
 
 /* Returns whether the event brings the version's artifact to an endpoint or removes it. */
 static bool deploys(const struct report *report, const struct event *event)
 {
-    const struct bytes_of_version *bytes = report->state;
-    const struct tally_hash *root = bytes == NULL ? NULL : &bytes->root;
+    const struct tally_hash *root = report->state;
 
     if (root == NULL) return false;
     switch (event->type) {
@@ -130,7 +124,7 @@ static enum tally_err bundle(struct report *report, const struct replay_item *it
     if (is_it) report->found = true;
     if (!is_it && !report_allowed(item)) return TALLY_OK;
     err = check_about(report, item);
-    if (err == TALLY_OK && report_allowed(item)) err = note_bytes(report, event);
+    if (err == TALLY_OK && report_allowed(item)) err = note_root(report, event);
     if (err != TALLY_OK) return err;
     (void)report_model_of(report->subject, model);
     if (refers(report, event) || deploys(report, event)) {
@@ -166,32 +160,30 @@ static bool in_bundle(const struct report *report, const struct replay_item *ite
            lineage_has(report->maps[2], number);
 }
 
-/* Finds other versions with the same artifact or weights, and adds their subjects to
- * maps[0]. */
-static enum tally_err find_twins(struct report *report, const struct replay_item *item)
+/* Does the version have the artifact of `other`, or contain its weights? */
+static enum tally_err has_weights_of(struct report *report, const char *other, bool *ret_has)
 {
-    const struct bytes_of_version *bytes = report->state;
-    const struct event *event = &item->event;
-    const struct event_artifact *artifact;
+    const struct entries *entries = replay_entries(report->replay, &report->refusal);
+    struct registration version, tested;
+    enum tally_err err = registration_get(entries, report->subject, &version);
 
-    if (bytes == NULL || event->type != EVENT_VERSION_REGISTERED || !report_allowed(item))
-        return TALLY_OK;
-    artifact = event_artifact(event, event_type_info(event->type)->artifact);
-    return hash_equal(&artifact->manifest_root, &bytes->root) ||
-                   (!hash_is_zero(&bytes->weights) &&
-                    hash_equal(&artifact->weights, &bytes->weights))
-               ? lineage_note(report->maps[0], event->subject, "")
-               : TALLY_OK;
+    if (err == TALLY_OK) err = registration_get(entries, other, &tested);
+    if (err != TALLY_OK) return err;
+    *ret_has = tested.index != 0 && hash_equal(&tested.root, &version.root);
+    for (uint32_t i = 0; i < tested.own_count && !*ret_has; i++)
+        *ret_has = hashes_have(&version.keys, &tested.keys.items[i]);
+    return TALLY_OK;
 }
 
 static enum tally_err find_failures(struct report *report, const struct replay_item *item)
 {
     struct judgement judgement;
+    bool concerns = false;
+    enum tally_err err = TALLY_OK;
 
-    if (!may_fail(&item->event) || !lineage_has(report->maps[0], item->event.subject))
-        return TALLY_OK;
-    const enum tally_err err =
-        judgement_of(report, &item->event, item->record.index, &judgement);
+    if (may_fail(&item->event)) err = has_weights_of(report, item->event.subject, &concerns);
+    if (err != TALLY_OK || !concerns) return err;
+    err = judgement_of(report, &item->event, item->record.index, &judgement);
     return err == TALLY_OK && judgement.adverse ? add_record(report, item->record.index) : err;
 }
 
@@ -298,7 +290,6 @@ enum tally_err report_bundle_each(struct report *report, report_item_fn *visit)
         before = json_object_size(report->maps[1]);
         if (err == TALLY_OK) err = report_each_kept(report, find_origins);
     } while (err == TALLY_OK && json_object_size(report->maps[1]) > before);
-    if (err == TALLY_OK) err = report_each_kept(report, find_twins);
     if (err == TALLY_OK) err = report_each_kept(report, find_failures);
     if (err == TALLY_OK) err = report_each_kept(report, find_tests);
     report->visit = visit;
