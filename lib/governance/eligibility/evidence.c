@@ -236,6 +236,11 @@ enum tally_err evidence_counts(const struct evidence *evidence,
 
 const char *remedy_text(struct inquiry *inquiry, const struct remedy *remedy)
 {
+    if (remedy->impossible)
+        return "; a pass cannot clear it for this approval, because the recipe's evaluator is "
+               "an "
+               "author, so retract or override it, or have people approve the version again "
+               "after an independent pass";
     if (remedy->refused_index == 0) return "";
     return inquiry_text(
         inquiry, "; the newer result in record %" PRIu64 " %s", remedy->refused_index,
@@ -245,7 +250,8 @@ const char *remedy_text(struct inquiry *inquiry, const struct remedy *remedy)
 
 static void refuse(struct remedy *remedy, uint64_t index, bool by_author)
 {
-    if (index > remedy->refused_index) *remedy = (struct remedy){false, index, by_author};
+    if (index > remedy->refused_index)
+        *remedy = (struct remedy){.refused_index = index, .by_author = by_author};
 }
 
 /* Did the result stop counting only because an author retracted it? Below feature level 5 the
@@ -341,6 +347,27 @@ static enum tally_err pass_clears(const struct evidence *evidence,
     return err;
 }
 
+static bool is_about_failure(const struct requirement *clause, const struct finding *failure)
+{
+    return requirement_about(clause, failure->detail, text_bytes(failure->label)) &&
+           requirement_accepts_tests(clause, &failure->test_digest);
+}
+
+static bool needs_an_author(const struct evidence *evidence, const struct finding *failure)
+{
+    const struct requirements *kept = &evidence->terms->requirements;
+
+    for (uint32_t i = 0; i < kept->count; i++) {
+        const struct requirement *clause = &kept->items[i];
+        const struct bytes recorder = text_bytes(clause->recorder);
+
+        if (recorder.size > 0 && is_about_failure(clause, failure) &&
+            is_author(evidence, recorder))
+            return true;
+    }
+    return false;
+}
+
 enum tally_err evidence_clears_failure(const struct evidence *evidence,
                                        const struct finding *failure,
                                        const struct evidence_pass *passes, uint32_t count,
@@ -354,12 +381,12 @@ enum tally_err evidence_clears_failure(const struct evidence *evidence,
     for (uint32_t i = 0; i <= kept->count && ret_remedy->found && err == TALLY_OK; i++) {
         const struct requirement *clause = i == 0 ? &plain : &kept->items[i - 1];
 
-        if (!requirement_about(clause, failure->detail, text_bytes(failure->label)) ||
-            !requirement_accepts_tests(clause, &failure->test_digest))
-            continue;
+        if (!is_about_failure(clause, failure)) continue;
         *ret_remedy = (struct remedy){.found = false};
         for (uint32_t k = 0; k < count && !ret_remedy->found && err == TALLY_OK; k++)
             err = pass_clears(evidence, clause, failure, &passes[k], ret_remedy);
     }
+    ret_remedy->impossible = !ret_remedy->found && needs_an_author(evidence, failure) &&
+                             !is_author(evidence, text_bytes(failure->actor));
     return err;
 }

@@ -41,9 +41,9 @@ TALLY_NODISCARD enum tally_err evidence_counts(const struct evidence *evidence,
 /* The outcome of a search for a pass that makes up for a failure or for a lost result. */
 struct remedy {
     bool found;
-    uint64_t
-        refused_index; /* otherwise, a newer pass that does not suffice; 0: there is none */
-    bool by_author;    /* that pass does not suffice because an author is a party to it */
+    uint64_t refused_index; /* otherwise, a newer pass that does not suffice; or 0 */
+    bool by_author;         /* that pass does not suffice because an author is a party to it */
+    bool impossible; /* a recipe counts only an author's pass, which cannot clear the failure */
 };
 /* A clause that explains a refused pass, starting with "; "; or "". */
 const char *remedy_text(struct inquiry *inquiry, const struct remedy *remedy);

@@ -341,7 +341,7 @@ static const struct {
     {"ann: evaluate retract --version=c-1/1 --cause=contamination", "evidence_retracted"},
     {"bo: " MEASURE "--tests=report --metrics=auc=0.7;bo: " MEASURE
      "--tests=report --metrics=auc=0.9",
-     "evaluation_failed"}, /* only the recipe's evaluator clears it */
+     "evaluation_failed"}, /* the recipe counts only ci, which is an author */
 };
 
 START_TEST(later_events_reach_an_automatic_approval)
@@ -349,6 +349,7 @@ START_TEST(later_events_reach_an_automatic_approval)
     approve_automatically();
     run_script(later[_i].script);
     team_answer("a", later[_i].answer);
+    if (strchr(later[_i].script, ';') != NULL) cli_must_print("cannot clear it");
 }
 END_TEST
 
