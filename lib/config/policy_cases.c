@@ -8,6 +8,7 @@
 #include "config/policy_cases_raw.h"
 #include "config/policy_yaml.h"
 #include "formats/event/event_types.h"
+#include "governance/policy/policy_clauses.h"
 
 /* The time of every decision. It is large enough to subtract any age from it. */
 #define NOW_MS (2 * DURATION_MAX_MS)
@@ -238,7 +239,10 @@ static enum tally_err put_lists(struct work *work, const struct raw_case *raw,
     view->results = results;
     view->fields = fields;
     view->fields_count = raw->fields.count;
-    return put_licences(work, &raw->licences, view);
+    err = put_licences(work, &raw->licences, view);
+    if (config_result(work->config) == TALLY_OK && policy_view_valid(view))
+        policy_apply_limits(work->policy, view, results);
+    return err;
 }
 
 /* ---- cases --------------------------------------------------------------------------- */

@@ -138,6 +138,22 @@ void policy_evidence_limit(const struct policy_evidence_need *need,
     if (limits[outcome] > result->limits) result->limits = limits[outcome];
 }
 
+void policy_apply_limits(const struct policy *policy, const struct policy_view *view,
+                         struct policy_result *results)
+{
+    for (uint32_t i = 0; view->results_count > 0 && i < policy->rules_count; i++) {
+        const struct policy_rule *rule = &policy->rules[i];
+
+        if (rule->effect != POLICY_EFFECT_REQUIRE || !policy_matches(policy, rule, view))
+            continue;
+        for (uint32_t k = 0; k < rule->clauses_count; k++) {
+            if (rule->clauses[k].type != POLICY_CLAUSE_EVIDENCE) continue;
+            for (uint32_t n = 0; n < view->results_count; n++)
+                policy_evidence_limit(&rule->clauses[k].evidence, view, &results[n]);
+        }
+    }
+}
+
 static void keep_newest(const struct policy_result **newest, const struct policy_result *result)
 {
     if (result != NULL && (*newest == NULL || policy_result_newer(result, *newest)))
@@ -195,6 +211,16 @@ static void ask_suite(const struct policy_evidence_need *need, const struct poli
     if (*pass != NULL && need->thresholds.count > 0)
         *failure = remaining_miss(need, view, suite);
     if (*failure != NULL) *pass = NULL;
+}
+
+const struct policy_result *policy_evidence_failure(const struct policy_evidence_need *need,
+                                                    const struct policy_view *view,
+                                                    const char *suite)
+{
+    const struct policy_result *newest[READING_FAILURE + 1] = {NULL};
+
+    ask_suite(need, view, suite, newest);
+    return newest[READING_FAILURE];
 }
 
 /* Is results[at] the first of its suite that the clause is about? */

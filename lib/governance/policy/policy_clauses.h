@@ -30,6 +30,13 @@ enum policy_reading policy_evidence_read(const struct policy_evidence_need *need
 /* Add the clause's thresholds to result->limits, if they apply to the result. */
 void policy_evidence_limit(const struct policy_evidence_need *need,
                            const struct policy_view *view, struct policy_result *result);
+/* The same for every result of the view, which are `results`, and every matching REQUIRE. */
+void policy_apply_limits(const struct policy *policy, const struct policy_view *view,
+                         struct policy_result *results);
+/* The result by which a suite fails the clause; NULL if it does not. */
+const struct policy_result *policy_evidence_failure(const struct policy_evidence_need *need,
+                                                    const struct policy_view *view,
+                                                    const char *suite);
 /* Was it typed as inconclusive? Such a run can neither meet nor miss a threshold. */
 static inline bool policy_result_incomplete(const struct policy_result *result)
 {

@@ -46,11 +46,20 @@ struct policy_person {
     bool active; /* neither suspended nor affected by a compromised key */
 };
 
+/* Why an approval is stale, for explanations. */
+enum policy_lapse {
+    POLICY_LAPSE_UNKNOWN,
+    POLICY_LAPSE_KEY,      /* its key is revoked or compromised */
+    POLICY_LAPSE_EVIDENCE, /* a result has failed or was retracted */
+    POLICY_LAPSE_VOTER,    /* no clause counts it with the roles that its voter has kept */
+};
+
 struct policy_approval {
     uint8_t person; /* index in `persons` */
     enum policy_meaning meaning;
     bool stale; /* it is not for the current decision, or its key no longer counts */
     uint64_t time_ms;
+    enum policy_lapse lapse; /* with `stale` */
 };
 
 /* An approval of the recipe that a transition names. It is never a vote. */

@@ -22,9 +22,20 @@ const char *policy_text_approval(const struct policy_approvals *clause,
                                  const struct policy_view *view,
                                  const struct policy_approval *approval,
                                  char to[POLICY_TEXT_SIZE]);
-/* Describe one result: "fairness, suite bias: failed, 1h old, by principal/eva". Returns
- * `to`. */
-const char *policy_text_result(const struct policy_view *view,
+/* Like policy_approval_void(), but a vote that lapsed with POLICY_LAPSE_VOTER gives the
+ * condition of the clause that it still does not meet, if there is one. */
+enum policy_void policy_approval_cause(const struct policy_approvals *clause,
+                                       const struct policy_view *view,
+                                       const struct policy_approval *approval);
+/* Explain why a clause does not count a result that it is about, as a phrase that can follow
+ * "because": "it is too old". It is "" if the clause counts the result. Returns `to`. */
+const char *policy_text_refusal(const struct policy_evidence_need *need,
+                                const struct policy_view *view,
+                                const struct policy_result *result, char to[POLICY_TEXT_SIZE]);
+/* Describe one result, and why the clause does not count it: "fairness, suite bias: failed, 1h
+ * old, by principal/eva". Returns `to`. */
+const char *policy_text_result(const struct policy_evidence_need *need,
+                               const struct policy_view *view,
                                const struct policy_result *result, char to[POLICY_TEXT_SIZE]);
 
 #endif

@@ -290,12 +290,15 @@ static enum tally_err add_approval(struct view_maker *maker, const struct approv
         maker->facts->governance.level >= LEVEL_STATUS_PROOFS)
         err = votes_kept(maker, approval, position, &kept);
     if (err != TALLY_OK || position == POLICY_NOBODY) return err;
+    const bool unsound = compromised || !found || (key.revoked && !key.rotated);
+
     maker->votes[maker->votes_count++] = approval->index;
-    to->approvals[to->view.approvals_count++] = (struct policy_approval){
-        .person = position,
-        .meaning = POLICY_MEANING_APPROVE,
-        .stale = compromised || !kept || !found || (key.revoked && !key.rotated),
-        .time_ms = approval->time_ms};
+    to->approvals[to->view.approvals_count++] =
+        (struct policy_approval){.person = position,
+                                 .meaning = POLICY_MEANING_APPROVE,
+                                 .stale = unsound || !kept,
+                                 .time_ms = approval->time_ms,
+                                 .lapse = unsound ? POLICY_LAPSE_KEY : POLICY_LAPSE_VOTER};
     return TALLY_OK;
 }
 
@@ -316,32 +319,19 @@ enum tally_err view_request(struct view_maker *maker)
     return err;
 }
 
-static void apply_rule(struct facts_view *to, const struct policy_rule *rule)
-{
-    for (uint32_t i = 0; i < rule->clauses_count; i++) {
-        if (rule->clauses[i].type != POLICY_CLAUSE_EVIDENCE) continue;
-        for (uint32_t k = 0; k < to->view.results_count; k++)
-            policy_evidence_limit(&rule->clauses[i].evidence, &to->view, &to->results[k]);
-    }
-}
-
 void view_apply_limits(struct view_maker *maker)
 {
     struct facts_view *to = maker->to;
     struct policy_approval *votes =
         &to->approvals[to->view.approvals_count - maker->votes_count];
-    const bool applies =
-        maker->facts->governance.level >= LEVEL_EVIDENCE && to->view.results_count > 0;
 
-    for (uint32_t i = 0; applies && i < maker->policy->rules_count; i++) {
-        const struct policy_rule *rule = &maker->policy->rules[i];
-
-        if (rule->effect == POLICY_EFFECT_REQUIRE &&
-            policy_matches(maker->policy, rule, &to->view))
-            apply_rule(to, rule);
-    }
+    if (maker->facts->governance.level >= LEVEL_EVIDENCE)
+        policy_apply_limits(maker->policy, &to->view, to->results);
     const bool listed_stand = maker->votes_count == 0 || view_evidence_stands(maker->facts);
 
-    for (uint32_t i = 0; i < maker->votes_count; i++)
-        votes[i].stale |= !listed_stand || !view_vote_stands(maker->facts, maker->votes[i]);
+    for (uint32_t i = 0; i < maker->votes_count; i++) {
+        if (listed_stand && view_vote_stands(maker->facts, maker->votes[i])) continue;
+        if (votes[i].lapse != POLICY_LAPSE_KEY) votes[i].lapse = POLICY_LAPSE_EVIDENCE;
+        votes[i].stale = true;
+    }
 }

@@ -100,7 +100,7 @@ static void print_results(struct output *output, const struct policy_view *view,
 
     for (uint32_t i = 0; i < view->results_count; i++) {
         if (view->results[i].kind != clause->kind) continue;
-        out_line(output, "", "  %s", policy_text_result(view, &view->results[i], text));
+        out_line(output, "", "  %s", policy_text_result(clause, view, &view->results[i], text));
         count++;
     }
     if (count == 0) out_line(output, "", "  there is no result of this kind");
@@ -184,7 +184,8 @@ static json_t *json_facts(const struct policy_view *view, const struct policy_cl
     for (uint32_t i = 0; clause->type == POLICY_CLAUSE_EVIDENCE && i < view->results_count; i++)
         if (view->results[i].kind == clause->evidence.kind)
             (void)json_array_append_new(
-                list, json_string(policy_text_result(view, &view->results[i], text)));
+                list, json_string(policy_text_result(&clause->evidence, view, &view->results[i],
+                                                     text)));
     return list;
 }
 
