@@ -21,6 +21,56 @@ static bool fill_inputs(struct arena *arena, const struct tally_approvals_result
     return true;
 }
 
+static bool fill_judged(struct arena *arena, const struct tally_approvals_result *from,
+                        Tally__ApprovalsResponse *to)
+{
+    Tally__VersionResult *results = arena_zalloc(arena, from->judged_count, sizeof *results);
+
+    to->judged = arena_zalloc(arena, from->judged_count, sizeof(void *));
+    if (results == NULL || to->judged == NULL) return false;
+    to->n_judged = from->judged_count;
+    for (size_t i = 0; i < from->judged_count; i++) {
+        const struct tally_version_result *result = &from->judged[i];
+
+        to->judged[i] = &results[i];
+        tally__version_result__init(&results[i]);
+        results[i].index = result->index;
+        results[i].outcome = (char *)result->outcome;
+        results[i].artifact = (char *)result->artifact;
+        results[i].note = (char *)result->note;
+        results[i].counts = result->counts;
+        results[i].blocks = result->blocks;
+        results[i].deciding = result->deciding;
+    }
+    to->authors = (char **)from->authors;
+    to->n_authors = from->authors_count;
+    return true;
+}
+
+static enum tally_err take_judged(struct arena *arena, const Tally__ApprovalsResponse *from,
+                                  struct tally_approvals_result *to)
+{
+    struct tally_version_result *results = arena_zalloc(arena, from->n_judged, sizeof *results);
+
+    if (results == NULL) return TALLY_E_NO_MEMORY;
+    for (size_t i = 0; i < from->n_judged; i++) {
+        const Tally__VersionResult *result = from->judged[i];
+
+        results[i] = (struct tally_version_result){.index = result->index,
+                                                   .outcome = result->outcome,
+                                                   .artifact = result->artifact,
+                                                   .note = result->note,
+                                                   .counts = result->counts != 0,
+                                                   .blocks = result->blocks != 0,
+                                                   .deciding = result->deciding != 0};
+    }
+    to->judged = results;
+    to->judged_count = from->n_judged;
+    to->authors = (const char *const *)from->authors;
+    to->authors_count = from->n_authors;
+    return TALLY_OK;
+}
+
 bool rpc_inputs_fill(struct arena *arena, const struct tally_approvals_result *from,
                      Tally__ApprovalsResponse *to)
 {
@@ -48,7 +98,7 @@ bool rpc_inputs_fill(struct arena *arena, const struct tally_approvals_result *f
         training[i].hash = (ProtobufCBinaryData){.len = sizeof from->training[i].hash,
                                                  .data = (uint8_t *)from->training[i].hash};
     }
-    return fill_inputs(arena, from, to);
+    return fill_inputs(arena, from, to) && fill_judged(arena, from, to);
 }
 
 enum tally_err rpc_inputs_take(struct arena *arena, const Tally__ApprovalsResponse *from,
@@ -81,5 +131,5 @@ enum tally_err rpc_inputs_take(struct arena *arena, const Tally__ApprovalsRespon
     to->licences_count = from->n_licences;
     to->training = training;
     to->training_count = from->n_training;
-    return TALLY_OK;
+    return take_judged(arena, from, to);
 }

@@ -457,6 +457,13 @@ struct tally_approvals_result {
      * tally_answer, and then those that a maker attributed. Older nodes list none. */
     const struct tally_version_input *inputs;
     size_t inputs_count;
+    /* If the query names a version, from feature level 5 on: its results, newest first, and at
+     * most 64 other failures that concern it. Retracted results appear only if they block. */
+    const struct tally_version_result *judged;
+    size_t judged_count;
+    /* If the query names a version, the principals that count as its authors. */
+    const char *const *authors;
+    size_t authors_count;
 };
 
 /* The result of a dry run with tally_client_ask(). */

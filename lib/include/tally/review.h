@@ -27,6 +27,21 @@ struct tally_version_input {
     const char *reason;
 };
 
+/* A result that concerns a version, as the ledger judges it. */
+struct tally_version_result {
+    uint64_t index; /* The index of its record. */
+    /* "passed", "failed" (also for a missed threshold), "inconclusive" or "measured". */
+    const char *outcome;
+    /* What it is about: "" for the version's artifact, "copy" for one with the same behaviour,
+     * and "relative" for a failure of the same weights or of a source version. */
+    const char *artifact;
+    /* Why it does not count, or what became of a failure, as text for people; or "". */
+    const char *note;
+    bool counts;   /* An approval for the query's environment would depend on it. */
+    bool blocks;   /* It is a failure that prevents an approval. */
+    bool deciding; /* It represents its kind and suite; at most one result does. */
+};
+
 /* A hash that identifies a data set on which a version was trained. */
 struct tally_training_content {
     const char *data_set; /* The subject of the data set. */

@@ -33,6 +33,7 @@ struct asking {
     struct tally_approval rows[PAGE + 1];
     struct tally_approval_metrics metrics[PAGE + 1]; /* of each row */
     size_t count;
+    struct judged_results judged; /* of the row that was added last */
 };
 
 /* ---- one version in one environment ---- */
@@ -133,12 +134,18 @@ static enum tally_err put_metrics(struct asking *asking, const struct tally_appr
 {
     const struct decide_governed *governed = &asking->gate.facts->facts.governed;
     struct tally_approval_metrics *metrics = &asking->metrics[asking->count];
+    const bool tried = row->stuck[0] == '\0' && governed->policy != NULL && !governed->too_many;
+    const bool judges = asking->gate.governance.level >= LEVEL_EVIDENCE;
+    const enum tally_err err =
+        judges && tried
+            ? judged_results_find(&asking->gate, row->version, true, &asking->judged)
+            : TALLY_OK;
 
     *metrics = (struct tally_approval_metrics){.version_in_use = ""};
-    if (row->stuck[0] != '\0' || governed->policy == NULL || governed->too_many)
-        return TALLY_OK;
-    return metric_rows_of(governed->policy, governed->view, asking->gate.govern.entries.arena,
-                          metrics);
+    if (!tried) asking->judged.items = NULL;
+    if (err != TALLY_OK || !tried) return err;
+    return metric_rows_of(governed->policy, governed->view, judges ? &asking->judged : NULL,
+                          asking->gate.govern.entries.arena, metrics);
 }
 
 /* Add a version in an environment, with a request for it unless `name` is NULL. */
@@ -258,17 +265,21 @@ static enum tally_err add_all(struct asking *asking, struct tally_approvals_resu
 
 /* ---- one version ---- */
 
-/* Add the newest valid result of each kind and suite. */
-static enum tally_err put_results(struct asking *asking, const struct tally_hash *list,
+/* Add the newest valid result of each kind and suite. From feature level 5 on, a result under
+ * another model is left out, and supersedes older ones only if it is a failure. */
+static enum tally_err put_results(struct asking *asking, const char *version,
+                                  const struct tally_hash *list,
                                   struct tally_approvals_result *result)
 {
     const struct entries *entries = &asking->gate.govern.entries;
     const struct compromises compromises = compromises_of(&asking->gate.governance);
     struct result *results = arena_alloc(entries->arena, RESULTS_MAX * sizeof *results);
     struct tally_bytes *events = arena_alloc(entries->arena, RESULTS_MAX * sizeof *events);
-    uint32_t count = 0, kept = 0;
+    uint32_t count = 0, kept = 0, listed = 0;
+    uint64_t model = 0;
     enum tally_err err = results_count(entries, list, &count);
 
+    if (err == TALLY_OK) err = owning_subject_of(entries, version, &model);
     if (results == NULL || events == NULL) return TALLY_E_NO_MEMORY;
     for (uint32_t i = count; i > 0 && err == TALLY_OK; i--) {
         struct result *one = &results[kept];
@@ -278,13 +289,16 @@ static enum tally_err put_results(struct asking *asking, const struct tally_hash
         for (uint32_t k = 0; k < kept && !retracted; k++) /* a newer one supersedes it */
             retracted =
                 results[k].kind == one->kind && bytes_equal(results[k].suite, one->suite);
-        if (err == TALLY_OK && !retracted) {
-            events[kept] = (struct tally_bytes){one->event.bytes, sizeof one->event.bytes};
-            kept++;
-        }
+        if (err != TALLY_OK || retracted) continue;
+        const bool own =
+            asking->gate.governance.level < LEVEL_EVIDENCE || one->owning_subject == model;
+
+        if (own)
+            events[listed++] = (struct tally_bytes){one->event.bytes, sizeof one->event.bytes};
+        if (own || one->verdict == POLICY_VERDICT_FAILED) kept++;
     }
     result->results = events;
-    result->results_count = kept;
+    result->results_count = listed;
     return err;
 }
 
@@ -367,7 +381,8 @@ static enum tally_err add_version(struct asking *asking, struct tally_approvals_
     struct registration registration;
 
     err = registration_get(entries, version, &registration);
-    if (err == TALLY_OK) err = put_results(asking, registration_results(&registration), result);
+    if (err == TALLY_OK)
+        err = put_results(asking, version, registration_results(&registration), result);
     if (err == TALLY_OK)
         err = version_inputs_put(entries, version, asking->gate.govern.time_ms, result);
     if (err == TALLY_OK)
@@ -375,6 +390,13 @@ static enum tally_err add_version(struct asking *asking, struct tally_approvals_
                                                               : add_requests(asking, version);
     if (err == TALLY_OK && environment.size > 0)
         err = add_row(asking, version, (const char *)environment.data, NULL, &subject);
+    if (err != TALLY_OK || asking->gate.governance.level < LEVEL_EVIDENCE ||
+        event_subject_kind(version, NULL) != SUBJECT_VERSION)
+        return err;
+    if (environment.size == 0 || asking->judged.items == NULL)
+        err = judged_results_find(&asking->gate, version, false, &asking->judged);
+    result->judged = asking->judged.items;
+    result->judged_count = asking->judged.count;
     return err;
 }
 

@@ -7,6 +7,7 @@
 #include "governance/eligibility/eligibility.h"
 #include "governance/eligibility/notice.h"
 #include "governance/policy/policy_text.h"
+#include "governance/rules/release/approval_terms.h"
 #include "governance/rules/release/stages.h"
 #include "governance/rules/view.h"
 
@@ -124,8 +125,14 @@ static const char *lacks(struct gate *gate, uint32_t rule, uint32_t clause, enum
     return "";
 }
 
-/* Return true if the approval counts for some approvals clause. Otherwise *ret_clause is a
- * clause for which it does not count, or NULL if the policy requires no approvals. */
+/* A clause for another role does not explain why a vote has stopped counting. */
+static bool explains(enum policy_void cause)
+{
+    return cause != POLICY_VOID_ROLE && cause != POLICY_VOID_MEANING;
+}
+
+/* Return true if the approval counts for some approvals clause. Otherwise *ret_clause is the
+ * clause that best explains why not, or NULL if the policy requires no approvals. */
 static bool counts(const struct gate *gate, const struct policy_approval *approval,
                    const struct policy_approvals **ret_clause)
 {
@@ -140,9 +147,11 @@ static bool counts(const struct gate *gate, const struct policy_approval *approv
             continue;
         for (uint32_t k = 0; k < rule->clauses_count; k++) {
             if (rule->clauses[k].type != POLICY_CLAUSE_APPROVALS) continue;
-            *ret_clause = &rule->clauses[k].approvals;
-            if (policy_approval_void(*ret_clause, view, approval) == POLICY_VOID_NONE)
-                return true;
+            const struct policy_approvals *clause = &rule->clauses[k].approvals;
+            const enum policy_void cause = policy_approval_cause(clause, view, approval);
+
+            if (*ret_clause == NULL || explains(cause)) *ret_clause = clause;
+            if (cause == POLICY_VOID_NONE) return true;
         }
     }
     return false;
@@ -157,6 +166,7 @@ static enum tally_err put_obstacle(struct gate *gate, struct tally_approval *app
     const enum tally_err err = eligibility_obstacle(&gate->govern.entries, approval->version,
                                                     gate->govern.time_ms, &obstacle, &final);
 
+    if (obstacle == NULL) obstacle = gate->facts->failure_text; /* only under its clauses */
     if (err != TALLY_OK || obstacle == NULL) return err;
     demand->text = "no finding against its weights or inputs, under any name";
     demand->lacks = obstacle;
@@ -201,25 +211,9 @@ static enum tally_err put_demands(struct gate *gate, struct tally_approval *appr
 static const char evidence_fallen[] =
     "a result that the request lists has since failed or been retracted";
 
-/* Check that vote number `i` was signed with a key that is still valid and not compromised. */
-static enum tally_err is_sound(const struct gate *gate, uint32_t i, bool *ret_sound)
-{
-    const struct approval *vote = &gate->facts->approvals[i];
-    struct ledger_key key = {.revoked = false};
-    bool found = false, compromised = false;
-    enum tally_err err = key_get(&gate->govern.entries, vote->key_id.bytes, &found, &key);
-
-    if (err == TALLY_OK)
-        err = compromise_check_record(&gate->govern.entries, &gate->facts->compromises,
-                                      vote->index, &compromised);
-    *ret_sound = err == TALLY_OK && !compromised && (!key.revoked || key.rotated);
-    return err;
-}
-
-/* Find the votes that no longer count, and whether the person has voted. `given` is the
- * policy's input for each vote. A sound vote is stale for one of two reasons. Either a result
- * that the request lists is no longer valid, so no other vote would count either, or the voter
- * temporarily lost the authority and may vote again. */
+/* Find the votes that no longer count, and whether the person has one that does. `given` is the
+ * policy's input for each vote. If a result that the request lists is no longer valid, no other
+ * vote would count either. After any other lapse the voter may vote again. */
 static enum tally_err judge_votes(struct gate *gate, const struct policy_approval *given,
                                   struct tally_approval *approval, struct tally_vote *votes,
                                   bool *ret_voted)
@@ -230,17 +224,13 @@ static enum tally_err judge_votes(struct gate *gate, const struct policy_approva
 
     *ret_voted = false;
     for (uint32_t i = 0; i < gate->facts->approvals_count && err == TALLY_OK; i++) {
-        bool sound = false;
-
-        err = is_sound(gate, i, &sound);
-        const bool lapsed = sound && given[i].stale && view_evidence_stands(gate->facts);
-        if (sound && !lapsed && gate->person != NULL && strcmp(votes[i].by, gate->person) == 0)
+        if (!given[i].stale && gate->person != NULL && strcmp(votes[i].by, gate->person) == 0)
             *ret_voted = true;
-        if (sound && given[i].stale && !lapsed) approval->stuck = evidence_fallen;
-        if (err != TALLY_OK || counts(gate, &given[i], &clause) || clause == NULL) continue;
+        if (given[i].lapse == POLICY_LAPSE_EVIDENCE && !view_evidence_stands(gate->facts))
+            approval->stuck = evidence_fallen;
+        if (counts(gate, &given[i], &clause) || clause == NULL) continue;
         (void)policy_text_approval(clause, &gate->facts->view.view, &given[i], text);
-        votes[i].lost = lapsed ? "the voter lost the role or was suspended after voting"
-                               : keep(gate, text_bytes(text), &err);
+        votes[i].lost = keep(gate, text_bytes(text), &err);
     }
     return err;
 }
@@ -293,6 +283,13 @@ enum tally_err gate_try(struct gate *gate, struct tally_approval *approval,
     approval->waits = mine.person != POLICY_NOBODY && !voted && approval->stuck[0] == '\0' &&
                       counts(gate, &mine, &clause);
     return err;
+}
+
+enum tally_err gate_terms(const struct gate *gate, struct terms *ret_terms)
+{
+    const struct event event = {.type = EVENT_STAGE_TRANSITIONED};
+
+    return approval_terms_make(&gate->govern, &event, gate->facts, ret_terms);
 }
 
 enum tally_err gate_add_notices(struct gate *gate, struct tally_approval *approval)

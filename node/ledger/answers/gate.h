@@ -32,6 +32,9 @@ void gate_close(struct gate *gate);
 TALLY_NODISCARD enum tally_err gate_try(struct gate *gate, struct tally_approval *approval,
                                         struct tally_vote *votes);
 
+/* After gate_try() at feature level 5, the clauses and results that an approval would keep. */
+TALLY_NODISCARD enum tally_err gate_terms(const struct gate *gate, struct terms *ret_terms);
+
 /* After gate_try(), append the tier that chooses the gate and the warnings for approvers to the
  * demands (governance/eligibility/notice.h). */
 TALLY_NODISCARD enum tally_err gate_add_notices(struct gate *gate,

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "governance/policy/policy_clauses.h"
 #include "governance/policy/policy_thresholds.h"
 
 /* A page of approvals must fit into one response. */
@@ -9,6 +10,7 @@ enum { ROWS_SIZE_MAX = 32 * 1024, ROW_OVERHEAD = 64 };
 
 struct table {
     const struct policy_view *view;
+    const struct judged_results *judged;
     struct arena *arena;
     struct tally_metric *rows;
     uint32_t count, omitted;
@@ -109,8 +111,13 @@ static void add_threshold(struct table *table, const struct policy_evidence_need
                                .limit = number_text(table, &threshold->limit)};
 
     one.thresholds = (struct thresholds){1, threshold};
-    row.outcome =
-        threshold_outcome_name(policy_thresholds_judge(&one, table->view, result, &miss));
+    enum threshold_outcome outcome = policy_thresholds_judge(&one, table->view, result, &miss);
+
+    /* An incomplete run neither meets nor misses a threshold. */
+    if (table->judged != NULL && policy_result_incomplete(result) &&
+        result->verdict < need->at_least)
+        outcome = THRESHOLD_LACKING;
+    row.outcome = threshold_outcome_name(outcome);
     if (threshold->kind == THRESHOLD_MAX_GAP) {
         row.value = gap_text(table, row.name, &result->metrics);
     } else {
@@ -122,9 +129,14 @@ static void add_threshold(struct table *table, const struct policy_evidence_need
     add_row(table, result, row);
 }
 
-/* Is it the newest evaluation of its kind and suite that is not retracted? */
-static bool is_shown(const struct policy_view *view, const struct policy_result *result)
+/* Does the evaluation represent its kind and suite? Below feature level 5 that is the newest
+ * one that is not retracted. */
+static bool is_shown(const struct table *table, const struct policy_result *result)
 {
+    const struct policy_view *view = table->view;
+
+    if (result->kind > POLICY_EVIDENCE_ROBUSTNESS) return false;
+    if (table->judged != NULL) return judged_results_decides(table->judged, result->index);
     for (uint32_t i = 0; i < view->results_count; i++) {
         const struct policy_result *other = &view->results[i];
 
@@ -132,7 +144,7 @@ static bool is_shown(const struct policy_view *view, const struct policy_result 
             strcmp(other->suite, result->suite) == 0 && policy_result_newer(other, result))
             return false;
     }
-    return !result->retracted && result->kind <= POLICY_EVIDENCE_ROBUSTNESS;
+    return !result->retracted;
 }
 
 /* A clause for any suite is shown beside the suites that have its metrics. If none has them, it
@@ -146,7 +158,7 @@ static void add_clause(struct table *table, const struct policy_evidence_need *n
         for (uint32_t i = 0; i < view->results_count; i++) {
             const struct policy_result *result = &view->results[i];
 
-            if (result->kind != need->kind || !is_shown(view, result) ||
+            if (result->kind != need->kind || !is_shown(table, result) ||
                 (need->suite[0] != '\0' && strcmp(need->suite, result->suite) != 0) ||
                 (!lacking &&
                  policy_thresholds_judge(need, view, result, NULL) == THRESHOLD_LACKING))
@@ -181,13 +193,13 @@ static void add_metrics(struct table *table, const struct policy_result *result)
     }
 }
 
-static void prefer_deciding(const struct policy_evidence_need *need, struct policy_view *view,
-                            enum threshold_outcome *worst)
+static void prefer_deciding(const struct table *table, const struct policy_evidence_need *need,
+                            struct policy_view *view, enum threshold_outcome *worst)
 {
     for (uint32_t i = 0; i < view->results_count; i++) {
         const struct policy_result *result = &view->results[i];
 
-        if (result->kind != need->kind || !is_shown(view, result) ||
+        if (result->kind != need->kind || !is_shown(table, result) ||
             (need->suite[0] != '\0' && strcmp(need->suite, result->suite) != 0))
             continue;
         for (uint32_t k = 0; k < need->thresholds.count; k++) {
@@ -208,9 +220,9 @@ static void prefer_deciding(const struct policy_evidence_need *need, struct poli
 
 /* The table has one column for the versions in use. It shows the one that decides the worst
  * outcome of a relative limit. */
-static struct policy_view view_to_show(const struct policy *policy,
-                                       const struct policy_view *view)
+static struct policy_view view_to_show(const struct table *table, const struct policy *policy)
 {
+    const struct policy_view *view = table->view;
     struct policy_view shown = *view;
     enum threshold_outcome worst = THRESHOLD_MET;
 
@@ -220,17 +232,19 @@ static struct policy_view view_to_show(const struct policy *policy,
         for (uint32_t k = 0; k < rule->clauses_count; k++)
             if (rule->clauses[k].type == POLICY_CLAUSE_EVIDENCE &&
                 policy_matches(policy, rule, view))
-                prefer_deciding(&rule->clauses[k].evidence, &shown, &worst);
+                prefer_deciding(table, &rule->clauses[k].evidence, &shown, &worst);
     }
     return shown;
 }
 
 enum tally_err metric_rows_of(const struct policy *policy, const struct policy_view *facts,
-                              struct arena *arena, struct tally_approval_metrics *ret_metrics)
+                              const struct judged_results *judged, struct arena *arena,
+                              struct tally_approval_metrics *ret_metrics)
 {
-    const struct policy_view shown = view_to_show(policy, facts), *view = &shown;
-    struct table table = {.view = view, .arena = arena};
+    struct table table = {.view = facts, .judged = judged, .arena = arena};
+    const struct policy_view shown = view_to_show(&table, policy), *view = &shown;
 
+    table.view = view;
     for (uint32_t i = 0; i < policy->rules_count; i++) {
         const struct policy_rule *rule = &policy->rules[i];
 
@@ -241,7 +255,7 @@ enum tally_err metric_rows_of(const struct policy *policy, const struct policy_v
                 add_clause(&table, &rule->clauses[k].evidence);
     }
     for (uint32_t i = 0; i < view->results_count; i++)
-        if (is_shown(view, &view->results[i])) add_metrics(&table, &view->results[i]);
+        if (is_shown(&table, &view->results[i])) add_metrics(&table, &view->results[i]);
     *ret_metrics = (struct tally_approval_metrics){
         .version_in_use = view->version_in_use == NULL ? "" : view->version_in_use,
         .items = table.rows,

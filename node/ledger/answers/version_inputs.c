@@ -1,5 +1,6 @@
 #include "ledger/answers/version_inputs.h"
 
+#include "governance/eligibility/ancestry.h"
 #include "governance/eligibility/input_licences.h"
 
 enum { LISTED_MAX = 512 };
@@ -116,6 +117,24 @@ static enum tally_err put_inherited(struct arena *arena, const struct concerns *
     return TALLY_OK;
 }
 
+static enum tally_err put_authors(struct inquiry *inquiry, const struct provenance *provenance,
+                                  struct tally_approvals_result *result)
+{
+    struct names parties, authors = {.count = 0};
+    enum tally_err err = ancestry_authors(inquiry, provenance, &parties);
+
+    for (uint32_t i = 0; err == TALLY_OK && i < parties.count && i < LISTED_MAX; i++) {
+        const char *party = parties.items[i];
+
+        if (party_is_giver(party))
+            party = inquiry_text(inquiry, "principal/%s", party + strlen(PARTY_GIVER));
+        err = names_add(inquiry->entries->arena, &authors, party);
+    }
+    result->authors = authors.items;
+    result->authors_count = authors.count;
+    return inquiry->out_of_memory ? TALLY_E_NO_MEMORY : err;
+}
+
 enum tally_err version_inputs_put(const struct entries *entries, const char *version,
                                   uint64_t time_ms, struct tally_approvals_result *result)
 {
@@ -130,6 +149,7 @@ enum tally_err version_inputs_put(const struct entries *entries, const char *ver
     err = concerns.provenance.items[0].what == ITEM_DATA
               ? put_inherited(entries->arena, &concerns, result)
               : put_inputs(entries->arena, &concerns, result);
+    if (err == TALLY_OK) err = put_authors(&inquiry, &concerns.provenance, result);
     if (err == TALLY_OK) err = put_licences(entries, &concerns.provenance, result);
     return err == TALLY_OK ? put_training(entries->arena, &concerns.provenance, result) : err;
 }

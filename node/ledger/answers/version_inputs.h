@@ -7,8 +7,8 @@
 
 #include "governance/eligibility/concerns.h"
 
-/* Set the `inputs`, `licences` and `training` of the result, in entries->arena. Errors: those
- * of the entries. */
+/* Set the `inputs`, `authors`, `licences` and `training` of the result, in entries->arena.
+ * Errors: those of the entries. */
 TALLY_NODISCARD enum tally_err version_inputs_put(const struct entries *entries,
                                                   const char *version, uint64_t time_ms,
                                                   struct tally_approvals_result *result);

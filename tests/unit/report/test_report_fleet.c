@@ -310,7 +310,7 @@ START_TEST(views_agree_on_inherited_data)
         json_t *facts = NULL;
 
         ck_assert_int_eq(
-            dossier_read(NULL, version, ledger_cluster.run.fixture.arena, &facts, &diag),
+            dossier_read(NULL, version, NULL, ledger_cluster.run.fixture.arena, &facts, &diag),
             TALLY_OK);
         const json_t *data = json_array_get(json_object_get(facts, "data"), 0);
 

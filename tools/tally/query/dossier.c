@@ -7,21 +7,13 @@
 #include "cli/count.h"
 #include "cli/out.h"
 #include "client/workflow/history.h"
-#include "crypto/hash.h"
 #include "formats/event/event_types.h"
 #include "formats/event/event_values.h"
 #include "log/cluster.h"
+#include "query/dossier_results.h"
 #include "query/request_licences.h"
 
-enum { RESULTS_MAX = 64, VALUES_MAX = 32, TEXT_SIZE = 512 };
-
-/* The state of building a version's dossier. */
-struct work {
-    struct tally_client *client;
-    struct arena *arena;
-    struct tally_diag *diag;
-    json_t *dossier;
-};
+enum { VALUES_MAX = 32 };
 
 /* ---- payloads ------------------------------------------------------------------------ */
 
@@ -36,31 +28,10 @@ const char *dossier_word(const struct event *event, const char *field, struct ar
     return NULL;
 }
 
-static void set(json_t *object, const char *key, const char *text)
+void dossier_set(json_t *object, const char *key, const char *text)
 {
     if (text != NULL && text[0] != '\0')
         (void)json_object_set_new(object, key, json_string(text));
-}
-
-/* {"value": 93, "exponent": -2} as "0.93"; plain digits where that is shorter. */
-static void decimal_text(const json_t *decimal, char to[TEXT_SIZE])
-{
-    const json_int_t value = json_integer_value(json_object_get(decimal, "value"));
-    const json_int_t exponent = json_integer_value(json_object_get(decimal, "exponent"));
-    char digits[64];
-    const int count =
-        snprintf(digits, sizeof digits, "%lld", (long long)value) - (value < 0 ? 1 : 0);
-
-    if (exponent >= 0 || (exponent < -18 && count + exponent < -3)) {
-        (void)snprintf(to, TEXT_SIZE, exponent == 0 ? "%lld" : "%llde%lld", (long long)value,
-                       (long long)exponent);
-        return;
-    }
-    const int decimals = (int)-exponent;
-    const int size = snprintf(digits, sizeof digits, "%0*lld", decimals + 1,
-                              value < 0 ? -(long long)value : (long long)value);
-    (void)snprintf(to, TEXT_SIZE, "%s%.*s.%s", value < 0 ? "-" : "", size - decimals, digits,
-                   digits + size - decimals);
 }
 
 /* ---- inputs -------------------------------------------------------------------------- */
@@ -88,7 +59,8 @@ static const char *state_of(const struct history *history, struct arena *arena)
 }
 
 /* {subject, state} of an input. */
-static enum tally_err read_input(struct work *work, const char *subject, json_t **ret_input)
+static enum tally_err read_input(struct dossier_work *work, const char *subject,
+                                 json_t **ret_input)
 {
     struct history history;
     const enum tally_err err =
@@ -101,7 +73,7 @@ static enum tally_err read_input(struct work *work, const char *subject, json_t 
 }
 
 /* Adds an input to a list, unless the list already contains it. */
-static enum tally_err add_input(struct work *work, const char *subject, json_t *list)
+static enum tally_err add_input(struct dossier_work *work, const char *subject, json_t *list)
 {
     json_t *input = NULL;
 
@@ -111,7 +83,7 @@ static enum tally_err add_input(struct work *work, const char *subject, json_t *
 }
 
 /* Add the inputs that an event refers to in this way. */
-static enum tally_err add_referred(struct work *work, const struct event *event,
+static enum tally_err add_referred(struct dossier_work *work, const struct event *event,
                                    enum event_rel rel, json_t *list)
 {
     enum tally_err err = TALLY_OK;
@@ -128,7 +100,7 @@ static enum tally_err add_referred(struct work *work, const struct event *event,
 }
 
 /* The versions that a merge or a quantised copy was made from. */
-static enum tally_err read_sources(struct work *work, const struct event *registered)
+static enum tally_err read_sources(struct dossier_work *work, const struct event *registered)
 {
     json_t *sources = json_array();
     enum tally_err err = add_referred(work, registered, REL_MERGES, sources);
@@ -141,7 +113,7 @@ static enum tally_err read_sources(struct work *work, const struct event *regist
 }
 
 /* Data sets are listed in the version's registration and in that of the run that made it. */
-static enum tally_err read_inputs(struct work *work, const struct event *registered)
+static enum tally_err read_inputs(struct dossier_work *work, const struct event *registered)
 {
     const char *run = registered->version_registered.run;
     const char *end = strchr(registered->subject + strlen("model/"), '/');
@@ -180,7 +152,8 @@ static const char *state_for(const char *reason)
     return reason[0] == '\0' ? NULL : reason;
 }
 
-static enum tally_err add_known(struct work *work, const struct tally_version_input *known)
+static enum tally_err add_known(struct dossier_work *work,
+                                const struct tally_version_input *known)
 {
     const enum event_subject_kind kind = event_subject_kind(known->subject, NULL);
     json_t *input = json_object_get(work->dossier, "base");
@@ -198,15 +171,16 @@ static enum tally_err add_known(struct work *work, const struct tally_version_in
             if (strcmp(out_text_in(input, "subject"), known->subject) == 0) break;
         }
     }
-    set(input, "state", state_for(known->reason));
+    dossier_set(input, "state", state_for(known->reason));
     return TALLY_OK;
 }
 
 /* The registration names only the direct inputs, and their records show only the findings under
  * their own names. The node adds what its eligibility answer is based on. */
-static enum tally_err read_known(struct work *work, const char *version)
+static enum tally_err read_known(struct dossier_work *work, const struct history *history,
+                                 const char *version, const char *environment)
 {
-    const struct tally_approvals_query query = {.version = version};
+    const struct tally_approvals_query query = {.version = version, .environment = environment};
     const struct tally_approvals_result *result = NULL;
     enum tally_err err = cluster_calls->approvals(work->client, &query, &result, work->diag);
 
@@ -214,116 +188,19 @@ static enum tally_err read_known(struct work *work, const char *version)
     for (size_t i = 0; i < result->inputs_count && err == TALLY_OK; i++)
         err = add_known(work, &result->inputs[i]);
     if (err == TALLY_OK) err = request_licences_add(result, work->dossier);
+    if (err == TALLY_OK) err = dossier_results_add(work, history, result);
+    json_t *authors = json_array();
+
+    for (size_t i = 0; i < result->authors_count; i++)
+        (void)json_array_append_new(authors, json_string(result->authors[i]));
+    (void)json_object_set_new(work->dossier, "authors", authors);
     cluster_calls->free_result(result);
     return err;
 }
 
-/* ---- results ------------------------------------------------------------------------- */
+/* ---- rejections ---------------------------------------------------------------------- */
 
-/* Returns whether the ledger keeps the event as a result about this artifact, which a request
- * may name. */
-static bool is_result(const struct event *event, const struct tally_hash *manifest_root)
-{
-    enum { MODEL_CARD = 6, ANNEX_IV = 8, DPIA = 9 }; /* AttestationKind of event.proto */
-
-    if (event->type == EVENT_ATTESTATION_ATTACHED && event->judged.kind > MODEL_CARD &&
-        event->judged.kind != ANNEX_IV && event->judged.kind != DPIA)
-        return false;
-    return (event->type == EVENT_ATTESTATION_ATTACHED ||
-            event->type == EVENT_EVALUATION_RECORDED || event->type == EVENT_RISK_ASSESSED) &&
-           hash_equal(&event->judged.manifest_root, manifest_root);
-}
-
-static bool same_kind(const struct event *a, const struct event *b)
-{
-    return a->type == b->type && a->judged.kind == b->judged.kind &&
-           (a->type != EVENT_EVALUATION_RECORDED ||
-            strcmp(a->judged.suite, b->judged.suite) == 0);
-}
-
-/* Find the artifact's newest unretracted result of each kind and suite, in record order.
- * Returns their number, at most `max`. */
-static uint32_t find_results(const struct history *history,
-                             const struct tally_hash *manifest_root,
-                             const struct history_event **ret_results, uint32_t max)
-{
-    uint32_t count = 0;
-
-    for (uint32_t i = 0; i < history->count; i++) {
-        const struct event *event = &history->events[i].event;
-        bool is_newest =
-            is_result(event, manifest_root) && !history_is_retracted(history, &event->hash);
-
-        for (uint32_t k = i + 1; k < history->count && is_newest; k++) {
-            const struct event *other = &history->events[k].event;
-
-            is_newest = !is_result(other, manifest_root) || !same_kind(event, other) ||
-                        history_is_retracted(history, &other->hash);
-        }
-        if (is_newest && count < max) ret_results[count++] = &history->events[i];
-    }
-    return count;
-}
-
-static json_t *metrics_of(const json_t *payload)
-{
-    const json_t *list = json_object_get(payload, "metrics"), *metric = NULL;
-    json_t *metrics = json_object();
-    char text[TEXT_SIZE];
-    size_t i = 0;
-
-    json_array_foreach(list, i, metric)
-    {
-        if (json_object_get(metric, "group") != NULL) continue; /* only the overall values */
-        decimal_text(json_object_get(metric, "value"), text);
-        set(metrics, json_string_value(json_object_get(metric, "name")), text);
-    }
-    return metrics;
-}
-
-static json_t *result_of(struct work *work, const struct history_event *item)
-{
-    const struct event *event = &item->event;
-    const bool assesses = event->type == EVENT_RISK_ASSESSED;
-    const bool attests = event->type == EVENT_ATTESTATION_ATTACHED;
-    json_t *payload = history_payload(event, work->arena);
-    json_t *result =
-        json_pack("{s:s, s:o, s:o}", "by", event->actor, "time", out_json_time(item->time_ms),
-                  "event", out_json_hex(event->hash.bytes, TALLY_HASH_BYTES));
-
-    set(result, "kind",
-        assesses ? "risk" : dossier_word(event, attests ? "kind" : "category", work->arena));
-    set(result, "suite", event->judged.suite);
-    if (event->type == EVENT_EVALUATION_RECORDED)
-        (void)json_object_set_new(
-            result, "suite_digest",
-            out_json_hex(event->judged.suite_digest.bytes, TALLY_HASH_BYTES));
-    set(result, "result",
-        dossier_word(event,
-                     assesses  ? "tier"
-                     : attests ? "verdict"
-                               : "result",
-                     work->arena));
-    if (attests && !event_is_compared(event)) set(result, "result", "not-compared");
-    (void)json_object_set_new(result, "metrics", metrics_of(payload));
-    json_decref(payload);
-    return result;
-}
-
-static void read_results(struct work *work, const struct history *history,
-                         const struct event_artifact *artifact)
-{
-    const struct history_event *results[RESULTS_MAX];
-    const uint32_t count =
-        find_results(history, &artifact->manifest_root, results, RESULTS_MAX);
-    json_t *list = json_array();
-
-    for (uint32_t i = 0; i < count; i++)
-        (void)json_array_append_new(list, result_of(work, results[i]));
-    (void)json_object_set_new(work->dossier, "results", list);
-}
-
-static void read_rejections(struct work *work, const struct history *history)
+static void read_rejections(struct dossier_work *work, const struct history *history)
 {
     json_t *list = json_array();
 
@@ -342,7 +219,7 @@ static void read_rejections(struct work *work, const struct history *history)
 
 /* ---- the dossier --------------------------------------------------------------------- */
 
-static enum tally_err read_version(struct work *work, const struct history *history)
+static enum tally_err read_version(struct dossier_work *work, const struct history *history)
 {
     const struct history_event *item = history_newest(history, EVENT_VERSION_REGISTERED);
     const struct event_artifact *artifact =
@@ -359,29 +236,28 @@ static enum tally_err read_version(struct work *work, const struct history *hist
                   item->event.actor, "registered", out_json_time(item->time_ms), "event",
                   out_json_hex(item->event.hash.bytes, TALLY_HASH_BYTES), "manifest_root",
                   out_json_hex(artifact->manifest_root.bytes, TALLY_HASH_BYTES));
-    set(work->dossier, "kind", dossier_word(&item->event, "kind", work->arena));
+    dossier_set(work->dossier, "kind", dossier_word(&item->event, "kind", work->arena));
     if (json_is_true(json_object_get(payload, "pickle")))
         (void)json_object_set_new(work->dossier, "pickle", json_true());
     if (json_object_get(payload, "config") != NULL)
         (void)json_object_set(work->dossier, "config", json_object_get(payload, "config"));
     json_decref(payload);
     if (work->dossier == NULL) return TALLY_E_NO_MEMORY;
-    read_results(work, history, artifact);
     read_rejections(work, history);
     const enum tally_err err = read_sources(work, &item->event);
     return err == TALLY_OK ? read_inputs(work, &item->event) : err;
 }
 
 enum tally_err dossier_read(struct tally_client *client, const char *version,
-                            struct arena *arena, struct json_t **ret_dossier,
-                            struct tally_diag *diag)
+                            const char *environment, struct arena *arena,
+                            struct json_t **ret_dossier, struct tally_diag *diag)
 {
-    struct work work = {.client = client, .arena = arena, .diag = diag};
+    struct dossier_work work = {.client = client, .arena = arena, .diag = diag};
     struct history history;
     enum tally_err err = history_read(cluster_of(client), version, 0, arena, &history, diag);
 
     if (err == TALLY_OK) err = read_version(&work, &history);
-    if (err == TALLY_OK) err = read_known(&work, version);
+    if (err == TALLY_OK) err = read_known(&work, &history, version, environment);
     if (err == TALLY_OK)
         *ret_dossier = work.dossier;
     else

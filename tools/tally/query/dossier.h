@@ -14,11 +14,15 @@ struct json_t;
 
 /* {version, registered_by, registered, event, manifest_root, kind, pickle, config, base
  * {subject, state}, data and sources [{subject, state}], rejections [{by, time, event, cause}],
- * results [{kind, suite, result, by, time, event, metrics}], licences}; what is absent is left
- * out. `data` and `sources` include inherited inputs, and `sources` the other bases of those.
- * json_decref() it. Errors: of the client, TALLY_E_NOT_FOUND, TALLY_E_NO_MEMORY. */
+ * results and other_results [{kind, suite, result, by, time, event, metrics, version, and the
+ * fields of struct tally_version_result}], results_omitted, authors, licences}; what is absent
+ * is left out. `results` has one result for each kind and suite, judged for `environment`,
+ * which may be NULL. `data` and `sources` include inherited inputs, and `sources` the other
+ * bases of those. json_decref() it. Errors: of the client, TALLY_E_NOT_FOUND,
+ * TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err dossier_read(struct tally_client *client, const char *version,
-                                            struct arena *arena, struct json_t **ret_dossier,
+                                            const char *environment, struct arena *arena,
+                                            struct json_t **ret_dossier,
                                             struct tally_diag *diag);
 /* Return a text or enum field of a payload, the latter in lower case; NULL if it is absent. */
 const char *dossier_word(const struct event *event, const char *field, struct arena *arena);

@@ -92,6 +92,16 @@ static bool same_member(const json_t *a, const json_t *b, const char *key)
     return strcmp(left == NULL ? "" : left, right == NULL ? "" : right) == 0;
 }
 
+/* A missed threshold overrules the verdict that was recorded. */
+static const json_t *verdict_of(const json_t *result)
+{
+    const json_t *outcome = json_object_get(result, "outcome");
+
+    return json_is_string(outcome) && strcmp(json_string_value(outcome), "failed") == 0
+               ? outcome
+               : json_object_get(result, "result");
+}
+
 static void compare_result(json_t *changes, const json_t *before, const json_t *after)
 {
     const char *suite = json_string_value(json_object_get(after, "suite"));
@@ -102,8 +112,7 @@ static void compare_result(json_t *changes, const json_t *before, const json_t *
 
     (void)snprintf(what, sizeof what, "%s%s%s", kind, suite == NULL ? "" : " ",
                    suite == NULL ? "" : suite);
-    add_change(changes, what, json_object_get(before, "result"),
-               json_object_get(after, "result"));
+    add_change(changes, what, verdict_of(before), verdict_of(after));
     if (!same_member(before, after, "suite_digest")) {
         (void)json_array_append_new(
             changes, json_sprintf("%s: the tests differ, so no metric is compared", what));

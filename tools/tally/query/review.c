@@ -110,9 +110,13 @@ static enum tally_err add_active(struct inbox *inbox, const json_t *dossier, jso
     }
     if (err == TALLY_OK && active != NULL) {
         err = dossier_read(inbox->client, json_string_value(json_object_get(active, "version")),
-                           inbox->arena, &other, inbox->diag);
-        if (err == TALLY_OK)
+                           NULL, inbox->arena, &other, inbox->diag);
+        if (err == TALLY_OK) {
             (void)json_object_set_new(active, "changes", dossier_compare(dossier, other));
+            (void)json_object_set(active, "results", json_object_get(other, "results"));
+            (void)json_object_set(active, "other_results",
+                                  json_object_get(other, "other_results"));
+        }
         (void)json_object_set(row, "active", active);
     }
     json_decref(other);
@@ -234,8 +238,9 @@ static enum tally_err list_all(struct inbox *inbox)
 static enum tally_err add_facts(struct inbox *inbox, json_t *row)
 {
     json_t *dossier = NULL;
-    enum tally_err err = dossier_read(inbox->client, out_text_in(row, "version"), inbox->arena,
-                                      &dossier, inbox->diag);
+    enum tally_err err =
+        dossier_read(inbox->client, out_text_in(row, "version"),
+                     out_text_in(row, "environment"), inbox->arena, &dossier, inbox->diag);
 
     if (err == TALLY_OK) err = add_active(inbox, dossier, row);
     (void)json_object_set_new(row, "facts", dossier);

@@ -186,6 +186,11 @@ enum tally_err review_documents_add(const struct review_source *source, struct j
     {
         add_all(&work, event_in(&work, result, "event"), result);
     }
+    json_array_foreach(json_object_get(facts, "other_results"), i, result)
+    {
+        if (json_is_true(json_object_get(result, "blocks")))
+            add_all(&work, event_in(&work, result, "event"), result);
+    }
     return work_end(&work) == TALLY_OK && asked != NULL
                ? add_change(source, &asked->event, request)
                : work.err;

@@ -30,8 +30,8 @@ static enum tally_err add_voters(const struct entries *entries, const struct eve
     return err;
 }
 
-static enum tally_err make_terms(const struct govern *govern, const struct event *event,
-                                 const struct facts *facts, struct terms *ret_terms)
+enum tally_err approval_terms_make(const struct govern *govern, const struct event *event,
+                                   const struct facts *facts, struct terms *ret_terms)
 {
     const struct entries *entries = &govern->entries;
     const struct decide_governed *governed = &facts->facts.governed;
@@ -67,7 +67,7 @@ enum tally_err approval_terms_gather(const struct govern *govern, const struct e
     if (event->type != EVENT_STAGE_TRANSITIONED || !facts->usage.cleared ||
         (facts->recipe != NULL && !recipes_matched(&facts->facts.recipe)))
         return TALLY_OK;
-    enum tally_err err = make_terms(govern, event, facts, &terms);
+    enum tally_err err = approval_terms_make(govern, event, facts, &terms);
 
     if (err == TALLY_OK)
         err = concerns_find_for(&inquiry, event->subject,
@@ -87,7 +87,7 @@ enum tally_err approval_terms_put(const struct govern *govern, const struct even
     const struct entries *entries = &govern->entries;
     const struct bytes environment = text_bytes(event->environment);
     struct terms terms;
-    enum tally_err err = make_terms(govern, event, facts, &terms);
+    enum tally_err err = approval_terms_make(govern, event, facts, &terms);
     const uint64_t lifetime_ms = requirements_lifetime_ms(&terms.requirements);
 
     if (lifetime_ms != 0) terms.expires_ms = time_after(govern->time_ms, lifetime_ms);

@@ -6,6 +6,11 @@
 
 #include "governance/rules/govern.h"
 
+/* The terms that the transition would store, without its voters and its end. */
+TALLY_NODISCARD enum tally_err approval_terms_make(const struct govern *govern,
+                                                   const struct event *event,
+                                                   const struct facts *facts,
+                                                   struct terms *ret_terms);
 /* For an allowed transition. Errors are those of the entries. */
 TALLY_NODISCARD enum tally_err approval_terms_put(const struct govern *govern,
                                                   const struct event *event,

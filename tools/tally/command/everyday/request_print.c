@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/text/text.h"
 #include "cli/out.h"
 #include "query/document_view.h"
 #include "query/request_licences.h"
@@ -22,29 +23,84 @@ static void print_documents(struct cli *cli, const char *label, const json_t *ow
         document_view_print(cli->output->out, label, json_array_get(list, i), TEXT_LINES_MAX);
 }
 
-/* The metrics are left out if the page has a table of them. */
-static void print_result(struct cli *cli, const json_t *result, bool has_table)
+/* The ledger's outcome comes first, because a threshold can overrule the recorded verdict. */
+static void put_verdict(struct text *text, const json_t *result)
 {
-    const json_t *metrics = has_table ? NULL : json_object_get(result, "metrics"),
-                 *value = NULL;
-    /* A threshold can overrule this verdict. */
-    const bool is_typed_pass = strcmp(out_text_in(result, "result"), "passed") == 0;
-    const char *name = NULL;
-    char line[LINE_SIZE];
-    size_t at = (size_t)snprintf(
-        line, sizeof line, "%s%s%s: %s%s, by %s at %s", out_text_in(result, "kind"),
-        out_text_in(result, "suite")[0] == '\0' ? "" : " ", out_text_in(result, "suite"),
-        is_typed_pass ? "recorded as " : "", out_text_in(result, "result"),
-        out_text_in(result, "by"), out_text_in(result, "time"));
+    const char *recorded = out_text_in(result, "result"),
+               *outcome = out_text_in(result, "outcome");
 
+    if (outcome[0] != '\0' && strcmp(outcome, recorded) != 0)
+        text_put(text, "%s (recorded as %s)", outcome, recorded);
+    else
+        text_put(text, "%s%s", strcmp(recorded, "passed") == 0 ? "recorded as " : "", recorded);
+}
+
+static void put_artifact(struct text *text, const json_t *result)
+{
+    const char *artifact = out_text_in(result, "artifact");
+
+    if (out_text_in(result, "version")[0] == '\0') return;
+    text_put(text, ", for %s (%s)", out_text_in(result, "version"),
+             artifact[0] == '\0'             ? "the same artifact"
+             : strcmp(artifact, "copy") == 0 ? "a copy with the same behaviour"
+                                             : "the same weights, or a source");
+}
+
+/* The metrics are left out if they are in the page's table. */
+static void print_result(struct cli *cli, const char *label, const json_t *result,
+                         bool in_table)
+{
+    const json_t *metrics = in_table ? NULL : json_object_get(result, "metrics"), *value = NULL;
+    const char *name = NULL, *suite = out_text_in(result, "suite");
+    char line[LINE_SIZE];
+    struct text text = text_begin(line, sizeof line);
+
+    text_put(&text, "%s%s%s: ", out_text_in(result, "kind"), suite[0] == '\0' ? "" : " ",
+             suite);
+    put_verdict(&text, result);
+    put_artifact(&text, result);
+    text_put(&text, ", by %s at %s", out_text_in(result, "by"), out_text_in(result, "time"));
     json_object_foreach((json_t *)metrics, name, value)
     {
-        if (at < sizeof line)
-            at += (size_t)snprintf(line + at, sizeof line - at, "; %s %s", name,
-                                   json_string_value(value));
+        text_put(&text, "; %s %s", name, json_string_value(value));
     }
-    out_line(cli->output, "  result", "%s", line);
+    out_line(cli->output, json_is_true(json_object_get(result, "blocks")) ? "  failure" : label,
+             "%s", line);
+    if (out_text_in(result, "note")[0] != '\0')
+        out_line(cli->output, "", "%s", out_text_in(result, "note"));
     print_documents(cli, CONTINUED, result);
+}
+
+static void print_results(struct cli *cli, const json_t *facts, bool has_table)
+{
+    const json_t *results = json_object_get(facts, "results"),
+                 *others = json_object_get(facts, "other_results");
+    const json_int_t omitted = json_integer_value(json_object_get(facts, "results_omitted"));
+
+    if (json_array_size(results) == 0)
+        out_line(cli->output, "  result", "no result is recorded");
+    for (size_t i = 0; i < json_array_size(results); i++)
+        print_result(cli, "  result", json_array_get(results, i), has_table);
+    for (size_t i = 0; i < json_array_size(others); i++)
+        print_result(cli, "  also", json_array_get(others, i), false);
+    if (omitted > 0)
+        out_line(cli->output, "  also", "%lld older results are not shown; see 'tally log'",
+                 (long long)omitted);
+}
+
+static void print_authors(struct cli *cli, const json_t *facts)
+{
+    const json_t *authors = json_object_get(facts, "authors");
+    const char *first = out_text_in(facts, "registered_by");
+
+    out_line(cli->output, "  author", "%s at %s", first, out_text_in(facts, "registered"));
+    for (size_t i = 0; i < json_array_size(authors); i++) {
+        const char *author = json_string_value(json_array_get(authors, i));
+
+        if (strcmp(author, first) != 0)
+            out_line(cli->output, "  author", "%s, for a part in making it or a source",
+                     author);
+    }
 }
 
 static void print_facts(struct cli *cli, const json_t *facts, bool has_table)
@@ -59,8 +115,7 @@ static void print_facts(struct cli *cli, const json_t *facts, bool has_table)
              json_is_true(json_object_get(facts, "pickle"))
                  ? "; a file can run code when it is loaded"
                  : "");
-    out_line(cli->output, "  author", "%s at %s", out_text_in(facts, "registered_by"),
-             out_text_in(facts, "registered"));
+    print_authors(cli, facts);
     out_line(cli->output, "  base", "%s, %s", out_text_in(base, "subject"),
              out_text_in(base, "state"));
     json_array_foreach(json_object_get(facts, "sources"), i, item)
@@ -76,12 +131,7 @@ static void print_facts(struct cli *cli, const json_t *facts, bool has_table)
                  out_text_in(item, "state"));
     }
     request_licences_print(cli->output, facts);
-    if (json_array_size(json_object_get(facts, "results")) == 0)
-        out_line(cli->output, "  result", "no result is recorded");
-    json_array_foreach(json_object_get(facts, "results"), i, item)
-    {
-        print_result(cli, item, has_table);
-    }
+    print_results(cli, facts, has_table);
 }
 
 static void print_active(struct cli *cli, const json_t *active)

@@ -218,7 +218,7 @@ static const struct api_field request_fields[] = {
     TEXT("policy_lacks", "For each requirement, the unmet part or an empty string.",
          .list = true, MAYBE),
     LIST("warnings", &warning, "The warnings for approvers.", MAYBE),
-    TEXT("tier", "The risk tier of the model.", MAYBE),
+    TEXT("tier", "The risk tier that selects the policy's requirements.", MAYBE),
     FLAG("ready", "No approval is missing.", MAYBE),
     FLAG("renewal", "The version was approved there before.", MAYBE),
     TEXT("not_for_you", "Why the request does not wait for the principal.", MAYBE),

@@ -136,7 +136,7 @@ enum tally_err models_version(const struct models_source *source,
     enum tally_err err = find_version(source, request, &version);
 
     if (err == TALLY_OK)
-        err = dossier_read(client, version, source->arena, &facts, source->diag);
+        err = dossier_read(client, version, NULL, source->arena, &facts, source->diag);
     return finish(err, facts, out);
 }
 
