@@ -10,6 +10,7 @@
 
 #include "base/bytes.h"
 #include "formats/receipt/trust_memo.h"
+#include "governance/state/entry.h"
 
 /* As tally_status_verify_at(), but with outside witnesses assumed present. `memo` only saves
  * time, and may be NULL. */
@@ -19,6 +20,9 @@ TALLY_NODISCARD enum tally_err status_verify_members(struct trust_memo *memo,
                                                      uint64_t now_ms,
                                                      struct tally_status **ret_status,
                                                      struct tally_diag *diag);
+/* The entries of a verified proof. They borrow from `status`; reading one that the proof lacks
+ * is TALLY_E_PROOF. */
+struct entries status_proven_entries(struct tally_status *status, struct tally_diag *diag);
 /* As tally_story_verify(), but with outside witnesses assumed present. */
 TALLY_NODISCARD enum tally_err story_verify_members(struct bytes trust, struct bytes proof,
                                                     const char *subject,

@@ -32,6 +32,13 @@ void tally_status_free(struct tally_status *status)
     free(checked);
 }
 
+struct entries status_proven_entries(struct tally_status *status, struct tally_diag *diag)
+{
+    struct checked *checked = (struct checked *)status;
+
+    return status_entries(&checked->notes, checked->arena, diag);
+}
+
 /* No valid name is longer than this. */
 static enum tally_err check_name(const char *name, size_t size_max, struct tally_diag *diag)
 {

@@ -6,6 +6,7 @@
 #include "cli/out.h"
 #include "crypto/hash.h"
 #include "report/bundle_part.h"
+#include "report/bundle_shared.h"
 #include "report/judgement.h"
 #include "report/lineage.h"
 
@@ -132,7 +133,7 @@ static enum tally_err bundle(struct report *report, const struct replay_item *it
     } else if (!is_it && !is_input(event) && !may_fail(event) && !may_concern(event) &&
                strcmp(event->subject, model) != 0 &&
                !lineage_has(report->maps[1], event->subject)) {
-        return TALLY_OK;
+        return bundle_shared_type(event->type) ? report_keep(report, item) : TALLY_OK;
     }
     /* The model is always in the bundle, so a reference to one of its events adds nothing. */
     if (err == TALLY_OK && strcmp(event->subject, model) == 0) return report_keep(report, item);
@@ -153,11 +154,16 @@ static enum tally_err add_origin(struct report *report, const char *subject, con
 /* Returns whether a kept event belongs to the bundle. */
 static bool in_bundle(const struct report *report, const struct replay_item *item)
 {
+    const struct event *event = &item->event;
     char number[24];
 
     (void)snprintf(number, sizeof number, "%llu", (unsigned long long)item->record.index);
-    return lineage_has(report->maps[1], item->event.subject) ||
-           lineage_has(report->maps[2], number);
+    if (lineage_has(report->maps[2], number)) return true;
+    /* Of a source version's results, only those that can be failures belong to it. */
+    if (bundle_shared_type(event->type) && !may_fail(event) &&
+        event_subject_kind(event->subject, NULL) == SUBJECT_VERSION)
+        return strcmp(event->subject, report->subject) == 0;
+    return lineage_has(report->maps[1], event->subject);
 }
 
 /* Does the version have the artifact of `other`, or contain its weights? */
@@ -264,9 +270,10 @@ static enum tally_err add_findings(struct report *report, const struct provenanc
 static enum tally_err add_inputs(struct report *report)
 {
     struct provenance provenance = {.count = 0};
-    enum tally_err err = lineage_provenance(replay_entries(report->replay, &report->refusal),
-                                            report->subject, &provenance);
+    const struct entries *entries = replay_entries(report->replay, &report->refusal);
+    enum tally_err err = lineage_provenance(entries, report->subject, &provenance);
 
+    if (err == TALLY_OK) err = bundle_shared_add(entries, &provenance, report->maps[2]);
     for (uint32_t i = 0; i < provenance.count && err == TALLY_OK; i++) {
         const struct provenance_item *item = &provenance.items[i];
 

@@ -12,8 +12,9 @@
 #include "query/delegations.h"
 #include "report/judgement.h"
 #include "report/serving.h"
+#include "report/suites.h"
 
-enum { RESULT_PASSED = 1, MINUTE_MS = 60 * 1000 }; /* proto/event.proto */
+enum { MINUTE_MS = 60 * 1000 };
 enum { NOTE_SIZE = LIMIT_SUBJECT_SIZE + 1024, SERIES_SIZE = 2 * LIMIT_SUBJECT_SIZE + 128 };
 
 /* A task with a due time. */
@@ -197,51 +198,43 @@ static bool is_newest(struct report *report, const struct replay_item *item)
                item->record.index;
 }
 
-/* Each suite whose newest result did not pass or is too old. A measured result counts unless
- * the ledger made it a failure. A failure that the artifact's own
- * results do not show, such as one of its source, comes from the answer. */
+/* Each suite that has no pass, or one that is too old. A failure that the version's own results
+ * do not show, such as one of its source, comes from the answer. */
 static enum tally_err check_evaluations(struct report *report,
                                         const struct report_target *target,
                                         const struct served *served,
                                         const struct tally_answer *answer)
 {
-    const struct history *all = &((const struct overdue *)report->state)->newest;
+    const struct overdue *overdue = report->state;
     const char *version = served->version[0] != '\0' ? served->version : answer->check.version;
-    char note[NOTE_SIZE];
+    char name[LIMIT_SUBJECT_SIZE + 1], why[NOTE_SIZE];
     struct duty duty = {.what = "evaluation",
-                        .subject = version[0] != '\0' ? version : target->endpoint,
+                        .subject = version[0] != '\0' ? name : target->endpoint,
                         .target = target,
                         .root = &served->manifest_root};
-    bool all_passed = true;
-    enum tally_err err = TALLY_OK;
+    bool failed_elsewhere = strcmp(answer->reason, "evaluation_failed") == 0;
+    struct suites suites;
 
-    for (uint32_t i = 0; i < all->count && err == TALLY_OK; i++) {
-        const struct history_event *item = &all->events[i];
+    /* The answer lasts only until the replay is used again. */
+    (void)snprintf(name, sizeof name, "%s", version);
+    (void)snprintf(why, sizeof why, "%s", answer->check.why);
+    enum tally_err err = overdue->level >= LEVEL_EVIDENCE && name[0] != '\0'
+                             ? suites_of_version(report, name, target->environment, &suites)
+                             : suites_of_records(report, &overdue->newest, duty.root, &suites);
 
-        if (item->event.type != EVENT_EVALUATION_RECORDED ||
-            !hash_equal(&item->event.judged.manifest_root, duty.root))
-            continue;
-        const uint32_t typed = item->event.judged.verdict;
-        struct judgement judgement;
+    for (uint32_t i = 0; err == TALLY_OK && i < suites.count; i++) {
+        const struct suite *suite = &suites.items[i];
 
-        err = judgement_of(report, &item->event, item->index, &judgement);
-        if (err != TALLY_OK) return err;
-        const bool passed =
-            !judgement.adverse && (typed == RESULT_PASSED || typed == METRIC_MEASURED);
-        all_passed = all_passed && passed;
-        duty.event = &item->event.hash;
-        duty.due_ms = item->time_ms + (passed ? report->max_age_ms : 0);
-        duty.suite = item->event.judged.suite;
-        (void)snprintf(note, sizeof note,
-                       "the newest evaluation of the suite '%s' did not pass%s%s", duty.suite,
-                       judgement.miss[0] == '\0' ? "" : ": ", judgement.miss);
-        duty.note = passed ? "the newest evaluation is too old" : note;
-        if (!passed || report_moment(report) > duty.due_ms) err = add_duty(report, &duty);
+        failed_elsewhere &= !suite->fails;
+        duty.event = &suite->event;
+        duty.due_ms = suite->time_ms + (suite->fault == NULL ? report->max_age_ms : 0);
+        duty.suite = suite->name;
+        duty.note = suite->fault == NULL ? "the newest evaluation is too old" : suite->fault;
+        if (suite->fault != NULL || report_moment(report) > duty.due_ms)
+            err = add_duty(report, &duty);
     }
-    const bool failed_elsewhere =
-        all_passed && strcmp(answer->reason, "evaluation_failed") == 0;
-    if (err != TALLY_OK || (duty.event != NULL && !failed_elsewhere)) return err;
-    duty.note = failed_elsewhere ? answer->check.why : "this artifact has no evaluation";
+    if (err != TALLY_OK || (suites.count > 0 && !failed_elsewhere)) return err;
+    duty.note = failed_elsewhere ? why : "this artifact has no evaluation";
     duty.due_ms = served->time_ms;
     duty.event = NULL;
     duty.suite = NULL;

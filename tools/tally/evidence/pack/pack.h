@@ -72,6 +72,14 @@ struct pack_verdict {
     const struct tally_input *inputs; /* none in a proof of feature level 3 */
     const char *const *approvers;
     const struct tally_warning *warnings; /* without their texts */
+    /* From edition 3 and feature level 4 on: how the ledger judges the version's results. */
+    uint8_t tier; /* RiskTier of its approval, or as inherited; 0: the proof does not tell */
+    uint32_t ancestors_count, ancestor_kinds, results_count;
+    const char *const *ancestors; /* as in struct policy_view */
+    const struct pack_result {
+        uint64_t index;
+        enum pack_use { PACK_UNUSED, PACK_RELIED_ON, PACK_ENDED_FAILURE, PACK_FAILURE } use;
+    } *results;
 };
 
 struct pack {
@@ -134,6 +142,13 @@ TALLY_NODISCARD enum tally_err pack_read(struct output *output, const char *dire
 TALLY_NODISCARD enum tally_err pack_read_attachments(struct pack_folder folder);
 /* The part of it that reads the status proofs (pack_verdicts.c). */
 TALLY_NODISCARD enum tally_err pack_read_verdicts(const struct pack_folder *folder);
+/* Set the tier, the ancestors and the results of a verdict from its proof (pack_results.c).
+ * Errors: TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err pack_take_results(struct tally_status *status,
+                                                 struct arena *arena,
+                                                 struct pack_verdict *verdict);
+/* Return the highest use that a verdict makes of the result in this record. */
+enum pack_use pack_use_of(const struct pack *pack, uint64_t index);
 /* Return whether an entry of the subfolders of edition 2 is one that a file manager adds. */
 bool pack_ignores(const char *name);
 /* Append the fault that a file does not belong to the pack. Returns TALLY_E_MISMATCH. */

@@ -147,6 +147,8 @@ static enum tally_err read_verdict(const struct pack_folder *folder, const uint8
             tally_status_verify_at(folder->trust.data, folder->trust.size, file.data, file.size,
                                    &question, folder->pack->time_ms, &status, &diag);
     if (err == TALLY_OK) err = take_answer(status->details, folder->arena, verdict);
+    if (err == TALLY_OK && folder->pack->edition >= 3)
+        err = pack_take_results(status, folder->arena, verdict);
     tally_status_free(status);
     if (err == TALLY_OK) return TALLY_OK;
     return pack_fault(folder->faults, verdict->file, err, "%s%s%s", tally_err_text(err),

@@ -265,7 +265,8 @@ enum tally_err page_learn_meaning(struct page *page, const struct event *event,
     const enum meaning meaning = meaning_of(page, event, to);
 
     to->words = meaning == ORDINARY ? NULL : &sentences[meaning];
-    to->decides = decides(event, meaning);
+    to->decides =
+        pack_use_of(page->pack, to->index) >= PACK_ENDED_FAILURE || decides(event, meaning);
     if (!to->allowed) return TALLY_OK;
     if (event->type == EVENT_ATTESTATION_ATTACHED) {
         enum { VERDICT_FAILED = 3 }; /* AttestationVerdict */

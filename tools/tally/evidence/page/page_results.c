@@ -4,8 +4,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "crypto/hash.h"
 #include "evidence/page/html.h"
 #include "evidence/page/page.h"
+#include "formats/event/level.h"
 #include "formats/event/threshold.h"
 #include "governance/policy/policy_decide.h"
 #include "governance/state/registration.h"
@@ -18,6 +20,7 @@ struct gate {
     uint32_t category;
     const char *suite; /* "": any */
     struct thresholds thresholds;
+    struct tally_hash tests; /* the only ones that it judges; zeros: any */
 };
 
 struct results {
@@ -26,6 +29,12 @@ struct results {
     struct gate *first, **end;
     uint32_t model_tier, assessed_tier, kind; /* as of the record that is being read */
 };
+
+/* The records have been read, so page->level is the newest level that they show. */
+static bool is_level_5(const struct page *page)
+{
+    return page->pack->edition >= 3 && page->level >= LEVEL_EVIDENCE;
+}
 
 /* ---- the thresholds ---- */
 
@@ -67,6 +76,23 @@ static const char *kind_at(const struct page *page, const struct page_event *eve
     return stated == NULL ? NULL : environment_kind_word((uint8_t)stated->kind);
 }
 
+/* A status proof tells what the version inherits, which its own records do not. */
+static void inherit(const struct pack *pack, const struct page_event *event,
+                    struct policy_view *view)
+{
+    for (uint32_t i = 0; i < pack->verdicts_count; i++) {
+        const struct pack_verdict *verdict = &pack->verdicts[i];
+
+        if (strcmp(verdict->environment, event->environment) != 0) continue;
+        view->ancestors = verdict->ancestors;
+        view->ancestors_count = verdict->ancestors_count;
+        view->ancestor_kinds = verdict->ancestor_kinds;
+        if (verdict->tier > (uint8_t)view->tier ||
+            (verdict->tier != 0 && verdict->index == event->index))
+            view->tier = (enum policy_tier)verdict->tier;
+    }
+}
+
 static enum tally_err add_policy(struct results *results, const struct page_event *event)
 {
     const struct policy_person somebody = {.kind = event->recipe != NULL ? POLICY_ACTOR_SERVICE
@@ -76,17 +102,18 @@ static enum tally_err add_policy(struct results *results, const struct page_even
     const uint32_t tier = results->model_tier > results->assessed_tier ? results->model_tier
                                                                        : results->assessed_tier;
     const bool known_kind = results->kind <= POLICY_KIND_QUANTISED;
-    const struct policy_view view = {.event = policy_event_of(EVENT_STAGE_TRANSITIONED),
-                                     .subject = event->subject,
-                                     .environment = event->environment,
-                                     .environment_kind = kind_at(results->page, event),
-                                     .tier = (enum policy_tier)tier,
-                                     .kind = (enum policy_kind)(known_kind ? results->kind : 0),
-                                     .unknown = known_kind ? 0 : FACT_KIND,
-                                     .persons = &somebody,
-                                     .persons_count = 1};
+    struct policy_view view = {.event = policy_event_of(EVENT_STAGE_TRANSITIONED),
+                               .subject = event->subject,
+                               .environment = event->environment,
+                               .environment_kind = kind_at(results->page, event),
+                               .tier = (enum policy_tier)tier,
+                               .kind = (enum policy_kind)(known_kind ? results->kind : 0),
+                               .unknown = known_kind ? 0 : FACT_KIND,
+                               .persons = &somebody,
+                               .persons_count = 1};
     enum tally_err err = TALLY_OK;
 
+    inherit(results->page->pack, event, &view);
     for (uint32_t i = 0; policy != NULL && i < policy->rules_count; i++) {
         const struct policy_rule *rule = &policy->rules[i];
 
@@ -117,10 +144,13 @@ static enum tally_err add_recipe(struct results *results, const struct page_even
     enum tally_err err = replay_decode(page->pack->records[proposed - page->events].leaf,
                                        proposed->index, page->names.arena, results->item, NULL);
     for (uint32_t i = 0; err == TALLY_OK && i < recipe->suites_count; i++)
-        err = add_gate(results, (struct gate){.event = event,
-                                              .category = recipe->suites[i].category,
-                                              .suite = recipe->suites[i].suite,
-                                              .thresholds = recipe->suites[i].thresholds});
+        err = add_gate(results,
+                       (struct gate){.event = event,
+                                     .category = recipe->suites[i].category,
+                                     .suite = recipe->suites[i].suite,
+                                     .thresholds = recipe->suites[i].thresholds,
+                                     .tests = is_level_5(page) ? recipe->suites[i].digest
+                                                               : (struct tally_hash){{0}}});
     return err;
 }
 
@@ -176,6 +206,8 @@ static enum tally_err find_gates(struct results *results)
 static bool applies(const struct gate *gate, const struct event *event)
 {
     return gate->category == event->judged.kind &&
+           (hash_is_zero(&gate->tests) ||
+            hash_equal(&gate->tests, &event->judged.suite_digest)) &&
            (gate->suite[0] == '\0' || strcmp(gate->suite, event->judged.suite) == 0);
 }
 
@@ -190,8 +222,9 @@ static bool limits(const struct threshold *threshold, const struct metric *metri
 /* The pack cannot prove which version was in use, so the page does not judge a relative
  * limit. */
 static void put_threshold(struct page *page, const struct gate *gate,
-                          const struct threshold *threshold, const struct metrics *metrics)
+                          const struct threshold *threshold, const struct event *event)
 {
+    enum { RESULT_INCONCLUSIVE = 3 }; /* proto/event.proto */
     static const char *const words[][2] = {
         [THRESHOLD_AT_LEAST] = {"at least", ""},
         [THRESHOLD_AT_MOST] = {"at most", ""},
@@ -200,12 +233,14 @@ static void put_threshold(struct page *page, const struct gate *gate,
         [THRESHOLD_MAX_RISE] = {"at most", " above the version in use"},
     };
     const enum threshold_outcome outcome =
-        thresholds_judge(&(struct thresholds){1, threshold}, metrics, NULL, NULL);
+        thresholds_judge(&(struct thresholds){1, threshold}, &event->metrics, NULL, NULL);
 
     (void)fprintf(page->to, "<div>%s ", words[threshold->kind][0]);
     page_decimal(page->to, threshold->limit.value, threshold->limit.exponent);
     (void)fputs(words[threshold->kind][1], page->to);
-    if (outcome != THRESHOLD_MET)
+    if (is_level_5(page) && event->judged.verdict == RESULT_INCONCLUSIVE)
+        (void)fputs(": not judged, because the run is incomplete", page->to);
+    else if (outcome != THRESHOLD_MET)
         (void)fprintf(page->to, ": <b class=denied>%s</b>",
                       outcome == THRESHOLD_MISSED ? "missed" : "not measured");
     else if (!threshold_is_relative(threshold->kind))
@@ -239,7 +274,7 @@ static void put_metric(struct results *results, const struct event *event,
         for (uint32_t i = 0; applies(gate, event) && i < gate->thresholds.count; i++) {
             if (!limits(&gate->thresholds.items[i], metric)) continue;
             limited = true;
-            put_threshold(page, gate, &gate->thresholds.items[i], &event->metrics);
+            put_threshold(page, gate, &gate->thresholds.items[i], event);
         }
     }
     (void)fputs(limited ? "</td></tr>\n" : "<span class=details>none</span></td></tr>\n",
@@ -261,10 +296,16 @@ static void put_lacking(struct results *results, const struct event *event,
         if (found) continue;
         begin_row(page->to, threshold->name, threshold->group);
         (void)fputs("none</td><td>", page->to);
-        put_threshold(page, gate, threshold, &event->metrics);
+        put_threshold(page, gate, threshold, event);
         (void)fputs("</td></tr>\n", page->to);
     }
 }
+
+static const char *const uses[] = {
+    [PACK_UNUSED] = "",
+    [PACK_RELIED_ON] = " An approval of this version was based on this result.",
+    [PACK_ENDED_FAILURE] = " The ledger counted this result as a failure, which has ended.",
+    [PACK_FAILURE] = " <b class=denied>The ledger counts this result as a failure.</b>"};
 
 static void put_result(struct results *results, uint32_t position)
 {
@@ -277,6 +318,9 @@ static void put_result(struct results *results, uint32_t position)
     page_mark(page, page->events[position].index);
     if (page->events[position].retracted)
         (void)fputs(" <b class=denied>This result was retracted.</b>", page->to);
+    if (strcmp(event->subject, page->pack->question.subject) != 0)
+        (void)fputs(" It was recorded for another version.", page->to);
+    (void)fputs(uses[pack_use_of(page->pack, page->events[position].index)], page->to);
     (void)fputs("</p>\n", page->to);
     page_quotes(page, position);
     for (const struct gate *gate = results->first; gate != NULL; gate = gate->next)
@@ -306,7 +350,8 @@ enum tally_err page_results(struct page *page)
         const struct page_event *event = &page->events[i];
 
         if (event->type != EVENT_EVALUATION_RECORDED || !event->allowed ||
-            strcmp(event->subject, version) != 0)
+            (strcmp(event->subject, version) != 0 &&
+             pack_use_of(page->pack, event->index) == PACK_UNUSED))
             continue;
         count++;
         err = page_item(page, i, results.item);

@@ -1,0 +1,126 @@
+/* Goal: the overdue report, the bundle and the evidence pack say of each result what the ledger
+ * makes of it. Method: commands against a ledger in memory, then reports on its export. */
+#include <check.h>
+#include <string.h>
+
+#include "support/check_main.h"
+#include "support/command/cli_fleet.h"
+#include "support/command/cli_people.h"
+#include "support/command/cli_run.h"
+
+#define AS       cli_fleet_as
+#define EVALUATE "evaluate --category=quality --suite=holdout --tests=report "
+#define FROM_LOG "--from-log=log --trust=trust --jobs=1"
+
+static void measure(const char *version, const char *result, const char *auc)
+{
+    AS("everyone", 0, EVALUATE "--version=%s --result=%s --metrics=auc=%s", version, result,
+       auc);
+}
+
+/* The rule names only the model a. a/2 and c/1 are copies of a/1 with another README. */
+static void setup(void)
+{
+    cli_fleet_open();
+    cli_run_write_text("own.yaml",
+                       "name: own\nroles: [admin]\nrules:\n  - {id: 1100, permit: all}\n"
+                       "  - {id: 1200, require: gate, events: [stage.transitioned], subjects: "
+                       "[model/a], clauses: [{evidence: {kind: quality, suite: holdout, "
+                       "metrics: [{name: auc, at_least: 0.8}]}}]}\n");
+    AS("admin", 0, "policy publish --policy=own --file=own.yaml --with=everyone");
+    cli_fleet_wait(2);
+    cli_fleet_register("a/1", 1, "");
+    cli_fleet_register("a/2", 1, "");
+    cli_fleet_register("c/1", 1, "");
+    measure("a/2", "measured", "0.9");
+    cli_fleet_approve("a/1");
+    cli_fleet_deploy("a/1", "");
+}
+
+static void report(const char *words)
+{
+    if (!cli_run_exists("log")) cli_fleet_export();
+    ck_assert_msg(cli_run("report %s " FROM_LOG, words) == 0, "%s", cli_run_err);
+}
+
+static const char *page_of(const char *words)
+{
+    report(words);
+    ck_assert_msg(cli_run("verify --trust=trust pack") == 0, "%s", cli_run_err);
+    return (const char *)cli_run_read("pack/evidence.html").data;
+}
+
+static void has(const char *text, const char *part, bool want)
+{
+    ck_assert_msg((strstr(text, part) != NULL) == want, "'%s' in:\n%.3000s", part, text);
+}
+
+START_TEST(the_pass_of_a_copy_counts)
+{
+    report("overdue --at=2023-11-20");
+    has(cli_run_out, "evaluation", false);
+    const char *page = page_of("pack --out=pack --version=a/1");
+
+    has(page, "It was recorded for another version. An approval of this version was based",
+        true);
+}
+END_TEST
+
+START_TEST(a_pass_under_another_model_renews_nothing)
+{
+    cli_fleet_wait(20);
+    measure("c/1", "passed", "0.9");
+    report("overdue --at=2023-12-08 --max-age=10d");
+    has(cli_run_out, "the newest evaluation is too old", true);
+}
+END_TEST
+
+START_TEST(the_miss_of_a_copy_is_a_failure)
+{
+    measure("a/2", "measured", "0.4");
+    measure("a/1", "inconclusive", "0.5");
+    report("overdue --at=2023-11-20");
+    has(cli_run_out, "auc is 0.4, but must be at least 0.8", true);
+    report("bundle --version=a/1");
+    has(cli_run_out, "auc is 0.4, but must be at least 0.8", true);
+    const char *page = page_of("pack --out=pack --version=a/1");
+
+    has(page, "The ledger counts this result as a failure", true);
+    has(page, "not judged, because the run is incomplete", true);
+    has(strstr(page, "<ol class=decisions>"), "recorded as measured", true);
+}
+END_TEST
+
+START_TEST(a_derived_version_has_the_thresholds_of_its_source)
+{
+    cli_fleet_register("c/2", 2, "--merges=a/1");
+    measure("c/2", "measured", "0.85");
+    cli_fleet_approve("c/2");
+    has(page_of("pack --out=pack --version=c/2"), "at least 0.8: met", true);
+}
+END_TEST
+
+START_TEST(the_withdrawal_of_a_copy_is_in_the_bundle)
+{
+    cli_fleet_approve("a/2");
+    AS("everyone", 0, "withdraw --approval --version=a/2 --environment=production");
+    report("bundle --version=a/1");
+    has(cli_run_out, "approval.withdrawn", true);
+    has(page_of("pack --out=pack --version=a/1"), "may not run in", true);
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("report_evidence");
+    TCase *all = tcase_create("all");
+
+    tcase_add_checked_fixture(all, setup, cli_people_close);
+    tcase_add_test(all, the_pass_of_a_copy_counts);
+    tcase_add_test(all, a_pass_under_another_model_renews_nothing);
+    tcase_add_test(all, the_miss_of_a_copy_is_a_failure);
+    tcase_add_test(all, a_derived_version_has_the_thresholds_of_its_source);
+    tcase_add_test(all, the_withdrawal_of_a_copy_is_in_the_bundle);
+    suite_add_tcase(suite, all);
+    return check_main(suite);
+}
