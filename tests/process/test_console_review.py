@@ -378,6 +378,27 @@ def shared_artifact(browser, story):
     shows(browser, "#changes", "This is the same artifact as scorer 1.")
 
 
+def results_of_others(browser, story):
+    """A result of a copy is named as such, and one that does not count does not replace the one that does."""
+    shutil.copytree(story.folder / "v1", story.folder / "copy")
+    story.write("copy/README.md", "Another card.")
+    story.tally("author", "register --model=scorer --version=4 --base=tiny --trained-on=old copy")
+    evaluate = "evaluate --version=scorer/4 --category=quality --suite=s --tests=tiny --result="
+    story.tally("evaluator", evaluate + "inconclusive --metrics=auc=0.99")
+    story.tally("author", "request --version=scorer/4 --environment=production")
+    story.publish()
+    visit(browser, "scorer/4/production")
+    shows(browser, "#review-status", "complete")
+    shows(browser, "#evaluations", "a copy with the same behaviour", "because it is inconclusive", "at least 0.8 Met")
+    story.tally("evaluator", evaluate + "measured --metrics=auc=0.5")
+    story.tally("author", "request --version=scorer/4 --environment=production")
+    story.publish()
+    visit(browser, "scorer/4/production")
+    shows(browser, ".review-concerns", "This version failed s")
+    shows(browser, "#other-results", "inconclusive, auc 0.99")
+    shows(browser, "#discussion", "recorded a failed result of s")
+
+
 def arithmetic(browser):
     """The browser's decimals agree with Python's."""
     draw = random.Random(1)
@@ -449,6 +470,7 @@ def main():
                 lies(browser)
                 shared_artifact(browser, story)
                 closed_requests(browser, story)
+                results_of_others(browser, story)
                 arithmetic(browser)
             withheld(browser, story, address.replace(":7700", ":7701"))
             strays = [

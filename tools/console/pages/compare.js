@@ -1,6 +1,6 @@
 // The comparison of two versions of a model: #/compare/MODEL/A/B shows what changes from A to B.
 import { documentOf, loadDocument } from '../ui/documents.js';
-import { evaluationsOf } from './evaluations.js';
+import { evaluationsOf, outcomeOf } from './evaluations.js';
 import { inert } from '../ui/inert.js';
 import { listedFiles } from '../verify/manifest.js';
 import { evaluationSection } from './metrics.js';
@@ -133,7 +133,7 @@ function metricsCard(a, b) {
       .filter(({ name, group }) => !evaluation.metrics.some((one) => one.name === name && one.group === group))
       .map((metric) => ({ ...metric, value: undefined, value_in_use: metric.value, baseline: old?.row }));
     const failed =
-      old?.row.payload.result === 'RESULT_FAILED' && h.p(badge('danger', `${labelOf(a)} failed this suite`));
+      old && outcomeOf(old.row) === 'failed' && h.p(badge('danger', `${labelOf(a)} failed this suite`));
     const metrics = [...evaluation.metrics, ...dropped];
     return evaluationSection({ ...evaluation, metrics }, { own: labelOf(b), other: labelOf(a) }, failed);
   });

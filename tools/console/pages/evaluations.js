@@ -26,22 +26,59 @@ import { word } from '../ui/words.js';
  * @property {boolean} otherTests The other version ran this suite, but with different tests.
  */
 
+/** The results that a node has judged, as in `facts` of `tally pending --json`. @param {any} facts @returns {any[]} */
+export const judgedIn = (facts) => [
+  ...(facts?.results ?? []).map((/** @type {any} */ result) => ({ ...result, deciding: true })),
+  ...(facts?.other_results ?? []),
+];
+
+/** @param {Row[]} rows All records of one version. @returns {{subject?: string, root?: string}} */
+function versionOf(rows) {
+  const registered = rows.find((row) => row.allowed && row.type === 'version.registered');
+  const artifact = registered?.event.artifacts.find((/** @type {any} */ { role }) => role === 'adapter');
+  return { subject: registered?.subject, root: artifact?.manifest_root };
+}
+
 /**
- * The allowed records of a type that are about the version's own artifact, and were not retracted.
+ * Sets `judged` of the records that a node has judged, and returns all. The record itself, and not the node, tells
+ * whether it is of another version or artifact.
+ * @param {Row[]} rows @param {any} facts
+ */
+export function markJudged(rows, facts) {
+  const { subject, root } = versionOf(rows);
+  const told = new Map(judgedIn(facts).map((result) => [result.event, result]));
+  for (const row of rows.filter(({ allowed, hash }) => allowed && told.has(hash))) {
+    const result = told.get(row.hash);
+    const artifact = row.payload.manifest_root === root ? undefined : result.artifact === 'copy' ? 'copy' : 'relative';
+    row.judged = { ...result, version: row.subject === subject ? undefined : row.subject, artifact };
+  }
+  return rows;
+}
+
+/** The ledger's outcome of an evaluation. A node cannot turn a recorded failure into anything else. @param {Row} row */
+export function outcomeOf({ payload, judged }) {
+  const recorded = word(payload.result);
+  return judged?.outcome === 'failed' || (recorded === 'measured' && judged?.outcome === 'passed')
+    ? judged.outcome
+    : recorded;
+}
+
+/**
+ * The allowed records of a type that are about the version's own artifact, or that a node has judged. A retracted one is
+ * among them only if it still blocks an approval.
  * @param {Row[]} rows All records of one version. @param {string} type @returns {Row[]}
  */
 export function resultsOf(rows, type) {
   const allowed = rows.filter((row) => row.allowed);
-  const registered = allowed.find((row) => row.type === 'version.registered');
-  const root = registered?.event.artifacts.find((/** @type {any} */ { role }) => role === 'adapter')?.manifest_root;
+  const { root } = versionOf(rows);
   const retracted = allowed
     .filter((row) => row.type.endsWith('.retracted'))
     .flatMap((row) => row.event.refs ?? [])
     .filter((ref) => ref.rel === 'REL_CORRECTS')
     .map((ref) => ref.event_hash);
-  return allowed.filter(
-    (row) => row.type === type && row.payload.manifest_root === root && !retracted.includes(row.hash),
-  );
+  return allowed
+    .filter((row) => row.type === type && (row.judged || row.payload.manifest_root === root))
+    .filter((row) => row.judged?.blocks || !retracted.includes(row.hash));
 }
 
 /** @param {Row} a @param {Row} b */
@@ -114,7 +151,8 @@ function checkThreshold(told, own, earlier) {
 }
 
 /**
- * The newest evaluation of each category and suite, with its metrics. Values are compared only if the tests are the same.
+ * The evaluations that represent a suite or block an approval, with their metrics. The version's own newest one of each
+ * suite is among them, whatever a node says. Values are compared only if the tests are the same.
  * @param {Row[]} rows The records of the version, newest first.
  * @param {Row[]} [otherRows] The same for the version to compare with.
  * @param {Metric[]} [told] The `metrics` of an open request, which have the thresholds.
@@ -122,16 +160,19 @@ function checkThreshold(told, own, earlier) {
  */
 export function evaluationsOf(rows, otherRows = [], told = []) {
   const others = resultsOf(otherRows, 'evaluation.recorded');
-  const newest = resultsOf(rows, 'evaluation.recorded').filter(
-    (row, _, all) => row === all.find((one) => sameSuite(one, row)),
-  );
+  const all = resultsOf(rows, 'evaluation.recorded');
+  /** @param {Row} row @param {(one: Row) => boolean} wanted */
+  const first = (row, wanted) => all.find((one) => sameSuite(one, row) && wanted(one));
+  const newestOwn = (/** @type {Row} */ row) => first(row, ({ judged }) => !judged?.version);
+  const deciding = (/** @type {Row} */ row) => first(row, ({ judged }) => judged?.deciding) ?? newestOwn(row);
+  const newest = all.filter((row) => row.judged?.blocks || row === deciding(row) || row === newestOwn(row));
   const evaluations = newest.reverse().map((row) => {
     const { category, suite, suite_digest: tests } = row.payload;
     const comparable = others.filter((other) => sameSuite(other, row) && other.payload.suite_digest === tests);
     const earlier = comparable.flatMap((baseline) => recorded(baseline).map((metric) => ({ ...metric, baseline })));
     const latest = new Map([...earlier].reverse().map((metric) => [keyOf(metric), metric]));
     const own = recorded(row);
-    const limited = told
+    const limited = (row === deciding(row) ? told : [])
       .filter((metric) => metric.threshold && metric.category === word(category) && metric.suite === suite)
       .map((metric) => checkThreshold(metric, own, earlier));
     const rest = own

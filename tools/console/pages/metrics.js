@@ -2,12 +2,12 @@
 //
 //   evaluationsOf(rows, otherRows).map((evaluation) => evaluationSection(evaluation, { own: 'Version 5', other: 'Version 2' }))
 import { subtract } from '../ui/decimals.js';
-import { isUnmet } from './evaluations.js';
+import { isUnmet, outcomeOf } from './evaluations.js';
 import { groupCharts } from './fairness.js';
-import { decodedName } from '../ui/inert.js';
-import { personLink } from '../ui/names.js';
+import { decodedName, inert } from '../ui/inert.js';
+import { personLink, subjectLink } from '../ui/names.js';
 import { rowMark } from '../ui/records.js';
-import { badge, callout, dataTable, h } from '../ui/ui.js';
+import { badge, callout, capitalised, dataTable, h } from '../ui/ui.js';
 import { ago, word } from '../ui/words.js';
 
 /** @typedef {import('./evaluations.js').Metric} Metric */
@@ -98,6 +98,25 @@ function resultBadge(result) {
 }
 
 /**
+ * Says whose result it is if it is not the version's own, and why it does not count.
+ * @param {import('./evaluations.js').Row} row
+ */
+export function judgement({ judged, subject }) {
+  /** @type {Record<string, string>} */
+  const relations = { copy: 'is a copy with the same behaviour', relative: 'has the same weights, or is a source' };
+  const { version, artifact, note } = judged ?? {};
+  const relation = relations[artifact] ?? 'has the same artifact';
+  return (
+    (version || note) &&
+    h.p(
+      { class: 'judgement' },
+      version && ['This is a result of ', subjectLink(subject), `, which ${relation}. `],
+      note && h.b(`${capitalised(inert(note))}.`),
+    )
+  );
+}
+
+/**
  * An evaluation with its table, its charts by group, and the marks of the records that the values come from.
  * @param {import('./evaluations.js').Evaluation} evaluation @param {Labels} labels @param {unknown} [footer]
  */
@@ -112,13 +131,14 @@ export function evaluationSection({ row, metrics, otherTests }, labels, footer) 
     h.div(
       { class: 'row' },
       h.h3(h.span({ class: 'category' }, word(category)), ' ', h.span({ class: 'note' }, suite)),
-      resultBadge(word(result)),
+      resultBadge(outcomeOf(row)),
       h.span(
         { class: 'note marks' },
-        [`${labels.own} `, rowMark(row)],
+        [row.judged?.version ? subjectLink(row.subject) : labels.own, ' ', rowMark(row)],
         baselines.length > 0 && [` \u00b7 ${labels.other}`, baselines.map((baseline) => [' ', rowMark(baseline)])],
       ),
     ),
+    judgement(row),
     faults.length > 0 && callout('danger', 'Verification failed', faults),
     listed.length > 0 && metricTable(listed, labels),
     charts,

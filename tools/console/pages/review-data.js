@@ -2,7 +2,7 @@
 // browser can verify. A node's answer to `tally pending` adds only what the policy says about them.
 import { askJson, forwards, rowOf } from '../api.js';
 import { Refused } from '../verify/bytes.js';
-import { resultsOf } from './evaluations.js';
+import { judgedIn, markJudged, resultsOf } from './evaluations.js';
 import { me } from '../sign/identity.js';
 import { findPurpose } from './purpose.js';
 import { checkComplete, checkRow } from '../verify/receipts.js';
@@ -57,15 +57,14 @@ export const referred = (row, rel) =>
   recordsOf((row?.event.refs ?? []).flatMap((/** @type {any} */ ref) => (ref.rel === rel ? ref.event_hash : [])));
 
 /**
- * Adds the results that the newest request names, but that were recorded for another version with the same artifact.
- * @param {Row[]} rows @param {Row | undefined} asked
+ * Adds the results that were recorded for other versions, and that the newest request names or a node has judged.
+ * @param {Row[]} rows @param {any} facts @param {Row | undefined} asked
  */
-async function withEvidence(rows, asked = rows.find((row) => row.type === 'approval.requested')) {
+async function withEvidence(rows, facts, asked = rows.find((row) => row.type === 'approval.requested')) {
   const known = new Set(rows.map(({ hash }) => hash));
-  const shared = await recordsOf(
-    (asked?.payload.evidence ?? []).filter((/** @type {string} */ hash) => !known.has(hash)),
-  );
-  return [...rows, ...shared].sort((a, b) => b.index - a.index);
+  const named = [...(asked?.payload.evidence ?? []), ...judgedIn(facts).map(({ event }) => event)];
+  const shared = await recordsOf(named.filter((hash) => !known.has(hash)));
+  return markJudged([...rows, ...shared], facts).sort((a, b) => b.index - a.index);
 }
 
 /** Finds the newest request for the environment, and what became of it. @param {Row[]} rows @param {string} environment @param {any} pending */
@@ -123,7 +122,7 @@ async function otherOf({ model, version, environment, open, asked, ended }) {
   return (
     other && {
       version: other,
-      rows: await withEvidence(await allowedRecords(other)),
+      rows: await withEvidence(await allowedRecords(other), open?.active),
       live: Boolean(open?.active.endpoint),
     }
   );
@@ -151,8 +150,9 @@ export async function readReview(name, number, environment) {
   const history = [...later.reverse(), ...first].filter((row) => row.subject === version);
   const rows = history.filter((row) => row.allowed);
   const request = { model, version, environment, ...stateOf(rows, environment, pending) };
+  const facts = request.open?.facts ?? (await askJson('version', { version }).catch(() => undefined));
   const [evidence, other, causes, answer] = await Promise.all([
-    withEvidence(rows, request.asked),
+    withEvidence(rows, facts, request.asked),
     otherOf(request),
     referred(request.asked, 'REL_CAUSED_BY'),
     request.open ? undefined : askJson('check', { version, environment }).catch(() => undefined),

@@ -1,6 +1,7 @@
 // The timeline of the review page: requests, votes, rejections and comments, oldest first. It includes the rejections of
 // the model's other versions, because a new version usually answers them.
 import { documentOf, documentView, documentsOf, foldedDocument } from '../ui/documents.js';
+import { outcomeOf } from './evaluations.js';
 import { personLink, subjectAddress, subjectLink } from '../ui/names.js';
 import { rowMark } from '../ui/records.js';
 import { h, icon } from '../ui/ui.js';
@@ -55,7 +56,7 @@ function entryOf(row, { version, rows }) {
     case 'attestation.retracted':
       return ['warning', h.b('retracted'), ` an ${word(type).split(' ')[0]}`, cause];
     case 'evaluation.recorded':
-      if (payload.result === 'RESULT_FAILED')
+      if (outcomeOf(row) === 'failed')
         return ['danger', 'recorded a ', h.b('failed'), ` result of ${payload.suite}`];
       break;
     case 'annotation.added':

@@ -1,11 +1,12 @@
 // The review page, #/review/MODEL/VERSION/ENVIRONMENT: everything that an approver needs to decide on a request.
 import { Refused, hex, sha256 } from '../verify/bytes.js';
+import { decimalText } from '../ui/decimals.js';
 import { documentOf, documentView, loadDocument, reportsOf, showDocument } from '../ui/documents.js';
 import { later } from '../ui/dom.js';
-import { evaluationsOf, isUnmet, resultsOf } from './evaluations.js';
+import { evaluationsOf, isUnmet, outcomeOf, resultsOf } from './evaluations.js';
 import { inert } from '../ui/inert.js';
 import { listedFiles } from '../verify/manifest.js';
-import { evaluationSection, limitText, metricName } from './metrics.js';
+import { evaluationSection, judgement, limitText, metricName } from './metrics.js';
 import { personLink, subjectAddress, subjectLink } from '../ui/names.js';
 import { packButton } from './pack.js';
 import { purposeView } from './purpose.js';
@@ -24,6 +25,8 @@ import { ago, counted, moment, warningList, word } from '../ui/words.js';
 /** @typedef {import('./evaluations.js').Evaluation} Evaluation */
 /** @typedef {import('./evaluations.js').Row} Row */
 /** @typedef {Promise<import('../ui/documents.js').Loaded> | undefined} Card The model card, if the version has one. */
+
+const OTHER_METRICS_MAX = 8;
 
 /** The newest value of a field of the model. @param {Review} review @param {string} field */
 const modelField = ({ modelRows }, field) => modelRows.find((row) => row.payload[field])?.payload[field];
@@ -52,7 +55,9 @@ function header(review) {
 /** What argues against the version, at the top of the page. @param {Review} review @param {Evaluation[]} evaluations */
 function concerns({ open, answer, registered }, evaluations) {
   const unmet = evaluations.flatMap(({ metrics }) => metrics.filter(isUnmet));
-  const failed = evaluations.filter(({ row }) => row.payload.result === 'RESULT_FAILED');
+  const failed = evaluations.map(({ row }) => row).filter((row) => outcomeOf(row) === 'failed');
+  const [own, shared] = [false, true].map((other) => failed.filter((row) => Boolean(row.judged?.version) === other));
+  const suites = (/** @type {Row[]} */ rows) => [...new Set(rows.map(({ payload }) => payload.suite))].join(', ');
   const warnings = (open ?? answer)?.warnings ?? [];
   /** @param {import('./evaluations.js').Metric} metric */
   function miss(metric) {
@@ -69,8 +74,8 @@ function concerns({ open, answer, registered }, evaluations) {
   return [
     unmet.length > 0 &&
       callout('danger', `This version misses ${counted(unmet.length, 'threshold')}`, h.ul(unmet.map(miss))),
-    failed.length > 0 &&
-      callout('danger', `This version failed ${failed.map(({ row }) => row.payload.suite).join(', ')}`),
+    own.length > 0 && callout('danger', `This version failed ${suites(own)}`),
+    shared.length > 0 && callout('danger', `A version with the same weights, or a source, failed ${suites(shared)}`),
     registered.payload.pickle && callout('danger', 'This artifact has a file that can execute code when it is loaded'),
     warnings.length > 0 && callout('warning', warnings.length === 1 ? 'Warning' : 'Warnings', warningList(warnings)),
   ];
@@ -133,8 +138,31 @@ function contents() {
   );
 }
 
+/**
+ * Earlier runs, so that repeating a test until it passes does not go unnoticed.
+ * @param {Row[]} rows @param {Evaluation[]} shown
+ */
+function otherResults(rows, shown) {
+  const others = resultsOf(rows, 'evaluation.recorded').filter(
+    (row) => row.judged && !shown.some((one) => one.row === row),
+  );
+  /** @param {Row} row */
+  function line(row) {
+    const values = (row.payload.metrics ?? [])
+      .filter((/** @type {any} */ { group }) => !group)
+      .slice(0, OTHER_METRICS_MAX)
+      .map((/** @type {any} */ metric) => [', ', metricName(metric), ` ${decimalText(metric.value)}`]);
+    return h.li(
+      [`${capitalised(word(row.payload.category))} ${row.payload.suite}: `, h.b(outcomeOf(row)), values],
+      [', by ', personLink(row.actor), ', ', ago(row.time), ' ', rowMark(row)],
+      judgement(row),
+    );
+  }
+  return others.length > 0 && h.section({ id: 'other-results' }, h.h3('Other results'), h.ul(others.map(line)));
+}
+
 /** @param {Review} review @param {Evaluation[]} evaluations */
-function results({ version, other, open, environment }, evaluations) {
+function results({ version, other, open, environment, evidence }, evaluations) {
   const labels = {
     own: `Version ${numberOf(version)}`,
     other: other && (other.live ? 'Live' : `Version ${numberOf(other.version)}`),
@@ -156,6 +184,7 @@ function results({ version, other, open, environment }, evaluations) {
     [...evaluations]
       .sort((a, b) => rank(a) - rank(b))
       .map((evaluation) => evaluationSection(evaluation, labels, reportsOf(evaluation.row))),
+    otherResults(evidence, evaluations),
     evaluations.length === 0 && callout('warning', 'No evaluation of this version is recorded'),
     open?.metrics_omitted &&
       h.p(
@@ -167,7 +196,8 @@ function results({ version, other, open, environment }, evaluations) {
 
 /** Risk assessments and attestations; only the newest assessment counts. @param {Review} review */
 function assessments({ evidence: rows }) {
-  const all = [...resultsOf(rows, 'risk.assessed').slice(0, 1), ...resultsOf(rows, 'attestation.attached')];
+  const assessed = resultsOf(rows, 'risk.assessed').filter((row, i) => i === 0 || row.judged?.deciding);
+  const all = [...assessed, ...resultsOf(rows, 'attestation.attached')];
   /** @param {Row} row */
   function section(row) {
     const { tier, kind = '', verdict = '', substantial_modification: substantial } = row.payload;
@@ -186,6 +216,7 @@ function assessments({ evidence: rows }) {
         finding,
       ),
       h.p({ class: 'note' }, 'Recorded by ', personLink(row.actor), ', ', ago(row.time), ' ', rowMark(row)),
+      judgement(row),
       reportsOf(row),
     );
   }

@@ -1,5 +1,6 @@
 // What a version was made of, for the version page and the comparison.
 import { askJson } from '../api.js';
+import { markJudged } from './evaluations.js';
 import { inert } from '../ui/inert.js';
 import { personLink, subjectLink } from '../ui/names.js';
 import { sizeText } from '../ui/progress.js';
@@ -27,7 +28,7 @@ export async function readVersion(subject) {
   const registered = rows.find((row) => row.allowed && row.type === 'version.registered');
   if (!registered) return null;
   if (facts instanceof Error) throw facts;
-  return { facts, subject, rows, registered };
+  return { facts, subject, rows: markJudged(rows, facts), registered };
 }
 
 /** @param {string} label @param {string | undefined} text @returns {Fact} */
