@@ -15,6 +15,7 @@ from generator_registrations import ADMINS, MODELS
 from history import ENDPOINTS, SERVICE, Artifact, Policy, Question, Step, model_of
 from properties_ledger import BEST, Trial, digests_of, following, line_of
 from session import Played, describe
+from thresholds import RELATIVE, misses_absolute
 
 INHERITED = {"incident", "data_withdrawal", "untraced"}  # warnings
 ENDED_APPROVAL = ("retired", "not_approved", "key_compromised", "evidence_retracted")  # reasons
@@ -45,6 +46,23 @@ def is_claimed_elsewhere(trial: Trial, version: Step) -> bool:
     return any(digests & digests_of(each) and model_of(each.subject) != model_of(version.subject) for each in claims)
 
 
+def own_obstacles(trial: Trial, copy: str, failed: bool) -> set[str]:
+    """Return the `evidence` rules that the source can miss although the copy meets them with the same passes.
+
+    The source's older results are not the copy's, and stop it only as a failure. Baselines belong to a model.
+    """
+    source, policy = trial.at.step.subject, trial.at.policy
+    older = [each for each in trial.earlier("evaluate") if trial.share_weights(each.subject, source)]
+    rules = [each for each in events.policy_file(policy)["rules"] if "evidence" in each["clauses"][0]]
+    obstacles = {"evidence of a tier"} if failed else set()
+    for rule, clause in zip(rules, policy.quality):
+        relative = any(each.kind in RELATIVE for each in clause.limits)
+        missed = any(misses_absolute(clause.limits, each.metrics) for each in older)
+        if failed or missed or (relative and (older or model_of(copy) != model_of(source))):
+            obstacles.add(f"evidence of rule {rule['id']}")
+    return obstacles
+
+
 def derivation(trial: Trial) -> bool | None:
     """Request a quantised copy beside its source. Give both the same passes and votes, one at a time."""
     at, random = trial.at, Random(trial.at.step.id)
@@ -73,11 +91,11 @@ def derivation(trial: Trial) -> bool | None:
         fields = {"environment": environment, "target": requests[version], "listed": votes[version]}
         return trial.new_step("promote", ("gail",), version, **fields)
 
-    def compare() -> bool:
+    def compare(has_results: bool) -> bool:
         decisions = [trial.decide("dry", promotion(each), at) for each in requests]
         required, kept = (unmet(each, at.policy) for each in decisions)
-        if "bytes_failed" in kept:  # the source's failure stops the copy, but is no result of it
-            required = {each for each in required if not each.startswith("evidence")}
+        if has_results:
+            required -= own_obstacles(trial, name, "bytes_failed" in kept)
         if is_claimed_elsewhere(trial, source):
             required -= {"input_withdrawn", "bytes_tainted"}
         if escaped := required - kept:
@@ -87,7 +105,7 @@ def derivation(trial: Trial) -> bool | None:
 
     stages = [(person, test) for person in (author, "gus") for test in (TESTS[0], HOLDOUT, TESTS[3])]
     stages += [(person, None) for person in (author, "val", "vic", "viv")]
-    demanding = compare()
+    demanding = compare(False)
     for person, test in stages:
         for version, request in requests.items():
             if test:
@@ -95,7 +113,7 @@ def derivation(trial: Trial) -> bool | None:
                 do("evaluate", person, version, word="passed", **fields)
             elif vote := do("approve", person, version, environment=environment, target=request):
                 votes[version] += (vote,)
-        compare()
+        compare(True)
     if all(trial.decide("event", promotion(each), at) == "allowed" for each in requests):
         require_inherited(trial, [Question(trial.subjects[each].root, environment, version=each) for each in requests])
         return demanding
