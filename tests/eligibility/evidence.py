@@ -29,6 +29,12 @@ def is_about(clause: Clause, step: Step) -> bool:
     return clause.suite in ("", test.suite) and clause.digest in ("", test.digest)
 
 
+def replaces_miss(result: Record, miss: Record, authors: frozenset[str]) -> bool:
+    recorder = miss.step.by[0]
+    is_independent = not result.parties & authors or recorder in authors or recorder == result.step.by[0]
+    return result.step.test == miss.step.test and is_independent
+
+
 def suite_of(result: Record) -> tuple[str, ...]:
     """Return the category and the suite name."""
     return tuple(result.step.test or ())[:2]
@@ -285,13 +291,13 @@ class Evidence(State):
         if record.step.word in ("failed", "inconclusive"):
             return
         own = self.own_approvals(record)
-        found = self.by_approvals(record, own) if own else self.by_policy(record)
-        if not found and not any(self.is_production(each.record.step.environment) for each in own):
+        found = self.by_approvals(record, own)
+        if any(self.is_production(each.record.step.environment) for each in own):
+            found = found or ("met" if self.by_policy(record) == "met" else "")
+        elif not (found := found or self.by_policy(record)):
             related = self.current_approvals(lambda each: each.model == version.model and bool(each.own & version.own))
             found = self.by_approvals(record, related)
-        record.clears = found == "met" or (
-            not found and (record.step.word == "passed" or self.by_policy(record) == "met")
-        )
+        record.clears = found == "met" or (not found and record.step.word == "passed")
         if self.reach("result is a measured failure", found == "missed"):
             record.step = replace(record.step, word="failed")
             self.findings.append(record)
@@ -346,16 +352,17 @@ class Evidence(State):
     def meets(self, clause: Clause, version: Subject, environment: str, clauses: Iterable[Clause]) -> bool:
         """Does an `evidence` clause hold for a promotion that must meet all these clauses?"""
         passed: dict[tuple[str, ...], bool] = {}  # what the newest decisive result of each suite says
-        missed: set[object] = set()  # tests on which an absolute limit was missed, and not met since
+        missed: list[Record] = []  # results that missed a limit, and that no pass has replaced
+        authors = self.authors(version, False)
         for each in self.results(version):
             reading = is_about(clause, each.step) and self.reading(clause, each, version, environment, clauses)
             if reading:
                 passed[suite_of(each)] = reading == "counts"
             if reading == "counts":
-                missed.discard(each.step.test)
-            elif reading and misses_absolute(clause.limits, each.step.metrics):
+                missed = [miss for miss in missed if not replaces_miss(each, miss, authors)]
+            elif reading and "miss" in self.faults(clause, each, version, environment):
                 if self.accepts_recorder(clause, each, version):
-                    missed.add(each.step.test)
+                    missed.append(each)
         met = len(passed) >= clause.suites and all(passed.values()) and not missed
         return self.reach("evidence clause holds" + " with two suites" * (clause.suites > 1), met)
 

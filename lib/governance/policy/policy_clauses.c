@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "crypto/hash.h"
 #include "governance/policy/licence.h"
 #include "governance/policy/policy_recipe.h"
 #include "governance/policy/policy_thresholds.h"
@@ -160,7 +159,7 @@ static void keep_newest(const struct policy_result **newest, const struct policy
         *newest = result;
 }
 
-/* Find a result of the suite that misses an absolute limit, and that no newer pass of the same
+/* Find a result of the suite that misses a limit, and that no newer pass of the same
  * tests has replaced. A pass of other tests must not hide it. */
 static const struct policy_result *remaining_miss(const struct policy_evidence_need *need,
                                                   const struct policy_view *view,
@@ -177,12 +176,11 @@ static const struct policy_result *remaining_miss(const struct policy_evidence_n
     for (uint32_t i = 0; i < view->results_count; i++) {
         const struct policy_result *result = &view->results[i];
         bool remains = in_suite(need, result, suite) &&
-                       policy_misses_absolute(need, view, result) &&
+                       policy_miss_persists(need, view, result) &&
                        (view->inconclusive_fails || !policy_result_incomplete(result));
 
         for (uint32_t k = 0; remains && k < passes_count; k++)
-            remains = !policy_result_newer(passes[k], result) ||
-                      !hash_equal(&passes[k]->test_digest, &result->test_digest);
+            remains = !policy_miss_replaced(view, result, passes[k]);
         if (remains) return result;
     }
     return NULL;

@@ -16,6 +16,6 @@ void policy_threshold_put_advice(struct text *text, const struct policy_evidence
         text_put(text, "; evaluate %s with the same suite and tests", in_use);
     else if (miss->outcome == THRESHOLD_MISSED && threshold_is_relative(miss->threshold->kind))
         text_put(text, " (the version in use is %s)", in_use);
-    else if (policy_misses_absolute(need, view, result))
+    if (policy_miss_persists(need, view, result))
         text_put(text, "; only a newer result of the same tests can replace this one");
 }

@@ -175,10 +175,29 @@ enum threshold_outcome policy_thresholds_judge(const struct policy_evidence_need
     return worst.outcome;
 }
 
-bool policy_misses_absolute(const struct policy_evidence_need *need,
-                            const struct policy_view *view, const struct policy_result *result)
+bool policy_miss_persists(const struct policy_evidence_need *need,
+                          const struct policy_view *view, const struct policy_result *result)
 {
-    return thresholds_judge(&need->thresholds, &result->metrics, NULL, NULL) ==
-               THRESHOLD_MISSED &&
-           policy_recorder_accepted(need, view, result);
+    const enum threshold_outcome outcome =
+        view->inconclusive_fails
+            ? thresholds_judge(&need->thresholds, &result->metrics, NULL, NULL)
+            : policy_thresholds_judge(need, view, result, NULL);
+
+    return outcome == THRESHOLD_MISSED && policy_recorder_accepted(need, view, result);
+}
+
+static bool is_author(const struct policy_view *view, uint8_t person)
+{
+    return person != POLICY_NOBODY && (view->authors >> person & 1) != 0;
+}
+
+bool policy_miss_replaced(const struct policy_view *view, const struct policy_result *miss,
+                          const struct policy_result *pass)
+{
+    if (!policy_result_newer(pass, miss) || !hash_equal(&pass->test_digest, &miss->test_digest))
+        return false;
+    if (view->inconclusive_fails || is_author(view, miss->by)) return true;
+    return pass->by != POLICY_NOBODY &&
+           (pass->by == miss->by ||
+            (!is_author(view, pass->by) && (view->authors & pass->behind) == 0));
 }

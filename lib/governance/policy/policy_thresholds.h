@@ -35,9 +35,15 @@ enum threshold_outcome policy_thresholds_judge(const struct policy_evidence_need
                                                const struct policy_result *result,
                                                struct threshold_miss *ret_miss);
 
-/* Does the result miss an absolute limit, and does the clause accept its recorder? */
-bool policy_misses_absolute(const struct policy_evidence_need *need,
-                            const struct policy_view *view, const struct policy_result *result);
+/* Does the result miss a limit, and does the clause accept its recorder? Then only a pass that
+ * policy_miss_replaced() accepts removes it. Below feature level 5 the limit must be
+ * absolute. */
+bool policy_miss_persists(const struct policy_evidence_need *need,
+                          const struct policy_view *view, const struct policy_result *result);
+/* Is the pass newer and of the same tests? From feature level 5 on, an author's pass replaces
+ * only a miss that an author or the same principal recorded. */
+bool policy_miss_replaced(const struct policy_view *view, const struct policy_result *miss,
+                          const struct policy_result *pass);
 
 /* Results are ordered by time, and then by record index. */
 bool policy_result_newer(const struct policy_result *a, const struct policy_result *b);

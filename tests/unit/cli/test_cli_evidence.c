@@ -14,13 +14,14 @@
 #include "support/command/ledger_cluster.h"
 #include "support/ledger/policy_run.h"
 
-#define ADMINS   "admin+everyone"
-#define EVALUATE "evaluate --category=quality --suite=holdout --tests=report "
-#define RETRACT  "evaluate retract --suite=holdout --cause=mistake --version="
-#define REQUEST  "request --environment=production --version="
-#define PROMOTE  "promote --environment=production --version="
-#define ASSESS   "assess --substantial-modification=no --report=report "
-#define ANY      "{evidence: {kind: quality}}"
+#define ADMINS      "admin+everyone"
+#define EVALUATE    "evaluate --category=quality --suite=holdout --tests=report "
+#define OTHER_TESTS "evaluate --category=quality --suite=holdout --tests=eve.pub "
+#define RETRACT     "evaluate retract --suite=holdout --cause=mistake --version="
+#define REQUEST     "request --environment=production --version="
+#define PROMOTE     "promote --environment=production --version="
+#define ASSESS      "assess --substantial-modification=no --report=report "
+#define ANY         "{evidence: {kind: quality}}"
 #define AUC                                                                                    \
     "{evidence: {kind: quality, suite: holdout, "                                              \
     "metrics: [{name: auc, at_least: 0.8}]}}"
@@ -168,8 +169,7 @@ START_TEST(a_promotion_needs_a_pass_that_its_clause_counts)
     publish("{evidence: {kind: quality, by: [evaluator]}}");
     typed("eve", "m/1", "failed");
     typed("ops", "m/1", "passed");
-    team_do("eve", "evaluate --category=quality --suite=holdout --tests=eve.pub --version=m/1 "
-                   "--result=passed");
+    team_do("eve", OTHER_TESTS "--version=m/1 --result=passed");
     must_be_denied("m/1", "does not meet the terms of the approval");
     typed("eve", "m/1", "passed");
     team_approve("m/1");
@@ -183,10 +183,7 @@ START_TEST(a_cleared_failure_stays_cleared_when_the_slots_are_reused)
     typed("eve", "m/1", "failed");
     typed("eve", "m/1", "passed");
     team_approve("m/1");
-    for (int i = 0; i < 66; i++)
-        team_do("eve",
-                "evaluate --category=quality --suite=holdout --tests=eve.pub --version=m/1 "
-                "--result=passed");
+    for (int i = 0; i < 66; i++) team_do("eve", OTHER_TESTS "--version=m/1 --result=passed");
     team_answer("a", "yes");
 }
 END_TEST
@@ -196,6 +193,11 @@ START_TEST(an_approval_keeps_its_baseline)
     publish("{evidence: {kind: quality, metrics: [{name: auc, max_drop: 0.01}]}}");
     measured("m/4", "0.9");
     team_approve("m/4");
+    measured("m/1", "0.85");
+    team_do("eve", OTHER_TESTS "--version=m/4 --result=measured --metrics=auc=0.99");
+    team_do("eve", OTHER_TESTS "--version=m/1 --result=measured --metrics=auc=0.99");
+    team_do("ann", EVALUATE "--version=m/1 --result=measured --metrics=auc=0.9");
+    must_be_denied("m/1", "auc is 0.85"); /* neither other tests nor an author replace it */
     measured("m/1", "0.9");
     team_approve("m/1");
     measured("m/1", "0.88");
@@ -291,7 +293,8 @@ START_TEST(staging_hides_neither_a_miss_nor_a_pass)
     measured("m/3", "0.4");
     team_answer("a", _i == 0 ? "yes outside_finding" : "evaluation_failed");
     team_do("ops", "promote --environment=staging --version=m/4");
-    typed("eve", "m/4", "failed");
+    measured("m/4", "0.4");
+    team_answer("b", "evaluation_failed");
     measured("m/4", "0.9");
     team_approve("m/4");
 }

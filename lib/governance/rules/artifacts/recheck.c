@@ -17,8 +17,8 @@ struct work {
     const struct event *event;
     const struct registration *artifact;
     struct inquiry inquiry;
-    uint8_t kind;                 /* enum policy_evidence_kind */
-    bool approved, in_production; /* of the current approvals that were found so far */
+    uint8_t kind;       /* enum policy_evidence_kind */
+    bool in_production; /* a current approval that was found so far is for production */
     bool by_policy;
     enum recheck found;
     const char *text;
@@ -122,7 +122,6 @@ static enum tally_err note_approval(struct work *work, struct bytes environment)
     enum tally_err err = setting_of_environment(entries, environment, &setting);
 
     if (err == TALLY_OK) err = corrected_kind(entries, &setting, UINT64_MAX, &kind);
-    work->approved = true;
     work->in_production |= kind == KIND_PRODUCTION;
     return err;
 }
@@ -276,8 +275,7 @@ static enum tally_err judge_legacy(struct work *work)
 }
 
 /* The first source that has thresholds for the result decides. An approval keeps its clauses,
- * so the policy cannot make the result of an approved version a failure, and the approvals of
- * other behaviour cannot stop a version in production. */
+ * so nothing else can make the result of a version in production a failure. */
 static enum tally_err judge(struct work *work, const struct facts *facts)
 {
     const struct entries *entries = &work->govern->entries;
@@ -292,22 +290,19 @@ static enum tally_err judge(struct work *work, const struct facts *facts)
     if (err == TALLY_OK) err = by_approvals(work, &approved, false);
     if (err != TALLY_OK || work->found != RECHECK_NONE || work->artifact->index == 0)
         return err;
-    const bool is_approved = work->approved;
+    const bool in_production = work->in_production;
 
-    if (!is_approved) err = by_policy(work);
-    work->by_policy = work->found != RECHECK_NONE;
-    if (err != TALLY_OK || work->by_policy) return err;
-    if (!work->in_production && event_subject_kind(subject, NULL) == SUBJECT_VERSION) {
-        err = approved_with_weights(entries, subject, work->artifact, &approved);
-        if (err == TALLY_OK) err = by_approvals(work, &approved, true);
-    }
-    if (err != TALLY_OK || work->found != RECHECK_NONE || !is_approved ||
-        work->event->judged.verdict != METRIC_MEASURED)
-        return err;
     err = by_policy(work);
-    if (work->found != RECHECK_MET) work->found = RECHECK_NONE;
-    work->text = "";
-    return err;
+    if (in_production && work->found != RECHECK_MET) {
+        work->found = RECHECK_NONE;
+        work->text = "";
+    }
+    work->by_policy = work->found != RECHECK_NONE;
+    if (err != TALLY_OK || work->by_policy || in_production ||
+        event_subject_kind(subject, NULL) != SUBJECT_VERSION)
+        return err;
+    err = approved_with_weights(entries, subject, work->artifact, &approved);
+    return err == TALLY_OK ? by_approvals(work, &approved, true) : err;
 }
 
 enum tally_err recheck_evaluation(const struct govern *govern, const struct event *event,
