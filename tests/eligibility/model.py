@@ -236,8 +236,9 @@ class Model(Evidence, Monitoring):
     def operation_warnings(self, version: Subject, environment: str) -> Iterator[str]:
         weights = version.contains
         for each in self.all("incident open"):
+            is_linked = each.level > 4 or not (each.step.other.startswith("code/") or "/run/" in each.step.other)
             if each.step.subject not in self.ended and (
-                each.step.other in ("environment/" + environment, *self.origins(version))
+                (is_linked and each.step.other in ("environment/" + environment, *self.origins(version)))
                 or any(
                     self.lineage.reaches(each.weights, each.subject, one) for one in [version, *self.declared(version)]
                 )
