@@ -83,7 +83,8 @@ function content(effects) {
       ),
     );
   const { complete, total, items } = effects;
-  if (complete && total === 0) return h.p('The node reports that this changes nothing for any serving artifact.');
+  if (complete && total === 0)
+    return h.p('The node reports that this changes nothing for any serving artifact. It did not examine the others.');
   const folded = items.slice(OPEN_MAX);
   return callout(
     ...headline(effects),

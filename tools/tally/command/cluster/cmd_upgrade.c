@@ -116,6 +116,8 @@ static void print_changes(struct output *output, uint32_t level, const struct ch
         effects_print_answer(output, "before:", change);
         effects_print_answer(output, "after: ", json_object_get(change, "next"));
     }
+    out_line(output, "unchecked",
+             "versions that are approved but not serving; their answers can change too");
     if (level + 1 < LEVEL_NEWEST)
         out_line(output, "rules",
                  "this compares level %u with the newest level of the node; one upgrade leads "
@@ -162,9 +164,10 @@ static enum tally_err say_level(struct cli *cli, uint32_t level, bool already,
         return out_json(cli->output, object);
     }
     out_line(cli->output, "level", "the ledger is at feature level %u%s", (unsigned)level,
-             already                    ? ", the newest that this program supports"
-             : cli_flag(cli, "dry-run") ? "; run the command without --dry-run to upgrade it"
-                                        : "");
+             already                     ? ", the newest that this program supports"
+             : !cli_flag(cli, "dry-run") ? ""
+             : changes->unknown ? "; install the new tallyd on every node before you upgrade it"
+                                : "; run the command without --dry-run to upgrade it");
     return TALLY_OK;
 }
 
