@@ -76,8 +76,11 @@ void warnings_of_findings(struct inquiry *inquiry, const struct verdict *verdict
             warnings_add(inquiry, warnings, "outside_finding", index,
                          inquiry_text(inquiry,
                                       "%s; that finding is not binding for this version, so it "
-                                      "only blocks a new approval",
-                                      text));
+                                      "only blocks a new approval%s",
+                                      text,
+                                      concern->of_other_behaviour
+                                          ? "; to clear it, repeat that test on this version"
+                                          : ""));
     }
 }
 

@@ -233,21 +233,25 @@ static const struct {
      "an approval needs 'tally request', 'tally approve' and then 'tally promote'; 'tally "
      "pending' shows open requests"},
     {TALLY_E_FAILED, "evidence_retracted",
-     "record a newer passing result of the same suite with 'tally evaluate'"},
+     "record a newer passing result of the same suite with 'tally evaluate'; from feature "
+     "level 5 on, an author cannot replace what someone else retracted"},
     {TALLY_E_FAILED, NULL,
      "to clear the failure, record a newer passing result of the same suite on the same tests "
-     "with 'tally evaluate'"},
+     "with 'tally evaluate'; from feature level 5 on, an author cannot clear what someone else "
+     "found"},
     {TALLY_E_REVOKED, NULL,
-     "stop serving the artifact; 'tally report live' lists where it is running"},
+     "do not serve the artifact; 'tally report live' lists where it is running"},
     {TALLY_E_WITHDRAWN, "data_quarantined",
-     "stop serving the artifact until the data set is released from quarantine; 'tally report "
+     "do not serve the artifact until the data set is released from quarantine; 'tally report "
      "live' lists where it is running"},
     {TALLY_E_WITHDRAWN, NULL,
-     "stop serving the artifact; 'tally report live' lists where it is running"},
+     "do not serve the artifact; 'tally report live' lists where it is running"},
     {TALLY_E_BLOCKED, NULL,
-     "stop serving the artifact, or roll back; 'tally report live' lists where it is running"},
+     "do not serve the artifact, and roll back if it is live; 'tally report live' lists where "
+     "it is running"},
     {TALLY_E_IN_DOUBT, NULL,
-     "stop serving the artifact, or roll back; 'tally report live' lists where it is running"},
+     "do not serve the artifact, and roll back if it is live; 'tally report live' lists where "
+     "it is running"},
     {TALLY_E_WARNING, NULL, "resolve the warnings; without --strict the answer is yes"},
 };
 

@@ -119,6 +119,31 @@ static void tell_mismatches(struct cli *cli, const json_t *rows)
             count);
 }
 
+/* Advise on the first `count` rows, which are those with a no. */
+static void advise(struct cli *cli, const json_t *rows, size_t count)
+{
+    size_t warned = 0, observed = 0;
+
+    for (size_t i = 0; i < count; i++) {
+        const json_t *row = json_array_get(rows, i);
+
+        if (json_integer_value(json_object_get(row, "status")) == TALLY_E_WARNING)
+            warned++;
+        else if (strcmp(out_text_in(row, "how"), "observed") == 0)
+            observed++;
+    }
+    if (count > warned)
+        cli_note(cli, "%zu of %zu entries should not be serving; %s", count - warned,
+                 json_array_size(rows),
+                 count - warned == observed
+                     ? "stop the servers at which they were observed"
+                     : "run 'tally deploy rollback' or 'tally deploy retire' for a deployment, "
+                       "or 'tally alias set' for an alias");
+    if (warned > 0)
+        cli_note(cli, "%zu of %zu entries fail only --strict; resolve their warnings", warned,
+                 json_array_size(rows));
+}
+
 static enum tally_err tell(struct cli *cli, json_t *overview)
 {
     const json_t *rows = json_object_get(overview, "serving"), *first = json_array_get(rows, 0);
@@ -148,10 +173,7 @@ static enum tally_err tell(struct cli *cli, json_t *overview)
     if (json_array_size(rows) == 0) cli_note(cli, "nothing is live");
     tell_mismatches(cli, rows);
     if (bad == 0) return TALLY_OK;
-    cli_note(cli,
-             "%zu of %zu entries should not be serving; run 'tally deploy rollback' or 'tally "
-             "deploy retire' for a deployment, or 'tally alias set' for an alias",
-             bad, json_array_size(rows));
+    advise(cli, rows, bad);
     return (enum tally_err)json_integer_value(json_object_get(first, "status"));
 }
 
