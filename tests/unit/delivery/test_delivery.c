@@ -143,6 +143,9 @@ START_TEST(quoted_text_is_inert)
 
     delivery_put_quoted(&text, "a ", "`<!channel> @all [x](http://y)\r\nBcc: =?u?\xc3\xab");
     ck_assert_str_eq(line, "a `___channel_ _all _x__http_//y___Bcc_ =_u__`");
+    text = text_begin(line, sizeof line);
+    delivery_put_sentence(&text, "", "failed t: a is 1 (record 3); [x](http://y) :x: @all`");
+    ck_assert_str_eq(line, "`failed t: a is 1 (record 3); _x__http_//y) _x: _all_`");
     for (int round = 0; round < 500; round++) {
         size_t quotes = 0;
 

@@ -237,7 +237,7 @@ static enum tally_err describe_result(struct notify_log *log, const struct repla
     const struct bytes stored =
         bytes_of(judgement.miss, strnlen(judgement.miss, sizeof miss - 1));
 
-    if (inert_copy(stored, false, miss) > 0) delivery_put_quoted(text, ", because ", miss);
+    if (inert_copy(stored, false, miss) > 0) delivery_put_sentence(text, ", because ", miss);
     return json_object_set_new(data, "missed_threshold", json_string(miss)) == 0
                ? TALLY_OK
                : TALLY_E_NO_MEMORY;
@@ -348,7 +348,7 @@ json_t *notify_message_ineligible(const struct notify_log *log,
                         "May not run: ", change->version[0] != '\0' ? change->version : root);
     delivery_put_quoted(&text, " in ", item->environment);
     delivery_put_quoted(&text, ", which ", place);
-    delivery_put_quoted(&text, " serves, because ", why);
+    delivery_put_sentence(&text, " serves, because ", why);
     if (change->record != NULL)
         text_put(&text, "; record %" PRIu64, change->size - 1);
     else

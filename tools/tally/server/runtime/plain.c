@@ -13,7 +13,15 @@ static bool is_plain(uint32_t character)
            (character != 0 && character < 128 && strchr(" .,/-_+=%'", (int)character) != NULL);
 }
 
-void delivery_put_quoted(struct text *text, const char *before, const char *value)
+/* Beside a space, these marks are part of no link, emoji or markup. */
+static bool is_punctuation(uint32_t character, bool after_space, struct bytes rest)
+{
+    if (character == '(') return after_space;
+    if (character == ')') return rest.size == 0 || strchr(" ;,", rest.data[0]) != NULL;
+    return (character == ':' || character == ';') && rest.size > 0 && rest.data[0] == ' ';
+}
+
+static void put(struct text *text, const char *before, const char *value, bool is_sentence)
 {
     const size_t used = text->at + strlen(before) + sizeof "`...`";
     struct bytes rest = bytes_of(value, strlen(value));
@@ -23,9 +31,22 @@ void delivery_put_quoted(struct text *text, const char *before, const char *valu
     if (used >= text->size) return;
     while (rest.size > 0 && size < VALUE_MAX && used + size < text->size) {
         const uint32_t character = inert_take(&rest);
+        const bool kept =
+            is_plain(character) ||
+            (is_sentence && is_punctuation(character, size > 0 && copy[size - 1] == ' ', rest));
 
-        copy[size++] = (char)(is_plain(character) ? character : '_');
+        copy[size++] = (char)(kept ? character : '_');
     }
     copy[size] = '\0';
     text_put(text, "%s`%s%s`", before, size == 0 ? " " : copy, rest.size > 0 ? "..." : "");
+}
+
+void delivery_put_quoted(struct text *text, const char *before, const char *value)
+{
+    put(text, before, value, false);
+}
+
+void delivery_put_sentence(struct text *text, const char *before, const char *sentence)
+{
+    put(text, before, sentence, true);
 }

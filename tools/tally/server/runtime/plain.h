@@ -12,5 +12,8 @@ enum { DELIVERY_TEXT_SIZE = 900 };
  * or encode a mail header becomes '_'. A value is shortened if it is long or does not fit, and
  * the closing backtick is never lost. The result is printable ASCII. */
 void delivery_put_quoted(struct text *text, const char *before, const char *value);
+/* The same for a sentence of the ledger, which can contain untrusted names. It keeps colons,
+ * semicolons and parentheses where they are punctuation. */
+void delivery_put_sentence(struct text *text, const char *before, const char *sentence);
 
 #endif
