@@ -16,10 +16,14 @@ enum tally_err take_correction(struct workflow_run *run)
                              "--subject=%s: only base/NAME, dataset/NAME and environment/NAME "
                              "can be corrected",
                              run->subject);
-    if (!workflow_has(run, field) || workflow_has(run, is_environment ? "licence" : "kind"))
+    if (workflow_has(run, is_environment ? "licence" : "kind"))
         return context_failf(run->context, TALLY_E_INVALID,
                              "a correction of %s takes --%s, and not --%s", run->subject, field,
                              is_environment ? "licence" : "kind");
+    if (!workflow_has(run, field))
+        return context_failf(run->context, TALLY_E_INVALID,
+                             "a correction of %s takes --%s, which is missing", run->subject,
+                             field);
     return workflow_set(run, "field", json_string(field));
 }
 

@@ -40,6 +40,33 @@ static const char *environment_of(const struct event *event)
                : "";
 }
 
+bool find_is_named(const struct history_event *item, const char *name)
+{
+    char hex[OUT_HEX_SIZE];
+
+    if (strcmp(name, out_hex(item->event.hash.bytes, hex)) == 0) return true;
+    (void)snprintf(hex, sizeof hex, "%llu", (unsigned long long)item->index);
+    return strcmp(name, hex) == 0;
+}
+
+/* What tells one evaluation from another. The verdict is the one that was recorded. */
+static void put_evaluation(struct text *text, const struct event *event)
+{
+    enum { METRICS_SHOWN = 3 };
+    /* Result of event.proto */
+    static const char *const verdicts[] = {"", "passed", "failed", "inconclusive", "measured"};
+    char number[METRIC_NUMBER_SIZE];
+
+    text_put(text, ", suite %s, recorded as %s", event->judged.suite,
+             event->judged.verdict <= METRIC_MEASURED ? verdicts[event->judged.verdict] : "");
+    for (uint32_t i = 0; i < event->metrics.count && i < METRICS_SHOWN; i++) {
+        const struct metric *metric = &event->metrics.items[i];
+
+        text_put(text, ", %s%s%s %s", metric->name, metric->group[0] == '\0' ? "" : " for ",
+                 metric->group, metric_number_print(metric->value, number));
+    }
+}
+
 enum tally_err find_choose(struct workflow_run *run, const struct find_choice *choice,
                            const char *option, const char *nothing,
                            const struct history_event **ret_item)
@@ -55,11 +82,17 @@ enum tally_err find_choose(struct workflow_run *run, const struct find_choice *c
     for (uint32_t i = 0; i < choice->count && i < FIND_CHOICES_MAX; i++) {
         const struct event *event = &choice->items[i]->event;
         const char *environment = environment_of(event);
+        char details[1024];
+        struct text text = text_begin(details, sizeof details);
 
-        context_note(run->context, "--%s=%s: %s%s%s by %s at %s", option,
+        if (choice->items[i]->index != 0)
+            text_put(&text, ", record %llu", (unsigned long long)choice->items[i]->index);
+        if (event->type == EVENT_EVALUATION_RECORDED) put_evaluation(&text, event);
+        context_note(run->context, "--%s=%s: %s%s%s by %s at %s%s", option,
                      out_hex(event->hash.bytes, hex), event_type_info(event->type)->name,
                      environment[0] == '\0' ? "" : " for ", environment,
-                     out_actor(event->actor), out_time_ms(choice->items[i]->time_ms, time));
+                     out_actor(event->actor), out_time_ms(choice->items[i]->time_ms, time),
+                     details);
     }
     (void)context_failf(run->context, TALLY_E_INVALID,
                         "%u events match; select one with one of the options listed above",
@@ -311,16 +344,16 @@ enum tally_err find_tested_on(struct workflow_run *run)
 
 /* Returns whether the event is an unretracted evaluation that matches --suite and --event. */
 static bool may_be_meant(const struct workflow_run *run, const struct history *history,
-                         const struct event *event)
+                         const struct history_event *item)
 {
+    const struct event *event = &item->event;
     const char *suite = context_text(run->context, "suite"),
-               *hash = context_text(run->context, "event");
-    char hex[OUT_HEX_SIZE];
+               *name = context_text(run->context, "event");
 
     return event->type == EVENT_EVALUATION_RECORDED &&
            !history_is_retracted(history, &event->hash) &&
            (suite == NULL || strcmp(suite, event->judged.suite) == 0) &&
-           (hash == NULL || strcmp(hash, out_hex(event->hash.bytes, hex)) == 0);
+           (name == NULL || find_is_named(item, name));
 }
 
 enum tally_err find_retracted(struct workflow_run *run)
@@ -332,11 +365,15 @@ enum tally_err find_retracted(struct workflow_run *run)
 
     if (err != TALLY_OK) return err;
     for (uint32_t i = 0; i < history.count; i++)
-        if (may_be_meant(run, &history, &history.events[i].event))
+        if (may_be_meant(run, &history, &history.events[i]))
             find_add(&choice, &history.events[i]);
-    err = find_choose(run, &choice, "event",
-                      "no matching evaluation exists that has not already been retracted",
-                      &found);
+    err = find_choose(
+        run, &choice, "event",
+        context_text(run->context, "event") == NULL
+            ? "no matching evaluation exists that has not already been retracted"
+            : "no matching evaluation exists that has not already been retracted; --event "
+              "takes the number of its record, or all 64 digits of its hash",
+        &found);
     if (err != TALLY_OK) return err;
     return find_set_refs(run, TALLY_OK,
                          json_pack("[o]", find_ref("REL_CORRECTS", found->event.hash.bytes)));

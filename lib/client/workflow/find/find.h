@@ -133,6 +133,8 @@ struct find_choice {
     const struct history_event *items[FIND_CHOICES_MAX]; /* the first ones */
 };
 void find_add(struct find_choice *choice, const struct history_event *item);
+/* Is `name` the event's hash in hexadecimal, or the index of its record? */
+bool find_is_named(const struct history_event *item, const char *name);
 /* Select the only candidate. If there are several, list each as a value of `option` and return
  * TALLY_E_INVALID. If there is none, return TALLY_E_NOT_FOUND with the message `nothing`. */
 enum tally_err find_choose(struct workflow_run *run, const struct find_choice *choice,

@@ -105,7 +105,6 @@ static void list_candidates(const struct workflow_run *run, const struct history
     const bool plain =
         !context_flag(run->context, "entirely") && context_text(run->context, "for") == NULL;
     struct find_choice others = {0};
-    char hex[OUT_HEX_SIZE];
 
     for (uint32_t i = 0; i < history->count; i++) {
         const struct history_event *item = &history->events[i];
@@ -117,8 +116,7 @@ static void list_candidates(const struct workflow_run *run, const struct history
                (is_warning(event) || (wanted != NULL && may_miss(event))))))
             continue;
         if (wanted != NULL) { /* also one that was ended with a compromised key */
-            if (strcmp(wanted, out_hex(event->hash.bytes, hex)) == 0)
-                find_add(ret_choice, item);
+            if (find_is_named(item, wanted)) find_add(ret_choice, item);
             continue;
         }
         const enum remainder left = left_of(history, event, level);

@@ -6,8 +6,9 @@ static const struct workflow_option emergency[] = {WORKFLOW_EMERGENCY, {.name = 
 
 static const struct workflow_option objection[] = {
     {.name = "event",
-     .argument = "HASH",
-     .text = "the hash of the event that recorded the finding, if there are several"},
+     .argument = "HASH|N",
+     .text = "the hash of the event that recorded the finding, or the number of its record, if "
+             "there are several"},
     {.name = "for",
      .argument = "MODEL/VERSION",
      .text = "override the finding only for this version, or for dataset/NAME"},

@@ -15,8 +15,8 @@ static const struct workflow_option retracted[] = {
      .argument = "NAME",
      .text = "the suite of the evaluation to retract, if the version has several"},
     {.name = "event",
-     .argument = "HASH",
-     .text = "the hash of the event that recorded the evaluation"},
+     .argument = "HASH|N",
+     .text = "the hash of the event that recorded the evaluation, or the number of its record"},
     {.name = ""},
 };
 
