@@ -167,6 +167,8 @@ static enum tally_err ask(struct store *store, const struct batch *batch,
                                            .outcome = LEDGER_RECORDED,
                                            .time_ms = govern.time_ms};
     err = decide_now(&govern, batch, facts, result, ret_precondition_failure);
+    if (err == TALLY_OK)
+        err = remarks_name_inputs(store, &govern, batch->events, facts, result);
     err = check_stable(store, applied, err, ret_stable, diag);
     if (err == TALLY_OK && *ret_stable && result->allowed)
         err = remarks_find(store, &govern, batch, facts, result);

@@ -3,9 +3,10 @@
 #include "crypto/hash.h"
 #include "formats/event/level.h"
 #include "governance/eligibility/eligibility.h"
+#include "governance/eligibility/verdict.h"
 #include "governance/rules/artifacts/evidence.h"
 #include "governance/rules/artifacts/findings.h"
-#include "ledger/answers/version_inputs.h"
+#include "ledger/effects/place.h"
 #include "ledger/remarks/remarks.h"
 
 enum { STAGES_MAX = 64, SUITE_STEPS = 2 };
@@ -147,12 +148,25 @@ enum tally_err remarks_of_start(struct remarks *remarks)
 
 /* ---- ending a finding ---- */
 
+/* Why the event's result cannot be a pass, whoever records it; or NULL. */
+static const char *own_fault(const struct remarks *remarks)
+{
+    const struct event *event = remarks->event;
+
+    if (!evidence_adds(event) || evidence_clears(event, remarks->facts)) return NULL;
+    if (remarks->facts->recheck == RECHECK_LACKING) return remarks->facts->recheck_text;
+    return event->type == EVENT_EVALUATION_RECORDED && event->judged.verdict == METRIC_MEASURED
+               ? "the result has no verdict, and no threshold shows that it passes"
+               : "the result is inconclusive";
+}
+
 /* Tell why a version that was refused before the event still is. With an empty environment, the
  * question is whether it can be approved. */
 static enum tally_err tell_refused(struct remarks *remarks, const char *version,
                                    struct bytes environment, const char *hint)
 {
     const uint64_t time_ms = remarks->govern->time_ms;
+    const char *fault = own_fault(remarks); /* the answer would only explain earlier passes */
     struct tally_check_result before, after;
     struct subject_state state;
     bool flag;
@@ -163,7 +177,8 @@ static enum tally_err tell_refused(struct remarks *remarks, const char *version,
         if (err != TALLY_OK || before.why == NULL) return err;
         err = eligibility_obstacle(&remarks->after, version, time_ms, &after.why, &flag);
         if (err == TALLY_OK && after.why != NULL)
-            remarks_add(remarks, "%s still cannot be approved: %s%s", version, after.why, hint);
+            remarks_add(remarks, "%s still cannot be approved: %s%s", version,
+                        fault != NULL ? fault : after.why, hint);
         return err;
     }
     err = subject_state_find(&remarks->before, version, strlen(version), &flag, &state);
@@ -174,7 +189,8 @@ static enum tally_err tell_refused(struct remarks *remarks, const char *version,
     err = ask(remarks, &remarks->after, &state.manifest_root, version, environment, &after);
     if (err == TALLY_OK && after.answer != TALLY_OK)
         remarks_add(remarks, "%s still may not run in %.*s: %s%s", version,
-                    (int)environment.size, (const char *)environment.data, after.why, hint);
+                    (int)environment.size, (const char *)environment.data,
+                    fault != NULL ? fault : after.why, hint);
     return err;
 }
 
@@ -188,7 +204,6 @@ static enum tally_err find_failure(const struct remarks *remarks, const char **r
     bool final;
 
     *ret_hint = NULL;
-    if (evidence_verdict(event, remarks->facts) == POLICY_VERDICT_FAILED) return TALLY_OK;
     enum tally_err err =
         findings_of_subject(&remarks->before, event, remarks->facts, &findings);
 
@@ -214,27 +229,68 @@ static enum tally_err find_failure(const struct remarks *remarks, const char **r
     return err;
 }
 
+/* Set *hint if the result is probably meant to replace one that an approval has lost. */
+static enum tally_err find_lost(const struct remarks *remarks, struct bytes environment,
+                                const char **hint)
+{
+    const struct event *event = remarks->event;
+    const char *suite = event->judged.suite == NULL ? "" : event->judged.suite;
+    struct verdict verdict = {.lost_ground = NULL};
+    struct inquiry inquiry;
+    enum tally_err err = inquiry_open(&remarks->before, remarks->govern->time_ms, &inquiry);
+
+    if (err == TALLY_OK && remarks->facts->governance.level >= LEVEL_ELIGIBILITY)
+        err = verdict_find(&inquiry, event->subject, environment, &verdict);
+    if (err == TALLY_OK && verdict.lost_ground != NULL &&
+        verdict.lost_ground->kind == evidence_kind(event) &&
+        text_distance(verdict.lost_ground->suite, suite, SUITE_STEPS + 1) <= SUITE_STEPS)
+        *hint = "";
+    return err;
+}
+
+/* `hint` is NULL for a result that is not meant to clear a failure. */
+static enum tally_err tell_all_refused(struct remarks *remarks, const char *subject,
+                                       const char *hint)
+{
+    const uint32_t count = remarks->count;
+    struct stages stages;
+    enum tally_err err = stages_of(remarks, subject, &stages);
+
+    for (uint32_t i = 0; i < stages.count && err == TALLY_OK; i++) {
+        const char *here = hint;
+
+        if (here == NULL) err = find_lost(remarks, stages.items[i].environment, &here);
+        if (err == TALLY_OK && here != NULL)
+            err = tell_refused(remarks, stages.items[i].version, stages.items[i].environment,
+                               here);
+    }
+    if (err != TALLY_OK || hint == NULL || stages.input != NULL || remarks->count > count)
+        return err;
+    return tell_refused(remarks, subject, text_bytes(""), hint);
+}
+
 enum tally_err remarks_of_clearing(struct remarks *remarks)
 {
     const struct event *event = remarks->event;
     const struct event_ref *only_for = event_ref(event, REL_APPROVES);
     const char *subject = event->subject, *hint = "";
     const uint32_t count = remarks->count;
-    struct stages stages = {.count = 0};
     enum tally_err err = TALLY_OK;
 
     if (evidence_adds(event)) {
-        if (event_subject_kind(subject, NULL) != SUBJECT_VERSION) return TALLY_OK;
+        if (event_subject_kind(subject, NULL) != SUBJECT_VERSION ||
+            evidence_verdict(event, remarks->facts) == POLICY_VERDICT_FAILED)
+            return TALLY_OK;
         err = find_failure(remarks, &hint);
     } else if (event->type == EVENT_CORRECTION_RECORDED && only_for != NULL) {
         err = registered_path_get(&remarks->before, &only_for->event_hash, &subject);
     }
-    if (err != TALLY_OK || hint == NULL || subject == NULL) return err;
-    err = stages_of(remarks, subject, &stages);
-    for (uint32_t i = 0; i < stages.count && err == TALLY_OK; i++)
-        err = tell_refused(remarks, stages.items[i].version, stages.items[i].environment, hint);
-    if (err != TALLY_OK || stages.input != NULL || remarks->count > count) return err;
-    return tell_refused(remarks, subject, text_bytes(""), hint);
+    if (err == TALLY_OK && subject != NULL) err = tell_all_refused(remarks, subject, hint);
+    if (err == TALLY_OK && remarks->count == count && evidence_adds(event) &&
+        remarks->facts->recheck == RECHECK_LACKING)
+        remarks_add(remarks, "%s, so it does not meet the thresholds for this test",
+                    remarks->facts->recheck_text);
+    return err;
 }
 
 /* ---- stopping an artifact ---- */
@@ -273,44 +329,67 @@ enum tally_err remarks_of_stop(struct remarks *remarks)
     return err;
 }
 
-/* ---- registering a data set ---- */
+/* ---- ending a yes that the effects do not list ---- */
 
-static void tell_inherited(struct remarks *remarks, const struct concerns *concerns,
-                           const struct concern *concern)
+struct serving_search {
+    const struct entries *entries;
+    const struct tally_hash *root;
+    struct bytes environment;
+    uint32_t seen;
+    bool found;
+    enum tally_err err;
+};
+
+static bool look_at_place(void *context, struct bytes key, struct bytes value)
 {
-    static const char *const states[] = {[FINDING_REVOCATION] = "revoked",
-                                         [FINDING_QUARANTINE] = "in quarantine",
-                                         [FINDING_WITHDRAWAL] = "withdrawn"};
-    const struct finding *finding = concern->finding;
-    const char *subject = remarks->event->subject;
-    char line[2 * LIMIT_SUBJECT_SIZE + 80];
-    struct text advice = text_begin(line, sizeof line);
+    struct serving_search *search = context;
+    struct entry_key entry;
+    struct place place;
 
-    if (remarks->facts->governance.level >= LEVEL_EVIDENCE)
-        text_put(&advice,
-                 ", or have two people exempt it with 'tally override --subject=%s --for=%s'",
-                 finding->subject, subject);
-    remarks_add(
-        remarks,
-        "%s %s data of %s, which is %s (record %llu), so it inherits that finding; "
-        "leave these data out%s",
-        subject, concern->item == concerns->provenance.items ? "has" : "is derived from",
-        finding->subject, states[finding->kind], (unsigned long long)finding->index, line);
+    (void)value;
+    entry_key_make((char)key.data[0], key.data + 1, key.size - 1, &entry);
+    search->err = place_read(search->entries, &entry, &place);
+    if (search->err != TALLY_OK) return false;
+    for (uint32_t i = 0; i < place.served.count; i++)
+        if (hash_equal(&place.served.items[i].manifest_root, search->root) &&
+            bytes_equal(text_bytes(place.environment), search->environment))
+            search->found = true;
+    return !search->found && ++search->seen < REMARKS_SCAN_MAX;
 }
 
-enum tally_err remarks_of_data_set(struct remarks *remarks)
+static enum tally_err tell_ended_yes(struct remarks *remarks, struct bytes environment)
 {
-    const char *subject = remarks->event->subject;
-    struct concerns concerns = {.count = 0};
-    struct registration registration;
-    struct inquiry inquiry;
-    enum tally_err err = inquiry_open(&remarks->after, remarks->govern->time_ms, &inquiry);
+    const char *version = remarks->event->subject;
+    const struct tally_hash *root = &remarks->facts->subject.manifest_root;
+    struct serving_search search = {
+        .entries = &remarks->before, .root = root, .environment = environment};
+    struct tally_check_result check;
+    enum tally_err err = ask(remarks, &remarks->before, root, version, environment, &check);
 
-    if (err == TALLY_OK) err = registration_get(&remarks->after, subject, &registration);
-    if (err == TALLY_OK) err = concerns_find(&inquiry, subject, &registration, &concerns);
-    for (uint32_t i = 0; i < concerns.count && err == TALLY_OK; i++)
-        if (version_inputs_inherited(&concerns, i))
-            tell_inherited(remarks, &concerns, &concerns.items[i]);
+    if (err != TALLY_OK || check.answer != TALLY_OK) return err;
+    err = ask(remarks, &remarks->after, root, version, environment, &check);
+    if (err != TALLY_OK || check.answer == TALLY_OK) return err;
+    for (const char *tag = place_tags; *tag != '\0' && err == TALLY_OK && !search.found;
+         tag++) {
+        err = remarks_scan(remarks, *tag, text_bytes(""), look_at_place, &search);
+        if (err == TALLY_OK) err = search.err;
+    }
+    if (err == TALLY_OK && !search.found)
+        remarks_add(remarks,
+                    "%s is approved for %.*s, and after this event it may not run there: %s",
+                    version, (int)environment.size, (const char *)environment.data, check.why);
+    return err;
+}
+
+enum tally_err remarks_of_own_version(struct remarks *remarks)
+{
+    struct stages stages = {.count = 0};
+
+    if (event_subject_kind(remarks->event->subject, NULL) != SUBJECT_VERSION) return TALLY_OK;
+    enum tally_err err = stages_of(remarks, remarks->event->subject, &stages);
+
+    for (uint32_t i = 0; i < stages.count && err == TALLY_OK; i++)
+        err = tell_ended_yes(remarks, stages.items[i].environment);
     return err;
 }
 

@@ -110,23 +110,33 @@ static enum tally_err covers_any(const struct remarks *remarks, const char *path
     return is_registered(remarks, other, ret_covers);
 }
 
-/* `what` says in which capacity the event names `path`. */
-static enum tally_err check(struct remarks *remarks, const char *what, const char *path)
+enum tally_err remarks_put_nearest(const struct remarks *remarks, const char *path,
+                                   struct text *text)
 {
     struct search search = {.path = path, .steps = TYPO_STEPS + 1};
     const size_t kind_size = strcspn(path, "/");
+    enum tally_err err = TALLY_OK;
+
+    if (path[kind_size] == '/' && kind_size < LIMIT_SUBJECT_SIZE)
+        err = scan(remarks, bytes_of(path, kind_size + 1), &search);
+    if (search.nearest[0] != '\0') text_put(text, "; did you mean %s?", search.nearest);
+    return err;
+}
+
+/* `what` says in which capacity the event names `path`. */
+static enum tally_err check(struct remarks *remarks, const char *what, const char *path)
+{
+    char nearest[PATH_SIZE + 32];
+    struct text text = text_begin(nearest, sizeof nearest);
     bool covers = true;
     enum tally_err err = path[0] == '\0' ? TALLY_OK : covers_any(remarks, path, &covers);
 
     if (err != TALLY_OK || covers) return err;
-    if (path[kind_size] == '/' && kind_size < LIMIT_SUBJECT_SIZE)
-        err = scan(remarks, bytes_of(path, kind_size + 1), &search);
-    const bool near = search.nearest[0] != '\0';
-
-    remarks_add(remarks, "%s: %s %s, so the name has no effect at present; %s%s%s", what, path,
+    err = remarks_put_nearest(remarks, path, &text);
+    remarks_add(remarks, "%s: %s %s, so the name has no effect at present%s", what, path,
                 strchr(path, '*') == NULL ? "is not registered"
                                           : "matches nothing that is registered",
-                near ? "did you mean " : "check its spelling", search.nearest, near ? "?" : "");
+                text.at > 0 ? nearest : "; check its spelling");
     return err;
 }
 

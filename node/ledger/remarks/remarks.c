@@ -3,6 +3,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "governance/eligibility/corrected.h"
 #include "ledger/effects/overlay.h"
 #include "ledger/storage/codec.h"
 
@@ -37,6 +38,25 @@ enum tally_err remarks_scan(const struct remarks *remarks, char tag, struct byte
                       context, remarks->before.diag);
 }
 
+/* A correction that makes an environment less strict. */
+static enum tally_err judge_kind(struct remarks *remarks)
+{
+    const char *subject = remarks->event->subject;
+    const uint8_t after = (uint8_t)remarks->event->correction_recorded.kind;
+    struct setting setting;
+    uint8_t before = 0;
+    enum tally_err err = setting_get(&remarks->before, subject, &setting);
+
+    if (err == TALLY_OK) err = corrected_kind(&remarks->before, &setting, UINT64_MAX, &before);
+    if (err == TALLY_OK && after < before)
+        remarks_add(
+            remarks,
+            "the correction lowers the kind of %s from %s to %s, so new approvals there "
+            "are no longer subject to the rules that match it only by its former kind",
+            subject, environment_kind_word(before), environment_kind_word(after));
+    return err;
+}
+
 typedef enum tally_err remarks_of(struct remarks *remarks);
 
 /* The function that judges an event by the state after it, or NULL. */
@@ -53,6 +73,7 @@ static remarks_of *judge_of(const struct event *event)
     case EVENT_DEPLOYMENT_ROLLED_BACK:
         return remarks_of_start;
     case EVENT_CORRECTION_RECORDED:
+        if (event->correction_recorded.kind != 0) return judge_kind;
         if (!bytes_begin_with(text_bytes(event->correction_recorded.field),
                               text_bytes(EVENT_OVERRIDE)))
             return NULL;
@@ -72,6 +93,8 @@ static remarks_of *judge_of(const struct event *event)
         return remarks_of_stop;
     case EVENT_DATASET_REGISTERED:
         return remarks_of_data_set;
+    case EVENT_VERSION_REGISTERED:
+        return remarks_of_version;
     case EVENT_BASE_MODEL_STATUS:
         return event->bytes_changed.status == STATUS_REVOKED ? remarks_of_stop : NULL;
     case EVENT_MONITORING_REPORTED:
@@ -104,7 +127,8 @@ static enum tally_err find(struct remarks *remarks, const struct batch *batch)
     view->stored = before;
     view->after = true;
     remarks->after = overlay_entries(view);
-    return judge(remarks);
+    err = judge(remarks);
+    return err == TALLY_OK ? remarks_of_own_version(remarks) : err;
 }
 
 enum tally_err remarks_find(struct store *store, const struct govern *govern,

@@ -7,6 +7,7 @@
 #ifndef LEDGER_REMARKS_H
 #define LEDGER_REMARKS_H
 
+#include "base/text/text.h"
 #include "governance/rules/govern.h"
 #include "ledger/ledger.h"
 #include "store/store.h"
@@ -18,6 +19,13 @@ TALLY_NODISCARD enum tally_err remarks_find(struct store *store, const struct go
                                             const struct batch *batch,
                                             const struct facts *facts,
                                             struct ledger_event_result *result);
+
+/* Start result->why with the inputs for which its failed rules deny the event, if any. */
+TALLY_NODISCARD enum tally_err remarks_name_inputs(struct store *store,
+                                                   const struct govern *govern,
+                                                   const struct event *event,
+                                                   const struct facts *facts,
+                                                   struct ledger_event_result *result);
 
 /* ---- shared by the files of this folder ---- */
 
@@ -47,6 +55,9 @@ TALLY_NODISCARD enum tally_err remarks_scan(const struct remarks *remarks, char 
 
 /* Names that are not registered (names.c). */
 TALLY_NODISCARD enum tally_err remarks_of_names(struct remarks *remarks);
+/* Append "; did you mean ...?" if a registered subject resembles `path` (names.c). */
+TALLY_NODISCARD enum tally_err remarks_put_nearest(const struct remarks *remarks,
+                                                   const char *path, struct text *text);
 /* A request or a vote that cannot lead to a promotion (promotion.c). */
 TALLY_NODISCARD enum tally_err remarks_of_request(struct remarks *remarks);
 /* The open requests that a policy ends (promotion.c). */
@@ -56,8 +67,11 @@ TALLY_NODISCARD enum tally_err remarks_of_policy(struct remarks *remarks);
 TALLY_NODISCARD enum tally_err remarks_of_start(struct remarks *remarks);
 TALLY_NODISCARD enum tally_err remarks_of_clearing(struct remarks *remarks);
 TALLY_NODISCARD enum tally_err remarks_of_stop(struct remarks *remarks);
-/* The findings that a new data set inherits (answers.c). */
+/* An event that ends the yes of its own version where that is not serving (answers.c). */
+TALLY_NODISCARD enum tally_err remarks_of_own_version(struct remarks *remarks);
+/* The findings that a new data set or version inherits from its inputs (inputs.c). */
 TALLY_NODISCARD enum tally_err remarks_of_data_set(struct remarks *remarks);
+TALLY_NODISCARD enum tally_err remarks_of_version(struct remarks *remarks);
 /* A monitoring report within the limits that leaves a breach (answers.c). */
 TALLY_NODISCARD enum tally_err remarks_of_report(struct remarks *remarks);
 /* Roles, holds, erasures and recipes that achieve nothing (grants.c). */

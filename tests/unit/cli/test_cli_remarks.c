@@ -2,6 +2,7 @@
  * at every feature level, and other commands stay silent. Method: commands against a real
  * ledger in memory under the default policy. */
 #include <check.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "formats/event/level.h"
@@ -112,8 +113,8 @@ START_TEST(the_artifact_still_runs)
              "still may run in production, because model/copy/version/1 is approved");
     team_do("ann", "request --version=copy/1 --environment=production");
     remarked("val", "reject --version=copy/1 --cause=quality", "still may run in production");
-    silent("val",
-           "withdraw --version=model/copy/version/1 --environment=production --approval");
+    team_do("val", "withdraw --version=copy/1 --environment=production --approval");
+    ck_assert_ptr_null(strstr(cli_run_err, "still may run"));
     team_close();
 }
 END_TEST
@@ -171,6 +172,122 @@ START_TEST(a_finding_blocks_the_request)
     team_do("ann", REQUEST);
     team_do("eve", SAFETY " --tests=report --result=failed");
     remarked("val", "approve --version=m/1", "cannot lead to a promotion at present");
+    team_close();
+}
+END_TEST
+
+START_TEST(the_yes_of_an_undeployed_version_ends)
+{
+    open_with_version(_i);
+    team_approve("m/1");
+    team_do("ria", "quarantine --version=m/1 --cause=safety --dry-run");
+    cli_must_say("is approved for production, and after this event it may not run there");
+    cli_must_print("other artifacts were not examined");
+    remarked("eve", SAFETY " --tests=report --result=failed",
+             "after this event it may not run");
+    silent("eve", SAFETY " --tests=report --result=failed");
+    team_close();
+}
+END_TEST
+
+START_TEST(a_useless_pass_gets_its_own_cause)
+{
+    open_with_version(LEVEL_EVIDENCE);
+    publish("  - {id: 1300, require: safe, events: [stage.transitioned], clauses: [{evidence: "
+            "{kind: safety, suite: attacks, metrics: [{name: auc, at_least: 0.8}]}}]}\n");
+    remarked("eve", SAFETY " --tests=report --metrics=acu=0.9", "lacks the metric auc");
+    silent("eve", SAFETY " --tests=report --metrics=auc=0.9");
+    team_approve("m/1");
+    team_do("eve", SAFETY " --tests=report --metrics=auc=0.5");
+    remarked("ann", SAFETY " --tests=report --metrics=auc=0.9", "is by an author");
+    remarked("eli", SAFETY " --tests=report --metrics=acu=0.9",
+             "still may not run in production: the result lacks the metric auc");
+    ck_assert_ptr_null(strstr(cli_run_err, "author"));
+    remarked("eli", SAFETY " --tests=report --result=inconclusive", "is inconclusive");
+    silent("eli", SAFETY " --tests=report --metrics=auc=0.9");
+    team_close();
+}
+END_TEST
+
+START_TEST(an_author_does_not_replace_a_retracted_pass)
+{
+    open_with_version(LEVEL_EVIDENCE);
+    publish("  - {id: 1300, require: safe, events: [stage.transitioned], clauses: [{evidence: "
+            "{kind: safety, suite: attacks}}]}\n");
+    team_do("eve", SAFETY " --tests=report --result=passed");
+    team_approve("m/1");
+    remarked("eve", "evaluate retract --version=m/1 --cause=mistake", "it may not run there");
+    remarked("ann", SAFETY " --tests=report --result=passed", "is by an author");
+    silent("eli", SAFETY " --tests=report --result=passed");
+    team_close();
+}
+END_TEST
+
+#define RETRACT "evaluate retract --version=m/1 --cause=mistake"
+
+START_TEST(a_retraction_takes_a_record_number)
+{
+    open_with_version(LEVEL_NEWEST);
+    team_do("eve", SAFETY " --tests=report --result=passed");
+    team_do("eve", SAFETY " --tests=report --result=failed --metrics=auc=0.5");
+    ck_assert_int_eq(cli_run(RETRACT " --cluster=u --key=eve --event=2bb90f33"),
+                     TALLY_E_NOT_FOUND);
+    cli_must_say("--event takes the number of its record");
+    ck_assert_int_eq(cli_run(RETRACT " --cluster=u --key=eve"), TALLY_E_INVALID);
+    const char *at = strstr(cli_run_err, ", suite attacks, recorded as failed, auc 0.5");
+
+    ck_assert_ptr_nonnull(at);
+    while (at[-1] != ' ') at--;
+    team_do("eve", RETRACT " --event=%lu", strtoul(at, NULL, 10));
+    team_do("eve", RETRACT); /* only the pass is left */
+    team_close();
+}
+END_TEST
+
+START_TEST(a_warning_needs_no_rollback)
+{
+    open_with_version(LEVEL_NEWEST);
+    team_approve("m/1");
+    team_deploy("m/1", "a");
+    team_adapter("draft", 1, "");
+    cli_run_write_text("draft/chat_template.jinja", "Be brief.");
+    team_register("m/2", "draft", "--trained-on=d");
+    team_do("eve", "evaluate --version=m/2 --category=safety --suite=attacks --tests=report "
+                   "--result=failed");
+    ck_assert_int_eq(cli_run("status --cluster=u --strict"), TALLY_E_WARNING);
+    cli_must_print("to clear it, repeat that test on this version");
+    cli_must_say("1 of 1 entries fail only --strict");
+    ck_assert_ptr_null(strstr(cli_run_err, "rollback"));
+    team_do("eve", SAFETY " --tests=report --result=passed");
+    team_answer("a", "yes");
+    team_close();
+}
+END_TEST
+
+START_TEST(data_sets_are_named)
+{
+    open_with_version(LEVEL_NEWEST);
+    team_do("ria", "dataset quarantine --dataset=d --cause=privacy");
+    team_adapter("b", 2, "");
+    team_register("m/2", "b", "--trained-on=d");
+    cli_must_say("model/m/version/2 cannot be approved at present: dataset/d,");
+    team_denied(
+        "ann", "input_withdrawn",
+        "run start --run=m/r --base=b --trained-on=d --method=lora --hyper-parameters=report");
+    cli_must_say("dataset/d, which it is built from,");
+    team_denied("ria", "dataset_unknown",
+                "dataset register --dataset=x --derived-from=dd report");
+    cli_must_say("dataset/dd is not registered; did you mean dataset/d?");
+    team_close();
+}
+END_TEST
+
+START_TEST(an_environment_becomes_less_strict)
+{
+    open_with_version(LEVEL_NEWEST);
+    remarked("ria+rob", "correct --subject=environment/production --kind=test --file=report",
+             "lowers the kind of environment/production from production to test");
+    silent("ria+rob", "correct --subject=environment/production --kind=staging --file=report");
     team_close();
 }
 END_TEST
@@ -243,6 +360,13 @@ static Suite *make_suite(void)
     tcase_add_loop_test(cases, the_answer_is_still_no, LEVEL_ELIGIBILITY, end);
     tcase_add_loop_test(cases, a_request_cannot_lead_to_a_promotion, LEVEL_ELIGIBILITY, end);
     tcase_add_loop_test(cases, a_finding_blocks_the_request, LEVEL_ELIGIBILITY, end);
+    tcase_add_loop_test(cases, the_yes_of_an_undeployed_version_ends, LEVEL_ELIGIBILITY, end);
+    tcase_add_test(cases, a_useless_pass_gets_its_own_cause);
+    tcase_add_test(cases, an_author_does_not_replace_a_retracted_pass);
+    tcase_add_test(cases, a_retraction_takes_a_record_number);
+    tcase_add_test(cases, a_warning_needs_no_rollback);
+    tcase_add_test(cases, data_sets_are_named);
+    tcase_add_test(cases, an_environment_becomes_less_strict);
     tcase_add_test(cases, a_breach_remains);
     tcase_add_test(cases, a_repeated_request);
     tcase_add_loop_test(cases, names, LEVEL_ELIGIBILITY, end);

@@ -105,7 +105,8 @@ static struct finding finding_of(const struct govern *govern, const struct event
                               .subject = event->subject,
                               .actor = event->actor,
                               .label = "",
-                              .miss = facts->recheck_text,
+                              .miss =
+                                  facts->recheck == RECHECK_MISSED ? facts->recheck_text : "",
                               .authority = facts->authority};
 
     if (evidence_adds(event)) describe_result(event, facts, &finding);

@@ -92,8 +92,8 @@ static enum tally_err by_requirement(struct work *work, const struct terms *term
         found = demanded ? RECHECK_LACKING : RECHECK_NONE;
     }
     if (miss.outcome == THRESHOLD_NO_BASELINE) found = RECHECK_NONE;
-    if (miss.outcome == THRESHOLD_MISSED && work->found != RECHECK_MISSED) {
-        found = RECHECK_MISSED;
+    if (miss.outcome == THRESHOLD_MISSED) found = RECHECK_MISSED;
+    if (found >= RECHECK_LACKING && found > work->found) {
         work->text = (const char *)arena_copy(work->govern->entries.arena,
                                               text_bytes(threshold_miss_text(&miss, text)))
                          .data;
@@ -255,7 +255,7 @@ static enum tally_err by_policy(struct work *work)
         if (work->found == RECHECK_NONE || (best != RECHECK_NONE && best <= work->found))
             continue;
         best = work->found;
-        text = best == RECHECK_MISSED ? work->text : "";
+        text = best >= RECHECK_LACKING ? work->text : "";
     }
     work->found = best;
     work->text = text;
