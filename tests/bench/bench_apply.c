@@ -281,6 +281,7 @@ static void run_types(struct bench *bench, uint32_t level)
     struct ledger_run holder = {.fixture = bench->fixture};
     const struct bytes policy = policy_run_file(
         &holder, level < LEVEL_ELIGIBILITY ? "tools/policies/level3/default.yaml"
+                 : level < LEVEL_EVIDENCE  ? "tools/policies/level4/default.yaml"
                                            : "tools/policies/default.yaml");
     double us[2][KINDS]; /* of apply: without the policy, and with it */
 

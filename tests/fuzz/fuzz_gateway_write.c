@@ -56,7 +56,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     json_t *body = NULL;
     enum tally_err err = TALLY_OK;
 
-    if (!opened) ledger_cluster_open_level(LEVEL_ELIGIBILITY);
+    if (!opened) ledger_cluster_open_level(LEVEL_NEWEST);
     opened = true;
     ASSERT(arena_open(0, &arena) == TALLY_OK);
     if (schema_parse_body(&draft_request_schema, bytes_of(data, size), &body, &diag) ==
