@@ -244,6 +244,22 @@ static const char *cause_text(struct inquiry *inquiry, const struct verdict *ver
                         inquiry_date(inquiry, deadline_ms));
 }
 
+/* The withdrawal of another version's approval can cover this one. */
+static const char *withdrawn_with(struct inquiry *inquiry, const struct verdict *verdict)
+{
+    const struct provenance_item *item = verdict->concerns.provenance.items;
+
+    for (uint32_t i = 0; i < item->registration.keys.count; i++) {
+        const struct finding *finding =
+            findings_at(&item->contents[i].findings, verdict->terms.changed_index);
+
+        if (finding != NULL && strcmp(finding->subject, verdict->version) != 0)
+            return inquiry_text(inquiry, " with that of %s, which has the same behaviour",
+                                finding->subject);
+    }
+    return "";
+}
+
 const char *verdict_text(struct inquiry *inquiry, const struct verdict *verdict,
                          enum reason reason)
 {
@@ -282,7 +298,8 @@ const char *verdict_text(struct inquiry *inquiry, const struct verdict *verdict,
     if (verdict->terms.changed_index == 0)
         return inquiry_text(inquiry, "not approved for this environment as %s", version);
     return inquiry_text(inquiry,
-                        "not approved for this environment: the approval of %s was withdrawn "
+                        "not approved for this environment: the approval of %s was withdrawn%s "
                         "(record %" PRIu64 ")",
-                        version, verdict->terms.changed_index);
+                        version, withdrawn_with(inquiry, verdict),
+                        verdict->terms.changed_index);
 }

@@ -104,6 +104,8 @@ START_TEST(the_withdrawal_of_a_copy_is_in_the_bundle)
 {
     cli_fleet_approve("a/2");
     AS("everyone", 0, "withdraw --approval --version=a/2 --environment=production");
+    report("live --at=2023-11-20");
+    has(cli_run_out, "withdrawn with that of model/a/version/2", true);
     report("bundle --version=a/1");
     has(cli_run_out, "approval.withdrawn", true);
     has(page_of("pack --out=pack --version=a/1"), "may not run in", true);
