@@ -13,7 +13,7 @@ from generator import TESTS
 from generator_evidence import HOLDOUT
 from generator_registrations import ADMINS, MODELS
 from history import ENDPOINTS, SERVICE, Artifact, Policy, Question, Step, model_of
-from properties_ledger import BEST, Trial, digests_of, following, line_of
+from properties_ledger import BEST, LEVEL, Trial, digests_of, following, line_of
 from session import Played, describe
 from thresholds import RELATIVE, misses_absolute
 
@@ -150,6 +150,10 @@ def certain_authors(trial: Trial, version: str) -> list[str]:
     """Return who registered the version, started its run, or did so for one of its sources."""
     step = trial.registration(version)
     people = [step.by[0], *(each.by[0] for each in trial.earlier("run start") if each.subject == step.other)]
+    if next(each.level for each in trial.before if each.step is step) < LEVEL:
+        # The approval of such a version knows only the makers of its weights as authors.
+        first = next(each.step for each in trial.before if digests_of(each.step) & digests_of(step))
+        return list(dict.fromkeys(people)) if first.subject in (version, step.other) else []
     for name in step.names:
         people += certain_authors(trial, name) if "/version/" in name else []
     return list(dict.fromkeys(people))
@@ -202,6 +206,8 @@ def independence(trial: Trial) -> bool | None:
     if not at.step.by or possible_authors(trial) & set(at.step.by):
         return None
     authors = tuple(certain_authors(trial, question.version))
+    if not authors:
+        return None
     trial.open([*trial.before, at])
     for person in authors:
         for role in ROLES + ("approver",) * at.policy.independent:  # otherwise the policy lets authors approve
