@@ -25,7 +25,7 @@ static const struct rule_info rules[] = {
                "another --out"},
     {RULE_SUBJECT_EXISTS, "subject_exists", PRECONDITION,
      .text = "the subject is already registered",
-     .remedy = "choose another name; 'tally log --subject' shows the existing subject"},
+     .remedy = "choose another name; 'tally log --subject=SUBJECT' shows the existing subject"},
     {RULE_PRINCIPAL_ABSENT, "principal_absent", PRECONDITION,
      .text = "the principal that the event is about is not registered",
      .remedy = "register the principal with 'tally principal register'"},
@@ -156,7 +156,7 @@ static const struct rule_info rules[] = {
      .text = "the principal is already suspended"},
     {RULE_SUSPENSION_ABSENT, "suspension_absent", PRECONDITION,
      .text = "the event does not name the principal's current suspension",
-     .remedy = "run 'tally log --subject' to find the current suspension"},
+     .remedy = "run 'tally log --subject=SUBJECT' to find the current suspension"},
     {RULE_ROTATED_BY, "rotated_by", AUTHORITY,
      .text = "the old key did not sign the rotation, or the actor is not the subject",
      .remedy = "sign with the old key by passing --key=OLD"},
@@ -194,8 +194,9 @@ static const struct rule_info rules[] = {
     {RULE_EMERGENCY_ABSENT, "emergency_absent", PRECONDITION,
      .text = "the named emergency does not belong to this incident, is already reviewed, or "
              "is to be closed but is no longer open",
-     .remedy = "find the emergency with 'tally log --subject'; one that has expired or is "
-               "used up needs only a review"},
+     .remedy =
+         "find the emergency with 'tally log --subject=SUBJECT'; one that has expired or is "
+         "used up needs only a review"},
     {RULE_EMERGENCY_USES, "emergency_uses", PRECONDITION,
      .text = "the stated number of uses of the emergency differs from the recorded number",
      .remedy = "give the recorded number with --uses"},
@@ -241,7 +242,7 @@ static const struct rule_info rules[] = {
      .text = "the run, version or data set has more than 256 declared inputs"},
     {RULE_QUARANTINE_OTHER, "quarantine_other", PRECONDITION,
      .text = "the release from quarantine does not name the subject's current quarantine",
-     .remedy = "run 'tally log --subject' to find the current quarantine"},
+     .remedy = "run 'tally log --subject=SUBJECT' to find the current quarantine"},
     {RULE_TWO_PERSONS, "two_persons", PRECONDITION,
      .text = "the revocation is signed by fewer than two people, or, without a policy, by "
              "fewer than two who may revoke the subject",
@@ -304,7 +305,8 @@ static const struct rule_info rules[] = {
      .remedy = "end that rollout with 'tally deploy activate' or 'tally deploy fail'"},
     {RULE_DEPLOYMENT_OTHER, "deployment_other", PRECONDITION,
      .text = "the endpoint has no such rollout or live deployment of this artifact",
-     .remedy = "run 'tally log --subject' to see what was deployed at the endpoint"},
+     .remedy =
+         "run 'tally log --subject=endpoint/NAME' to see what was deployed at the endpoint"},
     {RULE_ROOT_KEYS, "root_keys", AUTHORITY,
      .text = "the event rotates the root keys, which only the root keys themselves may do"},
     {RULE_ROOT_PREVIOUS, "root_previous", PRECONDITION,
@@ -351,7 +353,7 @@ static const struct rule_info rules[] = {
     {RULE_OBJECTION_ABSENT, "objection_absent", PRECONDITION,
      .text = "the override names no finding that still applies, or is limited to a subject "
              "that is not a version",
-     .remedy = "run 'tally log --subject' to find the event of the finding",
+     .remedy = "run 'tally log --subject=SUBJECT' to find the event of the finding",
      .since = LEVEL_STATUS_PROOFS},
     {RULE_APPROVAL_EXPIRED, "approval_expired", PRECONDITION,
      .text = "the approval of the version for this environment has expired",
@@ -453,7 +455,8 @@ static const struct rule_info rules[] = {
     {RULE_CORRECTION_BY_TWO, "correction_by_two", PRECONDITION,
      .text = "the correction is signed by fewer than two people who may revoke versions of "
              "every model",
-     .remedy = "add the signature of a second such person with --with=FILE.pub",
+     .remedy = "have two such people sign, with --key and --with=FILE.pub; the owner of --key "
+               "needs that authority too in order to count",
      .since = LEVEL_EVIDENCE},
     {RULE_CORRECTION_TARGET, "correction_target", PRECONDITION,
      .text = "the correction does not name the subject's registration, or is its 65th",

@@ -68,7 +68,7 @@ START_TEST(a_slip)
     ck_assert_str_eq(cli_run_out, "");
     cli_must_say("not recorded, because it would be denied (subject_exists: model/m is "
                  "already registered)");
-    cli_must_say("subject_exists: choose another name; 'tally log --subject' shows the");
+    cli_must_say("subject_exists: choose another name; 'tally log --subject=SUBJECT'");
     ck_assert(!cli_run_exists("model-m.model.created.tlog-proof.pending"));
     denied("author", 0, CREATE " --json");
     cli_must_print("\"sent\": false");
