@@ -208,6 +208,8 @@ static enum tally_err judge_policy(struct remarks *remarks, struct gate *gate)
 static enum tally_err judge_gate(struct remarks *remarks, const struct request *request)
 {
     const struct event *event = remarks->event;
+    /* A new request lists the newest valid pass, even if a retracted failure followed it. */
+    const bool is_new = event->type == EVENT_APPROVAL_REQUESTED && !remarks->facts->repeats;
     struct tally_vote vote = {.by = event->actor, .lost = ""};
     struct tally_approval row = {.version = event->subject,
                                  .environment = event->environment,
@@ -224,7 +226,8 @@ static enum tally_err judge_gate(struct remarks *remarks, const struct request *
     memcpy(row.policy_digest, request->policy_digest.bytes, sizeof row.policy_digest);
     if (err == TALLY_OK) err = gate_try(&gate, &row, &vote);
     if (err == TALLY_OK && row.stuck[0] != '\0')
-        remarks_add(remarks, NO_PROMOTION "%s; make a new request", row.stuck);
+        remarks_add(remarks, NO_PROMOTION "%s; %smake a new request", row.stuck,
+                    is_new ? "repeat that test, and then " : "");
     else if (err == TALLY_OK && vote.lost[0] != '\0')
         remarks_add(remarks, "the vote does not count: %s", vote.lost);
     if (err == TALLY_OK && gate.facts->facts.governed.policy != NULL &&

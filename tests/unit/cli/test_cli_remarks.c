@@ -239,7 +239,9 @@ START_TEST(a_retraction_takes_a_record_number)
     ck_assert_ptr_nonnull(at);
     while (at[-1] != ' ') at--;
     team_do("eve", RETRACT " --event=%lu", strtoul(at, NULL, 10));
-    team_do("eve", RETRACT); /* only the pass is left */
+    remarked("ann", REQUEST, "repeat that test, and then make a new request");
+    team_do("eve", SAFETY " --tests=report --result=passed");
+    team_approve("m/1");
     team_close();
 }
 END_TEST
