@@ -98,7 +98,7 @@ enum policy_reading policy_evidence_read(const struct policy_evidence_need *need
         result->measured && (need->thresholds.count > 0 || result->limits == POLICY_LIMITS_MET);
 
     if (!by_thresholds && result->verdict < need->at_least)
-        return result->verdict == POLICY_VERDICT_FAILED || view->inconclusive_fails
+        return result->verdict == POLICY_VERDICT_FAILED || view->below_level_5
                    ? READING_FAILURE
                    : READING_LACKING;
     const enum threshold_outcome outcome = policy_thresholds_judge(need, view, result, NULL);
@@ -177,7 +177,7 @@ static const struct policy_result *remaining_miss(const struct policy_evidence_n
         const struct policy_result *result = &view->results[i];
         bool remains = in_suite(need, result, suite) &&
                        policy_miss_persists(need, view, result) &&
-                       (view->inconclusive_fails || !policy_result_incomplete(result));
+                       (view->below_level_5 || !policy_result_incomplete(result));
 
         for (uint32_t k = 0; remains && k < passes_count; k++)
             remains = !policy_miss_replaced(view, result, passes[k]);

@@ -133,7 +133,7 @@ struct policy_view {
      * REQUIRE or FORBID that names one of them matches too. */
     uint32_t ancestors_count, ancestor_kinds;
     const char *const *ancestors;
-    bool inconclusive_fails; /* an inconclusive result is a failure, as below feature level 5 */
+    bool below_level_5; /* so an inconclusive result fails, and any pass replaces a miss */
 
     uint32_t persons_count, approvals_count, results_count, fields_count;
     const struct policy_person *persons;

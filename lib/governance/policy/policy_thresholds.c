@@ -179,9 +179,8 @@ bool policy_miss_persists(const struct policy_evidence_need *need,
                           const struct policy_view *view, const struct policy_result *result)
 {
     const enum threshold_outcome outcome =
-        view->inconclusive_fails
-            ? thresholds_judge(&need->thresholds, &result->metrics, NULL, NULL)
-            : policy_thresholds_judge(need, view, result, NULL);
+        view->below_level_5 ? thresholds_judge(&need->thresholds, &result->metrics, NULL, NULL)
+                            : policy_thresholds_judge(need, view, result, NULL);
 
     return outcome == THRESHOLD_MISSED && policy_recorder_accepted(need, view, result);
 }
@@ -196,7 +195,7 @@ bool policy_miss_replaced(const struct policy_view *view, const struct policy_re
 {
     if (!policy_result_newer(pass, miss) || !hash_equal(&pass->test_digest, &miss->test_digest))
         return false;
-    if (view->inconclusive_fails || is_author(view, miss->by)) return true;
+    if (view->below_level_5 || is_author(view, miss->by)) return true;
     return pass->by != POLICY_NOBODY &&
            (pass->by == miss->by ||
             (!is_author(view, pass->by) && (view->authors & pass->behind) == 0));

@@ -56,7 +56,7 @@ static const char *judge(struct match *match, const struct recipe_suite *suite,
     struct threshold_miss miss;
     char text[THRESHOLD_TEXT_SIZE];
 
-    if (policy_result_incomplete(result) && !view->inconclusive_fails)
+    if (policy_result_incomplete(result) && !view->below_level_5)
         return "the result is inconclusive";
     if (policy_thresholds_judge(&need, view, result, &miss) == THRESHOLD_MISSED)
         FAULT(match, "in the suite %s, %s (record %" PRIu64 ")", suite->suite,
