@@ -140,7 +140,7 @@ START_TEST(a_miss_has_the_reach_of_a_failure)
         evidence_typed("eve", "m/4", "failed");
     else
         evidence_measured("m/4", "0.4");
-    evidence_must_be_denied("m/5", "bytes_failed");
+    evidence_must_be_denied("m/5", "version/4, which it is built from, failed");
 }
 END_TEST
 

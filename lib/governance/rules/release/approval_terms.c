@@ -64,7 +64,8 @@ enum tally_err approval_terms_gather(const struct govern *govern, const struct e
     struct concerns concerns;
     struct terms terms;
 
-    if (event->type != EVENT_STAGE_TRANSITIONED || !facts->usage.cleared ||
+    if (event->type != EVENT_STAGE_TRANSITIONED || !inquiry_at_level_5(&inquiry) ||
+        !(facts->usage.cleared || facts->facts.assertion.failed) ||
         (facts->recipe != NULL && !recipes_matched(&facts->facts.recipe)))
         return TALLY_OK;
     enum tally_err err = approval_terms_make(govern, event, facts, &terms);
