@@ -112,6 +112,15 @@ START_TEST(the_withdrawal_of_a_copy_is_in_the_bundle)
 }
 END_TEST
 
+START_TEST(an_approval_that_ended_with_a_copy_is_not_renewed)
+{
+    cli_fleet_approve("a/2");
+    AS("everyone", 0, "withdraw --approval --version=a/2 --environment=production");
+    cli_fleet_approve("a/1");
+    has(page_of("pack --out=pack --subject=model/a"), " renewed the approval", false);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("report_evidence");
@@ -123,6 +132,7 @@ int main(void)
     tcase_add_test(all, the_miss_of_a_copy_is_a_failure);
     tcase_add_test(all, a_derived_version_has_the_thresholds_of_its_source);
     tcase_add_test(all, the_withdrawal_of_a_copy_is_in_the_bundle);
+    tcase_add_test(all, an_approval_that_ended_with_a_copy_is_not_renewed);
     suite_add_tcase(suite, all);
     return check_main(suite);
 }

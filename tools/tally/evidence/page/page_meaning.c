@@ -122,6 +122,11 @@ static enum meaning of_transition(const struct page *page, const struct page_eve
             complete = pack->subjects[i].complete;
     for (const struct page_event *other = event; complete && other > page->events;) {
         other--;
+        /* The withdrawal of another version's approval may have covered this one. */
+        if (page->level >= LEVEL_EVIDENCE && pack->edition >= 3 && other->allowed &&
+            other->type == EVENT_APPROVAL_WITHDRAWN &&
+            strcmp(other->subject, event->subject) != 0)
+            return ORDINARY;
         if (other->type == EVENT_STAGE_TRANSITIONED && other->allowed &&
             strcmp(other->subject, event->subject) == 0 &&
             strcmp(other->environment, event->environment) == 0)
