@@ -117,7 +117,7 @@ START_TEST(an_approval_that_ended_with_a_copy_is_not_renewed)
     cli_fleet_approve("a/2");
     AS("everyone", 0, "withdraw --approval --version=a/2 --environment=production");
     cli_fleet_approve("a/1");
-    has(page_of("pack --out=pack --subject=model/a"), " renewed the approval", false);
+    has(page_of("pack --out=pack --version=a/1"), " renewed the approval", false);
 }
 END_TEST
 
