@@ -266,7 +266,8 @@ static enum tally_err add_all(struct asking *asking, struct tally_approvals_resu
 /* ---- one version ---- */
 
 /* Add the newest valid result of each kind and suite. From feature level 5 on, a result under
- * another model is left out, and supersedes older ones only if it is a failure. */
+ * another model is left out. Every failure then supersedes older results, even if it was
+ * retracted, because a request that listed one of them would accept no vote. */
 static enum tally_err put_results(struct asking *asking, const char *version,
                                   const struct tally_hash *list,
                                   struct tally_approvals_result *result)
@@ -275,6 +276,7 @@ static enum tally_err put_results(struct asking *asking, const char *version,
     const struct compromises compromises = compromises_of(&asking->gate.governance);
     struct result *results = arena_alloc(entries->arena, RESULTS_MAX * sizeof *results);
     struct tally_bytes *events = arena_alloc(entries->arena, RESULTS_MAX * sizeof *events);
+    const bool legacy = asking->gate.governance.level < LEVEL_EVIDENCE;
     uint32_t count = 0, kept = 0, listed = 0;
     uint64_t model = 0;
     enum tally_err err = results_count(entries, list, &count);
@@ -283,19 +285,18 @@ static enum tally_err put_results(struct asking *asking, const char *version,
     if (results == NULL || events == NULL) return TALLY_E_NO_MEMORY;
     for (uint32_t i = count; i > 0 && err == TALLY_OK; i--) {
         struct result *one = &results[kept];
-        bool retracted = false;
+        bool retracted = false, superseded = false;
 
         err = compromise_check_result(entries, &compromises, list, i - 1, one, &retracted);
-        for (uint32_t k = 0; k < kept && !retracted; k++) /* a newer one supersedes it */
-            retracted =
+        for (uint32_t k = 0; k < kept && !superseded; k++)
+            superseded =
                 results[k].kind == one->kind && bytes_equal(results[k].suite, one->suite);
-        if (err != TALLY_OK || retracted) continue;
-        const bool own =
-            asking->gate.governance.level < LEVEL_EVIDENCE || one->owning_subject == model;
+        if (err != TALLY_OK || superseded) continue;
+        const bool lists = !retracted && (legacy || one->owning_subject == model);
 
-        if (own)
+        if (lists)
             events[listed++] = (struct tally_bytes){one->event.bytes, sizeof one->event.bytes};
-        if (own || one->verdict == POLICY_VERDICT_FAILED) kept++;
+        if (lists || (!legacy && one->verdict == POLICY_VERDICT_FAILED)) kept++;
     }
     result->results = events;
     result->results_count = listed;

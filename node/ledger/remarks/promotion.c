@@ -208,7 +208,7 @@ static enum tally_err judge_policy(struct remarks *remarks, struct gate *gate)
 static enum tally_err judge_gate(struct remarks *remarks, const struct request *request)
 {
     const struct event *event = remarks->event;
-    /* A new request lists the newest valid pass, even if a retracted failure followed it. */
+    /* Below feature level 5, a new request lists a pass that a retracted failure followed. */
     const bool is_new = event->type == EVENT_APPROVAL_REQUESTED && !remarks->facts->repeats;
     struct tally_vote vote = {.by = event->actor, .lost = ""};
     struct tally_approval row = {.version = event->subject,

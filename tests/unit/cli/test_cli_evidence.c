@@ -1,6 +1,7 @@
 /* Goal: at feature level 5, evidence is judged in the same way before and after an approval,
  * and it follows behaviour. Method: commands against a ledger in memory; the node, a status
  * proof and 'tally check' must give each answer, and an audit replays it. */
+#include <stdlib.h>
 #include <string.h>
 
 #include "formats/event/level.h"
@@ -159,6 +160,20 @@ START_TEST(a_miss_ends_the_votes)
 }
 END_TEST
 
+START_TEST(a_retracted_failure_leaves_a_new_request_possible)
+{
+    evidence_publish(ANY ", " VOTE);
+    evidence_typed("eve", "m/1", "passed");
+    team_do("eli", EVALUATE "--json --version=m/1 --result=failed");
+    const char *index = strstr(cli_run_out, "\"index\": ");
+
+    ck_assert_ptr_nonnull(index);
+    team_do("eli", RETRACT "m/1 --event=%ld", strtol(index + strlen("\"index\": "), NULL, 10));
+    team_approve("m/1");
+    team_answer("a", "yes");
+}
+END_TEST
+
 START_TEST(an_incomplete_run_cannot_miss)
 {
     evidence_publish(AUC);
@@ -302,6 +317,7 @@ int main(void)
     tcase_add_test(all, an_approval_keeps_its_baseline);
     tcase_add_loop_test(all, a_miss_has_the_reach_of_a_failure, 0, 2);
     tcase_add_loop_test(all, a_miss_ends_the_votes, 0, 3);
+    tcase_add_test(all, a_retracted_failure_leaves_a_new_request_possible);
     tcase_add_test(all, an_incomplete_run_cannot_miss);
     tcase_add_test(all, a_result_that_meets_its_thresholds_is_a_pass);
     tcase_add_test(all, an_environment_keeps_its_lower_threshold);

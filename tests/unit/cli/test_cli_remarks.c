@@ -227,7 +227,7 @@ END_TEST
 
 START_TEST(a_retraction_takes_a_record_number)
 {
-    open_with_version(LEVEL_NEWEST);
+    open_with_version(LEVEL_ELIGIBILITY);
     team_do("eve", SAFETY " --tests=report --result=passed");
     team_do("eve", SAFETY " --tests=report --result=failed --metrics=auc=0.5");
     ck_assert_int_eq(cli_run(RETRACT " --cluster=u --key=eve --event=2bb90f33"),
