@@ -275,8 +275,8 @@ enum tally_err gate_try(struct gate *gate, struct tally_approval *approval,
     approval->votes_missing = decision.approvals_missing;
     err = put_demands(gate, approval);
     if (err == TALLY_OK) err = judge_votes(gate, view->approvals, approval, votes, &voted);
-    /* The next request replaces it, even if nobody has voted yet. */
-    if (gate->governance.level >= LEVEL_EVIDENCE &&
+    /* It accepts no vote, so it is stuck even if nobody has voted yet. */
+    if (gate->governance.level >= LEVEL_STATUS_PROOFS &&
         gate->facts->facts.stage.request == DECIDE_REQUEST_OPEN &&
         !view_evidence_stands(gate->facts))
         approval->stuck = evidence_fallen;
