@@ -341,15 +341,34 @@ static enum tally_err add_kind(struct inquiry *inquiry, const struct verdict *ve
     return TALLY_OK;
 }
 
-/* Has the upgrade to feature level 5 made further rules match the version, by its ancestors? */
+/* Did a record after this one name an input for the item's weights under the item's model? */
+static bool gained_input(const struct provenance_item *item, uint64_t index)
+{
+    for (uint32_t i = 0; i < item->registration.keys.count; i++) {
+        const struct content *content = &item->contents[i];
+
+        for (uint32_t k = 0; k < content->claims_count; k++)
+            if (content->claims[k].index > index &&
+                subject_same_top(content->claims[k].model, item->subject))
+                return true;
+    }
+    return false;
+}
+
+/* Can further rules match the version by its ancestors, since the upgrade to feature level 5 or
+ * since an input was declared after the approval? */
 static bool inherited_rules(const struct inquiry *inquiry, const struct verdict *verdict)
 {
     const struct provenance *provenance = &verdict->concerns.provenance;
+    bool derived = false, changed = !verdict->terms.complete;
 
-    if (!inquiry_at_level_5(inquiry) || verdict->terms.complete) return false;
-    for (uint32_t i = 1; i < provenance->count; i++)
-        if (provenance_is_ancestor(&provenance->items[i])) return true;
-    return false;
+    if (!inquiry_at_level_5(inquiry)) return false;
+    for (uint32_t i = 0; i < provenance->count; i++) {
+        if (!provenance_is_ancestor(&provenance->items[i])) continue;
+        derived = i > 0;
+        changed = changed || gained_input(&provenance->items[i], verdict->stage.index);
+    }
+    return derived && changed;
 }
 
 /* Compare with the policy in force. *requirements become those of that policy. */
