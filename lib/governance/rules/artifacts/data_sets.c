@@ -24,6 +24,13 @@ static enum tally_err first_data_set(const struct entries *entries,
     return err;
 }
 
+static bool needs_key(const struct registration *data, const struct tally_hash *file)
+{
+    const struct hashes own = registration_own(data);
+
+    return !hashes_have(&own, file) && !hashes_have(&data->shared, file);
+}
+
 /* ---- the new registration ---- */
 
 /* Another name for the same data must not lose what is known about them. */
@@ -39,6 +46,9 @@ static enum tally_err add_from_first(const struct entries *entries,
     err = registration_get(entries, path, &first);
     for (uint32_t i = 0; i < first.inputs.count && err == TALLY_OK; i++)
         err = names_add(entries->arena, &data->inputs, first.inputs.items[i]);
+    for (uint32_t i = 0; i < first.shared.count && err == TALLY_OK; i++)
+        if (needs_key(data, &first.shared.items[i]))
+            err = hashes_add(entries->arena, &data->shared, &first.shared.items[i]);
     if (err == TALLY_OK) err = hashes_add_all(entries->arena, &data->overlaps, first.overlaps);
     if (err == TALLY_OK) err = data_files_get(entries, path, &files);
     return err == TALLY_OK ? hashes_add_all(entries->arena, &facts->data_files, files) : err;
@@ -99,13 +109,6 @@ enum tally_err data_sets_gather(const struct entries *entries, const struct even
 
 /* ---- earlier data sets ---- */
 
-static bool needs_key(const struct registration *data, const struct tally_hash *file)
-{
-    const struct hashes own = registration_own(data);
-
-    return !hashes_have(&own, file) && !hashes_have(&data->shared, file);
-}
-
 /* Closing an incident removes it from the keys that are stored with it. */
 static enum tally_err link_incident(const struct entries *entries, const char *incident,
                                     const struct tally_hash *key)
@@ -161,10 +164,15 @@ static enum tally_err list_file(const struct entries *entries, const char *path,
     if (err == TALLY_OK && first[0] != '\0') {
         err = share_with_first(entries, first, file);
     } else if (err == TALLY_OK) {
-        /* Below feature level 5, the file may have been registered as a data set by itself. */
-        err = first_data_set(entries, file, &first);
-        if (err == TALLY_OK)
-            err = data_file_first_put(entries, file, first[0] == '\0' ? path : first);
+        /* Below feature level 5, the file may have been registered as a data set by itself,
+         * even if the first subject with this digest is of another kind. */
+        struct content content;
+
+        err = content_get(entries, file, &content);
+        if (err != TALLY_OK) return err;
+        first = content.first;
+        err = data_file_first_put(
+            entries, file, event_subject_kind(first, NULL) == SUBJECT_DATASET ? first : path);
     }
     return err == TALLY_OK && first[0] != '\0' && needs_key(data, file)
                ? hashes_add(entries->arena, &data->shared, file)

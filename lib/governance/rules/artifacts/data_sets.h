@@ -7,8 +7,8 @@
  *
  * A data set can also name one that it overlaps. It then reads the findings on the own keys of
  * that one, which in turn reads a key that is derived from the new subject. Only findings
- * against that subject attach there, so nobody can connect the findings of others with the data
- * sets of others. Errors are those of the entries. */
+ * against that subject and its later copies attach there, so nobody can connect the findings
+ * against existing data sets with those of others. Errors are those of the entries. */
 #ifndef GOVERNANCE_RULES_DATA_SETS_H
 #define GOVERNANCE_RULES_DATA_SETS_H
 
