@@ -29,12 +29,6 @@ def is_about(clause: Clause, step: Step) -> bool:
     return clause.suite in ("", test.suite) and clause.digest in ("", test.digest)
 
 
-def replaces_miss(result: Record, miss: Record, authors: frozenset[str]) -> bool:
-    recorder = miss.step.by[0]
-    is_independent = not result.parties & authors or recorder in authors or recorder == result.step.by[0]
-    return result.step.test == miss.step.test and is_independent
-
-
 def suite_of(result: Record) -> tuple[str, ...]:
     """Return the category and the suite name."""
     return tuple(result.step.test or ())[:2]
@@ -349,6 +343,11 @@ class Evidence(State):
         fresh = not 0 < clause.max_age < self.now - result.time
         return "counts" if fresh and is_for(clause, result, version) and self.accepts(clause, result, version) else ""
 
+    def replaces_miss(self, result: Record, miss: Record, clause: Clause, authors: frozenset[str]) -> bool:
+        recorder = miss.step.by[0]
+        is_independent = not result.parties & authors or recorder in authors or recorder == result.step.by[0]
+        return result.step.test == miss.step.test and is_independent
+
     def meets(self, clause: Clause, version: Subject, environment: str, clauses: Iterable[Clause]) -> bool:
         """Does an `evidence` clause hold for a promotion that must meet all these clauses?"""
         passed: dict[tuple[str, ...], bool] = {}  # what the newest decisive result of each suite says
@@ -359,7 +358,7 @@ class Evidence(State):
             if reading:
                 passed[suite_of(each)] = reading == "counts"
             if reading == "counts":
-                missed = [miss for miss in missed if not replaces_miss(each, miss, authors)]
+                missed = [miss for miss in missed if not self.replaces_miss(each, miss, clause, authors)]
             elif reading and "miss" in self.faults(clause, each, version, environment):
                 if self.accepts_recorder(clause, each, version):
                     missed.append(each)
@@ -441,8 +440,9 @@ class Evidence(State):
         def satisfies(clause: Clause, result: Record) -> bool:
             if result.level < 5:
                 return not (clause.exclude_author and result.step.by[0] in self.authors(version, approved=True))
-            counts = accepts_artifact(clause, result, roots) and self.counts(clause, result, version, approval)
-            return counts or is_exempt(clause, result)
+            typed = replace(result, step=replace(result.step, word="passed"))  # as it was judged when recorded
+            counts = any(self.counts(clause, each, version, approval) for each in (result, typed))
+            return (counts and accepts_artifact(clause, result, roots)) or is_exempt(clause, result)
 
         return all(
             any(satisfies(clause, each) for each in passes)

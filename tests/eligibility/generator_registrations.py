@@ -146,9 +146,7 @@ class Registrations:
         related: dict[str, Any] = {}
         match self.pick(("files", "files", "names", "names", "shares") if self.model.level > 4 else ("files",)):
             case "files":
-                weights = (each.own for each in self.model.lineage.subjects.values() if each.kind != "dataset")
-                file = self.pick(sorted(other.files.difference(*weights)))
-                artifact = artifact._replace(files=artifact.files | {file})
+                artifact = artifact._replace(files=artifact.files | {self.pick(sorted(other.files))})
             case field:
                 related[field] = (other.name,)
         return name if self.do("dataset register", name, artifact=artifact, **related) else ""

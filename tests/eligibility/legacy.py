@@ -103,6 +103,12 @@ class AllLevels(Rules):
         fresh = not 0 < clause.max_age < self.now - result.time
         return "counts" if fresh and self.accepts(clause, result, version) else ""
 
+    @below_level_5
+    def replaces_miss(self, result: Record, miss: Record, clause: Clause, authors: frozenset[str]) -> bool:
+        if misses_absolute(clause.limits, miss.step.metrics):
+            return result.step.test == miss.step.test
+        return suite_of(result) == suite_of(miss)
+
     def approval(self, record: Record) -> Approval:
         if self.level > 3:
             return super().approval(record)
@@ -118,21 +124,16 @@ class AllLevels(Rules):
     @below_level_5
     def with_dependencies(self, approval: Approval, version: Subject) -> Approval:
         """Add what the approval will depend on after the upgrade. It keeps no baselines."""
-        own = (each for each in self.all_results(version) if is_under(each, version) and not self.is_retracted(each))
-        passes = [each for each in own if each.step.word in ("passed", "measured")]
-        counted = {
-            (suite_of(each), clause): each
-            for clause in approval.kept
-            for each in passes
-            if is_about(clause, each.step) and self.is_pass_for(clause, each, approval)
-        }
-        suites = {suite for suite, _ in counted}
-        others = {
-            (suite_of(each), None): each
-            for each in passes
-            if each.step.word == "passed" and suite_of(each) not in suites
-        }
-        return approval._replace(relied=tuple((each, by) for (_, by), each in (*counted.items(), *others.items())))
+        own = [each for each in self.all_results(version) if is_under(each, version)]
+        newest: dict[tuple[tuple[str, ...], Clause | None], Record] = {}
+        for each in own:
+            clauses = [clause for clause in approval.kept if self.is_pass_for(clause, each, approval)]
+            ways = [[clause for clause in clauses if clause.limits or clause.digest]] * (each in approval.listed)
+            if not self.is_retracted(each):
+                ways.append([clause for clause in clauses if not clause.digest])
+            for met in ways:
+                newest |= {(suite_of(each), by): each for by in met or [None] * (each.step.word == "passed")}
+        return approval._replace(relied=tuple((each, by) for (_, by), each in newest.items()))
 
     def counts(self, clause: Clause, result: Record, version: Subject, approval: Approval) -> bool:
         lacks_baseline = (

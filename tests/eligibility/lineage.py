@@ -30,9 +30,11 @@ class Subject:
     behaviour: tuple[str, frozenset[str]] | None = None  # the digest, and the primary weights that it covers
     run: Subject | None = None  # of a version
     code: tuple[Subject, ...] = ()  # of a run, or of the run of a version
-    files: frozenset[str] = frozenset()  # of a data set: those that it lists, and its primary digests
+    listed: frozenset[str] = frozenset()  # of a data set of level 5: the files and primary digests that it lists
+    files: frozenset[str] = frozenset()  # of a data set: those, and its own weights
     shares: tuple[Subject, ...] = ()  # the data sets that it names with --shares-files-with
     named_by: tuple[Subject, ...] = ()  # those that name it in that way
+    namers: tuple[Subject, ...] = ()  # itself if it names any, and those whose overlaps it has as a copy
     is_old: bool = False  # it was registered below level 5
 
     def __post_init__(self) -> None:
@@ -51,9 +53,14 @@ def are_twins(one: Subject, other: Subject) -> bool:
     return bool(one.own & other.own) and has_same_behaviour(one, other)
 
 
-def overlap(one: Subject, other: Subject) -> bool:
-    named = [(each, other) for each in one.shares] + [(each, one) for each in other.shares]
-    return bool(one.files & other.files) or any(each.own & (data.contains | data.files) for each, data in named)
+def is_named_by(data: Subject, other: Subject) -> bool:
+    """Does the other data set name this one with --shares-files-with? Either can be a later copy."""
+    return any(each in data.named_by + data.namers for each in other.namers)
+
+
+def overlap(data: Subject, tested: Subject) -> bool:
+    names = any(each.own & (tested.contains | tested.files) for each in data.shares)
+    return bool(data.files & tested.files) or names or is_named_by(data, tested)
 
 
 class Input(NamedTuple):
@@ -85,7 +92,8 @@ class Lineage:
         elif not subject.contains:
             subject.contains = subject.own = frozenset([artifact.root])
         if subject.kind == "dataset":
-            subject.files = subject.own - {subject.root} | (frozenset() if subject.is_old else artifact.files)
+            subject.listed = frozenset() if subject.is_old else artifact.primary | artifact.files
+            subject.files = subject.own - {subject.root} | subject.listed
         if subject.is_version and not subject.has_source:
             known = subject.own & frozenset().union(*(each.own for each in self.subjects.values()))
             kinds = {subject.kind} | {each.kind for each in map(self.origin, known) if not each.has_source}
@@ -95,20 +103,23 @@ class Lineage:
         """Give a new data set what is known about the first ones with its weights."""
         for other in data.shares:
             other.named_by += (data,)
+            data.namers = (data,)
         for first in map(self.origin, sorted(data.own)):
             if first is not data and first.kind == "dataset":
-                data.files |= first.files
+                data.listed |= first.listed
+                data.files |= first.listed
                 data.named += first.named
                 data.shares += first.shares
                 data.named_by += first.named_by
+                data.namers += first.namers
 
     def reaches(self, weights: frozenset[str], origin: Subject | None, subject: Subject) -> bool:
         """Does a finding or an incident about these weights of `origin` concern a subject?"""
         if origin and origin.kind == "dataset":
-            if origin in subject.named_by or origin.files & subject.files:
+            if is_named_by(subject, origin):
                 return True
             weights |= origin.files
-        return bool(weights & subject.contains) or any(weights & each.own for each in subject.shares)
+        return bool(weights & (subject.contains | subject.files)) or any(weights & each.own for each in subject.shares)
 
     def add(self, subject: Subject) -> None:
         self.subjects[subject.name] = subject

@@ -291,6 +291,43 @@ def failure_that_only_the_approval_keeps(script: Script) -> None:
     agreement(Trial(script.session, "Agreement", len(script.session.trace) - 1))
 
 
+def source_declared_after_the_approval(script: Script) -> None:
+    """A rule of the same policy matches an approved version through a source that is named later."""
+    script.set_up()
+    smaller = Artifact("smaller", frozenset(["fewer weights"]))
+    script.do("register", B1, word="adapter", artifact=smaller, names=("base/b1",))
+    script.approve(B1)
+    script.do("register", "model/b/version/v2", word="quantised", artifact=smaller, names=("base/b1", A1))
+    script.expect(Question("smaller", "production"), "", "stricter_policy")
+
+
+def copy_of_overlapping_data(script: Script) -> None:
+    """Another name for a data set overlaps those that the first one names with --shares-files-with."""
+    script.set_up()
+    script.approve(A1)
+    export = Artifact("export", frozenset(["other rows"]))
+    script.do("dataset register", "dataset/d2", artifact=export, shares=("dataset/d1",))
+    script.do("dataset register", "dataset/d3", artifact=export)
+    script.do("evaluate", A1, word="passed", test=HOLDOUT, tested_on=("dataset/d3",))
+    script.expect(Question("files", "production"), "", "tested_on_training_data")
+    script.do("dataset withdraw", "dataset/d3", time=START)
+    script.expect(Question("files", "production"), "data_withdrawn")
+
+
+def old_data_first_registered_as_a_base(script: Script) -> None:
+    """A data set overlaps one of level 4 whose digest it lists, even if a base had that digest first."""
+    script.set_up()
+    both = Artifact("both", frozenset(["file"]))
+    script.do("base register", "base/b2", artifact=both)
+    script.do("dataset register", "dataset/d2", artifact=both)
+    script.register(A2, "dataset/d2")
+    script.approve(A2)
+    script.generator.upgrade(5)
+    script.do("dataset register", "dataset/d3", artifact=Artifact("export", files=both.primary))
+    script.do("dataset withdraw", "dataset/d3", time=START)
+    script.expect(Question("files", "production"), "data_withdrawn")
+
+
 PINNED: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (3, Policy(), release_before_the_upgrade),
     (3, Policy(), environment_gains_rules),
@@ -309,4 +346,7 @@ PINNED: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (5, Policy(services=True, recipe_votes=1), renewal_after_a_retraction),
     (5, Policy(quality=(Clause("holdout", exclude_author=True),)), failure_that_only_the_approval_keeps),
     (4, Policy(quality=(Clause(limits=(NO_DROP,), max_age=DAY),)), old_result_of_a_relative_limit),
+    (5, Policy(quality=(Clause(subject="model/a"),)), source_declared_after_the_approval),
+    (5, Policy(), copy_of_overlapping_data),
+    (4, Policy(), old_data_first_registered_as_a_base),
 ]

@@ -46,8 +46,8 @@ def is_claimed_elsewhere(trial: Trial, version: Step) -> bool:
     return any(digests & digests_of(each) and model_of(each.subject) != model_of(version.subject) for each in claims)
 
 
-def own_obstacles(trial: Trial, copy: str, failed: bool) -> set[str]:
-    """Return the `evidence` rules that the source can miss although the copy meets them with the same passes.
+def own_obstacles(trial: Trial, copy: str, failed: bool, required: set[str]) -> set[str]:
+    """Return the rules about evidence that the source can miss although the copy meets them with the same passes.
 
     The source's older results are not the copy's, and stop it only as a failure. Baselines belong to a model.
     """
@@ -60,6 +60,8 @@ def own_obstacles(trial: Trial, copy: str, failed: bool) -> set[str]:
         missed = any(misses_absolute(clause.limits, each.metrics) for each in older)
         if failed or missed or (relative and (older or model_of(copy) != model_of(source))):
             obstacles.add(f"evidence of rule {rule['id']}")
+        if relative and model_of(copy) != model_of(source) and f"evidence of rule {rule['id']}" in required:
+            obstacles.add("bytes_failed")  # the same clause decides whether a pass clears a failure
     return obstacles
 
 
@@ -95,7 +97,7 @@ def derivation(trial: Trial) -> bool | None:
         decisions = [trial.decide("dry", promotion(each), at) for each in requests]
         required, kept = (unmet(each, at.policy) for each in decisions)
         if has_results:
-            required -= own_obstacles(trial, name, "bytes_failed" in kept)
+            required -= own_obstacles(trial, name, "bytes_failed" in kept, required)
         if is_claimed_elsewhere(trial, source):
             required -= {"input_withdrawn", "bytes_tainted"}
         if escaped := required - kept:
@@ -143,7 +145,8 @@ def possible_authors(trial: Trial) -> set[str]:
     steps = [each.step for each in trial.before]
     digests = set[str]().union(*map(digests_of, trial.earlier("register")))
     code = {each.code for each in steps}
-    return {each.by[0] for each in steps if each.command in MAKING or each.id in code or digests & digests_of(each)}
+    digests.update(*(digests_of(each) for each in steps if each.id in code))
+    return {each.by[0] for each in steps if each.command in MAKING or digests & digests_of(each)}
 
 
 def certain_authors(trial: Trial, version: str) -> list[str]:
@@ -199,6 +202,12 @@ def is_permitted_renewal(trial: Trial, promotion: Step, reason: str) -> bool:
     return reason in ENDED_APPROVAL and not trial.is_production(promotion.environment)  # which needs no votes
 
 
+def is_of_others(trial: Trial, version: str, step: Step) -> bool:
+    """Is this an earlier version with the same artifact, of which the step's actor need not be an author?"""
+    is_earlier = any(each.subject == version for each in trial.earlier("register"))
+    return is_earlier and step.by[0] not in certain_authors(trial, version)
+
+
 def independence(trial: Trial) -> bool | None:
     """After others have turned a yes into a no, give the authors every role, and let them try to undo it."""
     at, like, random = trial.at, following(trial.at), Random(trial.at.step.id)
@@ -229,7 +238,8 @@ def independence(trial: Trial) -> bool | None:
             for each, reason in reasons.items():
                 if (answer := trial.answer(each)).reason:
                     continue
-                if step.command == "promote" and is_permitted_renewal(trial, step, reason):
+                is_renewal = step.command == "promote" and is_permitted_renewal(trial, step, reason)
+                if is_renewal or (answer.version != question.version and is_of_others(trial, answer.version, step)):
                     trial.count("exceptions")
                     return True
                 kind = f"{step.command} by authors undoes {at.step.command}"

@@ -58,10 +58,14 @@ class Trial:
     def earlier(self, *wanted: str) -> list[Step]:
         return [each.step for each in self.before if each.step.command in wanted]
 
+    def kinds(self, environment: str) -> set[str]:
+        """Return the kinds that the environment has had."""
+        corrections = (each.word for each in self.earlier("correct") if each.subject == "environment/" + environment)
+        return {ENVIRONMENTS[environment], *corrections}
+
     def is_production(self, environment: str) -> bool:
         """Has the environment always been of the kind production?"""
-        corrections = [each.word for each in self.earlier("correct") if each.subject == "environment/" + environment]
-        return all(each == "production" for each in (ENVIRONMENTS[environment], *corrections))
+        return self.kinds(environment) == {"production"}
 
     def share_weights(self, one: str, other: str) -> bool:
         return bool(digests_of(self.registration(one)) & digests_of(self.registration(other)))

@@ -139,7 +139,7 @@ def order(trial: Trial) -> bool | None:
 
 
 def has_absolute_limit(trial: Trial) -> bool:
-    """Does an absolute limit apply to the evaluation? An approval's limits take the place of the policy's."""
+    """Does an absolute limit apply to the evaluation? A production approval's limits replace the policy's."""
     result = trial.at.step
     version = trial.subjects[result.subject]
     promotions = [each for each in trial.earlier("promote") if trial.share_weights(each.subject, version.name)]
@@ -155,9 +155,10 @@ def has_absolute_limit(trial: Trial) -> bool:
         clauses = (each for each in clauses_about(policy, result) if each.environment == "production")
         return any(in_scope(each.subject, name) and is_absolute(each.limits) for each in clauses)
 
-    approved = [each for each in trial.before if each.step in promotions]
-    in_production = all(trial.is_production(each.environment) for each in promotions)
-    return in_production and all(limits(each.policy, each.step.subject) for each in (*approved, trial.at))
+    kept = [each for each in promotions if "production" in trial.kinds(each.environment)]
+    approved = [each for each in trial.before if each.step in kept]
+    is_uncorrected = all(trial.is_production(each.environment) for each in kept)
+    return is_uncorrected and all(limits(each.policy, each.step.subject) for each in (*approved, trial.at))
 
 
 def is_absolute(limits: tuple[Limit, ...]) -> bool:
