@@ -440,9 +440,10 @@ class Evidence(State):
         def satisfies(clause: Clause, result: Record) -> bool:
             if result.level < 5:
                 return not (clause.exclude_author and result.step.by[0] in self.authors(version, approved=True))
-            typed = replace(result, step=replace(result.step, word="passed"))  # as it was judged when recorded
-            counts = any(self.counts(clause, each, version, approval) for each in (result, typed))
-            return (counts and accepts_artifact(clause, result, roots)) or is_exempt(clause, result)
+            # It was judged to be a pass when it was recorded. That the approval counted it plays no part.
+            anew = replace(result, step=replace(result.step, word="passed"))
+            counts = accepts_artifact(clause, result, roots) and self.counts(clause, anew, version, approval)
+            return counts or is_exempt(clause, result)
 
         return all(
             any(satisfies(clause, each) for each in passes)

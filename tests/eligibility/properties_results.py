@@ -15,6 +15,7 @@ import commands
 from history import Clause, Limit, Policy, Question, Step, in_scope
 from properties_ledger import LEVEL, WORST, Trial, following, line_of
 from session import Played, describe, parse_answer, words_of
+from thresholds import misses_absolute, values
 
 RESULTS = ("evaluate", "attest")
 ABSOLUTE = ("at_least", "at_most", "max_gap")
@@ -116,6 +117,16 @@ def cites_lost_result(early: Outcome, _: Outcome) -> bool:
     return early.reply in ("denied evidence_absent", "denied request_over")
 
 
+def may_miss(trial: Trial, result: Step) -> bool:
+    """Can a result that is not typed as a failure miss a limit, and so end an earlier request?"""
+    policies = {each.policy for each in trial.before}
+    limits = [limit for policy in policies for clause in clauses_about(policy, result) for limit in clause.limits]
+    limits += [limit for each in trial.earlier("recipe propose") if each.recipe for limit in each.recipe.limits]
+    is_relative = any(each.kind not in ABSOLUTE and values(each, result.metrics) for each in limits)
+    is_requested = any(each.subject == result.subject for each in trial.earlier("request"))
+    return is_requested and (is_relative or misses_absolute(limits, result.metrics))
+
+
 def order(trial: Trial) -> bool | None:
     """Move a pass from before the request to after it."""
     request, suites, movable = trial.at.step, set(), []
@@ -123,7 +134,7 @@ def order(trial: Trial) -> bool | None:
         step = each.step
         if step.command not in RESULTS or step.subject != request.subject or not step.test:
             break
-        if step.word in ("passed", "measured") and step.test[:2] not in suites:
+        if step.word in ("passed", "measured") and step.test[:2] not in suites and not may_miss(trial, step):
             movable.append(each)
         suites.add(step.test[:2])
     if not movable:
