@@ -189,7 +189,8 @@ enum tally_err compare_place(struct comparison *comparison, const struct entry_k
         const struct served *item = &before->served.items[i];
         const struct served *kept = written ? place_find(after, item) : item;
 
-        if (kept != NULL || !becomes_live(&sides, item)) err = compare_item(&sides, item, kept);
+        if (!written || kept != NULL || !becomes_live(&sides, item))
+            err = compare_item(&sides, item, kept);
     }
     for (uint32_t i = 0; err == TALLY_OK && written && i < after->served.count; i++)
         if (place_find(before, &after->served.items[i]) == NULL)

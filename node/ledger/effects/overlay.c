@@ -87,7 +87,7 @@ static enum tally_err get_unflushed(const struct building *building,
                                     struct bytes *ret_value)
 {
     const struct entries *stored = &building->stored;
-    struct applied now;
+    struct applied now = {0};
     enum tally_err err = stored->get(stored->context, key, arena, ret_value, stored->diag);
 
     if (err == TALLY_OK) err = ledger_read_applied(building->store, &now, stored->diag);

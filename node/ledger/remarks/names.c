@@ -117,7 +117,7 @@ enum tally_err remarks_put_nearest(const struct remarks *remarks, const char *pa
     const size_t kind_size = strcspn(path, "/");
     enum tally_err err = TALLY_OK;
 
-    if (path[kind_size] == '/' && kind_size < LIMIT_SUBJECT_SIZE)
+    if (kind_size < LIMIT_SUBJECT_SIZE && path[kind_size] == '/')
         err = scan(remarks, bytes_of(path, kind_size + 1), &search);
     if (search.nearest[0] != '\0') text_put(text, "; did you mean %s?", search.nearest);
     return err;
