@@ -141,8 +141,9 @@ def changed(old, new, at=""):
 
 
 def differences(question, old):
-    """Where today's answer does not say what the release said. Two reports may say more in other ways."""
-    if " report overdue " in question:  # the release listed only the newest of the suites that are too old
+    """Where today's answer does not say what the release said. Some answers differ in other ways."""
+    # The release listed only the newest of the suites that are too old, and no data set whose files another contains.
+    if " report overdue " in question or " report bundle " in question:
         rows = answer(question)[1][0]["rows"]
         return ["no row %s" % row for row in old[1][0]["rows"] if all(any(changed(row, new)) for new in rows)]
     if " report live " in question and "moment" in old[1][0]["covers"]:  # its moment is the clock now, and it has more warnings
@@ -150,6 +151,10 @@ def differences(question, old):
         for before, row in zip(old[1][0]["rows"], rows, strict=True):
             row["warning"] = row["warning"][:len(before["warning"])]
         return list(changed(old[1][0]["rows"], rows))
+    if question == "tally verify evidence --json":  # the release still said yes after the grace period had ended
+        for verdict in old[1][0].get("verdicts", []):
+            if "data_withdrawal" in verdict["warnings"]:
+                verdict.update(may_run=False, reason="verdict_expired")
     return list(changed(old, answer(question)))
 
 

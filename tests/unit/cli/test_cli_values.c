@@ -34,8 +34,8 @@ static const char *invalid_value(const struct event_field *field)
     static char long_text[8 * LIMIT_TEXT_SIZE];
 
     if (field->form == FORM_TEXT) return memset(long_text, 'x', sizeof long_text - 1);
-    return field->form == FORM_SEGMENT || field->form == FORM_SCOPE ||
-                   field->form == FORM_SUBJECT || field->form == FORM_ENUM
+    if (field->form == FORM_SUBJECT) return "a,b c"; /* also invalid as a list */
+    return field->form == FORM_SEGMENT || field->form == FORM_SCOPE || field->form == FORM_ENUM
                ? "a,b,c"
                : NULL;
 }
