@@ -146,7 +146,7 @@ enum tally_err results_read(const char *path, struct arena *arena, struct result
     bool meant = dot != NULL && reader_word_in(".csv .tsv .json .eval", dot);
     struct stat info;
 
-    *ret_results = (struct results){.tool = ""};
+    *ret_results = (struct results){.tool = "", .model = "", .adapter = ""};
     if (fd < 0 || fstat(fd, &info) != 0)
         reader_fail(&reader, errno == ENOENT ? TALLY_E_NOT_FOUND : TALLY_E_IO, "%s",
                     strerror(errno));

@@ -51,6 +51,7 @@ struct results_task {
     bool digest_weak;         /* the file does not describe the test; only names were hashed */
     bool covers_all;          /* it aggregates all other tasks of the file */
     const char *incomplete;   /* why the run does not cover the whole test, or NULL */
+    uint64_t samples;         /* that were scored, without repetitions; 0 if unknown */
     struct results_metric *metrics; /* sorted by name and group, without duplicates */
     uint32_t metrics_count;
 };
@@ -58,6 +59,9 @@ struct results_task {
 struct results {
     enum results_format format; /* also set after an error */
     const char *tool;           /* its name and version, or "" */
+    const char *model;          /* that was measured, as the file names it; or "" */
+    const char *adapter;        /* that was loaded on top of it, likewise; or "" */
+    bool names_adapters;        /* the tool would have named an adapter, had it loaded one */
     bool certain; /* it is a tool's file, or has "metrics", or "metric" and "value" */
     struct results_task *tasks;
     uint32_t tasks_count;          /* at least 1, unless the format is RESULTS_OTHER */
