@@ -65,7 +65,7 @@ static struct report report_of(struct workflow_run *run, const char *field,
     return (struct report){
         .run = run,
         .file = {.context = run->context,
-                 .path = context_text(run->context, "report"),
+                 .path = run->report,
                  .suite = context_text(run->context, "suite"),
                  .is_failure = verdict != NULL && workflow_word_in(failures, verdict),
                  .remedy = remedy}};

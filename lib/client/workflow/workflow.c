@@ -13,6 +13,7 @@
 #include "client/workflow/register/register.h"
 #include "client/workflow/register/workflow_folder.h"
 #include "client/workflow/remote.h"
+#include "client/workflow/report_path.h"
 #include "client/workflow/workflow_documents.h"
 #include "formats/event/json/event_describe.h"
 #include "formats/event/json/event_json.h"
@@ -57,6 +58,7 @@ static enum tally_err take_options(struct workflow_run *run)
         const char *text = context_text(run->context, workflow_option(field->name, option));
         if (text == NULL || workflow_is_none(run->row, field, text)) continue;
         enum tally_err err = TALLY_OK;
+        if (strcmp(option, "report") == 0) text = run->report;
         if (workflow_is_add(field)) {
             err = find_require_level(run, LEVEL_ELIGIBILITY, "--add");
             text = "add";
@@ -251,6 +253,7 @@ enum tally_err workflow_make(struct workflow_run *run)
     enum tally_err err = begin_event(run);
 
     if (err == TALLY_OK && run->row == &workflow_register) return register_make(run);
+    if (err == TALLY_OK) err = report_path_take(run);
     if (err == TALLY_OK) err = take_options(run);
     if (err == TALLY_OK && run->row->take != NULL) err = run->row->take(run);
     if (err == TALLY_OK) err = check_cause(run);

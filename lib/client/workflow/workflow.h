@@ -97,6 +97,7 @@ struct workflow_run {
     char next[1024];                /* the suggested next step; "": use the row's */
     char unchanged[128];            /* why nothing needs recording, or "" */
 
+    const char *report;                 /* --report, after report_path_take(); or NULL */
     uint64_t now_ms;                    /* the time that the event claims */
     const struct event_message *fields; /* of the payload */
     struct json_t *earlier;             /* `before`, when it is of this type and subject */
