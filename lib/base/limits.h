@@ -24,6 +24,7 @@ enum {
     LIMIT_SUBJECT_SIZE = 256,          /* subject path, without a NUL */
     LIMIT_TEXT_SIZE = 1024,            /* any other string in an event */
     LIMIT_METRIC_NAME_SIZE = 128,      /* name of a metric */
+    LIMIT_MEASURED_MODEL_SIZE = 256,   /* name of the model that a report is about */
     LIMIT_REPEATED = 256,              /* repeated elements in an event, per field */
 
     LIMIT_PASSKEY_ORIGIN_SIZE = 128,     /* web origin in a passkey's public key */

@@ -7,7 +7,7 @@
 struct raw_threshold {
     struct config_location location;
     struct config_text name, group;
-    struct config_text limits[THRESHOLD_KIND_LAST + 1]; /* by enum threshold_kind */
+    struct config_text limits[THRESHOLD_MAX_RISE + 1]; /* by enum threshold_kind */
 };
 struct raw_metric {
     struct config_location location;
@@ -63,7 +63,8 @@ struct list {
 static void insert(struct list *list, const struct threshold *threshold,
                    struct config_location location)
 {
-    const char *fault = thresholds_fault(&(struct thresholds){1, threshold});
+    const bool valid = threshold->kind == THRESHOLD_MIN_SAMPLES && list->count > 0;
+    const char *fault = valid ? NULL : thresholds_fault(&(struct thresholds){1, threshold});
     uint32_t at = 0;
 
     while (at < list->count && threshold_order(&list->items[at], threshold) < 0) at++;
@@ -114,7 +115,7 @@ static enum tally_err add_entry(struct list *list, const struct raw_threshold *r
 
     if (threshold.name == NULL || threshold.group == NULL) return TALLY_E_NO_MEMORY;
     if (threshold.name[0] == '\0') return TALLY_OK; /* config_read() reported it */
-    for (uint32_t kind = THRESHOLD_AT_LEAST; kind <= THRESHOLD_KIND_LAST; kind++) {
+    for (uint32_t kind = THRESHOLD_AT_LEAST; kind <= THRESHOLD_MAX_RISE; kind++) {
         const struct config_text *text = &raw->limits[kind];
 
         limited |= text->location.line != 0;
@@ -136,10 +137,13 @@ static enum tally_err add_entry(struct list *list, const struct raw_threshold *r
     return TALLY_OK;
 }
 
-enum tally_err metrics_yaml_thresholds(struct config *config, const struct config_maps *raw,
-                                       bool relative, struct arena *arena,
-                                       struct thresholds *ret_thresholds)
+enum tally_err metrics_yaml_thresholds(struct config *config,
+                                       const struct metrics_yaml_limits *limits, bool relative,
+                                       struct arena *arena, struct thresholds *ret_thresholds)
 {
+    const struct config_maps *raw = &limits->metrics;
+    const struct threshold minimum = {
+        THRESHOLD_SAMPLES, "", THRESHOLD_MIN_SAMPLES, {(int64_t)limits->min_samples.value, 0}};
     struct list list = {.config = config};
     struct threshold *items;
     enum tally_err err = TALLY_OK;
@@ -147,6 +151,7 @@ enum tally_err metrics_yaml_thresholds(struct config *config, const struct confi
     *ret_thresholds = (struct thresholds){0, NULL};
     for (uint32_t i = 0; i < raw->count && err == TALLY_OK; i++)
         err = add_entry(&list, (const struct raw_threshold *)raw->items + i, relative, arena);
+    if (minimum.limit.value != 0) insert(&list, &minimum, limits->min_samples.location);
     if (err != TALLY_OK || list.count == 0) return err;
     check_ranges(&list, raw->location);
     items = arena_zalloc(arena, list.count, sizeof *items);
@@ -169,6 +174,6 @@ enum tally_err metrics_yaml_metrics(struct config *config, const struct config_m
         if (items[i].name == NULL || items[i].group == NULL) return TALLY_E_NO_MEMORY;
         (void)metrics_yaml_number(config, &from[i].value, &items[i].value);
     }
-    *ret_metrics = (struct metrics){raw->count, items};
+    *ret_metrics = (struct metrics){.count = raw->count, .items = items};
     return TALLY_OK;
 }

@@ -141,7 +141,8 @@ static enum tally_err put_results(struct work *work, const struct config_maps *m
             .time_ms = time_of(work, &raw[i].age),
             .index = raw[i].index.value};
         err = metrics_yaml_metrics(work->config, &raw[i].metrics, work->arena,
-                                   &to[(*count)++].metrics);
+                                   &to[*count].metrics);
+        to[(*count)++].metrics.samples = raw[i].samples.value;
     }
     return err;
 }
@@ -324,6 +325,8 @@ static enum tally_err put_view(struct work *work, const struct raw_case *raw,
         (enum policy_monitoring)policy_yaml_word(POLICY_WORD_MONITORING, &raw->report_kind, 0);
     const enum tally_err err = metrics_yaml_metrics(work->config, &raw->report_metrics,
                                                     work->arena, &view->report_metrics);
+
+    view->report_metrics.samples = raw->report_samples.value;
     return err == TALLY_OK ? put_lists(work, raw, view) : err;
 }
 

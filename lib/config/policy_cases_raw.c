@@ -39,6 +39,7 @@ static const struct config_field result_fields[] = {
      .offset = offsetof(struct raw_result, verdict)},
     POLICY_YAML_MAPS("metrics", struct raw_result, metrics, metrics_yaml_metric_table,
                      LIMIT_REPEATED, false),
+    POLICY_YAML_NUMBER("samples", struct raw_result, samples, 0, UINT32_MAX, false),
     POLICY_YAML_TEXT("age", struct raw_result, age, false),
     POLICY_YAML_TEXT("by", struct raw_result, by, false),
     {.key = "tested_on",
@@ -128,6 +129,8 @@ static const char *const environment_kinds[] = {"development", "test", "staging"
         POLICY_YAML_MAPS("licences", struct raw_case, licences, licence_table,                 \
                          POLICY_LICENCES_MAX, false),                                          \
         POLICY_YAML_WORD("report_kind", struct raw_case, report_kind, MONITORING, false),      \
+        POLICY_YAML_NUMBER("report_samples", struct raw_case, report_samples, 0, UINT32_MAX,   \
+                           false),                                                             \
         POLICY_YAML_MAPS("report_metrics", struct raw_case, report_metrics,                    \
                          metrics_yaml_metric_table, LIMIT_REPEATED, false),                    \
         POLICY_YAML_WORD("base", struct raw_case, base, INPUT, false),                         \

@@ -21,7 +21,7 @@ struct raw_result {
     struct config_location location;
     struct config_text kind, suite, verdict, age, by;
     struct config_text tested_on;
-    struct config_number retracted, index;
+    struct config_number retracted, index, samples;
     struct config_maps metrics;
 };
 
@@ -47,6 +47,7 @@ struct raw_case {
     struct config_maps approvals, more_approvals, results, more_results, fields;
     struct config_text report_kind;
     struct config_maps report_metrics;
+    struct config_number report_samples;
     struct config_number breach;
     struct config_maps licences, results_in_use;
 };

@@ -42,7 +42,7 @@ struct raw_evidence {
     struct config_text kind, suite, at_least, max_age, test_data;
     struct config_number count, exclude_author;
     struct config_texts by;
-    struct config_maps metrics;
+    struct metrics_yaml_limits limits;
 };
 static const struct config_field evidence_fields[] = {
     POLICY_YAML_WORD("kind", struct raw_evidence, kind, EVIDENCE, true),
@@ -53,7 +53,7 @@ static const struct config_field evidence_fields[] = {
     POLICY_YAML_TEXTS("by", struct raw_evidence, by, POLICY_NAMES_MAX, false),
     POLICY_YAML_BOOL("exclude_author", struct raw_evidence, exclude_author),
     POLICY_YAML_WORD("test_data", struct raw_evidence, test_data, TEST_DATA, false),
-    METRICS_YAML_THRESHOLDS("metrics", struct raw_evidence, metrics, false),
+    METRICS_YAML_LIMITS(struct raw_evidence, limits, false),
 };
 static const struct config_table evidence_table =
     POLICY_YAML_TABLE(evidence_fields, struct raw_evidence);
@@ -103,11 +103,11 @@ static const struct config_table licences_table =
 struct raw_monitor {
     struct config_location location;
     struct config_text kind;
-    struct config_maps metrics;
+    struct metrics_yaml_limits limits;
 };
 static const struct config_field monitor_fields[] = {
     POLICY_YAML_WORD("kind", struct raw_monitor, kind, MONITORING, true),
-    METRICS_YAML_THRESHOLDS("metrics", struct raw_monitor, metrics, true),
+    METRICS_YAML_LIMITS(struct raw_monitor, limits, true),
 };
 static const struct config_table monitor_table =
     POLICY_YAML_TABLE(monitor_fields, struct raw_monitor);
@@ -214,10 +214,10 @@ static enum tally_err put_evidence(struct config *config, const struct raw_evide
     if (policy_yaml_given(&raw->max_age) && to->max_age_ms == 0)
         config_fault(config, raw->max_age.location,
                      "max_age must be greater than zero; omit it to allow any age");
-    if (raw->metrics.count > 0 && to->kind > POLICY_EVIDENCE_ROBUSTNESS)
-        config_fault(config, raw->metrics.location,
+    if (raw->limits.metrics.count > 0 && to->kind > POLICY_EVIDENCE_ROBUSTNESS)
+        config_fault(config, raw->limits.metrics.location,
                      "only evaluations have metrics; remove 'metrics' from this clause");
-    return metrics_yaml_thresholds(config, &raw->metrics, true, arena, &to->thresholds);
+    return metrics_yaml_thresholds(config, &raw->limits, true, arena, &to->thresholds);
 }
 
 static bool field_text_valid(const char *text)
@@ -379,7 +379,7 @@ enum tally_err policy_yaml_clause(struct config *config, const struct config_map
     case POLICY_CLAUSE_MONITOR:
         ret_clause->monitor.kind = (enum policy_monitoring)policy_yaml_word(
             POLICY_WORD_MONITORING, &raw->monitor.kind, 0);
-        return metrics_yaml_thresholds(config, &raw->monitor.metrics, false, arena,
+        return metrics_yaml_thresholds(config, &raw->monitor.limits, false, arena,
                                        &ret_clause->monitor.thresholds);
     case POLICY_CLAUSE_FIELD:
         return put_field(config, &raw->field, arena, &ret_clause->field);

@@ -28,7 +28,7 @@ static const struct config_field suite_fields[] = {
      .max = 1024,
      .offset = offsetof(struct recipe_config_suite, tests)},
     POLICY_YAML_TEXT("evaluator", struct recipe_config_suite, evaluator, false),
-    METRICS_YAML_THRESHOLDS("metrics", struct recipe_config_suite, metrics, true),
+    METRICS_YAML_LIMITS(struct recipe_config_suite, limits, true),
 };
 static const struct config_table suite_table =
     POLICY_YAML_TABLE(suite_fields, struct recipe_config_suite);
@@ -90,7 +90,7 @@ enum tally_err recipe_config_read(struct config *config, struct arena *arena,
         const struct recipe_config_suite *suite =
             (const struct recipe_config_suite *)recipe->suites.items + i;
 
-        err = metrics_yaml_thresholds(config, &suite->metrics, true, arena,
+        err = metrics_yaml_thresholds(config, &suite->limits, true, arena,
                                       &recipe->thresholds[i]);
         if (err != TALLY_OK) return err;
     }

@@ -7,12 +7,13 @@
 #define CONFIG_RECIPE_CONFIG_H
 
 #include "config/config.h"
+#include "config/metrics_yaml.h"
 #include "formats/event/recipe.h"
 
 struct recipe_config_suite {
     struct config_location location;
     struct config_text category, suite, tests, evaluator;
-    struct config_maps metrics;
+    struct metrics_yaml_limits limits;
 };
 
 struct recipe_config {

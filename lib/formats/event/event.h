@@ -213,6 +213,7 @@ struct event {
     const char *environment;
     struct metrics metrics; /* of an evaluation, a monitoring report or a run */
     const char *tool; /* that measured them; "" if unset, NULL if there is no such field */
+    const char *measured_model; /* as the report names it; likewise */
     uint32_t signers_count, artifacts_count, refs_count, commitments_count;
     const struct event_signer *signers; /* required, ascending by key id */
     const struct event_artifact *artifacts;

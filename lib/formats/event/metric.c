@@ -152,11 +152,29 @@ bool metric_difference(struct decimal a, struct decimal b, struct decimal *ret_d
     return true;
 }
 
+const char *metrics_name(const struct metrics *metrics, const char *name)
+{
+    const size_t size = strlen(name);
+    const char *found = name;
+
+    for (uint32_t i = 0; i < metrics->count && !metrics->exact_names; i++) {
+        const char *other = metrics->items[i].name;
+
+        if (strncmp(other, name, size) != 0 || (other[size] != '\0' && other[size] != ','))
+            continue;
+        if (strcmp(other + size, ",none") != 0) return name;
+        found = other;
+    }
+    return found;
+}
+
 const struct metric *metrics_find(const struct metrics *metrics, const char *name,
                                   const char *group)
 {
+    const char *recorded = metrics_name(metrics, name);
+
     for (uint32_t i = 0; i < metrics->count; i++)
-        if (strcmp(metrics->items[i].name, name) == 0 &&
+        if (strcmp(metrics->items[i].name, recorded) == 0 &&
             strcmp(metrics->items[i].group, group) == 0)
             return &metrics->items[i];
     return NULL;

@@ -45,9 +45,16 @@ struct metric {
 struct metrics {
     uint32_t count;
     const struct metric *items;
+    uint64_t samples; /* that the values were measured on; 0 if unknown */
+    bool exact_names; /* they are judged below feature level 5; see metrics_name() */
 };
+#define METRIC_SAMPLES_MAX UINT64_C(1000000000000000)
 
-/* The first metric with this name and group, or NULL. */
+/* The name of the metric that a threshold means by `name`. That is `name` itself, except that
+ * "acc" means "acc,none" of lm-evaluation-harness if the list has no other "acc", with or
+ * without a filter. The result borrows from an argument. */
+const char *metrics_name(const struct metrics *metrics, const char *name);
+/* The first metric with this group and the name of metrics_name(), or NULL. */
 const struct metric *metrics_find(const struct metrics *metrics, const char *name,
                                   const char *group);
 

@@ -1,5 +1,6 @@
 #include "formats/event/threshold.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -16,6 +17,7 @@ static const struct {
     [THRESHOLD_MAX_GAP] = {"max_gap", "with a gap between groups of at most"},
     [THRESHOLD_MAX_DROP] = {"max_drop", "with a drop of at most"},
     [THRESHOLD_MAX_RISE] = {"max_rise", "with a rise of at most"},
+    [THRESHOLD_MIN_SAMPLES] = {"min_samples", "at least"},
 };
 
 const char *threshold_kind_name(enum threshold_kind kind)
@@ -31,7 +33,7 @@ bool threshold_is_relative(enum threshold_kind kind)
 
 const char *threshold_outcome_name(enum threshold_outcome outcome)
 {
-    static const char *const names[] = {"met", "lacking", "no_baseline", "missed"};
+    static const char *const names[] = {"met", "too_few", "lacking", "no_baseline", "missed"};
 
     return names[outcome];
 }
@@ -68,6 +70,13 @@ const char *thresholds_fault(const struct thresholds *thresholds)
             return "max_gap compares all groups of a metric; remove 'group'";
         if (threshold->kind == THRESHOLD_MAX_GAP && threshold->limit.value < 0)
             return "max_gap must not be negative";
+        if (threshold->kind == THRESHOLD_MIN_SAMPLES &&
+            (strcmp(threshold->name, THRESHOLD_SAMPLES) != 0 || grouped ||
+             threshold->limit.value < 1 || threshold->limit.exponent != 0))
+            return "min_samples must be a positive integer with the name '" THRESHOLD_SAMPLES
+                   "', without a group";
+        if (threshold->kind == THRESHOLD_MIN_SAMPLES && thresholds->count == 1)
+            return "min_samples needs a limit on a metric beside it; add 'metrics'";
         if (i > 0 && threshold_order(threshold - 1, threshold) >= 0)
             return "thresholds must be sorted by name, group and kind, without duplicates";
     }
@@ -77,7 +86,14 @@ const char *thresholds_fault(const struct thresholds *thresholds)
 bool thresholds_have_absolute(const struct thresholds *thresholds)
 {
     for (uint32_t i = 0; i < thresholds->count; i++)
-        if (!threshold_is_relative(thresholds->items[i].kind)) return true;
+        if (thresholds->items[i].kind <= THRESHOLD_MAX_GAP) return true;
+    return false;
+}
+
+bool thresholds_have_min_samples(const struct thresholds *thresholds)
+{
+    for (uint32_t i = 0; i < thresholds->count; i++)
+        if (thresholds->items[i].kind == THRESHOLD_MIN_SAMPLES) return true;
     return false;
 }
 
@@ -85,7 +101,8 @@ bool thresholds_imply(const struct thresholds *strict, const struct thresholds *
 {
     for (uint32_t i = 0; i < wanted->count; i++) {
         const struct threshold *want = &wanted->items[i];
-        const int looser = want->kind == THRESHOLD_AT_LEAST ? -1 : 1;
+        const int looser =
+            want->kind == THRESHOLD_AT_LEAST || want->kind == THRESHOLD_MIN_SAMPLES ? -1 : 1;
         bool implied = false;
 
         for (uint32_t k = 0; k < strict->count && !implied; k++)
@@ -106,12 +123,13 @@ struct range {
 
 static struct range range_of(const struct threshold *threshold, const struct metrics *metrics)
 {
+    const char *name = metrics_name(metrics, threshold->name);
     struct range range = {NULL, NULL, false};
 
     for (uint32_t i = 0; i < metrics->count; i++) {
         const struct metric *metric = &metrics->items[i];
 
-        if (strcmp(metric->name, threshold->name) != 0 ||
+        if (strcmp(metric->name, name) != 0 ||
             (threshold->kind == THRESHOLD_MAX_GAP
                  ? metric->group[0] == '\0'
                  : strcmp(metric->group, threshold->group) != 0))
@@ -135,7 +153,7 @@ static struct threshold_miss judge_one(const struct threshold *threshold,
     int excess;
 
     if (worst == NULL || (kind == THRESHOLD_MAX_GAP && !range.several_groups))
-        return (struct threshold_miss){threshold, THRESHOLD_LACKING, NULL, NULL};
+        return (struct threshold_miss){.threshold = threshold, .outcome = THRESHOLD_LACKING};
     if (kind == THRESHOLD_MAX_GAP) other = range.low;
     if (threshold_is_relative(kind)) {
         if (baseline == NULL) return (struct threshold_miss){.outcome = THRESHOLD_MET};
@@ -143,7 +161,7 @@ static struct threshold_miss judge_one(const struct threshold *threshold,
 
         other = wants_high ? before.high : before.low;
         if (other == NULL)
-            return (struct threshold_miss){threshold, THRESHOLD_NO_BASELINE, worst, NULL};
+            return (struct threshold_miss){threshold, THRESHOLD_NO_BASELINE, worst, NULL, 0};
     }
     if (other == NULL)
         excess = metric_number_compare(worst->value, threshold->limit) * (wants_high ? -1 : 1);
@@ -152,7 +170,14 @@ static struct threshold_miss judge_one(const struct threshold *threshold,
     else
         excess = metric_difference_compare(worst->value, other->value, threshold->limit);
     if (excess <= 0) return (struct threshold_miss){.outcome = THRESHOLD_MET};
-    return (struct threshold_miss){threshold, THRESHOLD_MISSED, worst, other};
+    return (struct threshold_miss){threshold, THRESHOLD_MISSED, worst, other, 0};
+}
+
+static struct threshold_miss judge_samples(const struct threshold *threshold, uint64_t samples)
+{
+    if (samples >= (uint64_t)threshold->limit.value)
+        return (struct threshold_miss){.outcome = THRESHOLD_MET};
+    return (struct threshold_miss){threshold, THRESHOLD_TOO_FEW, NULL, NULL, samples};
 }
 
 enum threshold_outcome thresholds_judge(const struct thresholds *thresholds,
@@ -163,7 +188,10 @@ enum threshold_outcome thresholds_judge(const struct thresholds *thresholds,
     struct threshold_miss worst = {.outcome = THRESHOLD_MET};
 
     for (uint32_t i = 0; i < thresholds->count && worst.outcome != THRESHOLD_MISSED; i++) {
-        const struct threshold_miss miss = judge_one(&thresholds->items[i], metrics, baseline);
+        const struct threshold *threshold = &thresholds->items[i];
+        const struct threshold_miss miss = threshold->kind == THRESHOLD_MIN_SAMPLES
+                                               ? judge_samples(threshold, metrics->samples)
+                                               : judge_one(threshold, metrics, baseline);
 
         if (miss.outcome > worst.outcome) worst = miss;
     }
@@ -186,9 +214,14 @@ const char *threshold_text(const struct threshold *threshold,
                            char ret_text[THRESHOLD_TEXT_SIZE])
 {
     char label[LABEL_SIZE], limit[METRIC_NUMBER_SIZE];
+    const char *phrase = kinds[threshold->kind].phrase;
 
-    (void)snprintf(ret_text, THRESHOLD_TEXT_SIZE, "%s %s %s", label_of(threshold, label),
-                   kinds[threshold->kind].phrase, metric_number_print(threshold->limit, limit));
+    (void)label_of(threshold, label);
+    (void)metric_number_print(threshold->limit, limit);
+    if (threshold->kind == THRESHOLD_MIN_SAMPLES)
+        (void)snprintf(ret_text, THRESHOLD_TEXT_SIZE, "%s %s %s", phrase, limit, label);
+    else
+        (void)snprintf(ret_text, THRESHOLD_TEXT_SIZE, "%s %s %s", label, phrase, limit);
     return ret_text;
 }
 
@@ -204,7 +237,16 @@ const char *threshold_miss_text(const struct threshold_miss *miss,
     (void)metric_number_print(threshold->limit, limit);
     if (miss->metric != NULL) (void)metric_number_print(miss->metric->value, value);
     if (miss->other != NULL) (void)metric_number_print(miss->other->value, other);
-    if (miss->metric == NULL)
+    if (miss->outcome == THRESHOLD_TOO_FEW && miss->samples == 0)
+        (void)snprintf(
+            ret_text, THRESHOLD_TEXT_SIZE,
+            "the result does not state its number of samples, which must be at least %s",
+            limit);
+    else if (miss->outcome == THRESHOLD_TOO_FEW)
+        (void)snprintf(ret_text, THRESHOLD_TEXT_SIZE,
+                       "the number of samples is %" PRIu64 ", but must be at least %s",
+                       miss->samples, limit);
+    else if (miss->metric == NULL)
         (void)snprintf(ret_text, THRESHOLD_TEXT_SIZE, "the result lacks the metric %s%s", label,
                        threshold->kind == THRESHOLD_MAX_GAP ? " for two or more groups" : "");
     else if (miss->outcome == THRESHOLD_NO_BASELINE)

@@ -17,11 +17,13 @@ enum threshold_kind {
     THRESHOLD_MAX_GAP,  /* between the highest and the lowest value of all groups */
     THRESHOLD_MAX_DROP, /* below the value of the version in use */
     THRESHOLD_MAX_RISE,
-    THRESHOLD_KIND_LAST = THRESHOLD_MAX_RISE,
+    THRESHOLD_MIN_SAMPLES, /* of the whole result, under the name THRESHOLD_SAMPLES */
+    THRESHOLD_KIND_LAST = THRESHOLD_MIN_SAMPLES,
 };
+#define THRESHOLD_SAMPLES "samples"
 /* The key in YAML, such as "at_least". */
 const char *threshold_kind_name(enum threshold_kind kind);
-/* Does the kind compare with the version in use? The other kinds are absolute. */
+/* Does the kind compare with the version in use? The other limits on values are absolute. */
 bool threshold_is_relative(enum threshold_kind kind);
 
 /* One limit. The texts are borrowed, and are never NULL. */
@@ -41,8 +43,10 @@ struct thresholds {
 int threshold_order(const struct threshold *a, const struct threshold *b);
 /* Why the list is not valid, as a static text; NULL if it is valid. */
 const char *thresholds_fault(const struct thresholds *thresholds);
-/* Does the list have a threshold that is not relative? */
+/* Does the list have an absolute limit on a value? */
 bool thresholds_have_absolute(const struct thresholds *thresholds);
+/* Does it have THRESHOLD_MIN_SAMPLES, which needs feature level 5? */
+bool thresholds_have_min_samples(const struct thresholds *thresholds);
 /* Does every result that meets `strict` also meet `wanted`, going by equal names and kinds? */
 bool thresholds_imply(const struct thresholds *strict, const struct thresholds *wanted);
 
@@ -51,11 +55,12 @@ bool thresholds_imply(const struct thresholds *strict, const struct thresholds *
 /* Ordered from best to worst. */
 enum threshold_outcome {
     THRESHOLD_MET,
+    THRESHOLD_TOO_FEW,     /* the result has too few samples, or does not say how many */
     THRESHOLD_LACKING,     /* the result lacks the metric, or has fewer than two groups of it */
     THRESHOLD_NO_BASELINE, /* the version in use lacks the metric */
     THRESHOLD_MISSED,
 };
-/* "met", "lacking", "no_baseline" or "missed". */
+/* "met", "too_few", "lacking", "no_baseline" or "missed". */
 const char *threshold_outcome_name(enum threshold_outcome outcome);
 
 /* The pointers borrow from the arguments of thresholds_judge(). */
@@ -65,6 +70,7 @@ struct threshold_miss {
     /* With THRESHOLD_MISSED: the worst value, and the value that it was compared with, which is
      * the lowest group or the baseline. `other` is NULL for at_least and at_most. */
     const struct metric *metric, *other;
+    uint64_t samples; /* of the result, with THRESHOLD_TOO_FEW */
 };
 
 /* Judge metrics, and return the worst outcome. If a metric occurs more than once, here or in

@@ -48,6 +48,11 @@ bool policy_clause_fits(enum policy_effect effect, enum policy_clause_type type)
 
 static uint32_t clause_level(const struct policy_clause *clause)
 {
+    if ((clause->type == POLICY_CLAUSE_EVIDENCE &&
+         thresholds_have_min_samples(&clause->evidence.thresholds)) ||
+        (clause->type == POLICY_CLAUSE_MONITOR &&
+         thresholds_have_min_samples(&clause->monitor.thresholds)))
+        return LEVEL_EVIDENCE;
     if (clause->type == POLICY_CLAUSE_EVIDENCE && clause->evidence.thresholds.count > 0)
         return LEVEL_ELIGIBILITY;
     if (clause->type == POLICY_CLAUSE_RECIPE) return LEVEL_ELIGIBILITY;

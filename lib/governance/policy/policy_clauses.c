@@ -103,7 +103,7 @@ enum policy_reading policy_evidence_read(const struct policy_evidence_need *need
                    : READING_LACKING;
     const enum threshold_outcome outcome = policy_thresholds_judge(need, view, result, NULL);
 
-    if (outcome == THRESHOLD_LACKING) return READING_LACKING;
+    if (outcome == THRESHOLD_LACKING || outcome == THRESHOLD_TOO_FEW) return READING_LACKING;
     if (outcome != THRESHOLD_MET) return READING_FAILURE;
     return !result->retracted && fresh(view->now_ms, result->time_ms, need->max_age_ms) &&
                    artifact_accepted(need, result) &&
@@ -124,6 +124,7 @@ void policy_evidence_limit(const struct policy_evidence_need *need,
                            const struct policy_view *view, struct policy_result *result)
 {
     static const enum policy_limits limits[] = {[THRESHOLD_MET] = POLICY_LIMITS_MET,
+                                                [THRESHOLD_TOO_FEW] = POLICY_LIMITS_LACKING,
                                                 [THRESHOLD_LACKING] = POLICY_LIMITS_LACKING,
                                                 [THRESHOLD_NO_BASELINE] = POLICY_LIMITS_LACKING,
                                                 [THRESHOLD_MISSED] = POLICY_LIMITS_MISSED};

@@ -57,11 +57,14 @@ const struct policy_result *policy_baseline(const struct policy_evidence_need *n
 static bool is_stricter(const struct threshold *no_worse, const struct policy_result *a,
                         const struct policy_result *b)
 {
+    const char *name = metrics_name(&b->metrics, no_worse->name);
+
     for (uint32_t i = 0; i < b->metrics.count; i++) {
         const struct metrics one = {.count = 1, .items = &b->metrics.items[i]};
 
-        if (thresholds_judge(&(struct thresholds){1, no_worse}, &one, &a->metrics, NULL) ==
-            THRESHOLD_MET)
+        if (strcmp(one.items->name, name) == 0 &&
+            thresholds_judge(&(struct thresholds){1, no_worse}, &one, &a->metrics, NULL) ==
+                THRESHOLD_MET)
             return false;
     }
     return true;

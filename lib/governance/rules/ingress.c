@@ -74,6 +74,16 @@ static bool has_new_measurement(const struct event *event)
             !hash_is_zero(&event->judged.report_digest));
 }
 
+/* Does it state or demand a number of samples, or name the measured model? */
+static bool describes_run(const struct event *event)
+{
+    for (uint32_t i = 0; event->type == EVENT_RECIPE_PROPOSED && i < event->recipe.suites_count;
+         i++)
+        if (thresholds_have_min_samples(&event->recipe.suites[i].thresholds)) return true;
+    return event->metrics.samples != 0 ||
+           (event->measured_model != NULL && event->measured_model[0] != '\0');
+}
+
 /* Below feature level 4, recipe/<name> is neither a subject nor a scope. */
 static bool mentions_recipes(const struct event *event)
 {
@@ -122,7 +132,7 @@ uint32_t ingress_event_level(const struct event *event)
         (event->type == EVENT_DATASET_REGISTERED &&
          event->derived_from.count + event->shares_files_with.count > 0))
         return LEVEL_EVIDENCE;
-    if (states_fairness(event)) return LEVEL_EVIDENCE;
+    if (states_fairness(event) || describes_run(event)) return LEVEL_EVIDENCE;
     if (event->type == EVENT_LEDGER_MEMBER_CHANGED &&
         event->member_changed->action == MEMBER_MOVE)
         return LEVEL_ELIGIBILITY;

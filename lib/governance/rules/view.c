@@ -451,6 +451,7 @@ enum tally_err view_gather(const struct govern *govern, const struct batch *batc
     if (event->type == EVENT_MONITORING_REPORTED) {
         to->view.report_kind = (enum policy_monitoring)event->monitoring.kind;
         to->view.report_metrics = event->metrics;
+        to->view.report_metrics.exact_names = to->view.below_level_5;
     }
     err = gather_subject(&maker);
     if (err == TALLY_OK) err = gather_persons(&maker, batch);

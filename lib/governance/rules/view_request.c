@@ -19,6 +19,7 @@ static enum tally_err put_metrics(const struct view_maker *maker, const struct r
 
     to->test_digest = measurement.test_digest;
     to->metrics = measurement.metrics;
+    to->metrics.exact_names = maker->facts->governance.level < LEVEL_EVIDENCE;
     if (err != TALLY_OK || !to->retracted ||
         !(to->measured || to->verdict == POLICY_VERDICT_PASSED))
         return err;

@@ -15,6 +15,7 @@ static void put_decimal(struct bytes_writer *writer, struct decimal number)
 
 void value_metrics(struct value_reader *reader, struct metrics *ret_metrics)
 {
+    *ret_metrics = (struct metrics){.count = 0};
     struct metric *items = value_list(reader, sizeof *items, &ret_metrics->count);
 
     for (uint32_t i = 0; i < ret_metrics->count; i++) {
@@ -23,16 +24,24 @@ void value_metrics(struct value_reader *reader, struct metrics *ret_metrics)
         items[i].value = get_decimal(&reader->bytes);
     }
     ret_metrics->items = items;
+    if (ret_metrics->count > 0 && !reader->bytes.bad &&
+        items[ret_metrics->count - 1].name[0] == '\0')
+        ret_metrics->samples = (uint64_t)items[--ret_metrics->count].value.value;
+}
+
+static void put_metric(struct bytes_writer *writer, const struct metric *metric)
+{
+    value_put_string(writer, metric->name);
+    value_put_string(writer, metric->group);
+    put_decimal(writer, metric->value);
 }
 
 void value_put_metrics(struct bytes_writer *writer, const struct metrics *metrics)
 {
-    value_put_count(writer, metrics->count);
-    for (uint32_t i = 0; i < metrics->count; i++) {
-        value_put_string(writer, metrics->items[i].name);
-        value_put_string(writer, metrics->items[i].group);
-        put_decimal(writer, metrics->items[i].value);
-    }
+    value_put_count(writer, metrics->count + (metrics->samples != 0 ? 1 : 0));
+    for (uint32_t i = 0; i < metrics->count; i++) put_metric(writer, &metrics->items[i]);
+    if (metrics->samples != 0)
+        put_metric(writer, &(struct metric){"", "", {(int64_t)metrics->samples, 0}});
 }
 
 static void decode_measurement(struct value_reader *reader, void *ret)
@@ -87,6 +96,7 @@ enum tally_err measurement_meets(const struct entries *entries, const struct res
     struct measurement measurement;
     const enum tally_err err = measurement_get(entries, result, number, &measurement);
 
+    measurement.metrics.exact_names = true;
     *ret_meets = err == TALLY_OK && thresholds_judge(thresholds, &measurement.metrics, NULL,
                                                      NULL) == THRESHOLD_MET;
     return err;

@@ -104,11 +104,12 @@ static void add_threshold(struct table *table, const struct policy_evidence_need
 {
     struct policy_evidence_need one = *need;
     struct threshold_miss miss;
-    struct tally_metric row = {.name = copy_text(table, threshold->name),
-                               .group = copy_text(table, threshold->group),
-                               .value_in_use = "",
-                               .threshold = threshold_kind_name(threshold->kind),
-                               .limit = number_text(table, &threshold->limit)};
+    struct tally_metric row = {
+        .name = copy_text(table, metrics_name(&result->metrics, threshold->name)),
+        .group = copy_text(table, threshold->group),
+        .value_in_use = "",
+        .threshold = threshold_kind_name(threshold->kind),
+        .limit = number_text(table, &threshold->limit)};
 
     one.thresholds = (struct thresholds){1, threshold};
     enum threshold_outcome outcome = policy_thresholds_judge(&one, table->view, result, &miss);
@@ -118,13 +119,18 @@ static void add_threshold(struct table *table, const struct policy_evidence_need
         result->verdict < need->at_least)
         outcome = THRESHOLD_LACKING;
     row.outcome = threshold_outcome_name(outcome);
-    if (threshold->kind == THRESHOLD_MAX_GAP) {
+    if (threshold->kind == THRESHOLD_MIN_SAMPLES) {
+        const struct decimal samples = {(int64_t)result->metrics.samples, 0};
+
+        row.name = THRESHOLD_SAMPLES;
+        row.value = samples.value == 0 ? "" : number_text(table, &samples);
+    } else if (threshold->kind == THRESHOLD_MAX_GAP) {
         row.value = gap_text(table, row.name, &result->metrics);
     } else {
         row.value = value_text(
             table, miss.metric != NULL ? miss.metric
                                        : metrics_find(&result->metrics, row.name, row.group));
-        row.value_in_use = in_use_text(table, need, result, row.name, row.group);
+        row.value_in_use = in_use_text(table, need, result, threshold->name, row.group);
     }
     add_row(table, result, row);
 }

@@ -13,9 +13,9 @@ import { word } from '../ui/words.js';
  * @property {string} [group]
  * @property {string} [value] For max_gap, the gap between the groups.
  * @property {string} [value_in_use] The value of the other version in the same tests.
- * @property {string} [threshold] at_least, at_most, max_gap, max_drop or max_rise.
+ * @property {string} [threshold] at_least, at_most, max_gap, max_drop, max_rise or min_samples.
  * @property {string} [limit]
- * @property {string} [outcome] met, missed, lacking or no_baseline.
+ * @property {string} [outcome] met, missed, lacking, too_few or no_baseline.
  * @property {Row} [baseline] The record that has `value_in_use`.
  * @property {string} [fault] How the node's response contradicts the records.
  */
@@ -97,6 +97,10 @@ const recorded = ({ payload }) =>
     value: decimalText(value),
   }));
 
+/** The number of samples in the form of a metric, if the record has it. @param {Row} row @returns {Metric[]} */
+const samplesOf = ({ payload: { category, suite, samples } }) =>
+  samples ? [{ category: word(category), suite, name: 'samples', value: String(samples) }] : [];
+
 /**
  * The difference between the highest and the lowest group, if the metric has two or more groups.
  * @param {Metric[]} metrics @param {string} name
@@ -112,7 +116,7 @@ function gapOf(metrics, name) {
 /** Returns whether the values of the metric exceed its limit. @param {Metric} metric */
 function exceeds({ threshold, limit = '', value, value_in_use: before }) {
   if (value === undefined) return false;
-  if (threshold === 'at_least') return compare(value, limit) < 0;
+  if (threshold === 'at_least' || threshold === 'min_samples') return compare(value, limit) < 0;
   if (threshold === 'at_most' || threshold === 'max_gap') return compare(value, limit) > 0;
   const change = before && (threshold === 'max_drop' ? subtract(before, value) : subtract(value, before));
   return change !== undefined && compare(change, limit) > 0;
@@ -144,7 +148,7 @@ function checkThreshold(told, own, earlier) {
   else if (differs(told.value_in_use, before))
     metric.fault = `the node reported ${told.value_in_use} for the other version, which no record has`;
   if (told.outcome === 'met' && (value === undefined || exceeds(metric))) {
-    metric.outcome = value === undefined ? 'lacking' : 'missed';
+    metric.outcome = told.threshold === 'min_samples' ? 'too_few' : value === undefined ? 'lacking' : 'missed';
     metric.fault ??= 'the node reported that the recorded value meets the threshold';
   }
   return metric;
@@ -174,7 +178,11 @@ export function evaluationsOf(rows, otherRows = [], told = []) {
     const own = recorded(row);
     const limited = (row === deciding(row) ? told : [])
       .filter((metric) => metric.threshold && metric.category === word(category) && metric.suite === suite)
-      .map((metric) => checkThreshold(metric, own, earlier));
+      .map((metric) =>
+        metric.threshold === 'min_samples'
+          ? checkThreshold(metric, samplesOf(row), [])
+          : checkThreshold(metric, own, earlier),
+      );
     const rest = own
       .filter(
         (metric) =>

@@ -19,9 +19,11 @@ const LIMITS = new Map([
   ['max_gap', 'gap at most'],
   ['max_drop', 'drop at most'],
   ['max_rise', 'rise at most'],
+  ['min_samples', 'at least'],
 ]);
 const UNMET = new Map([
   ['lacking', 'Not measured'],
+  ['too_few', 'Too few'],
   ['no_baseline', 'No baseline'],
 ]);
 
@@ -121,7 +123,7 @@ export function judgement({ judged, subject }) {
  * @param {import('./evaluations.js').Evaluation} evaluation @param {Labels} labels @param {unknown} [footer]
  */
 export function evaluationSection({ row, metrics, otherTests }, labels, footer) {
-  const { category, suite, result, tool } = row.payload;
+  const { category, suite, result, tool, samples, measured_model: measured } = row.payload;
   const { charts, charted } = groupCharts(metrics, labels, (groups) => metricTable(groups, labels));
   const listed = metrics.filter((metric) => metric.threshold || !charted.has(metric));
   const baselines = [...new Set(metrics.map(({ baseline }) => baseline).filter(Boolean))];
@@ -139,6 +141,7 @@ export function evaluationSection({ row, metrics, otherTests }, labels, footer) 
       ),
     ),
     judgement(row),
+    measured && h.p({ class: 'judgement' }, 'Measured model: ', h.bdi(inert(decodedName(measured)))),
     faults.length > 0 && callout('danger', 'Verification failed', faults),
     listed.length > 0 && metricTable(listed, labels),
     charts,
@@ -149,6 +152,7 @@ export function evaluationSection({ row, metrics, otherTests }, labels, footer) 
       `Recorded as ${word(result)} by `,
       personLink(row.actor),
       tool && ` with ${tool}`,
+      samples && ` on ${Number(samples).toLocaleString('en')} ${Number(samples) === 1 ? 'sample' : 'samples'}`,
       ', ',
       ago(row.time),
     ),

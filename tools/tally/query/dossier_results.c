@@ -68,6 +68,10 @@ static json_t *result_of(struct dossier_work *work, const struct history_event *
                 assesses ? "risk"
                          : dossier_word(event, attests ? "kind" : "category", work->arena));
     dossier_set(result, "suite", event->judged.suite);
+    if (event->metrics.samples != 0)
+        (void)json_object_set_new(result, "samples", out_json_number(event->metrics.samples));
+    if (event->measured_model != NULL && event->measured_model[0] != '\0')
+        dossier_set(result, "measured_model", event->measured_model);
     if (event->type == EVENT_EVALUATION_RECORDED)
         (void)json_object_set_new(
             result, "suite_digest",

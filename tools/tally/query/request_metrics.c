@@ -50,6 +50,7 @@ static const char *text_or(const json_t *metric, const char *key, const char *ab
 static const char *outcome_text(const char *outcome)
 {
     if (strcmp(outcome, "met") == 0) return "met";
+    if (strcmp(outcome, "too_few") == 0) return "TOO FEW";
     if (strcmp(outcome, "lacking") == 0) return "NOT MEASURED";
     return strcmp(outcome, "no_baseline") == 0 ? "NOTHING TO COMPARE WITH" : "MISSED";
 }

@@ -26,6 +26,11 @@ static const struct event_field evaluation_recorded[] = {
     FIELD_TOOL,
     FIELD_HASH("report_digest", "the report, identified by its digest; needs feature level 4",
                DOCUMENT, MAYBE, INTO(judged.report_digest)),
+    FIELD_SAMPLES,
+    FIELD_TEXT("measured_model", NULL,
+               "the model that was measured, as the report names it; needs feature level 5",
+               MAYBE, .printable = true, .max = LIMIT_MEASURED_MODEL_SIZE,
+               INTO(measured_model)),
 };
 EVENT_TYPE(evaluation_recorded, "evaluation.recorded", "a version was evaluated",
            .subject = SUBJECT_VERSION, .roles = EVALUATOR, .policy = 39,

@@ -138,6 +138,7 @@ static const struct event_field monitoring_reported[] = {
     FIELD_HASH("report_digest", "the report, identified by its digest", DOCUMENT),
     FIELD_PART("metrics", &event_part_metric, "the measured metrics", MAYBE, SHOWN),
     FIELD_TOOL,
+    FIELD_SAMPLES,
 };
 static const char *check_monitoring(const Tally__Event *event)
 {

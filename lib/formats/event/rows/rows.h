@@ -83,10 +83,14 @@ EVENT_TYPE_TABLE(X)
 /* The same for a list of hashes or keys: a pointer, with the length in <member>_count. */
 #define INTO_LIST(member) INTO(member), .into_count = offsetof(struct event, member##_count)
 
-/* The field `tool` of a payload with metrics. */
+/* The fields `tool` and `samples` of a payload with metrics. */
 #define FIELD_TOOL                                                                             \
     FIELD_TEXT("tool", NULL, "the measuring tool and its version; needs feature level 4",      \
                MAYBE, .printable = true, .max = LIMIT_METRIC_NAME_SIZE, INTO(tool))
+#define FIELD_SAMPLES                                                                          \
+    FIELD_NUMBER("samples", 0, METRIC_SAMPLES_MAX, NULL,                                       \
+                 "the number of samples that were measured; needs feature level 5",            \
+                 INTO(metrics.samples))
 
 /* The rows of a message, an array of them. */
 #define EVENT_MESSAGE(message, rows)                                                           \

@@ -102,7 +102,8 @@ static bool view_metrics(const ProtobufCFieldDescriptor *field, const ProtobufCM
         items[i] = (struct metric){metrics[i]->name,
                                    metrics[i]->group,
                                    {metrics[i]->value->value, metrics[i]->value->exponent}};
-    event->metrics = (struct metrics){(uint32_t)count, items};
+    event->metrics.count = (uint32_t)count;
+    event->metrics.items = items;
     return true;
 }
 

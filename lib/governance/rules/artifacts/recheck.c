@@ -45,6 +45,7 @@ static enum tally_err was_reported(const struct work *work,
             !bytes_equal(result.suite, text_bytes(work->event->judged.suite)))
             continue;
         err = measurement_get(entries, &result, i, &earlier);
+        earlier.metrics.exact_names = !inquiry_at_level_5(&work->inquiry);
         *ret_reported =
             err == TALLY_OK && thresholds_judge(&requirement->thresholds, &earlier.metrics,
                                                 NULL, NULL) != THRESHOLD_LACKING;
@@ -58,14 +59,15 @@ static enum tally_err compare(const struct work *work, const struct terms *terms
                               struct threshold_miss *ret_miss)
 {
     const struct policy_evidence_need need = {.thresholds = requirement->thresholds};
-    const struct policy_result result = {.kind = (enum policy_evidence_kind)work->kind,
-                                         .suite = work->event->judged.suite,
-                                         .test_digest = work->event->judged.suite_digest,
-                                         .metrics = work->event->metrics};
+    struct policy_result result = {.kind = (enum policy_evidence_kind)work->kind,
+                                   .suite = work->event->judged.suite,
+                                   .test_digest = work->event->judged.suite_digest,
+                                   .metrics = work->event->metrics};
     struct policy_view view = {.baselines_count = 0};
     const enum tally_err err =
         evidence_baselines(work->govern->entries.arena, terms, requirement, &view);
 
+    result.metrics.exact_names = !inquiry_at_level_5(&work->inquiry);
     (void)policy_thresholds_judge(&need, &view, &result, ret_miss);
     return err;
 }
@@ -91,6 +93,7 @@ static enum tally_err by_requirement(struct work *work, const struct terms *term
         if (!demanded) err = was_reported(work, requirement, &demanded);
         found = demanded ? RECHECK_LACKING : RECHECK_NONE;
     }
+    if (miss.outcome == THRESHOLD_TOO_FEW) found = RECHECK_LACKING;
     if (miss.outcome == THRESHOLD_NO_BASELINE) found = RECHECK_NONE;
     if (miss.outcome == THRESHOLD_MISSED) found = RECHECK_MISSED;
     if (found >= RECHECK_LACKING && found > work->found) {

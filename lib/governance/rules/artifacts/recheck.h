@@ -15,7 +15,7 @@ struct registration;
 enum recheck {
     RECHECK_NONE,    /* no threshold applies */
     RECHECK_MET,     /* it can clear an earlier failure, even without a typed verdict */
-    RECHECK_LACKING, /* it lacks a metric, so it clears no failure */
+    RECHECK_LACKING, /* it lacks a metric or samples, so it clears no failure */
     RECHECK_MISSED,  /* it is a failed evaluation */
 };
 

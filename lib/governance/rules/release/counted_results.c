@@ -8,8 +8,10 @@ static enum tally_err add_values(struct arena *arena, const struct metrics *from
                                  const struct threshold *threshold, struct metric **items,
                                  uint32_t *count)
 {
+    const char *name = metrics_name(from, threshold->name);
+
     for (uint32_t i = 0; i < from->count; i++) {
-        if (strcmp(from->items[i].name, threshold->name) != 0 ||
+        if (strcmp(from->items[i].name, name) != 0 ||
             strcmp(from->items[i].group, threshold->group) != 0)
             continue;
         *items = arena_grow(arena, *items, *count, sizeof **items);

@@ -20,9 +20,10 @@ class Metric:
         group: The group, such as "sex=female", or "" for the overall value.
         value: The measured value, or for "max_gap" the gap. None if the result lacks the metric.
         value_in_use: The value of the version in use in the same test, or None.
-        threshold: "at_least", "at_most", "max_gap", "max_drop" or "max_rise"; "" if there is none.
+        threshold: "at_least", "at_most", "max_gap", "max_drop", "max_rise" or "min_samples";
+            "" if there is none.
         limit: The limit of the threshold, or None.
-        outcome: "met", "missed", "lacking" or "no_baseline"; "" if there is no threshold.
+        outcome: "met", "missed", "lacking", "too_few" or "no_baseline"; "" without a threshold.
     """
 
     category: str

@@ -46,6 +46,15 @@ static void put_artifact(struct text *text, const json_t *result)
                                              : "the same weights, or a source");
 }
 
+static void print_run(struct cli *cli, const json_t *result)
+{
+    const json_int_t samples = json_integer_value(json_object_get(result, "samples"));
+
+    if (samples != 0) out_line(cli->output, "", "samples: %lld", (long long)samples);
+    if (out_text_in(result, "measured_model")[0] != '\0')
+        out_line(cli->output, "", "measured model: %s", out_text_in(result, "measured_model"));
+}
+
 /* The metrics are left out if they are in the page's table. */
 static void print_result(struct cli *cli, const char *label, const json_t *result,
                          bool in_table)
@@ -66,6 +75,7 @@ static void print_result(struct cli *cli, const char *label, const json_t *resul
     }
     out_line(cli->output, json_is_true(json_object_get(result, "blocks")) ? "  failure" : label,
              "%s", line);
+    print_run(cli, result);
     if (out_text_in(result, "note")[0] != '\0')
         out_line(cli->output, "", "%s", out_text_in(result, "note"));
     print_documents(cli, CONTINUED, result);

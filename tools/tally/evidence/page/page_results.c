@@ -211,9 +211,21 @@ static bool applies(const struct gate *gate, const struct event *event)
            (gate->suite[0] == '\0' || strcmp(gate->suite, event->judged.suite) == 0);
 }
 
-static bool limits(const struct threshold *threshold, const struct metric *metric)
+static struct metrics metrics_of(const struct page *page, const struct event *event)
 {
-    return strcmp(threshold->name, metric->name) == 0 &&
+    struct metrics metrics = event->metrics;
+
+    metrics.exact_names = !is_level_5(page);
+    return metrics;
+}
+
+static bool limits(const struct page *page, const struct event *event,
+                   const struct threshold *threshold, const struct metric *metric)
+{
+    const struct metrics metrics = metrics_of(page, event);
+
+    return threshold->kind != THRESHOLD_MIN_SAMPLES &&
+           strcmp(metrics_name(&metrics, threshold->name), metric->name) == 0 &&
            (threshold->kind == THRESHOLD_MAX_GAP
                 ? metric->group[0] != '\0'
                 : strcmp(threshold->group, metric->group) == 0);
@@ -231,9 +243,11 @@ static void put_threshold(struct page *page, const struct gate *gate,
         [THRESHOLD_MAX_GAP] = {"at most", " between groups"},
         [THRESHOLD_MAX_DROP] = {"at most", " below the version in use"},
         [THRESHOLD_MAX_RISE] = {"at most", " above the version in use"},
+        [THRESHOLD_MIN_SAMPLES] = {"at least", ""},
     };
+    const struct metrics metrics = metrics_of(page, event);
     const enum threshold_outcome outcome =
-        thresholds_judge(&(struct thresholds){1, threshold}, &event->metrics, NULL, NULL);
+        thresholds_judge(&(struct thresholds){1, threshold}, &metrics, NULL, NULL);
 
     (void)fprintf(page->to, "<div>%s ", words[threshold->kind][0]);
     page_decimal(page->to, threshold->limit.value, threshold->limit.exponent);
@@ -242,7 +256,9 @@ static void put_threshold(struct page *page, const struct gate *gate,
         (void)fputs(": not judged, because the run is incomplete", page->to);
     else if (outcome != THRESHOLD_MET)
         (void)fprintf(page->to, ": <b class=denied>%s</b>",
-                      outcome == THRESHOLD_MISSED ? "missed" : "not measured");
+                      outcome == THRESHOLD_MISSED    ? "missed"
+                      : outcome == THRESHOLD_TOO_FEW ? "too few"
+                                                     : "not measured");
     else if (!threshold_is_relative(threshold->kind))
         (void)fputs(": met", page->to);
     (void)fprintf(page->to, " <span class=details>(%s", gate->rule == NULL ? "" : "rule ");
@@ -272,7 +288,7 @@ static void put_metric(struct results *results, const struct event *event,
     (void)fputs("</td><td>", page->to);
     for (const struct gate *gate = results->first; gate != NULL; gate = gate->next) {
         for (uint32_t i = 0; applies(gate, event) && i < gate->thresholds.count; i++) {
-            if (!limits(&gate->thresholds.items[i], metric)) continue;
+            if (!limits(page, event, &gate->thresholds.items[i], metric)) continue;
             limited = true;
             put_threshold(page, gate, &gate->thresholds.items[i], event);
         }
@@ -281,7 +297,7 @@ static void put_metric(struct results *results, const struct event *event,
                 page->to);
 }
 
-/* Adds a row for each threshold whose metric the result lacks. */
+/* Adds a row for each threshold that is about none of the result's metrics. */
 static void put_lacking(struct results *results, const struct event *event,
                         const struct gate *gate)
 {
@@ -292,10 +308,14 @@ static void put_lacking(struct results *results, const struct event *event,
         bool found = false;
 
         for (uint32_t k = 0; k < event->metrics.count; k++)
-            found |= limits(threshold, &event->metrics.items[k]);
+            found |= limits(page, event, threshold, &event->metrics.items[k]);
         if (found) continue;
         begin_row(page->to, threshold->name, threshold->group);
-        (void)fputs("none</td><td>", page->to);
+        if (threshold->kind == THRESHOLD_MIN_SAMPLES && event->metrics.samples != 0)
+            page_decimal(page->to, (int64_t)event->metrics.samples, 0);
+        else
+            (void)fputs("none", page->to);
+        (void)fputs("</td><td>", page->to);
         put_threshold(page, gate, threshold, event);
         (void)fputs("</td></tr>\n", page->to);
     }
@@ -307,6 +327,16 @@ static const char *const uses[] = {
     [PACK_ENDED_FAILURE] = " The ledger counted this result as a failure, which has ended.",
     [PACK_FAILURE] = " <b class=denied>The ledger counts this result as a failure.</b>"};
 
+static void put_run(FILE *to, const struct event *event)
+{
+    if (event->metrics.samples != 0)
+        (void)fprintf(to, " Samples: %llu.", (unsigned long long)event->metrics.samples);
+    if (event->measured_model == NULL || event->measured_model[0] == '\0') return;
+    (void)fputs(" Measured model: ", to);
+    html_word(to, event->measured_model);
+    (void)fputs(".", to);
+}
+
 static void put_result(struct results *results, uint32_t position)
 {
     struct page *page = results->page;
@@ -316,6 +346,7 @@ static void put_result(struct results *results, uint32_t position)
     (void)fputs("<p>", page->to);
     page_sentence(page, results->item);
     page_mark(page, page->events[position].index);
+    put_run(page->to, event);
     if (page->events[position].retracted)
         (void)fputs(" <b class=denied>This result was retracted.</b>", page->to);
     if (strcmp(event->subject, page->pack->question.subject) != 0)
