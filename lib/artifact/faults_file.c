@@ -106,6 +106,12 @@ static void look_at_gguf(struct search *search, int fd, uint64_t size, const cha
 
     if (gguf_read(fd, size, &view, &why) != TALLY_OK)
         faults_add(search, TALLY_E_MALFORMED, path, "%s; download the file again", why.text);
+    else if (view.end_unchecked)
+        faults_add(
+            search, TALLY_OK, path,
+            "its last tensor has the unknown GGUF type %u, so Tally cannot check whether "
+            "the file is complete after byte %llu; compare its size with the original's",
+            view.last_type, (unsigned long long)view.last_at);
 }
 
 static void look_at_end(struct search *search, int fd, uint64_t size, const char *path,

@@ -10,11 +10,12 @@ enum {
     ALIGNMENT = 32,
     KEY_SIZE = 64,
     NAME_SIZE_MAX = 1024,
+    TYPE_Q2_0 = 42,
 };
 
 /* Tensor types, indexed by GGUF type number: `bytes` bytes hold `block` elements. A type with
- * `bytes` 0 is unknown, and its size is not checked. Adding a size later changes the weight
- * digest of tensors of that type whose data end with a zero byte
+ * `bytes` 0 is unknown. Types from TYPE_Q2_0 on serve only to detect truncation: a visitor
+ * gets no size for them, because that would change weight digests that ledgers already hold
  * (docs/reference/formats.md). */
 static const struct number {
     uint16_t block, bytes;
@@ -30,7 +31,7 @@ static const struct number {
     {1, 8, true},      {256, 56, false},  {1, 2, true},      {1, 0, false},
     {1, 0, false},     {1, 0, false},     {256, 54, false},  {256, 66, false},
     {1, 0, false},     {1, 0, false},     {1, 0, false},     {32, 17, false},
-    {64, 36, false},   {128, 18, false},
+    {64, 36, false},   {128, 18, false},  {64, 18, false},
 };
 
 /* Sizes of values; text and list have none. */
@@ -44,7 +45,13 @@ struct reading {
     const struct tensor_visitor *visitor; /* or NULL */
     struct gguf_view *view;
     uint64_t alignment;
-    uint64_t data_end; /* end of the last tensor, relative to the data section */
+    /* These offsets are relative to the data section. */
+    uint64_t data_end; /* the file cannot end earlier, whatever sizes the newer types have */
+    struct {
+        uint64_t at, size, type; /* the size is 0 if it is unknown */
+        bool exists;
+    } last;                  /* the tensor with the highest offset */
+    bool newer_types_differ; /* the offsets contradict the table */
 };
 
 static bool take_number(struct reading *reading, uint32_t width, uint64_t *ret_value)
@@ -137,9 +144,28 @@ static void visit(const struct reading *reading, struct tensor_entry entry, uint
     reading->visitor->visit(reading->visitor->context, &entry);
 }
 
+/* Forks of llama.cpp have given the newest numbers to types of other sizes. Such a file is
+ * recognised by a tensor that would overlap the next one. */
+static bool place_tensor(struct reading *reading, uint64_t type, uint64_t at, uint64_t size)
+{
+    uint64_t end = 0;
+
+    if (__builtin_add_overflow(at, size == 0 ? 1 : size, &end)) return false;
+    if (type >= TYPE_Q2_0) end = at + 1;
+    if (end > reading->data_end) reading->data_end = end;
+    if (at < reading->last.at) return true;
+    if (reading->last.type >= TYPE_Q2_0 && at - reading->last.at < reading->last.size)
+        reading->newer_types_differ = true;
+    reading->last.at = at;
+    reading->last.size = size;
+    reading->last.type = type;
+    reading->last.exists = true;
+    return true;
+}
+
 static bool take_tensor(struct reading *reading)
 {
-    uint64_t dimensions = 0, count = 1, type = 0, at = 0, size = 0, end = 0;
+    uint64_t dimensions = 0, count = 1, type = 0, at = 0, size = 0;
     const uint64_t name_at = reading->file.at + reading->width;
     char name[NAME_SIZE_MAX + 1];
     struct tensor_entry entry = {0};
@@ -158,15 +184,14 @@ static bool take_tensor(struct reading *reading)
     if (known && __builtin_mul_overflow(count / numbers[type].block,
                                         (uint64_t)numbers[type].bytes, &size))
         return false;
-    if (__builtin_add_overflow(at, size, &end)) return false;
-    if (end > reading->data_end) reading->data_end = end;
+    if (count > 0 && !place_tensor(reading, type, at, size)) return false;
     if (!known || !numbers[type].whole) reading->view->quantised = true;
     reading->view->parameters += count;
     if (reading->visitor == NULL) return true;
     if (entry.name.size > NAME_SIZE_MAX) return false;
     entry.at = at;
-    entry.size = size;
-    entry.size_unknown = !known && count > 0;
+    entry.size_unknown = (!known || type >= TYPE_Q2_0) && count > 0;
+    entry.size = entry.size_unknown ? 0 : size;
     visit(reading, entry, type);
     return true;
 }
@@ -221,6 +246,9 @@ enum tally_err gguf_visit(int fd, uint64_t size, const struct tensor_visitor *vi
     const uint64_t at =
         (reading.file.at + reading.alignment - 1) / reading.alignment * reading.alignment;
 
+    if (reading.last.type >= TYPE_Q2_0 && reading.newer_types_differ) reading.last.size = 0;
+    if (reading.last.at + reading.last.size > reading.data_end)
+        reading.data_end = reading.last.at + reading.last.size;
     if (reading.data_end > 0 && (at > size || reading.data_end > size - at)) {
         tally_diag_set(diag,
                        "the file is truncated: its tensors need %llu bytes after offset %llu, "
@@ -230,6 +258,9 @@ enum tally_err gguf_visit(int fd, uint64_t size, const struct tensor_visitor *vi
         return TALLY_E_MALFORMED;
     }
     view.data_at = at;
+    view.end_unchecked = reading.last.exists && reading.last.size == 0;
+    view.last_type = (uint32_t)reading.last.type;
+    view.last_at = at + reading.last.at;
     *ret_view = view;
     return TALLY_OK;
 }

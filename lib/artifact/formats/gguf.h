@@ -19,6 +19,10 @@ struct gguf_view {
     char architecture[GGUF_TEXT_SIZE]; /* general.architecture */
     uint64_t tensors, parameters;
     uint64_t data_at; /* offset of the data section in the file */
+    /* The last tensor has a type of unknown size, so the file may be truncated inside it. */
+    bool end_unchecked;
+    uint32_t last_type;
+    uint64_t last_at; /* its offset in the file */
     bool quantised;   /* some tensor has elements of fewer than 16 bits */
 };
 

@@ -46,6 +46,8 @@ static void put(const char *name, const char *text)
         weights_write(path, header, 0);
     } else if (strcmp(text, "@none") == 0) {
         weights_write(path, "{\"__metadata__\":{\"format\":\"pt\"}}", 0);
+    } else if (strcmp(text, "@type-1000") == 0) {
+        weights_write_gguf(path, "model", 1000, true);
     } else if (strcmp(text, "@nvfp4") == 0 || strcmp(text, "@nvfp4-cut") == 0) {
         weights_write_gguf(path, "model", 40, strcmp(text, "@nvfp4-cut") == 0);
     } else {
@@ -104,6 +106,7 @@ static const struct {
     {{{"model.gguf", "GGUF\3"}}, "model.gguf", "is truncated", BROKEN},
     {{{"model.gguf", "@nvfp4"}}, NULL, NULL, TALLY_OK},
     {{{"model.gguf", "@nvfp4-cut"}}, "model.gguf", "is truncated", BROKEN},
+    {{{"model.gguf", "@type-1000"}}, "model.gguf", "unknown GGUF type 1000", TALLY_OK},
     {{{"refs/main", "1"}, {"snapshots/0ab/config.json", "{}"}, {"blobs/1", "{}"}},
      "snapshots/0ab",
      "this folder holds the model",
