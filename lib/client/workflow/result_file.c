@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "client/workflow/find/find.h"
+#include "client/workflow/measured_run.h"
 #include "client/workflow/result_values.h"
 #include "formats/event/level.h"
 
@@ -45,6 +46,7 @@ static enum tally_err take_metrics(struct report *report)
     json_t *list = NULL;
     enum tally_err err = result_values_metrics(&report->file, &list);
 
+    if (err == TALLY_OK) err = measured_run_samples(run, &report->file);
     if (err == TALLY_OK && json_array_size(list) > 0)
         err = workflow_set(run, "metrics", json_incref(list));
     json_decref(list);
@@ -137,6 +139,7 @@ static enum tally_err take_evaluation_file(struct report *report)
             report->file.path);
     err = take_metrics(report);
     if (err == TALLY_OK) err = take_test(report);
+    if (err == TALLY_OK) err = measured_run_model(run, &report->file);
     if (report->file.level < LEVEL_ELIGIBILITY)
         (void)json_object_del(run->payload, "report_digest");
     return err;
@@ -147,6 +150,10 @@ static enum tally_err check_typed_level(struct workflow_run *run, const char *fi
 {
     const char *verdict = json_string_value(json_object_get(run->payload, field));
 
+    if (workflow_has(run, "samples"))
+        return find_require_level(run, LEVEL_EVIDENCE, "--samples");
+    if (workflow_has(run, "measured_model"))
+        return find_require_level(run, LEVEL_EVIDENCE, "--measured-model");
     if (workflow_has(run, "tool")) return find_require_level(run, LEVEL_ELIGIBILITY, "--tool");
     return verdict != NULL && workflow_ends(verdict, "_MEASURED")
                ? find_require_level(run, LEVEL_ELIGIBILITY, "the verdict 'measured'")

@@ -1,0 +1,230 @@
+/* Goal: approvers see how many samples a result has and which model was measured, a policy can
+ * demand samples, and a threshold finds the harness's metric by its short name. Method: commands
+ * against a ledger in memory; a status proof must give each answer, and an audit replays it. */
+#include <stdio.h>
+#include <string.h>
+
+#include "formats/event/level.h"
+#include "support/check_main.h"
+#include "support/command/cli_run.h"
+#include "support/command/cli_team.h"
+
+#define EVALUATE "evaluate --category=quality --suite=holdout --tests=report --version="
+#define PROMOTE  "promote --environment=production --version="
+#define SAMPLES                                                                                \
+    "{evidence: {kind: quality, min_samples: 100, metrics: [{name: acc, at_least: 0.8}]}}"
+#define SHORT                                                                                  \
+    "{evidence: {kind: quality, metrics: [{name: acc, at_least: 0.8, max_drop: 0.01}]}}"
+
+static void write_policy(const char *event, const char *clause)
+{
+    char text[768];
+
+    (void)snprintf(text, sizeof text,
+                   "name: own\nrules:\n  - {id: 1100, permit: all}\n"
+                   "  - {id: 1200, require: gate, events: [%s], clauses: [%s]}\n",
+                   event, clause);
+    cli_run_write_text("own.yaml", text);
+}
+
+static void publish(const char *event, const char *clause)
+{
+    write_policy(event, clause);
+    team_do("admin+everyone", "policy publish --policy=own --file=own.yaml");
+    team_wait(2 * TEAM_DAY_MS);
+}
+
+static void open_at(uint32_t level)
+{
+    team_open(level);
+    team_adapter("a", 1, "");
+    team_register("m/1", "a", "");
+    team_adapter("b", 2, "");
+    team_register("m/2", "b", "");
+}
+
+static void setup(void)
+{
+    open_at(LEVEL_NEWEST);
+}
+
+static void has(const char *text, const char *part)
+{
+    ck_assert_msg(strstr(text, part) != NULL, "no '%s' in: %s", part, text);
+}
+
+static void write_harness_file(const char *arguments)
+{
+    char text[1024];
+
+    (void)snprintf(
+        text, sizeof text,
+        "{\"results\": {\"holdout\": {\"acc,none\": 0.9}}, \"configs\": {\"holdout\": {}}, "
+        "\"versions\": {\"holdout\": 1}, "
+        "\"n-samples\": {\"holdout\": {\"original\": 1000, \"effective\": 1000}}, "
+        "\"config\": {\"model\": \"hf\", \"model_args\": \"%s\"}}",
+        arguments);
+    cli_run_write_text("results.json", text);
+}
+
+/* ---- samples ---- */
+
+START_TEST(a_result_counts_only_with_enough_samples)
+{
+    publish("stage.transitioned", SAMPLES);
+    team_do("eve", EVALUATE "m/1 --metrics=acc=0.9 --result=passed");
+    team_denied("ops", "does not state its number of samples", PROMOTE "m/1");
+    team_do("eve", EVALUATE "m/1 --metrics=acc=0.9 --samples=99");
+    team_denied("ops", "the number of samples is 99, but must be at least 100", PROMOTE "m/1");
+    team_do("ann", "request --version=m/1 --environment=production");
+    team_do("val", "pending --version=m/1");
+    has(cli_run_out, "samples: 99");
+    has(cli_run_out, "min samples 100: TOO FEW");
+    has(cli_run_out, "at least 100 samples");
+    team_do("eve", EVALUATE "m/1 --metrics=acc=0.9 --samples=100");
+    team_do("ops", PROMOTE "m/1");
+    team_answer("a", "yes");
+}
+END_TEST
+
+/* The clause is for any suite, and must still not exempt a small run of its metric. */
+START_TEST(a_small_run_neither_stops_a_version_nor_clears_a_failure)
+{
+    publish("stage.transitioned", SAMPLES);
+    team_do("eve", EVALUATE "m/1 --metrics=acc=0.9 --samples=100");
+    team_do("ops", PROMOTE "m/1");
+    team_do("eve", EVALUATE "m/1 --metrics=acc=0.9 --samples=5");
+    team_answer("a", "yes");
+    team_do("eve", EVALUATE "m/1 --metrics=acc=0.5 --samples=100");
+    team_answer("a", "evaluation_failed");
+    team_do("eve", EVALUATE "m/1 --metrics=acc=1 --samples=5");
+    team_do("eve", EVALUATE "m/1 --metrics=acc=1 --samples=5 --result=passed");
+    team_answer("a", "evaluation_failed");
+    team_do("eve", EVALUATE "m/1 --metrics=acc=0.9 --samples=100");
+    team_answer("a", "yes");
+}
+END_TEST
+
+START_TEST(a_small_monitoring_report_is_a_breach)
+{
+    team_approve("m/1");
+    team_deploy("m/1", "a");
+    publish("monitoring.reported",
+            "{monitor: {kind: drift, min_samples: 100, metrics: [{name: psi, at_most: 0.2}]}}");
+    team_do("ops", "monitor --endpoint=e --kind=drift --from=-1d --report=report "
+                   "--metrics=psi=0.1 --samples=3");
+    has(cli_run_err, "the number of samples is 3");
+}
+END_TEST
+
+START_TEST(samples_alone_are_no_threshold)
+{
+    write_policy("stage.transitioned", "{evidence: {kind: quality, min_samples: 100}}");
+    ck_assert_int_ne(cli_run("policy compile own.yaml"), 0);
+    has(cli_run_err, "min_samples needs a limit on a metric");
+}
+END_TEST
+
+START_TEST(an_option_cannot_contradict_the_file)
+{
+    write_harness_file("pretrained=llama,peft=a");
+    ck_assert_int_ne(cli_run(EVALUATE "m/1 --key=eve --report=results.json --samples=5000"), 0);
+    has(cli_run_err, "which has 1000 samples");
+    ck_assert_int_ne(cli_run(EVALUATE "m/1 --key=eve --report=results.json --measured-model=x"),
+                     0);
+    has(cli_run_err, "leave out --measured-model");
+}
+END_TEST
+
+/* ---- short names ---- */
+
+START_TEST(a_short_name_finds_the_only_filter)
+{
+    publish("stage.transitioned", SHORT);
+    team_do("eve", EVALUATE "m/1 --metrics=acc,none=0.9,acc,strict=0.1");
+    team_denied("ops", "lacks the metric acc", PROMOTE "m/1");
+    team_do("eve", EVALUATE "m/1 --metrics=acc,none=0.9,acc_norm,none=0.1");
+    team_do("ops", PROMOTE "m/1");
+    team_do("eve", EVALUATE "m/2 --metrics=acc,none=0.85");
+    team_denied("ops", "acc is 0.85 against 0.9", PROMOTE "m/2");
+    team_do("eve", EVALUATE "m/2 --metrics=acc,none=0.95");
+    team_do("ops", PROMOTE "m/2");
+    team_answer("b", "yes");
+    team_do("eve", EVALUATE "m/2 --metrics=acc,none=0.85");
+    team_answer("b", "evaluation_failed");
+}
+END_TEST
+
+START_TEST(level_4_is_unchanged)
+{
+    open_at(LEVEL_ELIGIBILITY);
+    publish("stage.transitioned", SHORT);
+    write_harness_file("pretrained=acme/llama");
+    team_do("eve", EVALUATE "m/1 --report=results.json");
+    has(cli_run_err, "names no adapter");
+    team_denied("ops", "lacks the metric acc", PROMOTE "m/1");
+    ck_assert_int_ne(cli_run(EVALUATE "m/1 --key=eve --metrics=acc=1 --samples=5"), 0);
+    has(cli_run_err, "--samples needs feature level 5");
+    write_policy("stage.transitioned", SAMPLES);
+    ck_assert_int_ne(
+        cli_run("policy publish --key=admin --with=everyone --policy=own --file=own.yaml"), 0);
+    has(cli_run_err, "level 5");
+    team_do("admin+everyone", "cluster upgrade");
+    team_do("ops", PROMOTE "m/1");
+    team_close();
+}
+END_TEST
+
+/* ---- the measured model ---- */
+
+/* The harness's arguments, and what approvers of m/1 see. */
+static const char *const models[][2] = {
+    {"pretrained=acme/llama,peft=a", "acme/llama + a\n"},
+    {"pretrained=a", "a\n"},
+    {"pretrained=acme/m-v1", "acme/m-v1\n"},
+    {"pretrained=acme/llama,peft=/home/ann/runs/best/", "acme/llama + ...best/\n"},
+    {"pretrained=acme/llama,peft=acme/m-v12", "acme/llama + acme/m-v12\n"},
+    {"pretrained=acme/llama", "acme/llama (the report names no adapter, but"},
+    {"pretrained=Acme/B", "Acme/B (the name of the base, not"},
+    {"pretrained=acme/llama,peft=b", "acme/llama + b (the weights of version 2, not"},
+    {"pretrained=acme/llama,peft=acme/m-v2",
+     "acme/llama + acme/m-v2 (the name of version 2, not"},
+    {"pretrained=acme/llama,peft=c", "acme/llama + c (a folder with other weights"},
+};
+
+START_TEST(approvers_see_the_measured_model)
+{
+    char line[256];
+
+    team_adapter("c", 3, "");
+    write_harness_file(models[_i][0]);
+    team_do("eve", EVALUATE "m/1 --report=results.json");
+    ck_assert_int_eq(strstr(cli_run_err, "may be about another model") != NULL,
+                     strchr(models[_i][1], '(') != NULL);
+    team_do("ann", "request --version=m/1 --environment=production");
+    team_do("val", "pending --version=m/1");
+    (void)snprintf(line, sizeof line, "measured model: %s", models[_i][1]);
+    has(cli_run_out, line);
+    has(cli_run_out, "samples: 1000");
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("cli measured");
+    TCase *all = tcase_create("all"), *older = tcase_create("older");
+
+    tcase_add_checked_fixture(all, setup, team_close);
+    tcase_add_test(all, a_result_counts_only_with_enough_samples);
+    tcase_add_test(all, a_small_run_neither_stops_a_version_nor_clears_a_failure);
+    tcase_add_test(all, a_small_monitoring_report_is_a_breach);
+    tcase_add_test(all, samples_alone_are_no_threshold);
+    tcase_add_test(all, an_option_cannot_contradict_the_file);
+    tcase_add_test(all, a_short_name_finds_the_only_filter);
+    tcase_add_loop_test(all, approvers_see_the_measured_model, 0,
+                        sizeof models / sizeof models[0]);
+    tcase_add_test(older, level_4_is_unchanged);
+    suite_add_tcase(suite, all);
+    suite_add_tcase(suite, older);
+    return check_main(suite);
+}
