@@ -12,8 +12,8 @@
 
 /* Take the samples of the selected task. It refuses a --samples that the file contradicts. */
 enum tally_err measured_run_samples(struct workflow_run *run, const struct result_values *file);
-/* Take the model of an evaluation. It refuses --measured-model if the file names one. Unless the caller is
- * remote, this hashes the model folder that the file names, if it exists here. */
+/* Take the model of an evaluation. It refuses --measured-model if the file names one. Unless
+ * the caller is remote, this hashes the model folder that the file names, if it exists here. */
 enum tally_err measured_run_model(struct workflow_run *run, const struct result_values *file);
 
 #endif

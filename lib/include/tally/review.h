@@ -57,7 +57,8 @@ struct tally_metric {
     const char *group;        /* The group, such as "sex=female"; "" for the overall value. */
     const char *value;        /* The measured value; for "max_gap", the gap between groups. */
     const char *value_in_use; /* The value of the version in use in the same test. */
-    /* "at_least", "at_most", "max_gap", "max_drop", "max_rise" or "min_samples"; "" if there is no limit. For "min_samples", the value is the number of samples. */
+    /* "at_least", "at_most", "max_gap", "max_drop", "max_rise" or "min_samples"; "" if there is
+     * no limit. For "min_samples", the value is the number of samples. */
     const char *threshold;
     const char *limit;   /* The limit of the threshold. */
     const char *outcome; /* "met", "missed", "lacking", "too_few" or "no_baseline". */

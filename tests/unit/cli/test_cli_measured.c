@@ -1,11 +1,13 @@
 /* Goal: approvers see how many samples a result has and which model was measured, a policy can
- * demand samples, and a threshold finds the harness's metric by its short name. Method: commands
- * against a ledger in memory; a status proof must give each answer, and an audit replays it. */
+ * demand samples, and a threshold finds the harness's metric by its short name. Method:
+ * commands against a ledger in memory; a status proof must give each answer, and an audit
+ * replays it. */
 #include <stdio.h>
 #include <string.h>
 
 #include "formats/event/level.h"
 #include "support/check_main.h"
+#include "support/command/cli_people.h"
 #include "support/command/cli_run.h"
 #include "support/command/cli_team.h"
 
@@ -21,7 +23,7 @@ static void write_policy(const char *event, const char *clause)
     char text[768];
 
     (void)snprintf(text, sizeof text,
-                   "name: own\nrules:\n  - {id: 1100, permit: all}\n"
+                   "name: own\nroles: [evaluator]\nrules:\n  - {id: 1100, permit: all}\n"
                    "  - {id: 1200, require: gate, events: [%s], clauses: [%s]}\n",
                    event, clause);
     cli_run_write_text("own.yaml", text);
@@ -48,11 +50,6 @@ static void setup(void)
     open_at(LEVEL_NEWEST);
 }
 
-static void has(const char *text, const char *part)
-{
-    ck_assert_msg(strstr(text, part) != NULL, "no '%s' in: %s", part, text);
-}
-
 static void write_harness_file(const char *arguments)
 {
     char text[1024];
@@ -77,10 +74,10 @@ START_TEST(a_result_counts_only_with_enough_samples)
     team_do("eve", EVALUATE "m/1 --metrics=acc=0.9 --samples=99");
     team_denied("ops", "the number of samples is 99, but must be at least 100", PROMOTE "m/1");
     team_do("ann", "request --version=m/1 --environment=production");
-    team_do("val", "pending --version=m/1");
-    has(cli_run_out, "samples: 99");
-    has(cli_run_out, "min samples 100: TOO FEW");
-    has(cli_run_out, "at least 100 samples");
+    ck_assert_int_eq(cli_run("pending --cluster=u --version=m/1"), 0);
+    cli_must_print("samples: 99");
+    cli_must_print("min samples 100: TOO FEW");
+    cli_must_print("at least 100 samples");
     team_do("eve", EVALUATE "m/1 --metrics=acc=0.9 --samples=100");
     team_do("ops", PROMOTE "m/1");
     team_answer("a", "yes");
@@ -113,26 +110,25 @@ START_TEST(a_small_monitoring_report_is_a_breach)
             "{monitor: {kind: drift, min_samples: 100, metrics: [{name: psi, at_most: 0.2}]}}");
     team_do("ops", "monitor --endpoint=e --kind=drift --from=-1d --report=report "
                    "--metrics=psi=0.1 --samples=3");
-    has(cli_run_err, "the number of samples is 3");
+    cli_must_say("the number of samples is 3");
 }
 END_TEST
 
 START_TEST(samples_alone_are_no_threshold)
 {
     write_policy("stage.transitioned", "{evidence: {kind: quality, min_samples: 100}}");
-    ck_assert_int_ne(cli_run("policy compile own.yaml"), 0);
-    has(cli_run_err, "min_samples needs a limit on a metric");
+    ck_assert_int_ne(cli_run("policy compile --out=own.bin own.yaml"), 0);
+    cli_must_say("min_samples needs a limit on a metric");
 }
 END_TEST
 
 START_TEST(an_option_cannot_contradict_the_file)
 {
     write_harness_file("pretrained=llama,peft=a");
-    ck_assert_int_ne(cli_run(EVALUATE "m/1 --key=eve --report=results.json --samples=5000"), 0);
-    has(cli_run_err, "which has 1000 samples");
-    ck_assert_int_ne(cli_run(EVALUATE "m/1 --key=eve --report=results.json --measured-model=x"),
-                     0);
-    has(cli_run_err, "leave out --measured-model");
+    cli_as("eve", TALLY_E_INVALID, EVALUATE "m/1 --report=results.json --samples=5000");
+    cli_must_say("which has 1000 samples");
+    cli_as("eve", TALLY_E_INVALID, EVALUATE "m/1 --report=results.json --measured-model=x");
+    cli_must_say("leave out --measured-model");
 }
 END_TEST
 
@@ -161,14 +157,13 @@ START_TEST(level_4_is_unchanged)
     publish("stage.transitioned", SHORT);
     write_harness_file("pretrained=acme/llama");
     team_do("eve", EVALUATE "m/1 --report=results.json");
-    has(cli_run_err, "names no adapter");
+    cli_must_say("names no adapter");
     team_denied("ops", "lacks the metric acc", PROMOTE "m/1");
-    ck_assert_int_ne(cli_run(EVALUATE "m/1 --key=eve --metrics=acc=1 --samples=5"), 0);
-    has(cli_run_err, "--samples needs feature level 5");
+    cli_as("eve", TALLY_E_LEVEL, EVALUATE "m/1 --metrics=acc=1 --samples=5");
+    cli_must_say("--samples needs feature level 5");
     write_policy("stage.transitioned", SAMPLES);
-    ck_assert_int_ne(
-        cli_run("policy publish --key=admin --with=everyone --policy=own --file=own.yaml"), 0);
-    has(cli_run_err, "level 5");
+    cli_as("admin", TALLY_E_LEVEL, "policy publish --policy=own --file=own.yaml");
+    cli_must_say("level 5");
     team_do("admin+everyone", "cluster upgrade");
     team_do("ops", PROMOTE "m/1");
     team_close();
@@ -202,10 +197,10 @@ START_TEST(approvers_see_the_measured_model)
     ck_assert_int_eq(strstr(cli_run_err, "may be about another model") != NULL,
                      strchr(models[_i][1], '(') != NULL);
     team_do("ann", "request --version=m/1 --environment=production");
-    team_do("val", "pending --version=m/1");
+    ck_assert_int_eq(cli_run("pending --cluster=u --version=m/1"), 0);
     (void)snprintf(line, sizeof line, "measured model: %s", models[_i][1]);
-    has(cli_run_out, line);
-    has(cli_run_out, "samples: 1000");
+    cli_must_print(line);
+    cli_must_print("samples: 1000");
 }
 END_TEST
 
