@@ -27,6 +27,7 @@ RULES = """
     clauses:
       - evidence:
           kind: quality
+          min_samples: 1000
           metrics:
             - {name: auc, at_least: 0.8, max_drop: 0.01}
             - {name: rate, max_gap: 0.05}
@@ -123,6 +124,8 @@ class Story:
             "evaluator",
             f"evaluate --version=scorer/{number} --category=quality --suite=s --tests=tiny --result=passed",
             f"--report={report}",
+            "--samples=1200",
+            "--measured-model=" + MARKUP,
         )
 
     def request(self, reason, *more):
@@ -174,6 +177,7 @@ def content(browser):
         "auc 0.85 0.9 \u22120.05 worse at least 0.8 Met drop at most 0.01 Missed",
         "rate between groups 0.1 0.05 +0.05 worse gap at most 0.05 Missed",
     )
+    shows(browser, ".evaluation", "at least 1000 Met", "on 1,200 samples", "Measured model: " + MARKUP)
     label = browser.ask("document.querySelector('.chart svg').getAttribute('aria-label')")
     check(label == "rate ranges from 0.7 for Frauen to 0.8 for Männer. The gap exceeds the limit of 0.05.", label)
     check(
@@ -295,6 +299,7 @@ def lies(browser):
     root, vote = facts["facts"]["manifest_root"].encode(), facts["approvals"][0]["event"].encode()
     for change, message in (
         (replace(b'"0.85"', b'"0.95"'), "reported 0.95"),
+        (replace(b'"1200"', b'"9000"'), "reported 9000"),
         (replace(b'"missed"', b'"met"'), "meets the"),
     ):
         with browser.spoilt("api/review", change):

@@ -122,6 +122,28 @@ START_TEST(samples_alone_are_no_threshold)
 }
 END_TEST
 
+START_TEST(a_recipe_demands_samples_from_level_5_on)
+{
+    open_at(LEVEL_ELIGIBILITY + (uint32_t)_i);
+    publish("stage.transitioned", SHORT);
+    team_do("admin+everyone", "principal register --principal=ci --kind=service");
+    team_do("ann", "code register --code=t bytes");
+    cli_run_write_text(
+        "r.yaml",
+        "models: [m]\nenvironment: production\nservice: ci\nexpires: 90d\n"
+        "bases: [b]\ncode: [t]\ndata: [d]\n"
+        "suites: [{category: quality, suite: holdout, tests: report, min_samples: 100, "
+        "metrics: [{name: acc, at_least: 0.8}]}]\n");
+    cli_as("ann", _i == 0 ? TALLY_E_LEVEL : TALLY_OK,
+           "recipe propose --recipe=r --file=r.yaml");
+    if (_i == 1) {
+        ck_assert_int_eq(cli_run("recipe show --cluster=u --recipe=r"), 0);
+        cli_must_print("at least 100 samples");
+    }
+    team_close();
+}
+END_TEST
+
 START_TEST(an_option_cannot_contradict_the_file)
 {
     write_harness_file("pretrained=llama,peft=a");
@@ -219,6 +241,7 @@ int main(void)
     tcase_add_loop_test(all, approvers_see_the_measured_model, 0,
                         sizeof models / sizeof models[0]);
     tcase_add_test(older, level_4_is_unchanged);
+    tcase_add_loop_test(older, a_recipe_demands_samples_from_level_5_on, 0, 2);
     suite_add_tcase(suite, all);
     suite_add_tcase(suite, older);
     return check_main(suite);

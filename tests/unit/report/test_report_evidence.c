@@ -66,6 +66,29 @@ START_TEST(the_pass_of_a_copy_counts)
 }
 END_TEST
 
+START_TEST(a_pack_shows_the_samples_and_the_measured_model)
+{
+    cli_run_write_text("own.yaml",
+                       "name: own\nroles: [admin]\nrules:\n  - {id: 1100, permit: all}\n"
+                       "  - {id: 1200, require: gate, events: [stage.transitioned], clauses: "
+                       "[{evidence: {kind: quality, min_samples: 100, "
+                       "metrics: [{name: acc, at_least: 0.8}]}}]}\n");
+    AS("admin", 0, "policy publish --policy=own --file=own.yaml --with=everyone");
+    cli_fleet_wait(2);
+    cli_fleet_register("c/2", 7, "");
+    AS("everyone", 0, EVALUATE "--version=c/2 --metrics=acc,none=0.9 --samples=7");
+    AS("everyone", 0,
+       EVALUATE "--version=c/2 --metrics=acc,none=0.9 --samples=120 --measured-model=<i>x");
+    cli_fleet_approve("c/2");
+    const char *page = page_of("pack --out=pack --version=c/2");
+
+    has(page, "Samples: 120. Measured model: ", true);
+    has(page, "<i>x", false);
+    has(page, "<td>7</td><td><div>at least 100: <b class=denied>too few", true);
+    has(page, "<td>0.9</td><td><div>at least 0.8: met", true);
+}
+END_TEST
+
 START_TEST(a_pass_under_another_model_renews_nothing)
 {
     cli_fleet_wait(20);
@@ -128,6 +151,7 @@ int main(void)
 
     tcase_add_checked_fixture(all, setup, cli_people_close);
     tcase_add_test(all, the_pass_of_a_copy_counts);
+    tcase_add_test(all, a_pack_shows_the_samples_and_the_measured_model);
     tcase_add_test(all, a_pass_under_another_model_renews_nothing);
     tcase_add_test(all, the_miss_of_a_copy_is_a_failure);
     tcase_add_test(all, a_derived_version_has_the_thresholds_of_its_source);
