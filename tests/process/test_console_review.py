@@ -125,7 +125,7 @@ class Story:
             f"evaluate --version=scorer/{number} --category=quality --suite=s --tests=tiny --result=passed",
             f"--report={report}",
             "--samples=1200",
-            "--measured-model=" + MARKUP,
+            f"--measured-model={MARKUP} (warning: the name of the base, not of this version)",
         )
 
     def request(self, reason, *more):
@@ -178,6 +178,7 @@ def content(browser):
         "rate between groups 0.1 0.05 +0.05 worse gap at most 0.05 Missed",
     )
     shows(browser, ".evaluation", "at least 1000 Met", "on 1,200 samples", "Measured model: " + MARKUP)
+    shows(browser, ".review-concerns", "The result of s may be about another model")
     label = browser.ask("document.querySelector('.chart svg').getAttribute('aria-label')")
     check(label == "rate ranges from 0.7 for Frauen to 0.8 for Männer. The gap exceeds the limit of 0.05.", label)
     check(

@@ -16,7 +16,7 @@
 enum {
     KIND_ADAPTER = 1, /* of VersionKind in event.proto */
     NAME_SIZE = 64,   /* of each recorded name, so that a remark always fits after two */
-    REMARK_SIZE = LIMIT_MEASURED_MODEL_SIZE - 2 * NAME_SIZE - 8,
+    REMARK_SIZE = LIMIT_MEASURED_MODEL_SIZE - 2 * NAME_SIZE - 16,
     FOLDER_MIB_MAX = 2048,
 };
 
@@ -239,7 +239,7 @@ enum tally_err measured_run_model(struct workflow_run *run, const struct result_
     if (has_model && has_adapter) text_put(&text, " + ");
     if (has_adapter) put_name(&text, results->adapter);
     if (remark[0] != '\0') {
-        text_put(&text, " (%s)", remark);
+        text_put(&text, " (warning: %s)", remark);
         context_note(run->context,
                      "%s may be about another model: it names %s; if so, measure the version "
                      "itself, and retract this result",

@@ -201,12 +201,12 @@ static const char *const models[][2] = {
     {"pretrained=acme/m-v1", "acme/m-v1\n"},
     {"pretrained=acme/llama,peft=/home/ann/runs/best/", "acme/llama + ...best/\n"},
     {"pretrained=acme/llama,peft=acme/m-v12", "acme/llama + acme/m-v12\n"},
-    {"pretrained=acme/llama", "acme/llama (the report names no adapter, but"},
-    {"pretrained=Acme/B", "Acme/B (the name of the base, not"},
-    {"pretrained=acme/llama,peft=b", "acme/llama + b (the weights of version 2, not"},
+    {"pretrained=acme/llama", "acme/llama (warning: the report names no adapter, but"},
+    {"pretrained=Acme/B", "Acme/B (warning: the name of the base, not"},
+    {"pretrained=acme/llama,peft=b", "acme/llama + b (warning: the weights of version 2, not"},
     {"pretrained=acme/llama,peft=acme/m-v2",
-     "acme/llama + acme/m-v2 (the name of version 2, not"},
-    {"pretrained=acme/llama,peft=c", "acme/llama + c (a folder with other weights"},
+     "acme/llama + acme/m-v2 (warning: the name of version 2, not"},
+    {"pretrained=acme/llama,peft=c", "acme/llama + c (warning: a folder with other weights"},
 };
 
 START_TEST(approvers_see_the_measured_model)

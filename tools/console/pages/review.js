@@ -58,13 +58,14 @@ function concerns({ open, answer, registered }, evaluations) {
   const failed = evaluations.map(({ row }) => row).filter((row) => outcomeOf(row) === 'failed');
   const [own, shared] = [false, true].map((other) => failed.filter((row) => Boolean(row.judged?.version) === other));
   const suites = (/** @type {Row[]} */ rows) => [...new Set(rows.map(({ payload }) => payload.suite))].join(', ');
+  const doubted = evaluations.map(({ row }) => row).filter((row) => row.payload.measured_model?.includes(' (warning: '));
   const warnings = (open ?? answer)?.warnings ?? [];
   /** @param {import('./evaluations.js').Metric} metric */
   function miss(metric) {
     const { outcome, value, value_in_use: before, threshold } = metric;
     const against = before && (threshold === 'max_drop' || threshold === 'max_rise') ? `, and was ${before}` : '';
     const found =
-      outcome === 'lacking'
+      outcome === 'lacking' || (outcome === 'too_few' && value === undefined)
         ? 'was not measured'
         : outcome === 'no_baseline'
           ? 'has no baseline'
@@ -77,6 +78,7 @@ function concerns({ open, answer, registered }, evaluations) {
     own.length > 0 && callout('danger', `This version failed ${suites(own)}`),
     shared.length > 0 && callout('danger', `A version with the same weights, or a source, failed ${suites(shared)}`),
     registered.payload.pickle && callout('danger', 'This artifact has a file that can execute code when it is loaded'),
+    doubted.length > 0 && callout('warning', `The result of ${suites(doubted)} may be about another model`),
     warnings.length > 0 && callout('warning', warnings.length === 1 ? 'Warning' : 'Warnings', warningList(warnings)),
   ];
 }

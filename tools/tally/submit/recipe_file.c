@@ -9,6 +9,7 @@
 #include "cli/out.h"
 #include "client/workflow/find/find.h"
 #include "config/recipe_config.h"
+#include "formats/event/level.h"
 
 static const struct event_field *field_of(const struct event_message *message, const char *name)
 {
@@ -159,8 +160,11 @@ static enum tally_err set_recipe(struct workflow_run *run, const struct recipe_c
         err = set(run, run->fields, run->payload, values[i].name, values[i].text);
     for (size_t i = 0; i < CLI_COUNT(lists) && err == TALLY_OK; i++)
         err = set_list(run, lists[i].name, lists[i].kind, lists[i].texts);
-    for (uint32_t i = 0; i < recipe->suites.count && err == TALLY_OK; i++)
-        err = add_suite(run, &from[i], &recipe->thresholds[i], suites);
+    for (uint32_t i = 0; i < recipe->suites.count && err == TALLY_OK; i++) {
+        if (thresholds_have_min_samples(&recipe->thresholds[i]))
+            err = find_require_level(run, LEVEL_EVIDENCE, "min_samples");
+        if (err == TALLY_OK) err = add_suite(run, &from[i], &recipe->thresholds[i], suites);
+    }
     return err;
 }
 
