@@ -189,6 +189,12 @@ class Model(Evidence, Monitoring):
     def is_untraced(self, version: Subject) -> bool:
         return any(each.kind in ("merge", "quantised") and not each.has_source for each in self.ancestors(version))
 
+    def served_before_archiving(self, version: Subject, environment: str) -> bool:
+        """If the model was archived below level 5, later service counts too."""
+        archiving = next(each for each in self.all("model archive") if each.step.subject == version.model)
+        served = self.first_served(version.root, environment)
+        return served is not None and (archiving.level < 5 or served.step.id < archiving.step.id)
+
     # ---- The answer ----
 
     def judge(self, version: Subject, environment: str) -> tuple[set[str], set[str], int]:
@@ -222,7 +228,7 @@ class Model(Evidence, Monitoring):
             reasons.add("key_compromised")
         if self.lost_evidence(approval, version):
             reasons.add("evidence_retracted")
-        if version.model in self.ended and not self.first_served(version.root, environment):
+        if version.model in self.ended and not self.served_before_archiving(version, environment):
             reasons.add("model_archived")
         return reasons, warnings, min(ends, default=0)
 

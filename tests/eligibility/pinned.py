@@ -328,6 +328,21 @@ def old_data_first_registered_as_a_base(script: Script) -> None:
     script.expect(Question("files", "production"), "data_withdrawn")
 
 
+def observed_after_archiving(script: Script) -> None:
+    """To run an artifact of an archived model does not make it eligible, unless level 4 archived the model."""
+    script.set_up()
+    script.approve(A1)
+    script.do("alias set", "model/a", other=A1)
+    script.do("model archive", "model/a")
+    expected = ("model_archived",) if script.session.model.level > 4 else ("", "model_archived")
+    script.do("observe", "endpoint/web", ("ops",), root="files")
+    script.expect(Question("files", "production"), *expected)
+    if script.session.model.level < 5:
+        script.generator.upgrade(5)
+    script.do("alias remove", "model/a", root="files")  # the model's head is now newer than the observation
+    script.expect(Question("files", "production"), *expected)
+
+
 PINNED: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (3, Policy(), release_before_the_upgrade),
     (3, Policy(), environment_gains_rules),
@@ -349,4 +364,6 @@ PINNED: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (5, Policy(quality=(Clause(subject="model/a"),)), source_declared_after_the_approval),
     (5, Policy(), copy_of_overlapping_data),
     (4, Policy(), old_data_first_registered_as_a_base),
+    (4, Policy(), observed_after_archiving),
+    (5, Policy(), observed_after_archiving),
 ]

@@ -103,6 +103,26 @@ static enum tally_err judge_pass(struct inquiry *inquiry, struct verdict *verdic
     return TALLY_OK;
 }
 
+/* An artifact of an archived model may only keep running. Service that began later does not
+ * count, or an observation would turn the no into a yes. The model's head cannot tell when it
+ * was archived, because the removal of an alias still moves it. */
+static enum tally_err judge_archived(struct inquiry *inquiry, struct verdict *verdict)
+{
+    const struct entries *entries = inquiry->entries;
+    struct setting model = {.archived_index = 0};
+    enum tally_err err = TALLY_OK;
+
+    if (verdict->service.index != 0 && inquiry_at_level_5(inquiry)) {
+        const char *path = subject_top(entries->arena, verdict->version);
+
+        err = path == NULL ? TALLY_E_NO_MEMORY : setting_get(entries, path, &model);
+    }
+    if (verdict->service.index == 0 ||
+        (model.archived_index != 0 && model.archived_index < verdict->service.index))
+        verdict->reasons |= REASON(MODEL_ARCHIVED);
+    return err;
+}
+
 static enum tally_err judge_approval(struct inquiry *inquiry, struct verdict *verdict)
 {
     const struct terms *terms = &verdict->terms;
@@ -117,8 +137,8 @@ static enum tally_err judge_approval(struct inquiry *inquiry, struct verdict *ve
     if (terms->expires_ms != 0 && terms->expires_ms <= inquiry->time_ms)
         verdict->reasons |= REASON(APPROVAL_EXPIRED);
     verdict->valid_until_ms = time_earlier(verdict->valid_until_ms, terms->expires_ms);
-    if (verdict->archived_index != 0 && verdict->service.index == 0)
-        verdict->reasons |= REASON(MODEL_ARCHIVED);
+    err = verdict->archived_index != 0 ? judge_archived(inquiry, verdict) : TALLY_OK;
+    if (err != TALLY_OK) return err;
     err = compromise_check_record(inquiry->entries, &inquiry->compromises, verdict->stage.index,
                                   &compromised);
     if (compromised) verdict->reasons |= REASON(KEY_COMPROMISED);
@@ -288,10 +308,10 @@ const char *verdict_text(struct inquiry *inquiry, const struct verdict *verdict,
                             policy_word_text(POLICY_WORD_EVIDENCE, ground->kind), version,
                             ground->index, remedy_text(inquiry, &verdict->remedy));
     case REASON_MODEL_ARCHIVED:
-        return inquiry_text(inquiry,
-                            "the model of %s is archived, and the artifact has never served in "
-                            "this environment",
-                            version);
+        return inquiry_text(
+            inquiry, "the model of %s is archived, and the artifact %s", version,
+            verdict->service.index == 0 ? "has never served in this environment"
+                                        : "began to serve in this environment only afterwards");
     default:
         break;
     }

@@ -143,6 +143,7 @@ static void decode_setting(struct value_reader *reader, void *ret)
     setting->grade = bytes_get_u8(&reader->bytes);
     value_findings(reader, &setting->incidents);
     if (!value_ends(reader)) value_corrections(reader, &setting->corrections);
+    if (!value_ends(reader)) setting->archived_index = bytes_get_u64(&reader->bytes);
 }
 
 static void encode_setting(struct bytes_writer *writer, const void *from)
@@ -151,7 +152,9 @@ static void encode_setting(struct bytes_writer *writer, const void *from)
 
     bytes_put_u8(writer, setting->grade);
     value_put_findings(writer, &setting->incidents);
-    if (setting->corrections.count > 0) value_put_corrections(writer, &setting->corrections);
+    if (setting->corrections.count > 0 || setting->archived_index != 0)
+        value_put_corrections(writer, &setting->corrections);
+    if (setting->archived_index != 0) bytes_put_u64(writer, setting->archived_index);
 }
 
 static enum tally_err get_setting(const struct entries *entries, struct bytes path,

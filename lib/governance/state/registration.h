@@ -79,6 +79,8 @@ struct setting {
     uint8_t grade; /* RiskTier of a model, EnvironmentKind of an environment; 0: unknown */
     struct findings incidents;      /* open ones that are about it */
     struct corrections corrections; /* of `grade`: see eligibility/corrected.h */
+    /* The record that archived a model; 0: none did, or one below feature level 5. */
+    uint64_t archived_index;
 };
 TALLY_NODISCARD enum tally_err setting_get(const struct entries *entries, const char *path,
                                            struct setting *ret_setting);

@@ -413,6 +413,15 @@ static enum tally_err put_grade(const struct entries *entries, const char *path,
     return err == TALLY_OK ? setting_put(entries, path, &setting) : err;
 }
 
+static enum tally_err put_archived(const struct govern *govern, const char *model)
+{
+    struct setting setting;
+    const enum tally_err err = setting_get(&govern->entries, model, &setting);
+
+    setting.archived_index = govern->index;
+    return err == TALLY_OK ? setting_put(&govern->entries, model, &setting) : err;
+}
+
 static enum tally_err put_licence(const struct entries *entries, const struct event *event,
                                   const struct registration *registration)
 {
@@ -433,6 +442,8 @@ enum tally_err registrations_change(const struct govern *govern, const struct ev
 
     if (event->type == EVENT_MODEL_CREATED || event->type == EVENT_MODEL_UPDATED)
         return put_grade(entries, event->subject, event->model.tier);
+    if (event->type == EVENT_MODEL_ARCHIVED && facts->governance.level >= LEVEL_EVIDENCE)
+        return put_archived(govern, event->subject);
     if (event->type == EVENT_ENVIRONMENT_REGISTERED)
         return put_grade(entries, event->subject, event->environment_registered.kind);
     if (event->type == EVENT_RUN_COMPLETED) return put_output(govern, event);
