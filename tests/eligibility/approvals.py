@@ -113,7 +113,7 @@ class Approvals(Recipes):
         return {
             vote.by[0]
             for vote in (self.records[each].step for each in step.listed)
-            if vote.by[0] not in self.compromised and not self.is_suspended(vote.by[0], vote.id)
+            if not self.has_lost_key(self.records[vote.id]) and not self.is_suspended(vote.by[0], vote.id)
             if self.reach("voter has kept the role", self.has_held(vote.by[0], ("approver",), step.subject, vote.id))
             if not self.is_excluded(vote.by[0], step) and not self.reach("vote is outdated", self.is_outdated(vote))
         }

@@ -28,6 +28,7 @@ from history import (
     Recipe,
 )
 from properties_ledger import Trial
+from properties_results import packaging
 from properties_surfaces import agreement
 from session import Failure, Session
 
@@ -185,7 +186,7 @@ def giver_is_no_maker(script: Script) -> None:
     script.expect(Question("files", "production"), "")
 
 
-def train_by_recipe(script: Script, limit: Limit) -> dict[str, Any]:
+def train_by_recipe(script: Script, limit: Limit, weights: frozenset[str] = frozenset()) -> dict[str, Any]:
     """Let the service make and evaluate A2 as recipe/r1 demands. Return the fields of its result."""
     code = script.do("code register", "code/trainer", artifact=Artifact("trainer"))
     recipe = Recipe("a", "production", 0, ("base",), "trainer", ("data",), (), HOLDOUT, (limit,))
@@ -194,7 +195,7 @@ def train_by_recipe(script: Script, limit: Limit) -> dict[str, Any]:
     run = "model/a/run/r1"
     script.do("run start", run, JOB, names=("base/b1", "dataset/d1"), code=code)
     script.do("run complete", run, JOB, root="new")
-    script.do("register", A2, JOB, word="adapter", artifact=Artifact("new"), names=("base/b1",), other=run)
+    script.do("register", A2, JOB, word="adapter", artifact=Artifact("new", weights), names=("base/b1",), other=run)
     result: dict[str, Any] = {"word": "measured", "test": HOLDOUT, "metrics": (Metric("auc", "", "0.8"),)}
     script.do("evaluate", A2, JOB, **result)
     return result
@@ -343,6 +344,44 @@ def observed_after_archiving(script: Script) -> None:
     script.expect(Question("files", "production"), *expected)
 
 
+def votes_before_a_rotation(script: Script) -> None:
+    """A vote and the approval of a recipe still count if their key is rotated, and only later is compromised."""
+    script.set_up()
+    delegate(script)
+    train_by_recipe(script, Limit("auc", "", "at_least", "0.8"))
+    request = script.do("request", A1, environment="production")
+    vote = script.do("approve", A1, ("vic",), target=request, environment="production")
+    rotation = script.do("key rotate", "principal/vic", ("vic",))
+    script.administer("key revoke", "principal/vic", target=rotation)
+    script.do("promote", A1, target=request, listed=(vote,), environment="production")
+    script.do("promote", A2, JOB, environment="production", other="recipe/r1")
+    for root in ("files", "new"):
+        script.expect(Question(root, "production"), "")
+
+
+def recipe_for_a_checkpoint(script: Script) -> None:
+    """A recipe covers weights that an earlier folder had only as a secondary digest."""
+    script.set_up()
+    delegate(script)
+    folder = Artifact("folder", frozenset(["final"]), frozenset(["checkpoint"]))
+    script.do("register", B1, word="adapter", artifact=folder, names=("base/b1",))
+    train_by_recipe(script, Limit("auc", "", "at_least", "0.8"), folder.secondary)
+    script.do("promote", A2, JOB, environment="production", other="recipe/r1")
+    script.expect(Question("new", "production"), "")
+
+
+def second_pass_of_a_copy(script: Script) -> None:
+    """If a clause refuses the pass of a copy, the approval depends on an older pass of the version itself."""
+    script.set_up()
+    artifact = Artifact("new", frozenset(["new weights"]), behaviour="prompt")
+    script.do("register", A2, word="adapter", artifact=artifact, names=("base/b1",))
+    for _ in range(2):
+        script.do("evaluate", A2, ("gus",), word="passed", test=HOLDOUT)
+    position = len(script.session.trace) - 1
+    script.approve(A2)
+    packaging(Trial(script.session, "Packaging", position))
+
+
 PINNED: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (3, Policy(), release_before_the_upgrade),
     (3, Policy(), environment_gains_rules),
@@ -366,4 +405,7 @@ PINNED: list[tuple[int, Policy, Callable[[Script], None]]] = [
     (4, Policy(), old_data_first_registered_as_a_base),
     (4, Policy(), observed_after_archiving),
     (5, Policy(), observed_after_archiving),
+    (5, Policy(services=True, recipe_votes=1), votes_before_a_rotation),
+    (5, Policy(services=True, recipe_votes=1), recipe_for_a_checkpoint),
+    (5, Policy(quality=(Clause("holdout", exclude_author=True),)), second_pass_of_a_copy),
 ]

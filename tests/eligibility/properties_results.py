@@ -200,6 +200,27 @@ def needs_own_artifact(trial: Trial) -> bool:
     return independent and result.word != "failed"
 
 
+def rests_on_older_pass(trial: Trial, own: Outcome) -> bool:
+    """Did an approval lose the result, although an older pass of the same artifact and suite could have met its clause?
+
+    A clause that refuses the pass of a copy counts that older pass, so the approval then depends on it.
+    """
+    result = trial.at.step
+    if not own.question or not result.test or parse_answer(own.reply).reason != "evidence_retracted":
+        return False
+    allowed = (each.step for each in trial.after if each.step.id not in trial.session.denied)
+    is_approved_later = any(
+        (each.command, each.subject, each.environment) == ("promote", own.question.version, own.question.environment)
+        for each in allowed
+        if each.id < own.step.id
+    )
+    return is_approved_later and any(
+        each.test and each.test[:2] == result.test[:2] and each.word in ("passed", "measured")
+        for each in trial.earlier("evaluate")
+        if trial.subjects[each.subject].root == trial.subjects[result.subject].root == own.question.root
+    )
+
+
 def packaging(trial: Trial) -> bool | None:
     """Record an evaluation against a copy with another README."""
     result = trial.at.step
@@ -226,6 +247,9 @@ def packaging(trial: Trial) -> bool | None:
         follows = step.target == result.id and step.command in ("evaluate retract", "set aside")
         return trial.encode(replace(step, subject=name), played) if follows or step is result else played
 
+    def is_refused(own: Outcome, copied: Outcome) -> bool:
+        return is_stricter(own, copied) or rests_on_older_pass(trial, own)
+
     start, rest = [*trial.before, registration], [trial.at, *map(unlisted, ending(trial, result))]
     own, copied = outcomes(trial, start, rest), outcomes(trial, start, list(map(moved, rest)))
-    return require_same(trial, own, copied, is_stricter if needs_own_artifact(trial) else None)
+    return require_same(trial, own, copied, is_refused if needs_own_artifact(trial) else None)

@@ -35,7 +35,7 @@ class Recipes(Model, Delegations):
         return [
             vote
             for person, vote in newest.items()
-            if not self.reach("recipe approver is compromised", person in self.compromised)
+            if not self.reach("recipe approver is compromised", self.has_lost_key(vote))
             and not self.reach("recipe approver was suspended", self.is_suspended(person, vote.step.id))
             and not self.reach("recipe approver is responsible", person == self.responsible())
             and self.has_held(person, ("approver",), step.subject, vote.step.id)
@@ -91,7 +91,7 @@ class Recipes(Model, Delegations):
             and any(each.kind == "dataset" for each in run.named)
             and all(each.kind == "dataset" or (each.kind == "base" and each.root in recipe.bases) for each in run.named)
             and all(self.is_permitted_by_name(recipe, each) for each in self.data_by_name(recipe, run.named))
-            and not any(each.contains & weights for each in earlier)
+            and not any(each.own & weights for each in earlier)
             and all(set(each.named) <= set(run.named) for each in (version, *lineage.claims(weights)))
         )
 

@@ -156,6 +156,12 @@ class State:
         index = record.step.id
         return all(index < self.compromised.get(person, index + 1) for person in record.step.by)
 
+    def has_lost_key(self, vote: Record) -> bool:
+        """Is the key that signed a vote compromised since before it, or revoked other than by a rotation?"""
+        person = vote.step.by[0]
+        is_rotated = any(each.step.by[0] == person and each.step.id > vote.step.id for each in self.all("key rotate"))
+        return person in self.compromised and not (is_rotated and self.is_signed_safely(vote))
+
     def trusted(self, record: Record) -> bool:
         """Are the record and its authorisation chain free of signatures by compromised keys?"""
         return not self.compromised or (self.is_signed_safely(record) and all(map(self.trusted, record.chain)))
