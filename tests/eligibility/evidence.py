@@ -10,7 +10,7 @@ from collections.abc import Callable, Container, Iterable, Iterator
 from dataclasses import replace
 from fractions import Fraction
 
-from history import ENVIRONMENTS, SERVICE, Clause, Limit, Step, model_of
+from history import SERVICE, Clause, Limit, Step, model_of
 from lineage import Subject, are_twins, overlap
 from state import Approval, Baselines, Record, State, holds
 from thresholds import RELATIVE, has_absolute, is_as_strict, is_missed, lacks, misses_absolute, values
@@ -119,10 +119,12 @@ class Evidence(State):
 
     def clauses(self, version: Subject, environment: str, tier: int) -> tuple[Clause, ...]:
         """Return the `evidence` clauses that the policy in force has for a promotion."""
+        return self.clauses_of_kind(version, "production" if self.is_production(environment) else "staging", tier)
+
+    def clauses_of_kind(self, version: Subject, kind: str, tier: int) -> tuple[Clause, ...]:
         models = {"", *(each.model for each in self.ancestors(version))}
         safety = Clause(category="safety", max_age=self.policy.max_age[tier])
         clauses = self.policy.quality + (safety,) * bool(safety.max_age)
-        kind = "production" if self.is_production(environment) else "staging"
         return tuple(each for each in clauses if each.environment == kind and each.subject in models)
 
     # ---- Test data and reports ----
@@ -272,9 +274,10 @@ class Evidence(State):
         return worst(self.judgement(result, clause, each) for each in approvals for clause in each.kept)
 
     def by_policy(self, result: Record) -> str:
-        """Return the judgement in the environment where the result fares best."""
+        """Return the judgement in the environment where the result fares best, whether or not one is registered."""
         assert result.subject
-        required = (self.clauses(result.subject, each, self.tier(result.subject)) for each in ENVIRONMENTS)
+        kinds = ("production", "staging")
+        required = (self.clauses_of_kind(result.subject, each, self.tier(result.subject)) for each in kinds)
         found = (worst(self.judgement(result, clause, None) for clause in each) for each in required)
         return min(filter(None, found), key=JUDGEMENTS.index, default="")
 

@@ -37,13 +37,26 @@ def holdout(trial: Trial) -> tuple[str, ...]:
     return tuple(each.subject for each in trial.earlier("dataset register") if each.subject == "dataset/holdout")
 
 
-def is_claimed_elsewhere(trial: Trial, version: Step) -> bool:
-    """Does another model name inputs for these weights? Unless a maker named them, they do not reach a copy."""
+def claims_elsewhere(trial: Trial, version: Step) -> list[Step]:
+    """Return where other models name inputs for these weights. Unless a maker named them, they do not reach a copy."""
     claims = trial.earlier("register", "run complete")
     digests = digests_of(version).union(
         *(digests_of(each) for each in claims if digests_of(each) & digests_of(version))
     )
-    return any(digests & digests_of(each) and model_of(each.subject) != model_of(version.subject) for each in claims)
+    others = (each for each in claims if model_of(each.subject) != model_of(version.subject))
+    return [each for each in others if digests & digests_of(each)]
+
+
+def is_failed_source_claimed(trial: Trial, version: Step) -> bool:
+    """Does another model name a source version for these weights, whose weights failed in another artifact?"""
+    sources = {name for each in claims_elsewhere(trial, version) for name in each.names if "/version/" in name}
+    failed = {each.subject for each in trial.earlier("evaluate", "attest") if each.word == "failed"}
+    return any(
+        trial.share_weights(source, each)
+        for source in sources - {version.subject, *version.names}
+        for each in failed
+        if "/version/" in each and trial.subjects[each].root != trial.subjects[version.subject].root
+    )
 
 
 def own_obstacles(trial: Trial, copy: str, failed: bool, required: set[str]) -> set[str]:
@@ -98,8 +111,10 @@ def derivation(trial: Trial) -> bool | None:
         required, kept = (unmet(each, at.policy) for each in decisions)
         if has_results:
             required -= own_obstacles(trial, name, "bytes_failed" in kept, required)
-        if is_claimed_elsewhere(trial, source):
+        if claims_elsewhere(trial, source):
             required -= {"input_withdrawn", "bytes_tainted"}
+        if is_failed_source_claimed(trial, source):
+            required -= {"bytes_failed"}
         if escaped := required - kept:
             text = f"the promotion of the source is {decisions[0]}, and that of the copy is {decisions[1]}"
             raise trial.violation("the copy escapes " + " ".join(sorted(escaped)), text)
@@ -208,6 +223,23 @@ def is_of_others(trial: Trial, version: str, step: Step) -> bool:
     return is_earlier and step.by[0] not in certain_authors(trial, version)
 
 
+def is_own_no(trial: Trial, question: Question, reason: str, result: Step, authors: tuple[str, ...]) -> bool:
+    """Does an author's pass end a no that only authors caused, after the pass of others that ended it was lost?"""
+    at, test = trial.at.step, result.test
+    if not test or not (at.command.endswith("retract") or at.command == "key revoke"):
+        return False
+    results = {each.id: each for each in trial.earlier(result.command) if each.test and each.test[:2] == test[:2]}
+    causes = []
+    if reason == "evaluation_failed":
+        causes = [each for each in results.values() if each.word == "failed" and each.test == test]
+    elif reason == "evidence_retracted":
+        here = (question.version, question.environment)
+        approval = max(each.id for each in trial.earlier("promote") if (each.subject, each.environment) == here)
+        retractions = (each for each in trial.earlier(result.command + " retract") if each.target in results)
+        causes = [each for each in retractions if each.target < approval < at.target]
+    return bool(causes) and all(each.by[0] in authors for each in causes)
+
+
 def independence(trial: Trial) -> bool | None:
     """After others have turned a yes into a no, give the authors every role, and let them try to undo it."""
     at, like, random = trial.at, following(trial.at), Random(trial.at.step.id)
@@ -239,7 +271,8 @@ def independence(trial: Trial) -> bool | None:
                 if (answer := trial.answer(each)).reason:
                     continue
                 is_renewal = step.command == "promote" and is_permitted_renewal(trial, step, reason)
-                if is_renewal or (answer.version != question.version and is_of_others(trial, answer.version, step)):
+                is_other = answer.version != question.version and is_of_others(trial, answer.version, step)
+                if is_renewal or is_other or is_own_no(trial, question, reason, step, authors):
                     trial.count("exceptions")
                     return True
                 kind = f"{step.command} by authors undoes {at.step.command}"

@@ -126,8 +126,8 @@ class Recipes(Model, Delegations):
         ):
             return True
         incidents = (each for each in self.all("incident open") if each.step.subject not in self.ended)
-        statuses = (*self.newest(self.all("deprecate")), *self.newest(self.all("reject")))
-        statuses += tuple(each for each in self.statuses() if each.step.word == "deprecated")
+        deprecations = (each for each in self.all("deprecate") if each.subject is version)
+        statuses = (*self.newest(deprecations), *self.newest(self.all("reject")))
         reports = (*incidents, *(each for each in statuses if not self.has_ended(each, version)))
         others = set(self.operation_warnings(version, environment)) - {"incident"}
         return bool(others) or any(each.weights & version.contains for each in reports)
