@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "artifact/results/reader.h"
+#include "artifact/results/tool.h"
 #include "base/os/file.h"
 
 enum { HEAD_SIZE = 256 };
@@ -74,13 +75,14 @@ static char first_character(struct bytes text)
 
 static void read_json(struct reader *reader, struct bytes text)
 {
+    if (garak_read(reader, text)) return;
     const struct elements document = element_open_document(reader, text);
 
     if (harness_matches(document))
         harness_read(reader, document);
     else if (inspect_matches(document))
         inspect_read(reader, document);
-    else
+    else if (!tool_read_json(reader, document))
         plain_json_read(reader, document, first_character(text) == '[');
 }
 
@@ -97,7 +99,7 @@ static void read_text(struct reader *reader, int fd, size_t size)
 
         if (reader->results->format == RESULTS_JSON)
             read_json(reader, text);
-        else
+        else if (!sklearn_read_text(reader, text))
             csv_read(reader, text);
     }
     free(copy);

@@ -1,5 +1,6 @@
-/* results - Parses the result files of evaluation tools: lm-evaluation-harness, Inspect, and
- * plain JSON or CSV tables. docs/reference/result-files.md describes the formats.
+/* results - Parses the result files of evaluation tools: lm-evaluation-harness, Inspect, those
+ * of tool.h, and plain JSON or CSV tables. docs/reference/result-files.md describes the
+ * formats.
  *
  * Numbers stay text, so that they keep the digits that the tool wrote. Everything that a result
  * points to is in the caller's arena. Thread-safe: no shared state. */
@@ -29,6 +30,7 @@ enum results_format {
     RESULTS_JSON,
     RESULTS_HARNESS,
     RESULTS_INSPECT,
+    RESULTS_TOOL, /* of a tool in tool.h */
 };
 
 enum results_number {
@@ -52,6 +54,8 @@ struct results_task {
     bool covers_all;          /* it aggregates all other tasks of the file */
     const char *incomplete;   /* why the run does not cover the whole test, or NULL */
     uint64_t samples;         /* that were scored, without repetitions; 0 if unknown */
+    const char *model;        /* replaces that of the file if tasks differ in it; or NULL */
+    const char *remark;       /* for the user, such as what was left out; or NULL */
     struct results_metric *metrics; /* sorted by name and group, without duplicates */
     uint32_t metrics_count;
 };
@@ -62,6 +66,7 @@ struct results {
     const char *model;          /* that was measured, as the file names it; or "" */
     const char *adapter;        /* that was loaded on top of it, likewise; or "" */
     bool names_adapters;        /* the tool would have named an adapter, had it loaded one */
+    const char *choice;         /* why only one of the tasks is about the version, or NULL */
     bool certain; /* it is a tool's file, or has "metrics", or "metric" and "value" */
     struct results_task *tasks;
     uint32_t tasks_count;          /* at least 1, unless the format is RESULTS_OTHER */

@@ -79,6 +79,10 @@ static enum tally_err list_tasks(const struct result_values *values, const char 
         return context_failf(values->context, TALLY_E_INVALID,
                              "--suite=%.64s does not select one of the tasks in %s: %s", wanted,
                              values->path, names);
+    if (results->choice != NULL)
+        return context_failf(values->context, TALLY_E_INVALID,
+                             "%s: %s; select the result of this version with --suite=TASK: %s",
+                             values->path, results->choice, names);
     return context_failf(
         values->context, TALLY_E_INVALID,
         "%s has %u tasks; run the command for each of them with --suite=TASK: %s", values->path,
@@ -104,6 +108,9 @@ static enum tally_err select_task(struct result_values *values)
         }
     }
     if (found != 1) return list_tasks(values, wanted);
+    if (values->task->model != NULL) values->results.model = values->task->model;
+    if (values->task->remark != NULL)
+        context_note(values->context, "%s: %s", values->path, values->task->remark);
     if (values->task->incomplete == NULL) return TALLY_OK;
     char why[LIMIT_METRIC_NAME_SIZE + 1];
 

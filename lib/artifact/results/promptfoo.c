@@ -1,0 +1,274 @@
+/* Parses the JSON output of promptfoo (results version 3). Each pair of a provider and a
+ * prompt, which promptfoo shows as a column, is a task. */
+#include <stdlib.h>
+
+#include "artifact/results/tool.h"
+
+enum { SUMMARY_VERSION = 3, REASON_ERROR = 2, COLUMNS_MAX = 1024 };
+
+struct column {
+    struct elements prompt;
+    const char *provider; /* its label, or else its ID */
+    const char *model;    /* its ID */
+    uint32_t passed, errors, unchecked;
+    struct tally_hash *tests; /* a digest for each row */
+    uint32_t rows;
+};
+
+struct promptfoo {
+    struct reader *reader;
+    struct elements config, options, derived;
+    struct column *columns;
+    uint32_t count;
+    uint64_t planned; /* rows that each column must have at least */
+};
+
+static void fail_layout(struct reader *reader, const char *cause)
+{
+    reader_fail(
+        reader, TALLY_E_INVALID,
+        "it looks like a result of promptfoo, but %s; use the file that 'promptfoo eval "
+        "--output=FILE.json' of a current release writes",
+        cause);
+}
+
+/* ---- rows ---------------------------------------------------------------------------- */
+
+/* promptfoo counts an assertion whose grading model did not answer as a failed test. */
+static bool grader_failed(struct reader *reader, struct elements grading)
+{
+    const struct elements parts = element_enter(reader, grading, "componentResults");
+    bool failed =
+        element_is_set(element_get(element_enter(reader, grading, "metadata"), "graderError"));
+
+    for (uint32_t i = 0; !failed && i < parts.count; i++)
+        failed = grader_failed(reader, element_open(reader, parts.items[i]));
+    return failed;
+}
+
+static void read_row(struct promptfoo *run, struct reader *record, struct elements row)
+{
+    struct reader *reader = run->reader;
+    const double index = tool_member(record, row, "promptIdx");
+    const struct elements grading = element_enter(record, row, "gradingResult");
+    const struct element success = element_get(row, "success");
+    struct hash_state state;
+
+    if (!(index >= 0 && index < run->count) ||
+        (success.kind != JSON_KIND_TRUE && success.kind != JSON_KIND_FALSE)) {
+        if (record->err == TALLY_OK)
+            fail_layout(reader, "a result lacks 'promptIdx' or 'success'");
+        return;
+    }
+    struct column *column = &run->columns[(uint32_t)index];
+
+    if (column->rows == 0)
+        column->model = reader_text(
+            reader, "%s",
+            element_text(record, element_get(element_enter(record, row, "provider"), "id")));
+    column->passed += success.kind == JSON_KIND_TRUE ? 1 : 0;
+    /* Older releases have no failureReason; an error is then a failure without a grade. */
+    if (element_is_set(element_get(row, "failureReason"))
+            ? tool_count(tool_member(record, row, "failureReason")) == REASON_ERROR
+            : success.kind == JSON_KIND_FALSE && grading.count == 0)
+        column->errors++;
+    else
+        column->errors += grader_failed(record, grading) ? 1 : 0;
+    if (strcmp(element_text(record, element_get(grading, "reason")), "No assertions") == 0)
+        column->unchecked++;
+    hash_begin(&state);
+    element_hash_members(record, &state, element_enter(record, row, "testCase"),
+                         "vars assert threshold options",
+                         "sessionId _conversation __evalId __evalStepId __repeatIndex");
+    column->tests = reader_allocated(
+        reader, arena_grow(reader->arena, column->tests, column->rows, sizeof *column->tests));
+    if (column->tests != NULL) hash_finish(&state, &column->tests[column->rows++]);
+}
+
+static bool is_restricted(struct elements test)
+{
+    return element_is_set(element_get(test, "providers")) ||
+           element_is_set(element_get(test, "prompts"));
+}
+
+/* The configuration keeps the tests that a filter or an interruption left out. */
+static void read_rows(struct promptfoo *run, struct elements rows)
+{
+    struct reader *reader = run->reader;
+    const struct elements tests = element_get(run->config, "tests").kind == JSON_KIND_ARRAY
+                                      ? element_enter(reader, run->config, "tests")
+                                      : (struct elements){0};
+    const uint64_t repeat = tool_count(tool_member(reader, run->options, "repeat"));
+    struct arena *scratch = NULL;
+
+    for (uint32_t i = 0; reader->err == TALLY_OK && i < rows.count + tests.count; i++) {
+        struct reader record = tool_begin_record(reader, &scratch);
+
+        if (i < rows.count)
+            read_row(run, &record, element_open(&record, rows.items[i]));
+        else if (!is_restricted(element_open(&record, tests.items[i - rows.count])))
+            run->planned += repeat == 0 || repeat > UINT32_MAX ? 1 : repeat;
+        tool_end_record(reader, &record);
+    }
+    arena_close(scratch);
+    if (is_restricted(element_enter(reader, run->config, "defaultTest"))) run->planned = 0;
+}
+
+/* ---- columns ------------------------------------------------------------------------- */
+
+static const char *why_incomplete(const struct promptfoo *run, const struct column *column,
+                                  struct elements metrics)
+{
+    struct reader *reader = run->reader;
+    const uint64_t passed = tool_count(tool_member(reader, metrics, "testPassCount"));
+    const uint64_t failed = tool_count(tool_member(reader, metrics, "testFailCount"));
+    const uint64_t errors = tool_count(tool_member(reader, metrics, "testErrorCount"));
+
+    if (errors > 0 || column->errors > 0)
+        return reader_text(
+            reader, "%llu of %u tests ended in an error",
+            (unsigned long long)(errors > column->errors ? errors : column->errors),
+            column->rows);
+    if (column->rows < run->planned)
+        return reader_text(reader, "only %u of %llu tests were run", column->rows,
+                           (unsigned long long)run->planned);
+    if (element_is_set(element_get(run->options, "filterRange")))
+        return "it was run with --filter-range";
+    if (column->rows == 0) return "no test was run";
+    if (passed != column->passed || passed + failed != column->rows)
+        return "its totals do not match its list of results";
+    if (column->unchecked == 0) return NULL;
+    return reader_text(reader, "%u of %u tests have no assertion, so any output passes",
+                       column->unchecked, column->rows);
+}
+
+/* A named score is a weighted sum, which promptfoo shows divided by the sum of the weights. */
+static void add_named(const struct promptfoo *run, struct results_task *task,
+                      struct elements metrics)
+{
+    struct reader *reader = run->reader;
+    const struct elements sums = element_enter(reader, metrics, "namedScores");
+    const struct elements counts = element_enter(reader, metrics, "namedScoresCount");
+    const struct elements weights = element_enter(reader, metrics, "namedScoreWeights");
+
+    for (uint32_t i = 0; reader->err == TALLY_OK && i < sums.count; i++) {
+        const char *name = sums.items[i].key;
+        const double sum = tool_member(reader, sums, name);
+        const double weight = tool_member(
+            reader, element_is_set(element_get(weights, name)) ? weights : counts, name);
+
+        if (element_get(run->derived, name).kind != JSON_KIND_BAD)
+            reader_add(reader, task, name, "", tool_number(reader, sum));
+        else if (weight > 0)
+            reader_add(reader, task, name, "", tool_number(reader, sum / weight));
+        else
+            tool_leave_out(reader, task, name);
+    }
+}
+
+/* Returns "PROVIDER.prompt-N", without the parts that all columns share. */
+static const char *name_column(const struct promptfoo *run, uint32_t index)
+{
+    const char *provider = run->columns[index].provider;
+    uint32_t same = 0, position = 0;
+
+    for (uint32_t i = 0; i < run->count; i++) {
+        same += strcmp(run->columns[i].provider, provider) == 0 ? 1 : 0;
+        if (i == index) position = same;
+    }
+    if (run->count == 1) return "";
+    if (same == run->count) return reader_text(run->reader, "prompt-%u", position);
+    if (provider[0] == '\0' || strstr(provider, "://") != NULL ||
+        tool_begins(provider, "exec:"))
+        return reader_text(run->reader, "column-%u", index + 1);
+    return same == 1 ? provider : reader_text(run->reader, "%s.prompt-%u", provider, position);
+}
+
+static void add_column(const struct promptfoo *run, uint32_t index)
+{
+    struct reader *reader = run->reader;
+    struct column *column = &run->columns[index];
+    const struct elements metrics = element_enter(reader, column->prompt, "metrics");
+    struct results_task *task = reader_task(reader, name_column(run, index));
+    struct hash_state state;
+
+    if (metrics.count == 0) fail_layout(reader, "a prompt has no metrics");
+    if (task == NULL) return;
+    task->model = tool_public_name(column->model);
+    task->incomplete = why_incomplete(run, column, metrics);
+    hash_begin(&state);
+    element_hash_text(&state, "tally/tests/promptfoo/1");
+    element_hash_members(reader, &state, column->prompt, "raw", "");
+    element_hash_set(&state, column->tests, column->rows); /* which sorts them */
+    hash_finish(&state, &task->digest);
+    if (column->rows == 0) return;
+    for (uint32_t i = 0; column->errors + column->unchecked == 0 && i < column->rows; i++)
+        task->samples +=
+            i == 0 || !hash_equal(&column->tests[i - 1], &column->tests[i]) ? 1 : 0;
+    reader_add(reader, task, "pass_rate", "",
+               tool_number(reader, (double)column->passed / column->rows));
+    reader_add(reader, task, "mean_score", "",
+               tool_number(reader, tool_member(reader, metrics, "score") / column->rows));
+    add_named(run, task, metrics);
+}
+
+static int compare_keys(const void *a, const void *b)
+{
+    return strcmp(((const struct element *)a)->key, ((const struct element *)b)->key);
+}
+
+/* Returns the derived metrics as the members of an object, by their names. */
+static struct elements find_derived(struct reader *reader, struct elements config)
+{
+    const struct elements list = element_enter(reader, config, "derivedMetrics");
+
+    for (uint32_t i = 0; i < list.count; i++)
+        list.items[i].key =
+            element_text(reader, element_get(element_open(reader, list.items[i]), "name"));
+    if (list.count > 0) qsort(list.items, list.count, sizeof *list.items, compare_keys);
+    return list;
+}
+
+static bool is_summary(struct elements object)
+{
+    return element_get(object, "stats").kind == JSON_KIND_OBJECT &&
+           element_get(object, "results").kind == JSON_KIND_ARRAY &&
+           element_get(object, "version").kind == JSON_KIND_NUMBER;
+}
+
+bool promptfoo_read(struct reader *reader, struct elements document)
+{
+    const struct elements summary =
+        is_summary(document) ? document : element_enter(reader, document, "results");
+
+    if (!is_summary(summary) && element_get(document, "evalId").kind == JSON_KIND_BAD)
+        return false;
+    const struct elements prompts = element_enter(reader, summary, "prompts");
+    struct promptfoo run = {.reader = reader,
+                            .config = element_enter(reader, document, "config"),
+                            .options = element_enter(reader, document, "runtimeOptions"),
+                            .count = prompts.count};
+
+    tool_begin(reader, "promptfoo",
+               element_text(reader, element_get(element_enter(reader, document, "metadata"),
+                                                "promptfooVersion")));
+    if (!is_summary(summary) ||
+        tool_count(tool_member(reader, summary, "version")) != SUMMARY_VERSION)
+        fail_layout(reader, "its results do not have the layout of version 3");
+    if (run.count == 0 || run.count > COLUMNS_MAX)
+        fail_layout(reader, "it has no prompts, or more than 1024");
+    run.derived = find_derived(reader, run.config);
+    run.columns =
+        reader_allocated(reader, arena_zalloc(reader->arena, run.count, sizeof *run.columns));
+    for (uint32_t i = 0; reader->err == TALLY_OK && i < run.count; i++) {
+        const struct elements prompt = element_open(reader, prompts.items[i]);
+        const char *provider = element_text(reader, element_get(prompt, "provider"));
+
+        run.columns[i] = (struct column){
+            .prompt = prompt, .provider = reader_text(reader, "%s", provider), .model = ""};
+    }
+    read_rows(&run, element_enter(reader, summary, "results"));
+    for (uint32_t i = 0; reader->err == TALLY_OK && i < run.count; i++) add_column(&run, i);
+    reader->results->choice = "it has results for several providers or prompts";
+    return true;
+}
