@@ -5,9 +5,11 @@ Usage: test_result_files.py [FOLDER]. FOLDER holds the files of tests/results/ma
 """
 
 import hashlib
+import itertools
 import json
 import os
 import random
+import re
 import shlex
 import sys
 import tempfile
@@ -166,7 +168,7 @@ def plain_files():
         (",model,auc\n0,scorer-7,0.93", "auc", "", "0.93"),
         ("metric;value\nloss;1,234\nauc;0,9", "loss", "", "1.234"),
         ("group,auc,n\nall,0.9,\nZürich,,7", "n", "Z%C3%BCrich", "7"),
-        ('{"model": "x", "macro avg": {"f1": 1e-05}}', "macro avg/f1", "", "0.00001"),
+        ('{"metrics": {"macro avg": {"f1": 1e-05}}}', "macro avg/f1", "", "0.00001"),
     ]:
         got = values(draft(saved(text)))
         check(got.get((name, group)) == Decimal(value), f"{text!r} gave {got}")
@@ -200,6 +202,188 @@ def plain_files():
     described = [json.dumps({"auc": auc, "tests": tests}) for auc, tests in ("1a", "0a", "1b")]
     first, second, third = (draft(saved(text))["suite_digest"] for text in described)
     check(first == second != third, "the member 'tests' does not decide the digest")
+
+
+def read(text, *options, note=None, name="report.csv", command=EVALUATE):
+    """Returns the payload of a draft, whose remarks must contain `note`, or be absent."""
+    tests = [f"--tests={'cd' * 32}"] if command == EVALUATE else []
+    result = tally(command, "--draft", f"--report={saved(text, name)}", *tests, *options)
+    check(result.status == 0, f"{text!r}: {result.text}")
+    remarks = [line for line in result.text.splitlines() if line.startswith("tally")]
+    remarks = "".join(line for line in remarks if "no overall value" not in line)
+    check(note in remarks if note else name not in remarks, f"{text!r}: {remarks}")
+    event = result.json()
+    return event.get("evaluation_recorded") or event["monitoring_reported"]
+
+
+def labels():
+    """No label changes the meaning of a table silently."""
+    two = "f,0.45\nm,0.47\n"
+    for text, groups, note in [
+        (f"sex,r\n{two}nan,0.02", "sex=f sex=m sex=nan", "'nan' is read as a group"),
+        (f"sex,r\n{two}NA,0.02", "sex=f sex=m sex=NA", "'NA' is read as a group"),
+        (f"sex,r\n{two}all,0.46", "sex=f sex=m -", None),
+        (f"sex,r\n{two}all,0.02", "sex=f sex=m -", "outside the range"),
+        (f"group,r\n{two},0.46", "f m -", "line 4 has an empty group"),
+        ("metric,group,value\nr,f,0.45\nr,m,0.47\nr,,0.02", "f m -", "outside the range"),
+        ("metric,group,value\nr,f,45\nr,m,47\nr,,92", "f m -", None),
+        ("group,metric,value\nf,r,0.4\n,s,0.5", "f -", "merged cell"),
+        (f"rating,r\n{two}average,0.4", "rating=f rating=m rating=average", "summarises"),
+        ("sex,r\n0,0.45\n1,0.47\noverall,0.46", "sex=0 sex=1 -", None),
+        ("year,site,r\n2025,a,0.4\n2026,b,0.5", "year=2025,site=a year=2026,site=b", None),
+        ("age,r\n18-64,0.4\n65,0.5", "age=18-64 age=65", None),
+        (",r\n0,0.4\n1,0.5\nother,0.6", "0 1 other", None),
+        ("sex,r\nf,0.45", "sex=f", None),
+        ("sex,age,r\nf,,0.4\nm,,0.5\n,old,0.6", "sex=f sex=m age=old", None),
+        ("metric,sex,value\nr,,0.4\nr,f,0.4\ns,m,0.5", "- sex=f sex=m", None),
+    ]:
+        got = {group or "-" for _, group in values(read(text, note=note))}
+        check(got == set(groups.split()), f"{text!r} gave {got}")
+    for text, message in [
+        (f"sex,r\n{two},0.02", "line 4 has an empty label"),
+        (f"sex,r\n{two},0.46", "line 4 has an empty label"),
+        (f"group,r\n{two},0.02", "line 4 has an empty label"),
+        ('[{"sex": "f", "r": 0.4}, {"sex": null, "r": 0}]', "record 2 has an empty label"),
+        ("disease,r\nAML,0.45\nCLL,0.47\nALL,0.02", "the label 'ALL'"),
+        ("sex,age,r\nf,young,0.4\n,old,0.5", "merged cell"),
+        ("task,metric,value\na,r,0.4\n,s,0.5", "name the suite in every row"),
+        (f"sex,r\nMean,0.46\n{two}", "line 2 is labelled 'Mean'"),
+        (f",r\n{two}weighted avg,0.46", "labelled 'weighted avg'"),
+        (f"sex,r\n{two}Grand Total:,0.92", "labelled 'Grand Total:'"),
+        ("sex,r\n0,0.4\n1,0.5\nTotal,0.9", "labelled 'Total'"),
+        ("metric,value\nr,0.4\ns,0.5\nTotal,0.9", "line 4 is labelled 'Total'"),
+        ("r,0.4\ns,0.5\nTOTAL,0.9", "line 3 is labelled 'TOTAL'"),
+        ("ward,r\n1,0.4\n2,0.5", "numbers in 'ward' are labels"),
+        (",0\n0,0.4\n1,0.5", "in place of a metric name"),
+        (f"sex,0\n{two}", "has the title '0'"),
+        ("r,s\n0.4,error\n0.5,timeout", "failed measurement"),
+        ("metric,group,value\nr,\u00fc,0.4\nr,%C3%BC,0.5", "both recorded as r for %C3%BC"),
+    ]:
+        refused(saved(text), message)
+
+
+def columns():
+    """Every column and member is recorded or named."""
+    for text, names, samples, note in [
+        ("sex,r,s\nf,0.4,slow\nm,0.5,", "r", 0, "ignored: s"),
+        ("split,r\ntrain,0.4", "r", 0, "split (always 'train')"),
+        ("metric,value,std,n\nr,0.4,0.1,90\ns,0.5,0.1,80", "r s", 80, "ignored: std"),
+        ("sex,n,r\nf,4,0.4\nm,5,0.5\noverall,9,0.45", "n r", 9, None),
+        ("code,town,r\n1,a,0.4\n2,b,0.5", "code r", 0, "column 'code' are read as a metric"),
+        ("Unnamed: 0,seed,r\n0,42,0.4", "r", 0, "settings are ignored: Unnamed: 0, seed"),
+        ('{"r": 0.4, "epoch": 3, "eval_samples": 7}', "r eval_samples", 7, "ignored: epoch"),
+        ('{"r": 0.4, "by": "ann", "curve": [1, 2]}', "r", 0, "ignored: by, curve"),
+        ('{"metrics": {"r": 0.4}, "samples": 12, "model": "m"}', "r", 12, None),
+        ('{"metrics": {"r": 0.4}, "limit": 9, "incomplete": false}', "r", 0, "ignored: limit"),
+    ]:
+        payload = read(text, note=note)
+        got = {name for name, _ in values(payload)}, int(payload.get("samples", 0))
+        check(got == (set(names.split()), samples), f"{text!r} gave {got}")
+    for text in (
+        '{"r": 0.4, "limit": 10}',
+        '{"metrics": {"r": 0.4}, "config": {"max_samples": 10}}',
+        '{"r": 0.4, "status": "cancelled"}',
+        '{"metrics": {"r": 0.4}, "samples": 0}',
+        "r,max_samples\n0.4,10",
+    ):
+        refused(saved(text), "not a complete result")
+
+
+def random_tables():
+    """A table gives exactly its values, or the command says what is unclear."""
+    choice = random.Random(2)
+    pools = {"sex": ["f", "m", "0", "1"], "site": ["a", "b", "nan"], "age": ["7", "65+"]}
+    for _ in range(60):
+        titles = choice.sample(sorted(pools), choice.randint(1, 2))
+        picked = [choice.sample(pools[title], 2) for title in titles]
+        rows = [[*key, f"0.{choice.randint(401, 499)}"] for key in itertools.product(*picked)]
+        want = {("r", ",".join(map("=".join, zip(titles, r)))): Decimal(r[-1]) for r in rows}
+        odd = choice.choice([None, None, "", "Total", "mean", "Average", "all", "ALL"])
+        if odd is not None:
+            rows.insert(choice.randint(0, len(rows)), [*[odd] * len(titles), "0.02"])
+        header, index = [*titles, "r"], choice.random() < 0.3
+        if index:
+            header, rows = ["", *header], [[str(n), *row] for n, row in enumerate(rows)]
+        text = "\n".join(",".join(row) for row in [header, *rows])
+        result = tally(EVALUATE, "--draft", f"--report={saved(text)}")
+        if odd is not None:
+            check(f"'{odd}'" in result.text or "empty label" in result.text, text + result.text)
+        else:
+            check(result.status == 0, text + result.text)
+            check(values(result.json()["evaluation_recorded"]) == want, text + result.text)
+
+
+def selections():
+    nested = {"config": {"seed": 1}, "scores": {"a/b": {"acc,none": 0.5, "f1": 0.25}}}
+    text = json.dumps({**nested, "runs": [{"f1": 0.75}], "time": 7})
+    error = tally(EVALUATE, "--draft", f"--report={saved(text, 'report.json')}")
+    check(error.status != 0 and "scores/a/b/f1, time" in error.text, error.text)
+    check(values(read(text, re.search("--select='(.*?)'", error.text).expand(r"--select=\1"))), "")
+    for select, names in [
+        ("scores", "scores/a/b/acc,none scores/a/b/f1"),
+        ("scores/a/b/acc,none,f1=runs/0/f1", "scores/a/b/acc,none f1"),
+        ("x=scores/a/b,time", "x/acc,none x/f1 time"),
+    ]:
+        for command in (EVALUATE, f"{MONITOR} --outcome=within"):
+            got = {name for name, _ in values(read(text, f"--select={select}", command=command))}
+            check(got == set(names.split()), f"{select} gave {got}")
+    whole = draft(saved(json.dumps(nested)), "--select=.")
+    flat = draft(saved(json.dumps({"metrics": nested})))
+    check((values(whole), whole["suite_digest"]) == (values(flat), flat["suite_digest"]), "all")
+    for select in ("score", "scores,", "runs", "runs/1/f1", "f1=", "time/x"):
+        refused(saved(text), "--select names", f"--select={select}")
+    refused(saved(text), "cannot be combined", "--select=time", "--metrics=a=1")
+    refused(saved('{"a": {"r": 1}, "args": {"limit": 5}}'), "not a complete", "--select=a")
+
+    table = "\n".join(["metric,group,value", *(f"m{n // 2},{'fm'[n % 2]},1" for n in range(300))])
+    refused(saved(table), "--select='m0'")
+    got = set(values(read(table, "--select=m1,r=m20")))
+    check(got == {(name, group) for name in ("m1", "r") for group in "fm"}, f"{got}")
+    refused(saved(table), "--select names 'm'", "--select=m1,m")
+    narrowed = draft(FILES / "lm-eval.json", "--select=acc,none")
+    check(list(values(narrowed)) == [("acc,none", "")], f"{narrowed}")
+    check(narrowed["suite_digest"] == digest("lm-eval.json"), "--select changed the test")
+
+
+def attachments():
+    typed = ("--suite=s", "--metrics=r=0.9")
+    for text in ('{"a": 1}\n{"a": 2}', '[{"name": {"split": "test"}, "a": {"b": 1}}]', "{"):
+        check(values(read(text, *typed, name="x.json")) == {("r", ""): Decimal("0.9")}, text)
+        passed = read(text, "--suite=s", "--result=passed", name="x.json", note="no metrics")
+        check(not values(passed), text)
+        refused(saved(text, "x.json"), "cannot read results")
+    limited = (FILES / "lm-eval-limited.json").read_text()
+    for text, note in [
+        ('{"r": 0.5}', "another value of r"),
+        ('{"r": 0.90}', None),
+        ('{"a": {"r": 1}, "limit": 5}', "not a complete result"),
+        (limited, "not a complete result"),
+    ]:
+        refused(saved(text), "--attach", *typed)
+        attached = read(text, *typed, "--attach", note=note)
+        check(values(attached) == {("r", ""): Decimal("0.9")} and "tool" not in attached, text)
+        read(text, "--metrics=r=0.9", note=note, command=MONITOR)
+    refused(saved('{"a": {"r": 1}, "limit": 5}'), "not a complete", "--suite=s", "--result=passed")
+
+
+def suite_names():
+    def named(suite):
+        return json.dumps({"suite": suite, "metrics": {"r": 1}})
+
+    check(read(named("inspect_evals/GPQA Diamond"))["suite"] == "gpqa-diamond", "the usual suite")
+    unsafe = ["\u6bd2\u6027", "\u95ee\u7b54", "a+b", "x/test", "y/test", "n" * 65, "n" * 66, ".."]
+    offered = set()
+    for name in unsafe:
+        error = tally(EVALUATE, "--draft", f"--report={saved(named(name))}")
+        check(error.status != 0, f"{name}: {error.text}")
+        offered.add(re.search(r"--suite=(\S+)", error.text)[1])
+    check(len(offered) == len(unsafe), f"{offered}")
+    names = [*unsafe, "a-b", "qa", "QA"]
+    table = "\n".join(["suite,r", *(f"{name},{n}.5" for n, name in enumerate(names))])
+    upper = "qa-" + hashlib.sha256(b"QA").hexdigest()[:8]
+    payloads = [read(table, f"--suite={suite}") for suite in (*offered, "a-b", "qa", upper)]
+    check(len({values(one)["r", ""] for one in payloads}) == len(names), "a task is unreachable")
+    refused(saved(table), "(for 'x/test'), y-test-", "--suite=test")
 
 
 def options():
@@ -242,6 +426,8 @@ def main():
             register = "register --key=alice --model=scorer --version=1 --base=base/tiny-llama"
             good(TALLY, *register.split(), "adapter")
             for test in (harness, inspect, saved_forms, plain_files, options):
+                test()
+            for test in (labels, columns, random_tables, selections, attachments, suite_names):
                 test()
         finally:
             os.chdir("/")

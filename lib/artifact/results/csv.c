@@ -1,6 +1,7 @@
 /* Splits CSV and TSV text (RFC 4180, with any of four separators) into a table. */
 #include <strings.h>
 
+#include "artifact/results/plain.h"
 #include "artifact/results/tool.h"
 
 static const char separators[] = "\t;,|"; /* the earlier one wins a tie */
@@ -153,6 +154,8 @@ void csv_read(struct reader *reader, struct bytes text)
             continue;
         add_row(reader, &table, row, all);
     }
-    if (reader->err == TALLY_OK && table.count > 0 && !sklearn_read_table(reader, &table))
-        table_read(reader, &table, "");
+    if (reader->err != TALLY_OK || table.count == 0 || sklearn_read_table(reader, &table))
+        return;
+    table_read(reader, &table, "");
+    plain_interpret(reader);
 }

@@ -5,6 +5,14 @@
 #include <stdlib.h>
 #include <strings.h>
 
+/* A message quotes the file, which may contain terminal escapes. */
+static const char *printable(char *text)
+{
+    for (char *c = text; *c != '\0'; c++)
+        if (*c < ' ' || *c > '~') *c = '?';
+    return text;
+}
+
 void reader_fail(struct reader *reader, enum tally_err err, const char *format, ...)
 {
     va_list arguments;
@@ -14,9 +22,34 @@ void reader_fail(struct reader *reader, enum tally_err err, const char *format, 
     va_start(arguments, format);
     (void)vsnprintf(reader->results->why, sizeof reader->results->why, format, arguments);
     va_end(arguments);
-    /* The message quotes the file, which may contain terminal escapes. */
-    for (char *c = reader->results->why; *c != '\0'; c++)
-        if (*c < ' ' || *c > '~') *c = '?';
+    (void)printable(reader->results->why);
+}
+
+void reader_note(struct reader *reader, const char *format, ...)
+{
+    struct results *results = reader->results;
+    char text[RESULTS_WHY_SIZE];
+    va_list arguments;
+
+    va_start(arguments, format);
+    (void)vsnprintf(text, sizeof text, format, arguments);
+    va_end(arguments);
+    (void)printable(text);
+    for (uint32_t i = 0; i < results->notes_count; i++)
+        if (strcmp(results->notes[i], text) == 0) return;
+    if (results->notes_count < RESULTS_NOTES_MAX)
+        results->notes[results->notes_count++] = reader_text(reader, "%s", text);
+}
+
+void reader_ignore(struct reader *reader, const char *name)
+{
+    struct results *results = reader->results;
+    char text[96];
+
+    (void)snprintf(text, sizeof text, "%s", name);
+    if (results->ignored_count < RESULTS_IGNORED_MAX)
+        results->ignored[results->ignored_count] = reader_text(reader, "%s", printable(text));
+    results->ignored_count++;
 }
 
 void *reader_allocated(struct reader *reader, void *memory)
@@ -104,7 +137,7 @@ static int compare_metrics(const void *first, const void *second)
     return order != 0 ? order : strcmp(a->group, b->group);
 }
 
-static void finish_task(struct reader *reader, struct results_task *task)
+void reader_finish_task(struct reader *reader, struct results_task *task)
 {
     const struct results_metric *metrics = task->metrics;
     struct hash_state names;
@@ -117,11 +150,13 @@ static void finish_task(struct reader *reader, struct results_task *task)
         if (i == 0 || strcmp(metrics[i - 1].name, metrics[i].name) != 0)
             element_hash_text(&names, metrics[i].name);
         else if (compare_metrics(&metrics[i - 1], &metrics[i]) == 0)
-            reader_fail(reader, TALLY_E_INVALID,
-                        "it has several values of %.128s%s%.128s; keep one, or tell them apart "
-                        "in a column named 'group'",
+            reader_fail(reader, TALLY_E_INVALID, "it has several values of %.128s%s%.128s; %s",
                         metrics[i].name, metrics[i].group[0] == '\0' ? "" : " for ",
-                        metrics[i].group);
+                        metrics[i].group,
+                        reader->select != NULL
+                            ? "select each name once"
+                            : "keep one, or tell them apart in a column named 'group', in "
+                              "which 'overall', 'all' and an empty cell mean the same");
     }
     task->digest_weak = hash_is_zero(&task->digest);
     if (task->digest_weak) hash_finish(&names, &task->digest);
@@ -133,7 +168,7 @@ void reader_finish(struct reader *reader)
     bool any = false;
 
     for (uint32_t i = 0; reader->err == TALLY_OK && i < results->tasks_count; i++) {
-        finish_task(reader, &results->tasks[i]);
+        reader_finish_task(reader, &results->tasks[i]);
         any |= results->tasks[i].metrics_count > 0 || results->tasks[i].incomplete != NULL;
     }
     if (!any)

@@ -13,6 +13,7 @@
 struct reader {
     struct arena *arena;
     struct results *results;
+    const char *select; /* the value of --select, or NULL */
     enum tally_err err;
     uint32_t values;  /* added so far, to all tasks */
     uint64_t scanned; /* bytes of JSON, counting every pass */
@@ -22,6 +23,11 @@ struct reader {
 
 void reader_fail(struct reader *reader, enum tally_err err, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
+/* Add a remark for the user. Repeated remarks, and those beyond the limit, are dropped. */
+void reader_note(struct reader *reader, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+/* Tell the user that a member or a column was not read. */
+void reader_ignore(struct reader *reader, const char *name);
 /* Return `memory`, which the arena returned, and fail if it is NULL. */
 void *reader_allocated(struct reader *reader, void *memory);
 /* Format a string in the arena. It is cut at 1,023 bytes, which no name may have. */
@@ -36,6 +42,7 @@ void reader_add(struct reader *reader, struct results_task *task, const char *na
                 const char *group, const char *written);
 /* Sort the metrics, refuse duplicates, and give a weak digest to each task that has none. */
 void reader_finish(struct reader *reader);
+void reader_finish_task(struct reader *reader, struct results_task *task);
 
 /* ---- number.c ---- */
 

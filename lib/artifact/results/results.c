@@ -142,7 +142,13 @@ static bool read_file(struct reader *reader, int fd, uint64_t size)
 
 enum tally_err results_read(const char *path, struct arena *arena, struct results *ret_results)
 {
-    struct reader reader = {.arena = arena, .results = ret_results};
+    return results_read_selected(path, NULL, arena, ret_results);
+}
+
+enum tally_err results_read_selected(const char *path, const char *select, struct arena *arena,
+                                     struct results *ret_results)
+{
+    struct reader reader = {.arena = arena, .results = ret_results, .select = select};
     const char *dot = strrchr(path, '.');
     const int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
     bool meant = dot != NULL && reader_word_in(".csv .tsv .json .eval", dot);
@@ -160,7 +166,7 @@ enum tally_err results_read(const char *path, struct arena *arena, struct result
     reader_finish(&reader);
     ret_results->certain |=
         ret_results->format == RESULTS_HARNESS || ret_results->format == RESULTS_INSPECT;
-    if (meant || reader.err == TALLY_OK || reader.err == TALLY_E_IO ||
+    if (meant || select != NULL || reader.err == TALLY_OK || reader.err == TALLY_E_IO ||
         reader.err == TALLY_E_NOT_FOUND)
         return reader.err;
     ret_results->format = RESULTS_OTHER; /* `why` keeps the reason */

@@ -22,6 +22,8 @@ enum {
     RESULTS_VALUES_MAX = 16384,                     /* of all tasks in one file */
     RESULTS_COLUMNS_MAX = 512,                      /* keys in a list of JSON records */
     RESULTS_WHY_SIZE = 700,
+    RESULTS_NOTES_MAX = 8,
+    RESULTS_IGNORED_MAX = 8,
 };
 
 enum results_format {
@@ -44,6 +46,7 @@ struct results_metric {
     const char *group; /* "" for the overall value */
     enum results_number kind;
     const char *number; /* if finite, [-]DIGITS[e[-]DIGITS]; otherwise as written */
+    bool is_setting;    /* its name shows that it is no measurement; it is not to be recorded */
 };
 
 /* The results of one test. */
@@ -71,7 +74,14 @@ struct results {
     struct results_task *tasks;
     uint32_t tasks_count;          /* at least 1, unless the format is RESULTS_OTHER */
     struct tally_hash file_digest; /* of the bytes that were parsed; zero for an archive */
-    char why[RESULTS_WHY_SIZE];    /* after an error: the cause and remedy, without the path */
+    bool is_selected;              /* the parser has applied the selectors */
+    const char *incomplete; /* why plain JSON shows an incomplete run, also after an error */
+    /* Remarks on how the file was read, in printable ASCII and without the path. */
+    const char *notes[RESULTS_NOTES_MAX];
+    const char
+        *ignored[RESULTS_IGNORED_MAX];   /* the first members or columns that were not read */
+    uint32_t notes_count, ignored_count; /* the latter can exceed its array */
+    char why[RESULTS_WHY_SIZE]; /* after an error: the cause and remedy, without the path */
 };
 
 /* Parse the regular file at `path`. Its content selects the format. A file that cannot be
@@ -80,5 +90,14 @@ struct results {
  * TALLY_E_NOT_FOUND, TALLY_E_IO. */
 TALLY_NODISCARD enum tally_err results_read(const char *path, struct arena *arena,
                                             struct results *ret_results);
+/* Like results_read(), with the value of --select, which may be NULL. It names the values to
+ * take from JSON of an unknown format. Call results_narrow() for the other formats. */
+TALLY_NODISCARD enum tally_err results_read_selected(const char *path, const char *select,
+                                                     struct arena *arena,
+                                                     struct results *ret_results);
+/* Keep those metrics of one task, with all their groups, that `select` names. Does nothing if it
+ * is NULL or has been applied. Errors, with `why`: TALLY_E_INVALID, TALLY_E_TOO_LARGE. */
+TALLY_NODISCARD enum tally_err results_narrow(struct results *results, uint32_t index,
+                                              const char *select, struct arena *arena);
 
 #endif

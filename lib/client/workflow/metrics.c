@@ -19,6 +19,25 @@ json_t *metrics_decimal(const char *text)
                      (json_int_t)number.exponent);
 }
 
+static struct decimal without_zeros(struct decimal number)
+{
+    for (; number.value != 0 && number.value % 10 == 0; number.exponent++) number.value /= 10;
+    if (number.value == 0) number.exponent = 0;
+    return number;
+}
+
+bool metrics_equal(const json_t *decimal, const char *text)
+{
+    const struct decimal first = without_zeros((struct decimal){
+        .value = json_integer_value(json_object_get(decimal, "value")),
+        .exponent = (int32_t)json_integer_value(json_object_get(decimal, "exponent"))});
+    struct decimal second;
+
+    if (!metric_number_parse(text, &second)) return false;
+    second = without_zeros(second);
+    return first.value == second.value && first.exponent == second.exponent;
+}
+
 /* Copy `size` characters without the spaces around them. False: they do not fit. */
 static bool copy_trimmed(const char *text, size_t size, char *to, size_t capacity)
 {

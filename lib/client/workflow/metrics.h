@@ -10,6 +10,9 @@
  * number or has more than 18 significant digits. */
 struct json_t *metrics_decimal(const char *text);
 
+/* Return whether a Decimal of metrics_decimal() has the value of the number `text`. */
+bool metrics_equal(const struct json_t *decimal, const char *text);
+
 /* Parse NAME=VALUE[,...] into a new JSON list of Metric. A name ends at "=", so it can contain
  * commas. If a name needs level 4, the function asks the nodes for the feature level. Errors,
  * reported: TALLY_E_INVALID, TALLY_E_NO_MEMORY. */

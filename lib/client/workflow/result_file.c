@@ -6,6 +6,7 @@
 
 #include "client/workflow/find/find.h"
 #include "client/workflow/measured_run.h"
+#include "client/workflow/metrics.h"
 #include "client/workflow/result_values.h"
 #include "formats/event/level.h"
 
@@ -23,6 +24,10 @@ static enum tally_err read_report(struct report *report)
     struct tally_hash recorded;
 
     if (strcmp(hex, report->file.path) == 0) {
+        if (report->file.select != NULL)
+            return context_failf(
+                report->file.context, TALLY_E_INVALID,
+                "--select needs the content of the report, but --report is only a digest");
         (void)snprintf(results->why, sizeof results->why, "it is a digest, not a file");
         return TALLY_OK;
     }
@@ -56,6 +61,75 @@ static enum tally_err take_metrics(struct report *report)
     return err;
 }
 
+/* ---- a report beside typed values ---------------------------------------------------- */
+
+static void say_nothing(void *context, enum tally_err err, const char *text)
+{
+    (void)context;
+    (void)err;
+    (void)text;
+}
+
+static void compare_typed(const struct report *report, const struct results_metric *metric)
+{
+    const json_t *list = json_object_get(report->run->payload, "metrics");
+
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        const json_t *typed = json_array_get(list, i);
+        const char *name = json_string_value(json_object_get(typed, "name"));
+
+        if (metric->group[0] == '\0' && metric->kind != RESULTS_MISSING &&
+            strcmp(name, metric->name) == 0 &&
+            !metrics_equal(json_object_get(typed, "value"), metric->number))
+            context_note(
+                report->run->context,
+                "%s has another value of %s than --metrics; the typed value is recorded",
+                report->file.path, name);
+    }
+}
+
+/* Takes nothing from the report, but says where it contradicts what is recorded. */
+static void attach(struct report *report)
+{
+    const struct command_context quiet = {.say = say_nothing};
+    struct result_values *file = &report->file;
+    char why[LIMIT_METRIC_NAME_SIZE + 1];
+    json_t *list = NULL;
+
+    file->context = &quiet;
+    if (read_report(report) == TALLY_OK && file->results.format != RESULTS_OTHER)
+        (void)result_values_metrics(file, &list);
+    json_decref(list);
+    file->context = report->run->context;
+    const char *incomplete =
+        file->task != NULL ? file->task->incomplete : file->results.incomplete;
+
+    if (incomplete != NULL) {
+        (void)result_name_encode(incomplete, why);
+        context_note(file->context, "%s is not a complete result: %s", file->path, why);
+    }
+    for (uint32_t i = 0; file->task != NULL && i < file->task->metrics_count; i++)
+        compare_typed(report, &file->task->metrics[i]);
+    file->task = NULL;
+    file->results = (struct results){.why = "--attach takes nothing from it"};
+}
+
+static enum tally_err check_options(const struct report *report)
+{
+    struct workflow_run *run = report->run;
+    const bool attached = context_flag(run->context, "attach");
+
+    if (report->file.path == NULL && (attached || report->file.select != NULL))
+        return context_failf(run->context, TALLY_E_INVALID, "--%s needs --report",
+                             attached ? "attach" : "select");
+    if (report->file.select != NULL && (attached || workflow_has(run, "metrics")))
+        return context_failf(
+            run->context, TALLY_E_INVALID,
+            "--select reads the metrics from the report, so it cannot be combined with --%s",
+            attached ? "attach" : "metrics");
+    return TALLY_OK;
+}
+
 /* ---- the commands -------------------------------------------------------------------- */
 
 /* `failures` are the typed verdicts, separated by spaces, that never count as a pass. */
@@ -69,6 +143,7 @@ static struct report report_of(struct workflow_run *run, const char *field,
         .file = {.context = run->context,
                  .path = run->report,
                  .suite = context_text(run->context, "suite"),
+                 .select = context_text(run->context, "select"),
                  .is_failure = verdict != NULL && workflow_word_in(failures, verdict),
                  .remedy = remedy}};
 }
@@ -122,12 +197,20 @@ static enum tally_err take_test(const struct report *report)
 static enum tally_err take_evaluation_file(struct report *report)
 {
     struct workflow_run *run = report->run;
-    enum tally_err err = read_report(report);
+    const char *result = json_string_value(json_object_get(run->payload, "result"));
+    const bool attached = context_flag(run->context, "attach");
+    enum tally_err err = TALLY_OK;
 
+    report->file.may_attach = workflow_has(run, "metrics") ||
+                              (result != NULL && strcmp(result, "RESULT_MEASURED") != 0);
+    if (attached)
+        attach(report);
+    else
+        err = read_report(report);
     if (err == TALLY_OK) err = find_level(run, &report->file.level);
     if (err != TALLY_OK) return err;
     if (report->file.results.format == RESULTS_OTHER) {
-        if (!workflow_has(run, "metrics") && workflow_has(run, "result"))
+        if (!attached && !workflow_has(run, "metrics") && workflow_has(run, "result"))
             context_note(run->context, "no metrics were read from %s: %s", report->file.path,
                          report->file.results.why);
         return find_require_level(run, LEVEL_ELIGIBILITY, "--report without a result file");
@@ -135,7 +218,8 @@ static enum tally_err take_evaluation_file(struct report *report)
     if (workflow_has(run, "metrics"))
         return context_failf(
             run->context, TALLY_E_INVALID,
-            "--metrics cannot be combined with the metrics in %s; leave it out",
+            "--metrics cannot be combined with the metrics in %s; leave it out, or add "
+            "--attach to record the typed values in place of the file's",
             report->file.path);
     err = take_metrics(report);
     if (err == TALLY_OK) err = take_test(report);
@@ -166,6 +250,7 @@ enum tally_err take_evaluation(struct workflow_run *run)
                                      "--result=failed or --result=inconclusive");
     enum tally_err err = check_typed_level(run, "result");
 
+    if (err == TALLY_OK) err = check_options(&report);
     if (err == TALLY_OK && report.file.path != NULL) err = take_evaluation_file(&report);
     if (err == TALLY_OK && !workflow_has(run, "suite")) err = missing(&report, "suite");
     if (err == TALLY_OK && !workflow_has(run, "suite_digest")) err = missing(&report, "tests");
@@ -179,7 +264,7 @@ static void say_as_note(void *context, enum tally_err err, const char *text)
 {
     const struct report *report = context;
 
-    if (report->file.results.certain)
+    if (report->file.results.certain || report->file.results.incomplete != NULL)
         context_note(report->run->context, "%s%s",
                      err == TALLY_OK ? "" : "no metrics are recorded: ", text);
 }
@@ -190,7 +275,8 @@ static enum tally_err take_monitoring_file(struct report *report)
 {
     struct workflow_run *run = report->run;
     const char *outcome = json_string_value(json_object_get(run->payload, "outcome"));
-    const bool typed = outcome != NULL && strcmp(outcome, "MONITORING_OUTCOME_MEASURED") != 0;
+    const bool typed = report->file.select == NULL && outcome != NULL &&
+                       strcmp(outcome, "MONITORING_OUTCOME_MEASURED") != 0;
     const struct command_context notes = {.say = say_as_note, .context = report};
     enum tally_err err = find_level(run, &report->file.level);
 
@@ -216,7 +302,12 @@ enum tally_err take_monitoring(struct workflow_run *run)
     enum tally_err err = check_typed_level(run, "outcome");
 
     if (err == TALLY_OK) err = take_version(run);
-    if (err == TALLY_OK && !workflow_has(run, "metrics")) err = take_monitoring_file(&report);
+    if (err == TALLY_OK) err = check_options(&report);
+    if (err == TALLY_OK &&
+        (workflow_has(run, "metrics") || context_flag(run->context, "attach")))
+        attach(&report);
+    else if (err == TALLY_OK)
+        err = take_monitoring_file(&report);
     if (err == TALLY_OK)
         err = default_verdict(&report, "outcome", "MONITORING_OUTCOME_MEASURED");
     result_values_close(&report.file);

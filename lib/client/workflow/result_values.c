@@ -5,6 +5,7 @@
 
 #include "base/text/text.h"
 #include "client/workflow/metrics.h"
+#include "client/workflow/result_suite.h"
 #include "formats/event/event_types.h"
 #include "formats/event/level.h"
 #include "formats/event/metric.h"
@@ -30,31 +31,51 @@ bool result_name_encode(const char *name, char to[LIMIT_METRIC_NAME_SIZE + 1])
     return encoded[0] != '\0' && strlen(encoded) <= LIMIT_METRIC_NAME_SIZE;
 }
 
-/* Turns a task's name into a path segment: "inspect_evals/GPQA Diamond" is gpqa-diamond. */
-static const char *suite_of(const char *name, char to[LIMIT_NAME_SIZE + 1])
-{
-    const char *slash = strrchr(name, '/');
+/* ---- the task ------------------------------------------------------------------------ */
 
-    (void)snprintf(to, LIMIT_NAME_SIZE + 1, "%s", slash == NULL ? name : slash + 1);
-    for (char *c = to; *c != '\0'; c++) {
-        if (*c >= 'A' && *c <= 'Z') *c = (char)(*c - 'A' + 'a');
-        if (strchr("abcdefghijklmnopqrstuvwxyz0123456789._", *c) == NULL) *c = '-';
-    }
-    return to;
+static bool is_of_tool(const struct results *results)
+{
+    return results->format != RESULTS_OTHER && results->format != RESULTS_JSON &&
+           results->format != RESULTS_TABLE;
 }
 
-/* ---- the task ------------------------------------------------------------------------ */
+static enum tally_err refuse_incomplete(const struct result_values *values, const char *cause)
+{
+    char why[LIMIT_METRIC_NAME_SIZE + 1];
+
+    (void)result_name_encode(cause, why);
+    return context_failf(
+        values->context, TALLY_E_INVALID,
+        "%s is not a complete result: %s; repeat the whole run, or record this one with %s%s",
+        values->path, why, values->remedy,
+        is_of_tool(&values->results)
+            ? ""
+            : ". If the run is complete, type its values with --metrics and --attach");
+}
 
 enum tally_err result_values_read(struct result_values *values)
 {
     if (arena_open(RESULTS_MEMORY_MAX, &values->arena) != TALLY_OK)
         return context_fail(values->context, TALLY_E_NO_MEMORY, NULL);
-    const enum tally_err err = results_read(values->path, values->arena, &values->results);
+    struct results *results = &values->results;
+    const enum tally_err err =
+        results_read_selected(values->path, values->select, values->arena, results);
 
-    return err == TALLY_OK
-               ? err
-               : context_failf(values->context, err, "cannot read results from %s: %s",
-                               values->path, values->results.why);
+    if (err == TALLY_OK) return err;
+    const bool unreadable = values->may_attach && values->select == NULL &&
+                            (err == TALLY_E_INVALID || err == TALLY_E_TOO_LARGE);
+
+    /* Typed values must not pass off a tool's damaged file, or a limited run, as a success. */
+    if (unreadable &&
+        (values->is_failure || (!is_of_tool(results) && results->incomplete == NULL))) {
+        results->format = RESULTS_OTHER;
+        return TALLY_OK;
+    }
+    if (unreadable && results->incomplete != NULL)
+        return refuse_incomplete(values, results->incomplete);
+    return context_failf(
+        values->context, err, "cannot read results from %s: %s%s", values->path, results->why,
+        unreadable ? "; --attach records the file without reading values from it" : "");
 }
 
 void result_values_close(struct result_values *values)
@@ -63,65 +84,59 @@ void result_values_close(struct result_values *values)
     values->arena = NULL;
 }
 
-static enum tally_err list_tasks(const struct result_values *values, const char *wanted)
-{
-    const struct results *results = &values->results;
-    char names[NAMES_SIZE], suite[LIMIT_NAME_SIZE + 1];
-    struct text text = text_begin(names, sizeof names);
-    uint32_t shown = 0;
-
-    for (; shown < results->tasks_count && text.at + 2 * sizeof suite < sizeof names; shown++)
-        text_put(&text, "%s%s", shown == 0 ? "" : ", ",
-                 suite_of(results->tasks[shown].name, suite));
-    if (shown < results->tasks_count)
-        text_put(&text, " and %u more", results->tasks_count - shown);
-    if (wanted != NULL)
-        return context_failf(values->context, TALLY_E_INVALID,
-                             "--suite=%.64s does not select one of the tasks in %s: %s", wanted,
-                             values->path, names);
-    if (results->choice != NULL)
-        return context_failf(values->context, TALLY_E_INVALID,
-                             "%s: %s; select the result of this version with --suite=TASK: %s",
-                             values->path, results->choice, names);
-    return context_failf(
-        values->context, TALLY_E_INVALID,
-        "%s has %u tasks; run the command for each of them with --suite=TASK: %s", values->path,
-        results->tasks_count, names);
-}
-
-/* Selects the only task, the one of --suite, or the group that aggregates all the others. */
 static enum tally_err select_task(struct result_values *values)
 {
-    const struct results *results = &values->results;
-    const char *wanted = values->suite;
-    uint32_t found = 0;
+    struct results *results = &values->results;
+    char why[LIMIT_METRIC_NAME_SIZE + 1];
+    uint32_t index = 0;
+    enum tally_err err = result_suite_find(values, &index);
 
-    for (uint32_t i = 0; i < results->tasks_count; i++) {
-        const struct results_task *task = &results->tasks[i];
-        char suite[LIMIT_NAME_SIZE + 1];
-
-        if (results->tasks_count == 1 ||
-            (wanted == NULL ? task->covers_all
-                            : strcmp(wanted, suite_of(task->name, suite)) == 0)) {
-            values->task = task;
-            found++;
-        }
-    }
-    if (found != 1) return list_tasks(values, wanted);
-    if (values->task->model != NULL) values->results.model = values->task->model;
+    if (err != TALLY_OK) return err;
+    values->task = &results->tasks[index];
+    if (values->task->model != NULL) results->model = values->task->model;
     if (values->task->remark != NULL)
         context_note(values->context, "%s: %s", values->path, values->task->remark);
-    if (values->task->incomplete == NULL) return TALLY_OK;
-    char why[LIMIT_METRIC_NAME_SIZE + 1];
+    if (values->task->incomplete != NULL) {
+        if (!values->is_failure) return refuse_incomplete(values, values->task->incomplete);
+        (void)result_name_encode(values->task->incomplete, why);
+        context_note(values->context, "%s is not a complete result: %s", values->path, why);
+    }
+    err = results_narrow(results, index, values->select, values->arena);
+    return err == TALLY_OK
+               ? err
+               : context_failf(values->context, err, "%s: %s", values->path, results->why);
+}
 
-    (void)result_name_encode(values->task->incomplete, why);
-    if (!values->is_failure)
-        return context_failf(values->context, TALLY_E_INVALID,
-                             "%s is not a complete result: %s; repeat the whole run, or record "
-                             "this one with %s",
-                             values->path, why, values->remedy);
-    context_note(values->context, "%s is not a complete result: %s", values->path, why);
-    return TALLY_OK;
+/* Says what the file contains but the event will not, and what the parser had to assume. */
+static void explain(const struct result_values *values)
+{
+    const struct results *results = &values->results;
+    const struct results_task *task = values->task;
+    char names[NAMES_SIZE];
+    struct text text = text_begin(names, sizeof names);
+
+    for (uint32_t i = 0; i < results->notes_count; i++)
+        context_note(values->context, "%s: %s", values->path, results->notes[i]);
+    for (uint32_t i = 0; i < results->ignored_count && i < RESULTS_IGNORED_MAX; i++)
+        text_put(&text, "%s%s", i == 0 ? "" : ", ", results->ignored[i]);
+    if (results->ignored_count > RESULTS_IGNORED_MAX)
+        text_put(&text, " and %u more", results->ignored_count - RESULTS_IGNORED_MAX);
+    if (text.at > 0)
+        context_note(values->context, "%s: these parts are ignored: %s", values->path, names);
+    text = text_begin(names, sizeof names);
+    for (uint32_t i = 0; i < task->metrics_count; i++) {
+        const char *name = task->metrics[i].name;
+        char encoded[LIMIT_METRIC_NAME_SIZE + 1];
+
+        if (task->metrics[i].is_setting &&
+            (i == 0 || strcmp(name, task->metrics[i - 1].name) != 0) &&
+            result_name_encode(name, encoded))
+            text_put(&text, "%s%s", text.at == 0 ? "" : ", ", encoded);
+    }
+    if (text.at > 0)
+        context_note(values->context,
+                     "%s: these settings are ignored: %s; --select=. records them as metrics",
+                     values->path, names);
 }
 
 /* ---- metrics ------------------------------------------------------------------------- */
@@ -199,6 +214,43 @@ static enum tally_err add_metric(const struct result_values *values,
                : context_fail(values->context, TALLY_E_NO_MEMORY, NULL);
 }
 
+/* A name that is already percent-encoded can equal the encoded form of another one. */
+static enum tally_err refuse_collision(const struct result_values *values, const json_t *list)
+{
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        const json_t *name = json_object_get(json_array_get(list, i), "name");
+        const json_t *group = json_object_get(json_array_get(list, i), "group");
+
+        for (size_t j = 0; j < i; j++) {
+            const json_t *other = json_object_get(json_array_get(list, j), "group");
+
+            if (json_equal(name, json_object_get(json_array_get(list, j), "name")) &&
+                (group == other || json_equal(group, other)))
+                return context_failf(values->context, TALLY_E_INVALID,
+                                     "%s: two names are both recorded as %s%s%s, because "
+                                     "non-ASCII characters are percent-encoded; rename one",
+                                     values->path, json_string_value(name),
+                                     group == NULL ? "" : " for ",
+                                     group == NULL ? "" : json_string_value(group));
+        }
+    }
+    return TALLY_OK;
+}
+
+/* Returns the first name that can be typed between single quotes. */
+static const char *first_selector(const struct result_values *values)
+{
+    for (uint32_t i = 0; i < values->task->metrics_count; i++) {
+        const char *name = values->task->metrics[i].name;
+        char encoded[LIMIT_METRIC_NAME_SIZE + 1];
+
+        if (result_name_encode(name, encoded) && strcmp(name, encoded) == 0 &&
+            strchr(name, '\'') == NULL)
+            return name;
+    }
+    return "NAME";
+}
+
 /* A long table with unknown column titles reads as one metric, with a group for each row. */
 static void note_only_groups(const struct result_values *values, const json_t *list)
 {
@@ -220,13 +272,17 @@ enum tally_err result_values_metrics(struct result_values *values, json_t **ret_
     json_t *list = json_array();
     enum tally_err err = select_task(values);
 
+    if (err == TALLY_OK) explain(values);
     for (uint32_t i = 0; err == TALLY_OK && i < values->task->metrics_count; i++)
-        err = add_metric(values, &values->task->metrics[i], list);
+        if (!values->task->metrics[i].is_setting)
+            err = add_metric(values, &values->task->metrics[i], list);
     if (err == TALLY_OK && json_array_size(list) > LIMIT_REPEATED)
         err = context_failf(values->context, TALLY_E_TOO_LARGE,
-                            "%s has %zu values, and an event holds at most %d; split it into "
-                            "several files",
-                            values->path, json_array_size(list), LIMIT_REPEATED);
+                            "%s has %zu values, and an event holds at most %d; name the "
+                            "metrics to record, as in --select='%s'",
+                            values->path, json_array_size(list), LIMIT_REPEATED,
+                            first_selector(values));
+    if (err == TALLY_OK) err = refuse_collision(values, list);
     if (err == TALLY_OK && json_array_size(list) == 0 && !values->is_failure)
         err = context_failf(values->context, TALLY_E_INVALID, "%s has no metric with a value",
                             values->path);
@@ -234,15 +290,4 @@ enum tally_err result_values_metrics(struct result_values *values, json_t **ret_
     if (err != TALLY_OK) json_decref(list);
     *ret_metrics = err == TALLY_OK ? list : NULL;
     return err;
-}
-
-enum tally_err result_values_suite(const struct result_values *values, const char *unnamed,
-                                   char ret_suite[LIMIT_NAME_SIZE + 1])
-{
-    const char *name = values->task->name[0] != '\0' ? values->task->name : unnamed;
-
-    if (event_segment_valid(suite_of(name, ret_suite))) return TALLY_OK;
-    return context_failf(values->context, TALLY_E_INVALID,
-                         "the task in %s has no usable name; give one with --suite",
-                         values->path);
 }

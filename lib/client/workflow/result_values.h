@@ -19,7 +19,8 @@ struct result_values {
     const char *suite;  /* of --suite, or NULL */
     const char *select; /* of --select, or NULL */
     bool is_failure;    /* the user typed a verdict that can never count as a pass */
-    const char *remedy; /* the option for such a verdict */
+    bool may_attach;    /* the user typed values, so a file that cannot be read is no error */
+    const char *remedy; /* the option for a verdict that never passes */
     uint32_t level;     /* the feature level that the metrics must fit */
 
     struct arena *arena;

@@ -18,6 +18,7 @@ static const struct workflow_option monitored[] = {
     {.name = "suite",
      .argument = "NAME",
      .text = "the task to read, if the report has several"},
+    RESULT_FILE_OPTIONS,
     {.name = ""},
 };
 

@@ -3,10 +3,11 @@
 #include "client/workflow/result_file.h"
 #include "client/workflow/rows/rows.h"
 
-static const struct workflow_option tested_on[] = {
+static const struct workflow_option evaluated[] = {
     {.name = "tested-on",
      .argument = "DATASET[,...]",
      .text = "registered data sets that the version was tested on"},
+    RESULT_FILE_OPTIONS,
     {.name = ""},
 };
 
@@ -42,15 +43,18 @@ const struct workflow workflow_rows_evaluate[] = {
      .type = EVENT_EVALUATION_RECORDED,
      .found = "manifest_root",
      .filled = "suite suite_digest result",
-     .more = tested_on,
+     .more = evaluated,
      .take = take_evaluation,
      .find = find_tested_on,
      .summary = "record the result of an evaluation of a version",
      .text =
-         "--report reads the metrics, the suite, the test digest and the tool from a result "
-         "file of lm-evaluation-harness or Inspect, or from a JSON or CSV table. Other options "
-         "have priority over the file. If the file has several tasks, --suite selects one. "
-         "Without --result, the result is 'measured', and the policy's thresholds decide.\n\n"
+         "--report reads the metrics, the suite, the test digest and the tool from the result "
+         "file of a known tool, such as lm-evaluation-harness or Inspect, or from a JSON or "
+         "CSV table. In other JSON, --select names the metrics. Other options have priority "
+         "over the file. If the file has several tasks, --suite selects one. Without --result, "
+         "the result is 'measured', and the policy's thresholds decide.\n\n"
+         "With --metrics or --result, a file that cannot be read is recorded as it is. "
+         "--attach does that for any file.\n\n"
          "--tests is the file or directory of tests that were run. Its hash distinguishes "
          "this suite from another one with the same name. Without a result file, --suite and "
          "--tests are required.",
