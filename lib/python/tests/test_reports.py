@@ -52,6 +52,17 @@ def test_result_file(evaluate):
         evaluate(report={"auc": 1})
 
 
+def test_select_and_attach(evaluate, tmp_path):
+    report = tmp_path / "nested.json"
+    report.write_text('{"scores": {"auc": 0.5, "f1": 0.25}, "time": 7}')
+    with pytest.raises(InvalidError, match="--select='scores/auc'"):
+        evaluate(report=report)
+    selected = evaluate(report=report, select=["auc=scores/auc", "scores/f1"])
+    assert values(selected) == {("auc", ""): 0.5, ("scores/f1", ""): 0.25}
+    typed = {"suite": "typed", "tests": report, "metrics": {"auc": 1}}
+    assert values(evaluate(report=FILES / "lm-eval.json", attach=True, **typed)) == {("auc", ""): 1}
+
+
 def test_typed_metrics(evaluate):
     metrics = {"F1": np.float32(0.8), "pass@1": np.float64(0.016243636028391094), "acc,none": 1e-05}
     test = {"suite": "typed", "tests": FILES / "lm-eval.json"}
@@ -116,6 +127,13 @@ def test_metric_frame(evaluate, tmp_path):
     }
     with pytest.raises(InvalidError, match="x for sex=m is NaN"):
         evaluate(report=frame({"x": lambda _, y: np.nan if all(y) else 1.0}))
+    both = {"sex": sex, "age": age}
+    undefined = {"x": lambda _, y: np.nan if len(y) == 2 else 1.0}
+    with pytest.raises(InvalidError, match="add the metric 'count'"):
+        evaluate(report=frame(undefined, both))
+    with pytest.raises(InvalidError, match="x for sex=m,age=old is NaN"):
+        evaluate(report=frame({**undefined, "count": fairlearn.count}, both))
+    assert int(evaluate(report=frame(fairlearn.count))["samples"]) == 4
     with pytest.raises(InvalidError, match="control features"):
         evaluate(report=frame(control_features={"age": age}))
 

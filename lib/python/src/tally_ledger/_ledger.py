@@ -476,6 +476,8 @@ class Ledger:
             result: "passed", "failed" or "inconclusive". Without it, the result is "measured",
                 and the policy's thresholds decide.
             metrics: The measured values, if there is no result file.
+            more: Other options. `select=["results/acc"]` names the metrics to read from the
+                report, and `attach=True` reads none.
         """
         with as_file(report) as path:
             return self._command(

@@ -39,6 +39,9 @@ class Run(Protocol):
     def data(self) -> Any: ...
 
 
+#: The names under which a frame has the metric `fairlearn.metrics.count`.
+_COUNTS = ("count", "n", "samples", "n_samples", "num_samples", "sample_count", "sample_size")
+
 #: A result file, or an object that is converted into one.
 Report = str | os.PathLike[str] | MetricFrame | Run
 
@@ -93,17 +96,34 @@ def _of_frame(frame: Any) -> dict[str, Any]:
     table, overall = frame.by_group, frame.overall
     if table.ndim == 1:  # the frame was made from one function
         table, overall = table.to_frame(), {table.name: overall}
-    groups = {}
+    metrics = {str(name): _number(name, value) for name, value in overall.items()}
+    count = next((name for name in metrics if name.lower() in _COUNTS), None)
+    groups: dict[str, dict[str, int | float]] = {}
+    document: dict[str, Any] = {"tool": _tool("fairlearn"), "metrics": metrics, "groups": groups}
     for key, row in table.iterrows():
         values = {str(name): _number(name, value) for name, value in row.items()}
         labels = key if table.index.nlevels > 1 else (key,)
-        # fairlearn lists every combination of features, also those without samples.
-        if len(labels) > 1 and all(math.isnan(value) for value in values.values()):
-            continue
         parts = zip(frame.sensitive_levels, labels, strict=True)
-        groups[",".join(f"{feature}={label}" for feature, label in parts)] = values
-    metrics = {str(name): _number(name, value) for name, value in overall.items()}
-    return {"tool": _tool("fairlearn"), "metrics": metrics, "groups": groups}
+        group = ",".join(f"{feature}={label}" for feature, label in parts)
+        # fairlearn lists every combination of features, and keeps no record of which have samples.
+        if len(labels) > 1 and all(math.isnan(value) for value in values.values()):
+            if count is not None:
+                continue
+            document["incomplete"] = (
+                "a group has only NaN; add the metric 'count' (fairlearn.metrics.count) to show "
+                "whether it has samples"
+            )
+        if group in groups:
+            raise InvalidError(f"two groups are both written as {group}", "rename one of them")
+        groups[group] = values
+    if count is not None and float(metrics[count]).is_integer():
+        document["samples"] = int(metrics[count])
+        # pandas leaves out the samples whose feature is missing.
+        if (lost := metrics[count] - sum(values[count] for values in groups.values())) > 0:
+            document["incomplete"] = (
+                f"{lost:.0f} samples are in no group; give missing features a label such as 'unknown'"
+            )
+    return document
 
 
 def _of_run(run: Any) -> dict[str, Any]:
