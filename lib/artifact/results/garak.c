@@ -7,7 +7,7 @@
 #include "artifact/results/tool.h"
 #include "base/limits.h"
 
-enum { ATTEMPT_SCORED = 2, PROMPT_CAP_DEFAULT = 256, PROBE_SIZE = 128 };
+enum { ATTEMPT_SCORED = 2, PROMPT_CAP_DEFAULT = 256, PROBE_SIZE = 128, PAIRS_MAX = 4096 };
 
 struct pair {
     const char *probe, *group;
@@ -67,14 +67,14 @@ static void read_eval(struct garak *run, struct reader *record, struct elements 
         tool_member(record, entry,
                     element_is_set(element_get(entry, "total")) ? "total" : "total_evaluated");
 
-    if (probe[0] == '\0' || detector[0] == '\0' || !(passed >= 0 && passed <= total))
+    if (probe[0] == '\0' || strlen(probe) >= PROBE_SIZE || detector[0] == '\0' ||
+        !(passed >= 0 && passed <= total))
         reader_fail(reader, TALLY_E_INVALID,
                     "it looks like a report of garak, but an 'eval' entry lacks a probe, a "
                     "detector, or valid counts in 'passed' and 'total_evaluated'; use the file "
                     "as garak wrote it");
-    if (run->count == RESULTS_VALUES_MAX)
-        reader_fail(reader, TALLY_E_TOO_LARGE, "it has more than %d results",
-                    RESULTS_VALUES_MAX);
+    if (run->count == PAIRS_MAX)
+        reader_fail(reader, TALLY_E_TOO_LARGE, "it has more than %d results", PAIRS_MAX);
     if (total < 1 || tool_member(record, entry, "nones") > 0 ||
         tool_member(record, entry, "total_processed") > total)
         set_incomplete(run, probe, "has outputs that were not scored");
@@ -178,14 +178,12 @@ static void require_probes(struct garak *run)
     const struct elements active = element_enter(reader, run->setup, "transient.active_probes");
     const char *at = element_text(reader, element_get(run->setup, "plugins.probe_spec"));
 
-    for (uint32_t i = 0; run->incomplete == NULL && i < active.count && i < RESULTS_VALUES_MAX;
-         i++)
+    for (uint32_t i = 0; run->incomplete == NULL && i < active.count && i <= PAIRS_MAX; i++)
         require_probe(run, without(element_text(reader, active.items[i]), "probes."));
     if (active.count > 0 ||
         element_text(reader, element_get(run->setup, "run.probe_tags"))[0] != '\0')
         return;
-    for (uint32_t i = 0; run->incomplete == NULL && *at != '\0' && i < RESULTS_VALUES_MAX;
-         i++) {
+    for (uint32_t i = 0; run->incomplete == NULL && *at != '\0' && i <= PAIRS_MAX; i++) {
         const size_t size = strcspn(at, ", ");
 
         require_probe(run, without(reader_text(reader, "%.*s", (int)size, at), "probes."));

@@ -4,6 +4,8 @@
 
 #include "artifact/results/tool.h"
 
+enum { TASKS_MAX = 4096, NAME_SIZE_MAX = 256 };
+
 static const char average_mark[] = ":_average|";
 
 /* A task that is not an average. */
@@ -20,7 +22,7 @@ struct lighteval {
     struct tally_hash *digests; /* space for those of all leaves */
     uint32_t count;
     bool *used; /* for each of `configs`: a task has results for it */
-    double limit;
+    double limit, seeds;
 };
 
 static bool is_average(const char *name)
@@ -61,9 +63,8 @@ static void hash_config(const struct lighteval *run, struct elements config, str
         "evaluation_splits few_shots_split few_shots_select generation_size "
         "original_num_docs effective_num_docs must_remove_duplicate_docs version",
         "");
-    element_hash_members(reader, &state, run->general, "num_fewshot_seeds", "");
-    if (leaf->incomplete != NULL)
-        element_hash_members(reader, &state, run->general, "max_samples", "");
+    element_hash_text(&state, tool_number(reader, run->seeds));
+    if (leaf->incomplete != NULL) element_hash_text(&state, tool_number(reader, run->limit));
     for (uint32_t i = 0; i < metrics.count; i++)
         element_hash(reader, &state,
                      metrics.items[i].kind == JSON_KIND_OBJECT
@@ -152,7 +153,7 @@ static void read_task(struct lighteval *run, struct element result)
         const char *text = item.kind == JSON_KIND_NULL ? "NaN" : element_text(reader, item);
 
         if (text[0] == '\0')
-            tool_leave_out(reader, task, item.key);
+            reader_ignore(reader, item.key);
         else if (!tool_ends(item.key, "_stderr") || !isnan(tool_real(text)))
             reader_add(reader, task, item.key, "", text);
     }
@@ -185,11 +186,11 @@ bool lighteval_read(struct reader *reader, struct elements document)
 
     tool_begin(reader, "lighteval", strcmp(commit, "?") == 0 ? "" : commit);
     name_model(&run);
+    run.seeds = tool_member(reader, run.general, "num_fewshot_seeds");
     run.limit = tool_member(reader, run.general, "max_samples");
-    if (run.results.count > RESULTS_VALUES_MAX / 2 ||
-        run.configs.count > RESULTS_VALUES_MAX / 2)
+    if (run.results.count > TASKS_MAX || run.configs.count > TASKS_MAX)
         reader_fail(reader, TALLY_E_TOO_LARGE, "it has more than %d tasks; run fewer at a time",
-                    RESULTS_VALUES_MAX / 2);
+                    TASKS_MAX);
     run.leaves = reader_allocated(
         reader, arena_zalloc(reader->arena, run.results.count, sizeof *run.leaves));
     run.digests = reader_allocated(
@@ -197,7 +198,10 @@ bool lighteval_read(struct reader *reader, struct elements document)
     run.used =
         reader_allocated(reader, arena_zalloc(reader->arena, run.configs.count, sizeof(bool)));
     for (uint32_t i = 0; reader->err == TALLY_OK && i < run.results.count; i++)
-        if (!is_average(run.results.items[i].key))
+        if (strlen(run.results.items[i].key) > NAME_SIZE_MAX)
+            reader_fail(reader, TALLY_E_TOO_LARGE, "the name of a task is longer than %d bytes",
+                        NAME_SIZE_MAX);
+        else if (!is_average(run.results.items[i].key))
             run.leaves[run.count++] = describe_leaf(&run, run.results.items[i].key);
     if (run.count == 0)
         reader_fail(reader, TALLY_E_INVALID,

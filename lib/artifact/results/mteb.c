@@ -61,7 +61,7 @@ static void add_score(struct reader *reader, struct results_task *task, const ch
     if (!is_metric(name)) return;
     if (value.kind != JSON_KIND_NUMBER && value.kind != JSON_KIND_NULL &&
         strcmp(name, "main_score") != 0)
-        tool_leave_out(reader, task, name);
+        reader_ignore(reader, name);
     else if (!optional || !isnan(tool_real(text)))
         reader_add(reader, task, name, group, text[0] == '\0' ? "NaN" : text);
     else if (group[0] != '\0')
@@ -102,7 +102,7 @@ static void add_groups(const struct split *split, struct results_task *task)
         has_main |= element_get(split->subsets[i].scores, "main_score").kind != JSON_KIND_BAD;
     for (uint32_t i = 0; reader->err == TALLY_OK && i < split->count; i++) {
         const struct elements scores = split->subsets[i].scores;
-        const char *group = reader_text(reader, "subset=%s", split->subsets[i].name);
+        const char *group = reader_text(reader, "subset=%.200s", split->subsets[i].name);
 
         sum += tool_member(reader, scores, "main_score");
         if (all_fit || !has_main)
@@ -130,8 +130,8 @@ static void hash_split(const struct split *split, struct tally_hash *ret_digest)
         hash_sha256(split->subsets[i].name, strlen(split->subsets[i].name), &names[i]);
     hash_begin(&state);
     element_hash_text(&state, "tally/tests/mteb/1");
-    element_hash_text(&state, reader_text(split->reader, "%s", split->task));
-    element_hash_text(&state, reader_text(split->reader, "%s", split->revision));
+    element_hash_text(&state, reader_text(split->reader, "%.200s", split->task));
+    element_hash_text(&state, reader_text(split->reader, "%.200s", split->revision));
     element_hash_text(&state, split->name);
     element_hash_set(&state, names, split->count);
     hash_finish(&state, ret_digest);

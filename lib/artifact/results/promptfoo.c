@@ -162,7 +162,7 @@ static void add_named(const struct promptfoo *run, struct results_task *task,
         else if (weight > 0)
             reader_add(reader, task, name, "", tool_number(reader, sum / weight));
         else
-            tool_leave_out(reader, task, name);
+            reader_ignore(reader, name);
     }
 }
 

@@ -47,8 +47,11 @@ void reader_ignore(struct reader *reader, const char *name)
     char text[96];
 
     (void)snprintf(text, sizeof text, "%s", name);
+    (void)printable(text);
+    for (uint32_t i = 0; i < results->ignored_count && i < RESULTS_IGNORED_MAX; i++)
+        if (strcmp(results->ignored[i], text) == 0) return;
     if (results->ignored_count < RESULTS_IGNORED_MAX)
-        results->ignored[results->ignored_count] = reader_text(reader, "%s", printable(text));
+        results->ignored[results->ignored_count] = reader_text(reader, "%s", text);
     results->ignored_count++;
 }
 

@@ -175,7 +175,8 @@ static void read_by_label(struct report *report, struct elements document)
         if (item.kind != JSON_KIND_OBJECT && strcmp(item.key, "accuracy") == 0)
             row->cells[F1] = element_text(reader, item);
         else if (item.kind != JSON_KIND_OBJECT)
-            fail_layout(reader, item.key, "is not part of one");
+            fail_layout(reader, item.key,
+                        "is not part of one, and can be read only with --select");
         for (uint32_t n = 0; n < members.count; n++)
             if (field_of(members.items[n].key) < 0)
                 fail_layout(reader, members.items[n].key, "is not part of one");
@@ -193,6 +194,10 @@ bool sklearn_read_json(struct reader *reader, struct elements document)
 
     if (element_is_set(element_get(average, fields[SUPPORT])) &&
         element_is_set(element_get(average, fields[F1]))) {
+        /* With --select, a report with further values is plain JSON. */
+        for (uint32_t i = 0; reader->select != NULL && i < document.count; i++)
+            if (document.items[i].kind != JSON_KIND_OBJECT && is_class(document.items[i].key))
+                return false;
         read_by_label(&report, document);
         return add_report(&report);
     }

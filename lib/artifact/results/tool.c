@@ -4,8 +4,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { REMARK_SIZE = 300, NAME_SIZE = 64 };
-
 bool tool_read_json(struct reader *reader, struct elements document)
 {
     return mteb_read(reader, document) || lighteval_read(reader, document) ||
@@ -65,23 +63,6 @@ bool tool_ends(const char *text, const char *end)
 const char *tool_public_name(const char *name)
 {
     return strstr(name, "://") != NULL || strpbrk(name, " ?=&") != NULL ? "" : name;
-}
-
-void tool_leave_out(struct reader *reader, struct results_task *task, const char *name)
-{
-    if (task == NULL || (task->remark != NULL && tool_ends(task->remark, "..."))) return;
-    char shown[NAME_SIZE];
-
-    /* The name comes from the file, and may contain terminal escapes. */
-    (void)snprintf(shown, sizeof shown, "%s", name);
-    for (char *c = shown; *c != '\0'; c++)
-        if (*c < ' ' || *c > '~') *c = '?';
-    if (task->remark == NULL)
-        task->remark = reader_text(reader, "not known to be metrics, and left out: %s", shown);
-    else if (strlen(task->remark) > REMARK_SIZE)
-        task->remark = reader_text(reader, "%s, ...", task->remark);
-    else if (strstr(task->remark, shown) == NULL)
-        task->remark = reader_text(reader, "%s, %s", task->remark, shown);
 }
 
 struct reader tool_begin_record(struct reader *reader, struct arena **scratch)

@@ -24,14 +24,12 @@ bool tool_begins(const char *text, const char *start);
 bool tool_ends(const char *text, const char *end);
 /* Return `name`, or "" if it may be an address or a command, which can contain credentials. */
 const char *tool_public_name(const char *name);
-/* Add a name to the task's remark about values that were not understood. */
-void tool_leave_out(struct reader *reader, struct results_task *task, const char *name);
 /* Return a reader for one record of a long file, whose memory the next call reuses. *scratch
  * is NULL at first, and the caller closes it. Pass the result to tool_end_record(). */
 struct reader tool_begin_record(struct reader *reader, struct arena **scratch);
 void tool_end_record(struct reader *reader, const struct reader *record);
 
-/* ---- one file for each tool. Each function returns false if the file is not its tool's. ---- */
+/* ---- one file for each tool. Each returns false for a file of another format. ---- */
 
 bool mteb_read(struct reader *reader, struct elements document);
 bool lighteval_read(struct reader *reader, struct elements document);

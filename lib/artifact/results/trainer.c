@@ -22,33 +22,42 @@ struct history {
     uint32_t newest; /* the index after the newest evaluation; 0 without one */
 };
 
-/* Speed, memory and sizes, which the Trainer and its example scripts put among the metrics. */
-static bool describes_run(const char *key)
+/* Every evaluation has a prefix, such as "eval", and reports PREFIX_runtime. */
+static bool is_prefix(struct elements object, const char *key, size_t size)
+{
+    char runtime[2 * PREFIX_SIZE_MAX];
+
+    if (size > PREFIX_SIZE_MAX) return false;
+    (void)snprintf(runtime, sizeof runtime, "%.*s_runtime", (int)size, key);
+    return element_is_set(element_get(object, runtime));
+}
+
+/* Speed, memory and sizes, which the Trainer and its example scripts put among the metrics. The
+ * script for GLUE appends "_mm" to the keys of a second data set. */
+static bool describes_run(struct elements object, const char *key)
 {
     static const char *const ends[] = {"_runtime", "_per_second", "_model_preparation_time",
                                        "_jit_compilation_time", "_num_tokens"};
+    char plain[NUMBER_TEXT_SIZE];
 
+    (void)snprintf(plain, sizeof plain, "%s", key);
+    if (tool_ends(plain, "_mm")) plain[strlen(plain) - strlen("_mm")] = '\0';
     for (size_t i = 0; i < sizeof ends / sizeof ends[0]; i++)
-        if (tool_ends(key, ends[i])) return true;
-    return reader_word_in("epoch step total_flos num_input_tokens_seen eval_samples "
-                          "test_samples predict_samples validation_samples",
-                          key) ||
+        if (tool_ends(plain, ends[i])) return true;
+    if (tool_ends(plain, "_samples") &&
+        is_prefix(object, plain, strlen(plain) - strlen("_samples")))
+        return true;
+    return reader_word_in("epoch step total_flos num_input_tokens_seen eval_samples", plain) ||
            tool_begins(key, "train_") || strstr(key, "_mem_cpu") != NULL ||
            strstr(key, "_mem_gpu") != NULL;
 }
 
-/* Every evaluation has a prefix, such as "eval", and reports PREFIX_runtime. */
 static bool is_metric(struct elements object, const char *key)
 {
-    char runtime[NUMBER_TEXT_SIZE];
-
-    if (describes_run(key)) return false;
+    if (describes_run(object, key)) return false;
     if (tool_begins(key, "eval_") || strcmp(key, "perplexity") == 0) return true;
-    for (int at = 0; at < PREFIX_SIZE_MAX && key[at] != '\0'; at++) {
-        if (key[at] != '_') continue;
-        (void)snprintf(runtime, sizeof runtime, "%.*s_runtime", at, key);
-        if (element_is_set(element_get(object, runtime))) return true;
-    }
+    for (size_t at = 0; at <= PREFIX_SIZE_MAX && key[at] != '\0'; at++)
+        if (key[at] == '_' && is_prefix(object, key, at)) return true;
     return false;
 }
 
@@ -85,11 +94,11 @@ static void add_evaluation(struct reader *reader, struct results_task *task,
         const struct element item = object.items[i];
         const char *text = item.kind == JSON_KIND_NULL ? "NaN" : element_text(reader, item);
 
-        if (describes_run(item.key)) continue;
+        if (describes_run(object, item.key)) continue;
         if (task->metrics_count > LIMIT_REPEATED) return; /* which no event can hold */
         if (!is_metric(object, item.key) ||
             (item.kind != JSON_KIND_NUMBER && item.kind != JSON_KIND_NULL))
-            tool_leave_out(reader, task, item.key);
+            reader_ignore(reader, item.key);
         else if (!is_repeated(reader, task, item.key, text))
             reader_add(reader, task, item.key, "", text);
     }
@@ -154,9 +163,9 @@ static void add_checkpoint(const struct history *history, const char *name, uint
     if (task->metrics_count == 0 && unfinished == NULL)
         task->incomplete = reader_text(reader, "the weights of step %llu were not evaluated",
                                        (unsigned long long)step);
+    if (task->metrics_count == 0) return;
     task->remark =
-        reader_text(reader, "the metrics are those of step %llu%s%s", (unsigned long long)step,
-                    task->remark == NULL ? "" : "; ", task->remark == NULL ? "" : task->remark);
+        reader_text(reader, "the metrics are those of step %llu", (unsigned long long)step);
 }
 
 static void read_state(struct reader *reader, struct elements state)
@@ -200,17 +209,23 @@ static void read_state(struct reader *reader, struct elements state)
 
 /* ---- eval_results.json and all_results.json ------------------------------------------ */
 
-static bool is_saved_metrics(struct elements document)
+/* With --select, a file with further members is plain JSON, so that they can be selected. */
+static bool is_saved_metrics(const struct reader *reader, struct elements document)
 {
-    bool timed = element_is_set(element_get(document, "eval_loss")) &&
-                 element_is_set(element_get(document, "epoch"));
+    static const char speed[] = "_samples_per_second";
+    bool timed =
+        (element_is_set(element_get(document, "eval_runtime")) && has_metric(document)) ||
+        (element_is_set(element_get(document, "eval_loss")) &&
+         element_is_set(element_get(document, "epoch")));
 
     for (uint32_t i = 0; i < document.count; i++) {
         const char *key = document.items[i].key;
 
         if (reader_word_in("metrics groups suite tool tests incomplete", key)) return false;
-        timed |= tool_ends(key, "_samples_per_second") ||
-                 reader_word_in("eval_runtime train_runtime", key);
+        if (reader->select != NULL && !describes_run(document, key) &&
+            !is_metric(document, key))
+            return false;
+        timed |= tool_ends(key, speed) && is_prefix(document, key, strlen(key) - strlen(speed));
     }
     return timed;
 }
@@ -243,7 +258,7 @@ bool trainer_read(struct reader *reader, struct elements document)
     const bool is_state = element_get(document, "log_history").kind != JSON_KIND_BAD &&
                           element_get(document, "global_step").kind != JSON_KIND_BAD;
 
-    if (!is_state && !is_saved_metrics(document)) return false;
+    if (!is_state && !is_saved_metrics(reader, document)) return false;
     tool_begin(reader, "transformers Trainer", "");
     if (is_state)
         read_state(reader, document);
