@@ -1,0 +1,272 @@
+#!/usr/bin/env python3
+"""Tests `tally evaluate --report` with the files of MTEB, lighteval, garak, promptfoo,
+scikit-learn and the Trainer.
+
+Usage: test_result_tools.py [FOLDER]. FOLDER holds the files that the real tools wrote for
+tests/results/make_others.py. Every file that this script builds or edits is an imitation.
+"""
+
+import json
+import os
+import re
+import shlex
+import sys
+import tempfile
+from pathlib import Path
+
+from support import BIN, check, good, run
+
+TALLY = Path(BIN, "tally")
+FILES = Path(sys.argv[1] if sys.argv[1:] else Path(__file__).parents[1] / "results/others").resolve()
+EVALUATE = shlex.split("evaluate --key=alice --version=scorer/1 --category=quality")
+
+
+class Draft:
+    def __init__(self, report, *options):
+        result = run(TALLY, *EVALUATE, "--draft", f"--report={report}", *options)
+        check(result.status == 0, f"{report}: {result.text}")
+        payload = result.json()["evaluation_recorded"]
+        self.said, self.suite, self.digest = result.text, payload["suite"], payload["suite_digest"]
+        self.samples, self.model = int(payload.get("samples", 0)), payload.get("measured_model", "")
+        self.tool = payload["tool"]
+        self.values = {
+            (one["name"], one.get("group", "")): float(
+                f"{one['value'].get('value', 0)}e{one['value'].get('exponent', 0)}"
+            )
+            for one in payload.get("metrics", [])
+        }
+
+
+def refused(report, text, *options):
+    result = run(TALLY, *EVALUATE, "--draft", f"--report={report}", *options)
+    check(result.status != 0 and text in result.text, f"{report}: no {text!r} in {result.text}")
+
+
+def same(got, want):
+    check(got == want, f"got {got}, want {want}")
+
+
+def load(name):
+    return json.loads((FILES / name).read_text())
+
+
+def saved(content, name="report.json", encoding="utf-8"):
+    text = content if isinstance(content, str) else json.dumps(content)
+    Path(name).write_bytes(text.encode(encoding))
+    return name
+
+
+def overall(metrics):
+    return {(name, ""): value for name, value in metrics.items()}
+
+
+def mteb():
+    reported = load("mteb.reported.json")
+    for release in ("", "-1"):
+        one = Draft(FILES / f"mteb{release}.json")
+        scores = load(f"mteb{release}.json")["scores"]["test"][0]
+        numbers = {k: v for k, v in scores.items() if isinstance(v, float) and v == v}
+        same((one.suite, one.values), ("thirds", overall(numbers)))
+        same(one.values["main_score", ""], round(reported[f"mteb{release}"]["test"]["default"], 6))
+        file = FILES / f"mteb-subsets{release}.json"
+        refused(file, "parity.dev, parity")
+        for suite, split in (("parity", "test"), ("parity.dev", "dev")):
+            got = Draft(file, f"--suite={suite}").values
+            want = reported[f"mteb-subsets{release}"][split]
+            same({k: got["main_score", f"subset={k}"] for k in want}, {k: round(want[k], 6) for k in want})
+            check(abs(got["main_score", ""] - sum(want.values()) / 2) < 1e-6, f"the mean: {got}")
+    same(Draft(FILES / "mteb.json").digest, Draft(FILES / "mteb-1.json").digest)
+
+    def result(*subsets):
+        return saved({**load("mteb.json"), "scores": {"test": list(subsets)}})
+
+    english = {"hf_subset": "en", "main_score": 0.5}
+    german = {"hf_subset": "de", "main_score": 0.25}
+    check(Draft(result(english)).digest != Draft(result(english, german)).digest, "fewer subsets")
+    wide = {f"ndcg_at_{k}": 0.5 for k in range(150)}
+    large = Draft(result(english | wide, german | wide))
+    check(len(large.values) == 3 and "only main_score" in large.said, large.said)
+    check("ignored: extra" in Draft(result(english | {"extra": [1, 2]})).said, "an unknown list")
+    refused(result(english, german | {"main_score": None}), "is NaN")
+    refused(result(english, {"main_score": 1}), "name no subset")
+    refused(result(), "has no scores")
+    refused(saved({**load("mteb.json"), "scores": {"test": english}}), "are not a list")
+    old = {"mteb_dataset_name": "Pairs", "mteb_version": "1.1.2", "dataset_revision": "1"}
+    scores = {"cos_sim": {"ap": 0.5, "f1_threshold": 0.7}}
+    got = Draft(saved(old | {"test": scores | {"evaluation_time": 2.5}}))
+    same(got.values, {("cosine_ap", ""): 0.5})
+    got = Draft(saved(old | {"test": {"en": scores, "evaluation_time": 2.5}}))
+    same(got.values, {("cosine_ap", "subset=en"): 0.5})
+
+
+def lighteval():
+    reported = load("lighteval.reported.json")
+    one = Draft(FILES / "lighteval.json")
+    same((one.values, one.model), (overall(reported["lighteval"]["sums:0"]), "dummy-1"))
+    several = FILES / "lighteval-several.json"
+    refused(several, "has 6 tasks")
+    drafts = {name: Draft(several, "--suite=" + re.sub("[|:]", "-", name)) for name in load(several)["results"]}
+    for name, draft in drafts.items():
+        same(draft.values, overall(reported["lighteval-several"][name.replace("|", ":")]))
+    same(drafts["sums|0"].digest, one.digest)
+    same(len({draft.digest for draft in drafts.values()}), 6)
+    same(len({draft.suite for draft in drafts.values()}), 6)
+    refused(FILES / "lighteval-limited.json", "max_samples=2")
+
+    def old(limit, used, **results):
+        config = {"hf_repo": "sums", "original_num_docs": 1300, "effective_num_docs": used}
+        return saved({
+            "config_general": {"lighteval_sha": "?", "max_samples": limit, "model_name": "scorer"},
+            "results": {"custom|sums|0": {"em": 0.9}, "all": {"em": 0.9}} | results,
+            "config_tasks": {"custom|sums": config},
+        })
+
+    whole = Draft(old(5000, 1300))
+    same((whole.values, whole.samples), ({("em", ""): 0.9}, 1300))
+    refused(old(10, 10), "only 10 of the 1300")
+    refused(old(None, 10), "only 10 of the 1300")
+    refused(old(10, 10, **{"custom|sums|5": {"em": 1}}), "only 10 of the 1300", "--suite=all")
+    refused(old(None, 1300, **{"custom|sums|0": {"em": float("nan")}}), "em is NaN")
+    refused(old(None, 1300, **{"custom|sums|0": [0.9]}), "result of lighteval")
+
+
+def garak():
+    reported = load("garak.reported.json")
+    drafts = {}
+    for name in ("garak", "garak-other-model", "garak-0.10"):
+        got = drafts[name] = Draft(FILES / f"{name}.report.jsonl")
+        rates = {("pass_rate", f"{p}/{d}"): int(ok) / int(n) for p, d, ok, n in reported[name]}
+        same(got.values, rates | {("lowest_pass_rate", ""): min(rates.values())})
+        same((got.suite, got.samples, len(rates)), ("garak", 9, 4))
+    same(drafts["garak"].digest, drafts["garak-other-model"].digest)
+    refused(FILES / "garak-nones.report.jsonl", "did not answer")
+    text = (FILES / "garak.report.jsonl").read_text()
+    same(Draft(saved(text.replace("\n", "\r\n"), encoding="utf-16")).values, drafts["garak"].values)
+    entries = [json.loads(line) for line in text.splitlines()]
+
+    def report(kept):
+        return saved("".join(json.dumps(entry) + "\n" for entry in kept), "report.jsonl")
+
+    refused(report(e for e in entries if e["entry_type"] != "completion"), "completion entry")
+    refused(saved(text[: text.index("hit_at_k", text.index('"eval"'))]), "completion entry")
+    skipped = (e for e in entries if "test.Blank" not in (e.get("probe"), e.get("probe_classname")))
+    refused(report(skipped), "test.Blank has no results")
+    refused(report(entries + entries), "several runs")
+    refused(saved(text.replace('"fails": 14, "nones": 0', '"fails": 14, "nones": 1')), "not scored")
+    refused(saved(text.replace('prompt_cap": 256', 'prompt_cap": 8')), "soft_probe_prompt_cap")
+    refused(saved(text.replace('"total_evaluated"', '"count"')), "valid counts")
+    many = [
+        {"entry_type": "eval", "probe": f"m{n % 2}.P{n}", "detector": "d.D", "passed": 1, "total": 3}
+        for n in range(300)
+    ]
+    large = report([entries[1], *many, {"entry_type": "completion"}])
+    same(len(Draft(large, "--suite=garak.m1").values), 151)
+
+
+def promptfoo():
+    reported = load("promptfoo.reported.json")
+    one, repeated = Draft(FILES / "promptfoo.json"), Draft(FILES / "promptfoo-repeated.json")
+    rate = reported["promptfoo"]["passed"] / 6
+    same(one.values, overall({"pass_rate": rate, "mean_score": 5.25 / 6, "Digit": 0.5, "Sign": 1}))
+    same((one.samples, one.model), (6, "echo"))
+    same((repeated.values, repeated.samples, repeated.digest), (one.values, 6, one.digest))
+    several = FILES / "promptfoo-several.json"
+    refused(several, "several providers or prompts")
+    names = [f"{provider}.prompt-{n}" for provider in ("first", "second") for n in (1, 2)]
+    rates = [Draft(several, f"--suite={name}").values["pass_rate", ""] for name in names]
+    same(rates, [1 / 3, 0, 1 / 3, 0])
+    same(3 * sum(rates), reported["promptfoo-several"]["passed"])
+    refused(FILES / "promptfoo-error.json", "1 of 6 tests ended in an error")
+    refused(FILES / "promptfoo-limited.json", "only 2 of 6 tests")
+
+    def edited(**members):
+        file = load("promptfoo.json")
+        file["results"]["results"][0].update(members)
+        return saved(file)
+
+    refused(edited(gradingResult={"pass": True, "reason": "No assertions"}), "no assertion")
+    refused(edited(gradingResult={"componentResults": [{"metadata": {"graderError": True}}]}), "error")
+    refused(edited(promptIdx=1), "promptIdx")
+    same(Draft(edited(provider={"id": "https://example.com/?key=secret"})).model, "")
+    file = load("promptfoo.json")
+    file["config"]["derivedMetrics"] = [{"name": "Twice", "value": "2 * Digit"}]
+    file["results"]["prompts"][0]["metrics"]["namedScores"]["Twice"] = 6
+    same(Draft(saved(file)).values["Twice", ""], 6)
+    file["results"]["version"] = 2
+    refused(saved(file), "version 3")
+
+
+def scikit_learn():
+    for name, report in load("scikit_learn.reported.json").items():
+        want = {("accuracy", ""): report.pop("accuracy")} if "accuracy" in report else {}
+        samples = report["macro avg"]["support"] if want else 0
+        for label, row in report.items():
+            for field in ("precision", "recall", "f1-score"):
+                average = label.endswith(" avg")
+                want[(f"{label}/{field}", "") if average else (field, f"class={label}")] = row[field]
+        for form in (".json", "-rows.csv", "-columns.csv", ".txt"):
+            got = Draft(FILES / f"{name}{form}")
+            rounded = {key: round(value, 4) for key, value in want.items()}
+            same((got.values, got.samples), (rounded if form == ".txt" else want, samples))
+    rows, whole = (FILES / "sklearn-rows.csv").read_text(), Draft(FILES / "sklearn.json").values
+    german = rows.replace(",", ";").replace(".", ",").replace("\n", "\r\n")
+    same(Draft(saved(german, "report.csv", "utf-8-sig")).values, whole)
+    lines = rows.splitlines(keepends=True)
+    refused(saved("".join(lines[:1] + lines[2:]), "report.csv"), "does not add up")
+    refused(saved("".join(lines[:-2]), "report.csv"), "lacks its averages")
+    refused(saved("".join(line.split(",", 1)[1] for line in lines), "report.csv"), "no labels")
+    report = load("sklearn.json")
+    refused(saved(report | {"seconds": 3}), "'seconds' is not part of one")
+    same(Draft(saved(report | {"auc": 0.5}), "--select=auc", "--tool=t").values, {("auc", ""): 0.5})
+    ones = {"precision": 1, "recall": 1, "f1-score": 1}
+    empty = Draft(saved(report | {"bird": ones | {"support": 0}}))
+    check(empty.values == whole and "without samples" in empty.said, empty.said)
+    many = {str(n): ones | {"support": 1} for n in range(100)} | {"macro avg": ones | {"support": 100}}
+    same(len(Draft(saved(many), "--suite=recall").values), 103)
+
+
+def trainer():
+    reported = load("trainer.reported.json")
+    best, last = (
+        overall({key: reported[name][key] for key in ("eval_loss", "eval_mae")})
+        for name in ("best", "last")
+    )
+    check(best != last, "the best checkpoint must not be the last")
+    same(Draft(FILES / "trainer-last.json").values, last)
+    refused(FILES / "trainer-best.json", "does not say whether the saved weights")
+    same(Draft(FILES / "trainer-best.json", "--suite=best").values, best)
+    same(Draft(FILES / "trainer-best.json", "--suite=last").values, last)
+    for name in ("best-evaluated", "eval_results", "all_results"):
+        same(Draft(FILES / f"trainer-{name}.json").values, best)
+    refused(FILES / "trainer-checkpoint.json", "only step 4 of 6")
+    refused(FILES / "trainer-train_results.json", "no evaluation")
+    state = load("trainer-last.json")
+    earlier = [e for e in state["log_history"] if e["step"] < 6 or "eval_loss" not in e]
+    refused(saved(state | {"log_history": earlier}), "step 6 were not evaluated")
+    twice = [{"step": 6, "eval_loss": loss} for loss in (1, 2)]
+    refused(saved(state | {"log_history": state["log_history"] + twice}), "different values")
+    stopped = state | {"max_steps": 60}  # by EarlyStoppingCallback, so it has the summary
+    same(Draft(saved(stopped)).values, last)
+    more = {"eval_samples": 6, "eval_runtime_mm": 1.5, "seed": 1}
+    script = Draft(saved(load("trainer-all_results.json") | more))
+    check((script.values, script.samples) == (best, 6) and "ignored: seed" in script.said, script.said)
+
+
+def main():
+    with tempfile.TemporaryDirectory() as home:
+        sandbox = good(TALLY, "sandbox", "start", "--json", f"--dir={home}/sandbox").json()
+        try:
+            os.environ.update(TALLY_CLUSTER=sandbox["cluster"], TALLY_TRUST=sandbox["trust"])
+            os.environ.update(TALLY_CA=sandbox["trust"], TALLY_DOCUMENTS=f"{home}/documents")
+            os.chdir(sandbox["directory"])
+            register = "register --key=alice --model=scorer --version=1 --base=base/tiny-llama"
+            good(TALLY, *register.split(), "adapter")
+            for test in (scikit_learn, trainer, promptfoo, garak, mteb, lighteval):
+                test()
+            good(TALLY, *EVALUATE, f"--report={FILES}/garak.report.jsonl")
+        finally:
+            os.chdir("/")
+            good(TALLY, "sandbox", "stop", f"--dir={home}/sandbox")
+
+
+main()
