@@ -39,7 +39,8 @@ tally_area(formats
     "fuzz/(block|canon|checkpoint|event|fork|genesis|ledger_config|note|receipt|tlogproof|trust)" process/test_offline)
 tally_area(artifacts
   TESTS unit/artifact/ process/test_behaviour_digest "unit/test_cli_(adapters|attest|folder|metrics|register)"
-    "fuzz/(adapter|attest|results|safetensors|weights)" process/test_result_files process/test_result_tools)
+    "fuzz/(adapter|attest|results|safetensors|weights)" process/test_result_files
+    process/test_tool_runs process/test_result_tools)
 tally_area(rules
   TESTS unit/rules/ unit/policy/ unit/proof/ "unit/[a-z]+_policy(_persons|_one_away|_rules)?" eligibility/histories
     "fuzz/(apply|policy|policy_yaml|status)" "process/test_(delegation|events|p256|replicas|root|workflow)"

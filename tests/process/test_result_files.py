@@ -73,7 +73,7 @@ def harness():
         digest("lm-eval-two-tasks.json", "--suite=sums"),
     }
     check(len(same) == 1, "the digest depends on more than the test")
-    others = ["other-prompt", "group", "samples", "samples-other-data", "limited"]
+    others = ["other-prompt", "group", "limited"]
     different = {digest(f"lm-eval-{name}.json", "--result=failed") for name in others}
     check(len(different | same) == len(others) + 1, "different tests have the same digest")
     check(draft(FILES / "lm-eval-group.json")["suite"] == "arithmetic", "the group is the default")

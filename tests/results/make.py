@@ -4,12 +4,16 @@
 Usage: make.py FOLDER. It needs the packages of requirements.txt, and no network.
 """
 
+import contextlib
 import json
 import os
 import shutil
 import sys
 import tempfile
+from collections.abc import Iterator
 from pathlib import Path
+from typing import Any
+from unittest import mock
 
 QUESTIONS = [(f"{n} + {n}", str(2 * n)) for n in range(1, 7)]
 TASK = """\
@@ -82,6 +86,93 @@ def harness(to, tasks, model="first", **options):
     shutil.rmtree("out")
 
 
+def harness_folder(to: Path, processes: int = 1, model: str = "pretrained=first", **options: object) -> None:
+    """Keep the output folder of a run with --log_samples.
+
+    The harness divides the samples and merges them as under `accelerate launch`. The processes
+    run one after the other, the first one last, so that they need no PyTorch to communicate.
+    """
+    import lm_eval.evaluator
+    from lm_eval.loggers import EvaluationTracker
+    from lm_eval.models.dummy import DummyLM
+    from lm_eval.tasks import TaskManager
+
+    sent: list[list[object]] = [[], []]
+
+    class Process(DummyLM):
+        gathered = 0
+
+        def all_gather(self, _: object) -> object:
+            counts = mock.Mock()
+            counts.cpu().detach().numpy().tolist.return_value = [0] * processes
+            return counts
+
+        def gather_object(self, part: object, dst: int = 0) -> list[object]:
+            self.gathered += 1
+            sent[self.gathered - 1].insert(0, part)
+            return sent[self.gathered - 1]
+
+    manager = TaskManager(include_path="tasks", include_defaults=False)
+    evaluate = torch_for(processes)(lm_eval.evaluator.evaluate)
+    for rank in reversed(range(processes)):
+        tracker, process = EvaluationTracker(output_path="out"), Process()
+        process._rank, process._world_size = rank, processes
+        with mock.patch.multiple("lm_eval.evaluator", add_env_info=mock.Mock(), evaluate=evaluate):
+            results = lm_eval.simple_evaluate(
+                process, model, ["sums"], task_manager=manager, evaluation_tracker=tracker, **options
+            )
+    results["lm_eval_version"] = lm_eval.__version__
+    samples = results.pop("samples")
+    tracker.save_results_aggregated(results=results, samples=samples)
+    tracker.save_results_samples("sums", samples["sums"])
+    for written in Path("out").rglob("results_*.json"):
+        written.write_text(written.read_text().replace(f"{Path.cwd()}/", ""))
+    shutil.move("out", to)
+
+
+@contextlib.contextmanager
+def torch_for(processes: int) -> Iterator[None]:
+    """With several processes, the harness imports PyTorch to count their requests."""
+    added = processes > 1 and "torch" not in sys.modules
+    if added:
+        sys.modules["torch"] = mock.Mock(__spec__=mock.Mock(), Tensor=type("Tensor", (), {}))
+    yield
+    if added:
+        del sys.modules["torch"]
+
+
+def inspect_quiz(to: Path, seed: int = 1, right: int = 0, lost: str = "", **options: object) -> None:
+    """Ask multiple-choice questions in a random order. `lost` says what happens to one of them."""
+    import inspect_ai
+    from inspect_ai.dataset import MemoryDataset, Sample
+    from inspect_ai.model import ModelOutput, ModelUsage, get_model
+    from inspect_ai.scorer import Score, accuracy, scorer
+    from inspect_ai.solver import multiple_choice
+
+    def reply(*_: object) -> ModelOutput:
+        output = ModelOutput.from_content("mockllm", "ANSWER: A")
+        output.usage = ModelUsage()
+        return output
+
+    @scorer(metrics=[accuracy()])
+    def judge():  # noqa: ANN202 - Inspect inspects this signature
+        async def score(state: Any, _: object) -> Score | None:
+            if state.sample_id == 1 and state.epoch == 1 and lost:
+                return Score.unscored() if lost == "unscored" else None
+            return Score(value="C")
+
+        return score
+
+    samples = [Sample(q, [a, a + "1", a + "2", a + "3"], "ABCD"[right]) for q, a in QUESTIONS[:3]]
+    dataset = MemoryDataset(samples, "quiz")
+    dataset.shuffle(seed)
+    dataset.shuffle_choices(seed)
+    task = inspect_ai.Task(dataset, solver=multiple_choice(), scorer=judge(), name="quiz")
+    model = get_model("mockllm/model", custom_outputs=reply, memoize=False)
+    (log,) = inspect_ai.eval(task, model=model, log_dir="logs", display="none", **options)
+    shutil.move(log.location, to)
+
+
 def inspect(to, answer="2", questions=QUESTIONS, fail=False, **options):
     import inspect_ai
     from inspect_ai.dataset import MemoryDataset, Sample
@@ -129,12 +220,24 @@ def main(to):
     harness(to / "lm-eval-two-tasks.json", ["sums", "sums_short"], bootstrap_iters=0)
     harness(to / "lm-eval-limited.json", ["sums"], limit=2)
     harness(to / "lm-eval-nan.json", ["diverged"])
+    harness(to / "lm-eval-selected.json", ["sums"], samples={"sums": [0, 3]})
+    harness(to / "lm-eval-predict-only.json", ["sums"], predict_only=True)
+    harness_folder(to / "lm-eval-output-1")
+    harness_folder(to / "lm-eval-output-2", 2, "pretrained=base,peft=runs/7,token=secret", random_seed=7)
     write_tasks(prompt="Compute {{question}}.")
     harness(to / "lm-eval-other-prompt.json", ["sums"])
     other = [*QUESTIONS[:-1], ("7 + 7", "14")]
     write_tasks(questions=other)
     harness(to / "lm-eval-samples-other-data.json", ["sums"], log_samples=True)
+    harness_folder(to / "lm-eval-output-other-data")
 
+    inspect_quiz(to / "inspect-quiz.eval")
+    inspect_quiz(to / "inspect-quiz-shuffled.eval", seed=2, limit=100)
+    inspect_quiz(to / "inspect-quiz-other-answers.eval", right=1)
+    inspect_quiz(to / "inspect-quiz-no-samples.eval", log_samples=False)
+    inspect_quiz(to / "inspect-quiz-unscored.eval", lost="unscored")
+    inspect_quiz(to / "inspect-quiz-skipped.eval", lost="skipped")
+    inspect_quiz(to / "inspect-quiz-epoch-unscored.eval", lost="unscored", epochs=2)
     inspect(to / "inspect.eval")
     inspect(to / "inspect-other-model.json", answer="5")
     inspect(to / "inspect-other-data.eval", questions=other)

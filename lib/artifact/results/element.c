@@ -86,7 +86,7 @@ struct elements element_open(struct reader *reader, struct element value)
                : (struct elements){0};
 }
 
-struct element element_get(struct elements object, const char *key)
+uint32_t element_index(struct elements object, const char *key)
 {
     const struct element wanted = {.key = key};
     const struct element *found =
@@ -94,7 +94,14 @@ struct element element_get(struct elements object, const char *key)
             ? NULL
             : bsearch(&wanted, object.items, object.count, sizeof wanted, compare_keys);
 
-    return found == NULL ? (struct element){0} : *found;
+    return found == NULL ? object.count : (uint32_t)(found - object.items);
+}
+
+struct element element_get(struct elements object, const char *key)
+{
+    const uint32_t index = element_index(object, key);
+
+    return index < object.count ? object.items[index] : (struct element){0};
 }
 
 struct elements element_enter(struct reader *reader, struct elements object, const char *key)
@@ -175,6 +182,24 @@ void element_hash(struct reader *reader, struct hash_state *state, struct elemen
                                                     : "n",
                     1);
     }
+}
+
+void element_digest(struct reader *reader, struct element value, struct tally_hash *ret_digest)
+{
+    struct hash_state state;
+
+    hash_begin(&state);
+    element_hash(reader, &state, value, "");
+    hash_finish(&state, ret_digest);
+}
+
+bool element_equal(struct reader *reader, struct element a, struct element b)
+{
+    struct tally_hash first, second;
+
+    element_digest(reader, a, &first);
+    element_digest(reader, b, &second);
+    return hash_equal(&first, &second);
 }
 
 void element_hash_members(struct reader *reader, struct hash_state *state,

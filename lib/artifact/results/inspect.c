@@ -1,18 +1,13 @@
 /* Parses an Inspect log: one JSON document, or a zip file (.eval) with header.json and an entry
  * for each sample. */
+#include "artifact/results/inspect.h"
+
 #include <stdlib.h>
 
 #include "artifact/formats/zip.h"
-#include "artifact/results/reader.h"
+#include "artifact/results/model_name.h"
 
 enum { ENTRY_COST = 1024 }; /* bytes that each entry counts as, in addition to its size */
-
-/* The digests of the samples' questions and answers. */
-struct samples {
-    struct arena *scratch; /* for one sample */
-    struct tally_hash *digests;
-    uint32_t count;
-};
 
 bool inspect_matches(struct elements document)
 {
@@ -20,75 +15,25 @@ bool inspect_matches(struct elements document)
            element_get(document, "plan").kind == JSON_KIND_OBJECT;
 }
 
-static void add_sample(struct reader *reader, struct samples *samples, struct bytes json)
+/* A model is "PROVIDER/NAME". The name is "local" if `model_path` says where the model is, and
+ * vLLM's may end in ":ADAPTER". */
+static void read_model(struct reader *reader, struct elements spec)
 {
-    struct arena *const arena = reader->arena;
-    struct hash_state state;
+    const char *model = element_text(reader, element_get(spec, "model"));
+    const char *path = element_text(
+        reader, element_get(element_enter(reader, spec, "model_args"), "model_path"));
+    const bool is_vllm = strncmp(model, "vllm/", 5) == 0, is_hf = strncmp(model, "hf/", 3) == 0;
+    struct results *results = reader->results;
 
-    if (samples->scratch == NULL &&
-        arena_open(RESULTS_MEMORY_MAX, &samples->scratch) != TALLY_OK)
-        (void)reader_allocated(reader, NULL);
-    if (reader->err != TALLY_OK) return;
-    arena_reset(samples->scratch, RESULTS_MEMORY_MAX);
-    reader->arena = samples->scratch;
-    hash_begin(&state);
-    /* Messages get a random id in every run. */
-    element_hash_members(reader, &state, element_open_document(reader, json),
-                         "input choices target", "id source");
-    reader->arena = arena;
-    samples->digests = reader_allocated(
-        reader, arena_grow(arena, samples->digests, samples->count, sizeof *samples->digests));
-    if (samples->digests != NULL) hash_finish(&state, &samples->digests[samples->count++]);
-}
+    model = model_name_or_none(model);
+    const char *colon = is_vllm ? strchr(model, ':') : NULL;
 
-static void hash_test(struct reader *reader, struct elements log, const struct samples *samples,
-                      struct tally_hash *ret_digest)
-{
-    const struct elements spec = element_enter(reader, log, "eval");
-    struct hash_state state;
-
-    hash_begin(&state);
-    element_hash_text(&state, "tally/tests/inspect/1");
-    element_hash_members(reader, &state, spec, "task task_version task_args scorers metrics",
-                         "");
-    element_hash_members(reader, &state, element_enter(reader, spec, "dataset"), "name samples",
-                         "");
-    element_hash_members(reader, &state, element_enter(reader, spec, "config"),
-                         "epochs epochs_reducer limit sample_id message_limit token_limit "
-                         "turn_limit time_limit working_limit cost_limit",
-                         "");
-    element_hash_members(reader, &state, element_enter(reader, log, "plan"), "steps finish",
-                         "params_passed");
-    element_hash_set(&state, samples->digests, samples->count);
-    hash_finish(&state, ret_digest);
-}
-
-static unsigned long long count_of(struct reader *reader, struct elements object,
-                                   const char *key)
-{
-    return strtoull(element_text(reader, element_get(object, key)), NULL, 10);
-}
-
-static const char *why_incomplete(struct reader *reader, struct elements log)
-{
-    const struct elements spec = element_enter(reader, log, "eval");
-    const struct elements results = element_enter(reader, log, "results");
-    const char *status = element_text(reader, element_get(log, "status"));
-    const unsigned long long epochs = count_of(reader, element_enter(reader, spec, "config"),
-                                               "epochs"),
-                             samples = count_of(reader, element_enter(reader, spec, "dataset"),
-                                                "samples"),
-                             planned = count_of(reader, results, "total_samples"),
-                             completed = count_of(reader, results, "completed_samples"),
-                             all = samples * (epochs == 0 ? 1 : epochs);
-
-    if (strcmp(status, "success") != 0)
-        return reader_text(reader, "the run has the status '%.20s'",
-                           status[0] == '\0' ? "started" : status);
-    if (element_is_set(element_get(log, "invalidated"))) return "samples were invalidated";
-    if (completed >= all && completed >= planned) return NULL;
-    return reader_text(reader, "only %llu of %llu samples were completed", completed,
-                       all > planned ? all : planned);
+    if (colon != NULL) {
+        results->adapter = colon + 1;
+        model = reader_text(reader, "%.*s", (int)(colon - model), model);
+    }
+    results->model = path[0] != '\0' ? model_name_or_none(path) : model;
+    results->names_adapters = (is_vllm || is_hf) && results->model[0] != '\0';
 }
 
 static bool has_overall(const struct results_task *task, const char *name)
@@ -152,7 +97,8 @@ static void add_score(struct reader *reader, struct results_task *task, struct e
     }
 }
 
-static void read_log(struct reader *reader, struct elements log, const struct samples *samples)
+static void read_log(struct reader *reader, struct elements log,
+                     struct inspect_samples *samples)
 {
     const struct elements spec = element_enter(reader, log, "eval");
     const struct elements scores =
@@ -165,8 +111,9 @@ static void read_log(struct reader *reader, struct elements log, const struct sa
     reader->results->tool =
         version[0] == '\0' ? "inspect-ai" : reader_text(reader, "inspect-ai %s", version);
     if (task == NULL) return;
-    hash_test(reader, log, samples, &task->digest);
-    task->incomplete = why_incomplete(reader, log);
+    read_model(reader, spec);
+    inspect_digest(reader, log, samples, task);
+    inspect_coverage(reader, log, samples, task);
     for (uint32_t i = 0; reader->err == TALLY_OK && i < scores.count; i++)
         add_score(reader, task, element_open(reader, scores.items[i]), scores.count > 1);
 }
@@ -174,11 +121,11 @@ static void read_log(struct reader *reader, struct elements log, const struct sa
 void inspect_read(struct reader *reader, struct elements document)
 {
     const struct elements list = element_enter(reader, document, "samples");
-    struct samples samples = {0};
+    struct inspect_samples samples = {0};
 
     reader->results->format = RESULTS_INSPECT;
     for (uint32_t i = 0; reader->err == TALLY_OK && i < list.count; i++)
-        add_sample(reader, &samples, list.items[i].text);
+        inspect_add_sample(reader, &samples, list.items[i].text);
     arena_close(samples.scratch);
     read_log(reader, document, &samples);
 }
@@ -242,7 +189,7 @@ static struct zip_entry find_header(struct reader *reader, struct zip *zip)
 
 void inspect_read_archive(struct reader *reader, int fd, uint64_t size)
 {
-    struct samples samples = {0};
+    struct inspect_samples samples = {0};
     struct zip_entry entry;
     struct zip zip;
 
@@ -253,7 +200,8 @@ void inspect_read_archive(struct reader *reader, int fd, uint64_t size)
     for (zip.at = 0; log != NULL && reader->err == TALLY_OK && zip_next(&zip, &entry);) {
         uint8_t *sample = is_sample(&entry) ? extract(reader, fd, &entry) : NULL;
 
-        if (sample != NULL) add_sample(reader, &samples, bytes_of(sample, (size_t)entry.size));
+        if (sample != NULL)
+            inspect_add_sample(reader, &samples, bytes_of(sample, (size_t)entry.size));
         free(sample);
     }
     if (log != NULL)

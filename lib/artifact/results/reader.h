@@ -14,6 +14,7 @@ struct reader {
     struct arena *arena;
     struct results *results;
     const char *select; /* the value of --select, or NULL */
+    const char *path;   /* of the file */
     enum tally_err err;
     uint32_t values;  /* added so far, to all tasks */
     uint64_t scanned; /* bytes of JSON, counting every pass */
@@ -74,6 +75,8 @@ struct elements element_open(struct reader *reader, struct element value);
 /* element_open() for a whole document. */
 struct elements element_open_document(struct reader *reader, struct bytes json);
 struct element element_get(struct elements object, const char *key);
+/* Return the position of a member, or object.count if there is none. */
+uint32_t element_index(struct elements object, const char *key);
 /* element_open() of element_get(). */
 struct elements element_enter(struct reader *reader, struct elements object, const char *key);
 /* Return a string's decoded text or a number's text, and "" for other values. */
@@ -84,6 +87,9 @@ bool element_is_set(struct element value); /* neither absent, null nor false */
  * at every depth. */
 void element_hash(struct reader *reader, struct hash_state *state, struct element value,
                   const char *without);
+/* element_hash() of one value alone. */
+void element_digest(struct reader *reader, struct element value, struct tally_hash *ret_digest);
+bool element_equal(struct reader *reader, struct element a, struct element b);
 /* element_hash() of the members of `object` that the space-separated `keys` name. */
 void element_hash_members(struct reader *reader, struct hash_state *state,
                           struct elements object, const char *keys, const char *without);
@@ -113,7 +119,7 @@ void table_read(struct reader *reader, const struct table *table, const char *su
 
 void csv_read(struct reader *reader, struct bytes text);
 void plain_json_read(struct reader *reader, struct elements document, bool is_array);
-bool harness_matches(struct elements document);
+bool harness_matches(struct reader *reader, struct elements document);
 void harness_read(struct reader *reader, struct elements document);
 bool inspect_matches(struct elements document);
 void inspect_read(struct reader *reader, struct elements document);

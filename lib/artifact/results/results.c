@@ -78,7 +78,7 @@ static void read_json(struct reader *reader, struct bytes text)
     if (garak_read(reader, text)) return;
     const struct elements document = element_open_document(reader, text);
 
-    if (harness_matches(document))
+    if (harness_matches(reader, document))
         harness_read(reader, document);
     else if (inspect_matches(document))
         inspect_read(reader, document);
@@ -148,7 +148,8 @@ enum tally_err results_read(const char *path, struct arena *arena, struct result
 enum tally_err results_read_selected(const char *path, const char *select, struct arena *arena,
                                      struct results *ret_results)
 {
-    struct reader reader = {.arena = arena, .results = ret_results, .select = select};
+    struct reader reader = {
+        .arena = arena, .results = ret_results, .select = select, .path = path};
     const char *dot = strrchr(path, '.');
     const int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
     bool meant = dot != NULL && reader_word_in(".csv .tsv .json .eval", dot);

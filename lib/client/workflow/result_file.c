@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "client/workflow/find/find.h"
+#include "client/workflow/find/test_digest.h"
 #include "client/workflow/measured_run.h"
 #include "client/workflow/metrics.h"
 #include "client/workflow/result_values.h"
@@ -191,7 +192,7 @@ static enum tally_err take_test(const struct report *report)
                      "%s does not describe its tests, so the test digest covers only the names "
                      "of the metrics; give the tests with --tests",
                      report->file.path);
-    return workflow_set_hash(run, "suite_digest", task->digest.bytes);
+    return find_test_digest(run, task);
 }
 
 static enum tally_err take_evaluation_file(struct report *report)

@@ -1,0 +1,51 @@
+/* inspect - The state that the parts of the parser for Inspect's logs share. Internal to
+ * lib/artifact/results. One thread. */
+#ifndef RESULTS_INSPECT_H
+#define RESULTS_INSPECT_H
+
+#include "artifact/results/reader.h"
+
+/* One epoch of one sample. */
+struct inspect_sample {
+    struct tally_hash key;            /* of its id and epoch */
+    uint32_t order;                   /* in the log; a later entry replaces an earlier one */
+    struct tally_hash digest, legacy; /* of its question and answer */
+    const char *fault; /* why its score is not the model's, to follow "samples"; or NULL */
+    uint32_t scores;   /* how many it has */
+    struct tally_hash fell_back_from; /* of the name of a model that did not answer, or zero */
+};
+
+struct inspect_samples {
+    struct arena *scratch; /* for one sample; the caller closes it */
+    struct inspect_sample *items;
+    uint32_t count;
+};
+
+/* ---- inspect_coverage.c ---- */
+
+void inspect_add_sample(struct reader *reader, struct inspect_samples *samples,
+                        struct bytes json);
+/* Drop the entries that later ones replace. */
+void inspect_settle_samples(struct inspect_samples *samples);
+/* Set the task's number of samples, and why it is incomplete. */
+void inspect_coverage(struct reader *reader, struct elements log,
+                      const struct inspect_samples *samples, struct results_task *task);
+
+/* ---- inspect_digest.c ---- */
+
+void inspect_sample_digest(struct reader *reader, struct elements sample,
+                           struct tally_hash *ret_digest);
+/* Set the task's digests. It settles the samples, because the legacy digest needs them all. */
+void inspect_digest(struct reader *reader, struct elements log, struct inspect_samples *samples,
+                    struct results_task *task);
+
+/* ---- legacy_digests.c ---- */
+
+void legacy_inspect_sample(struct reader *reader, struct elements sample,
+                           struct tally_hash *ret_digest);
+/* Sorts `samples`. */
+void legacy_inspect_digest(struct reader *reader, struct elements log,
+                           struct tally_hash *samples, uint32_t count,
+                           struct tally_hash *ret_digest);
+
+#endif
