@@ -194,6 +194,11 @@ def documents_replace_files(gateway):
     check(recorded["metrics"][0]["name"] == "accuracy", recorded)
     check(recorded["report_digest"] == hashlib.sha256(content).hexdigest(), recorded)
     check("store/" not in str(result["notes"]), f"a path of the server is shown: {result}")
+    nested = {**options, "report": gateway.upload(b'{"scores": {"auc": 0.5}, "time": 7}')}
+    gateway.command("evaluate", nested, 400)
+    result = gateway.command("evaluate", {**nested, "select": "auc=scores/auc"})
+    recorded = event_at(result["index"])["evaluation_recorded"]
+    check([metric["name"] for metric in recorded["metrics"]] == ["auc"], recorded)
     request = {"version": "m/1", "environment": "production"}
     gateway.command("request", {**request, "reason-file": digest("absent")}, 404)
     note = gateway.upload(b"private")

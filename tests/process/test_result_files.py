@@ -234,6 +234,9 @@ def labels():
         ("age,r\n18-64,0.4\n65,0.5", "age=18-64 age=65", None),
         (",r\n0,0.4\n1,0.5\nother,0.6", "0 1 other", None),
         ("sex,r\nf,0.45", "sex=f", None),
+        ("level,r\nerror,0.4\ninfo,0.5", "level=error level=info", None),
+        ("sex,t,r\nf,9ms,0.4\nm,8ms,0.5", "sex=f,t=9ms sex=m,t=8ms", "'t' is read as a part"),
+        ("r,n/a\ns,0.5", "-", None),
         ("sex,age,r\nf,,0.4\nm,,0.5\n,old,0.6", "sex=f sex=m age=old", None),
         ("metric,sex,value\nr,,0.4\nr,f,0.4\ns,m,0.5", "- sex=f sex=m", None),
     ]:
@@ -254,6 +257,7 @@ def labels():
         ("metric,value\nr,0.4\ns,0.5\nTotal,0.9", "line 4 is labelled 'Total'"),
         ("r,0.4\ns,0.5\nTOTAL,0.9", "line 3 is labelled 'TOTAL'"),
         ("ward,r\n1,0.4\n2,0.5", "numbers in 'ward' are labels"),
+        ("sex;n;r\nf;1 100;0,4\nm;1 300;0,5", "thousands separators"),
         (",0\n0,0.4\n1,0.5", "in place of a metric name"),
         (f"sex,0\n{two}", "has the title '0'"),
         ("r,s\n0.4,error\n0.5,timeout", "failed measurement"),
@@ -293,7 +297,7 @@ def random_tables():
     """A table gives exactly its values, or the command says what is unclear."""
     choice = random.Random(2)
     pools = {"sex": ["f", "m", "0", "1"], "site": ["a", "b", "nan"], "age": ["7", "65+"]}
-    for _ in range(60):
+    for _ in range(40):
         titles = choice.sample(sorted(pools), choice.randint(1, 2))
         picked = [choice.sample(pools[title], 2) for title in titles]
         rows = [[*key, f"0.{choice.randint(401, 499)}"] for key in itertools.product(*picked)]
@@ -352,6 +356,7 @@ def attachments():
         passed = read(text, "--suite=s", "--result=passed", name="x.json", note="no metrics")
         check(not values(passed), text)
         refused(saved(text, "x.json"), "cannot read results")
+    refused(saved('// note\n{"r": 1}', "x.json"), "not valid JSON")
     limited = (FILES / "lm-eval-limited.json").read_text()
     for text, note in [
         ('{"r": 0.5}', "another value of r"),

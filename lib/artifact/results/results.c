@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -165,6 +166,11 @@ enum tally_err results_read_selected(const char *path, const char *select, struc
         meant |= read_file(&reader, fd, (uint64_t)info.st_size);
     if (fd >= 0) (void)close(fd);
     reader_finish(&reader);
+    if (reader.err == TALLY_E_INVALID && ret_results->format == RESULTS_TABLE && dot != NULL &&
+        reader_word_in(".json", dot))
+        (void)snprintf(
+            ret_results->why, sizeof ret_results->why,
+            "it is not valid JSON, which begins with '{' or '['; remove any text before that");
     ret_results->certain |=
         ret_results->format == RESULTS_HARNESS || ret_results->format == RESULTS_INSPECT;
     if (meant || select != NULL || reader.err == TALLY_OK || reader.err == TALLY_E_IO ||

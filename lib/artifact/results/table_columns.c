@@ -3,6 +3,8 @@
 
 #include "artifact/results/table.h"
 
+enum { LABELS_CHECKED_MAX = 8 };
+
 static const char metric_titles[] = "metric metrics metric_name metrik";
 /* Such a column names a group even if it has only one label. */
 static const char attribute_titles[] =
@@ -31,6 +33,17 @@ static bool is_number(const char *cell)
     return table_parse(cell, &kind, text) && kind != RESULTS_MISSING;
 }
 
+/* A number with a unit or thousands separators must cause an error, and not become a label. */
+static bool resembles_number(const char *cell)
+{
+    const size_t digits = strspn(cell, "0123456789");
+
+    if (digits == 0 || cell[digits] == '\0' || strpbrk(cell, "-:/") != NULL) return false;
+    return strchr(cell, '.') != NULL ||
+           (digits <= 3 && cell[strspn(cell, "0123456789 ',")] == '\0' &&
+            strspn(cell + digits + 1, "0123456789") == 3);
+}
+
 static struct content content_of(const struct layout *layout, int column)
 {
     struct content content = {0};
@@ -46,9 +59,7 @@ static struct content content_of(const struct layout *layout, int column)
             content.overall = true;
         } else if (!table_parse(cell, &kind, number)) {
             content.text = true;
-            /* A number with a unit or thousands separators must cause an error. */
-            content.numbers |= cell[0] >= '0' && cell[0] <= '9' && strchr(cell, '.') != NULL &&
-                               strpbrk(cell, "-:/") == NULL;
+            content.numbers |= resembles_number(cell);
         } else if (kind == RESULTS_FINITE) {
             content.numbers = true;
             content.fractions |= strchr(cell, '%') != NULL ||
@@ -82,8 +93,10 @@ static int find_column(const struct layout *layout, const char *names)
 static bool find_pairs(struct layout *layout)
 {
     const char *left = table_cell(layout, 0, 0), *right = table_cell(layout, 0, 1);
+    enum results_number kind;
+    char number[NUMBER_TEXT_SIZE];
 
-    if (layout->name != 0 && !is_number(right)) return false;
+    if (layout->name != 0 && !table_parse(right, &kind, number)) return false;
     layout->first = layout->name == 0 || left[0] == '\0' ? 1 : 0;
     if (layout->first == 0 && strcmp(right, "0") == 0) {
         if (layout->group == 0 || reader_word_in(attribute_titles, left))
@@ -222,6 +235,30 @@ static const char *possible_labels(const struct layout *layout)
     return NULL;
 }
 
+/* Text that the rows do not need to differ may be a comment, or a value with a unit. */
+static void note_spare_labels(const struct layout *layout)
+{
+    int labels = 0;
+
+    for (int column = 0; column < layout->width; column++)
+        labels += layout->roles[column] == ROLE_LABEL ? 1 : 0;
+    for (int column = 0; labels > 1 && labels <= LABELS_CHECKED_MAX && column < layout->width;
+         column++) {
+        const char *title = table_cell(layout, 0, column);
+
+        if (layout->roles[column] != ROLE_LABEL || reader_word_in(attribute_titles, title) ||
+            reader_word_in(category_titles, title))
+            continue;
+        layout->roles[column] = ROLE_IGNORED;
+        if (rows_differ(layout, layout->width))
+            reader_note(layout->reader,
+                        "the text in the column '%.60s' is read as a part of the group; remove "
+                        "the column if it holds comments or values",
+                        title);
+        layout->roles[column] = ROLE_LABEL;
+    }
+}
+
 static void find_wide_roles(struct layout *layout)
 {
     int first_metric = layout->width;
@@ -257,6 +294,7 @@ static void find_wide_roles(struct layout *layout)
                     "the whole numbers in the column '%.60s' are read as a metric; if they are "
                     "labels of groups, write them as text",
                     numbers);
+    note_spare_labels(layout);
 }
 
 static void explain_ignored(struct layout *layout, int column)

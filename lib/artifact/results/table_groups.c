@@ -54,11 +54,24 @@ static bool is_mean(const char *word)
 /* These words are also ordinary categories, as in "poor, average, good". */
 static bool may_be_statistic(const char *word)
 {
-    return reader_word_in("average durchschnitt median min max difference ratio gap", word);
+    return reader_word_in(
+        "average durchschnitt median min max difference ratio gap overall all alle", word);
 }
 
-static void check_label(const struct layout *layout, uint32_t row, const char *cell)
+/* A word such as "error" can be a category, but hardly in a column after the metrics. */
+static bool is_failed_measurement(const struct layout *layout, int column, const char *cell)
 {
+    bool after_metric = layout->table->separator == 0 && layout->name == NO_COLUMN;
+
+    for (int before = 0; before < column; before++)
+        after_metric |= layout->roles[before] == ROLE_METRIC;
+    if (cell[0] == '#') return strpbrk(cell, "!?") != NULL;
+    return after_metric && column != layout->group && reader_word_in("error timeout", cell);
+}
+
+static void check_label(const struct layout *layout, uint32_t row, int column)
+{
+    const char *cell = table_cell(layout, row, column);
     char word[WORD_SIZE];
     const char *last = strrchr(word_of(cell, word), '_');
     enum results_number kind;
@@ -69,15 +82,15 @@ static void check_label(const struct layout *layout, uint32_t row, const char *c
                     "%s is labelled '%s', which may be a %s of the other rows; remove it, or "
                     "label it 'overall' if it has the values for all samples",
                     table_row_name(layout, row), cell, is_mean(word) ? "statistic" : "sum");
-    else if (cell[0] == '#' ? strchr(cell, '!') != NULL || strchr(cell, '?') != NULL
-                            : reader_word_in("error failed timeout", cell))
+    else if (is_failed_measurement(layout, column, cell))
         reader_fail(layout->reader, TALLY_E_INVALID,
                     "%s has '%s', which is a failed measurement and not a group; correct it, "
                     "or remove its column",
                     table_row_name(layout, row), cell);
-    else if (may_be_statistic(word))
+    else if (may_be_statistic(word) && !table_means_overall(cell))
         reader_note(layout->reader,
-                    "%s is read as the group '%s'; remove it if it summarises the other rows",
+                    "%s is read as the group '%s'; if it summarises the other rows, remove it "
+                    "or label it 'overall'",
                     table_row_name(layout, row), cell);
     else if (cell[0] != '\0' && number_parse(cell, &kind, number) && kind != RESULTS_FINITE)
         reader_note(layout->reader,
@@ -97,7 +110,7 @@ void table_check_summary(const struct layout *layout, uint32_t row)
 
         (void)word_of(cell, word);
         if (is_label(layout, column))
-            check_label(layout, row, cell);
+            check_label(layout, row, column);
         else if ((is_name || layout->roles[column] == ROLE_IGNORED) && is_sum(word) &&
                  (is_name || column == 0) && layout->table->count > layout->first + 1)
             reader_fail(reader, TALLY_E_INVALID,
@@ -157,11 +170,13 @@ const char *table_group(const struct layout *layout, uint32_t row)
                 reader_text(layout->reader, "%s%s%s%s%s", group, group[0] == '\0' ? "" : ",",
                             title, title[0] == '\0' ? "" : "=", cell);
         else if (!layout->labels_apart)
-            reader_fail(layout->reader, TALLY_E_INVALID,
-                        "%s has an empty label in the column '%.60s'; write 'overall' for the "
-                        "values of all samples, a label such as 'unknown' for a group, or the "
-                        "label of a merged cell",
-                        table_row_name(layout, row), title);
+            reader_fail(
+                layout->reader, TALLY_E_INVALID,
+                "%s has an empty label in %s; write 'overall' for the values of all samples, a "
+                "label such as 'unknown' for a group, or the label of a merged cell",
+                table_row_name(layout, row),
+                title[0] == '\0' ? "the index"
+                                 : reader_text(layout->reader, "the column '%.60s'", title));
     }
     return group;
 }

@@ -72,6 +72,7 @@ static bool keeps_meaning(const struct results *results, const char *name)
 
     if (strlen(last) > LIMIT_NAME_SIZE || !event_segment_valid(usual_suite(name, suite)))
         return false;
+    if (last[0] == ' ' || last[strlen(last) - 1] == ' ') return false;
     for (const char *c = last; *c != '\0'; c++)
         if (character_of(*c) == '-' && strchr(of_tool ? " -:|" : " -", *c) == NULL)
             return false;
