@@ -13,8 +13,22 @@ folder=$(mktemp -d)
 trap 'rm -rf "$folder"' EXIT
 
 # Print a page with its `sh` blocks and the blocks inside its lists in the story's form. Line numbers stay the same.
+# A YAML block that begins with "# NAME.yaml" is saved as that file.
 as_story() {
     awk '
+        /^```yaml$/ {
+            getline
+            if ($0 !~ /^# .*[.]yaml$/) {
+                print "```yaml\n" $0
+                inside = 1
+                next
+            }
+            print "```console\n$ cat >" $2 " <<\\END"
+            while ((getline) > 0 && $0 != "```") print "  " $0
+            getline
+            print "  END\n```"
+            next
+        }
         /^ *```/ {
             indent = index($0, "`")
             shell = /sh$/

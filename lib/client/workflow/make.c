@@ -9,6 +9,8 @@
 
 #include "base/text/decimal.h"
 #include "client/workflow/erase.h"
+#include "client/workflow/history.h"
+#include "client/workflow/once.h"
 #include "client/workflow/out_values.h"
 #include "client/workflow/workflow.h"
 #include "client/workflow/workflow_documents.h"
@@ -59,7 +61,8 @@ static bool find_option(const struct workflow *row, const char *name,
 {
     for (size_t n = 0; workflow_option_at(row, n, ret_option); n++)
         if (strcmp(ret_option->name, name) == 0) return true;
-    *ret_option = (struct workflow_option){.flag = strcmp(name, "as-root") == 0};
+    *ret_option = (struct workflow_option){.flag = workflow_word_in("as-root once", name)};
+    if (strcmp(name, "once") == 0) return once_is_offered(row->type);
     if (strcmp(name, "documents") == 0) return true;
     if (row == &workflow_register) return false;
     return ret_option->flag ? role_may(ROLE_ADMIN, (uint32_t)row->type)
@@ -112,11 +115,25 @@ enum tally_err workflow_check(const struct command_context *context, const struc
 
 /* ---- the event ----------------------------------------------------------------------- */
 
+/* Names the record that the option "once" found, in place of an event. */
+static enum tally_err name_repeated(struct workflow_run *run, char **ret_event)
+{
+    json_t *found =
+        json_pack("{s:o, s:o}", "recorded", out_json_number(run->repeated->index), "event_hash",
+                  out_json_hex(run->repeated->event.hash.bytes, TALLY_HASH_BYTES));
+
+    workflow_drop_staged(run);
+    *ret_event = found == NULL ? NULL : json_dumps(found, JSON_COMPACT);
+    json_decref(found);
+    return *ret_event == NULL ? context_fail(run->context, TALLY_E_NO_MEMORY, NULL) : TALLY_OK;
+}
+
 /* Assigns an event id, so that signing the event again produces the same event. */
 static enum tally_err finish(struct workflow_run *run, bool store, char **ret_event)
 {
     uint8_t random[10], id[EVENT_ID_BYTES];
 
+    if (run->repeated != NULL) return name_repeated(run, ret_event);
     if (run->unchanged[0] != '\0')
         return context_failf(run->context, TALLY_E_INVALID, "%s", run->unchanged);
     const enum tally_err err = store ? workflow_store_staged(run) : TALLY_OK;
@@ -198,7 +215,7 @@ static enum tally_err make(struct tally_client *client, const struct tally_workf
     if (err == TALLY_OK) err = workflow_begin(&run);
     if (err == TALLY_OK) err = workflow_make(&run);
     if (err == TALLY_OK) err = finish(&run, staged == NULL, ret_event);
-    if (err == TALLY_OK) tell_remarks(&run, workflow);
+    if (err == TALLY_OK && run.repeated == NULL) tell_remarks(&run, workflow);
     if (err == TALLY_OK && staged != NULL) {
         *staged = (struct tally_staged){run.arena, run.staged};
         run.arena = NULL;

@@ -8,6 +8,7 @@
 #include "client/workflow/find/find.h"
 #include "client/workflow/history.h"
 #include "client/workflow/notes.h"
+#include "client/workflow/once.h"
 #include "client/workflow/out_values.h"
 #include "client/workflow/register/data_set.h"
 #include "client/workflow/register/register.h"
@@ -252,7 +253,10 @@ enum tally_err workflow_make(struct workflow_run *run)
 {
     enum tally_err err = begin_event(run);
 
-    if (err == TALLY_OK && run->row == &workflow_register) return register_make(run);
+    if (err == TALLY_OK && run->row == &workflow_register) {
+        err = register_make(run);
+        return err == TALLY_OK ? once_find(run) : err;
+    }
     if (err == TALLY_OK) err = report_path_take(run);
     if (err == TALLY_OK) err = take_options(run);
     if (err == TALLY_OK && run->row->take != NULL) err = run->row->take(run);
@@ -260,8 +264,11 @@ enum tally_err workflow_make(struct workflow_run *run)
     if (err == TALLY_OK) err = notes_take(run);
     if (err == TALLY_OK) err = take_bytes(run);
     if (err == TALLY_OK) err = workflow_commit_files(run);
-    if (err == TALLY_OK && run->row->type == EVENT_DATASET_REGISTERED) err = data_set_take(run);
-    return err == TALLY_OK ? find_all(run) : err;
+    if (err == TALLY_OK) err = find_all(run);
+    if (err == TALLY_OK) err = once_find(run);
+    if (err == TALLY_OK && run->row->type == EVENT_DATASET_REGISTERED && run->repeated == NULL)
+        err = data_set_take(run);
+    return err;
 }
 
 void workflow_end(struct workflow_run *run)

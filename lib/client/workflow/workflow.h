@@ -27,6 +27,7 @@
 #include "formats/event/event_fields.h"
 #include "formats/event/event_types.h"
 
+struct history_event;
 struct json_t;
 struct tally_approvals_result;
 struct workflow_run;
@@ -90,12 +91,13 @@ struct workflow_run {
 
     char subject[LIMIT_SUBJECT_SIZE + 1]; /* set by workflow_begin() */
 
-    struct json_t *event;           /* the result of workflow_make() */
-    struct json_t *payload;         /* the event's payload */
-    struct tally_manifest manifest; /* of the registered directory, if any */
-    struct workflow_staged *staged; /* the event's documents (workflow_documents.h) */
-    char next[1024];                /* the suggested next step; "": use the row's */
-    char unchanged[128];            /* why nothing needs recording, or "" */
+    struct json_t *event;                 /* the result of workflow_make() */
+    struct json_t *payload;               /* the event's payload */
+    struct tally_manifest manifest;       /* of the registered directory, if any */
+    struct workflow_staged *staged;       /* the event's documents (workflow_documents.h) */
+    char next[1024];                      /* the suggested next step; "": use the row's */
+    char unchanged[128];                  /* why nothing needs recording, or "" */
+    const struct history_event *repeated; /* the same event that --once found, or NULL */
 
     const char *report;                 /* --report, after report_path_take(); or NULL */
     uint64_t now_ms;                    /* the time that the event claims */

@@ -60,6 +60,9 @@ struct tally_workflow {
  * `client` must have been opened with the option `fresh`. Free the
  * result with tally_event_free().
  *
+ * If the option "once" finds that the event is already recorded, the result is not an event but
+ * {"recorded": INDEX, "event_hash": HASH}, and there is nothing to send.
+ *
  * On failure, `diag` has the message that `tally` would print. The errors are those of
  * tally/client.h, and these:
  *   TALLY_E_INVALID    The command, an option or a value is invalid, the directory is not a

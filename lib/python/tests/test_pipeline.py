@@ -3,6 +3,7 @@
 TALLY_ADAPTERS sets the number of adapters; docs/internals/performance.md gives the command.
 """
 
+import itertools
 import json
 import os
 import random
@@ -23,7 +24,7 @@ service: trainer
 expires: 30d
 bases: [tiny]
 code: [trainer-1]
-named_data: {names: ["{model}"], registered_by: [trainer]}
+named_data: {names: ["{model}", "{model}.*"], registered_by: [trainer]}
 suites:
   - category: quality
     suite: holdout
@@ -182,3 +183,55 @@ def test_a_service_ships_adapters_by_a_recipe(tmp_path, capsys):
         assert re.search(r"evaluator approved (recipe/)?customers", text)
     with capsys.disabled():
         print(f"\n{ADAPTERS} adapters in {seconds:.1f} s")
+
+
+def job(ledger, folder, month):
+    """Yield the receipt of each step of the guide's pipeline."""
+    name, version = "customer-7", f"customer-7/{month}"
+    run, dataset = f"{name}/r{month}", f"{name}.{month}"
+    data = write(folder / f"chats-{month}.jsonl", f"chats of month {month}")
+    adapter = write_adapter(folder / f"adapter-{month}", month)
+    write(adapter / "README.md", "A model card gets a new salt in each attempt.")
+    report = write(folder / "results.json", json.dumps({"accuracy": 0.9}))
+    inputs = {"base": "tiny", "code": "trainer-1", "trained_on": [dataset], "method": "lora"}
+    tests = {"suite": "holdout", "tests": folder / "holdout.jsonl"}
+
+    def once(command, *arguments, **options):
+        return ledger.command(command, *arguments, once=True, **options)
+
+    yield once("model create", model=name, owner="author", risk_tier="low")
+    yield once("dataset register", data, dataset=dataset)
+    yield once("run start", run=run, hyper_parameters=folder / "config.yaml", **inputs)
+    yield once("run complete", run=run, output_root=adapter, flop="1e6")
+    yield ledger.register(
+        adapter, model=name, version=str(month), base="base/tiny", run=f"r{month}", once=True
+    )
+    yield ledger.evaluate(version, category="quality", report=report, once=True, **tests)
+    yield once("promote", version=version, environment="production", recipe="customers")
+
+
+def test_a_job_can_be_repeated_after_any_step(tmp_path):
+    people = "--people=admin:admin admin2:admin author:author evaluator:evaluator approver:approver"
+    with Cluster(options=[people]) as cluster:
+        prepare(cluster, tmp_path)
+        with tally_ledger.connect(
+            cluster.env["TALLY_CLUSTER"],
+            ca=cluster.env["TALLY_CA"],
+            trust=cluster.env["TALLY_TRUST"],
+            key=cluster.key("trainer"),
+        ) as ledger:
+            indexes = []
+            for steps in range(1, 8):
+                again = [each.index for each in itertools.islice(job(ledger, tmp_path, 1), steps)]
+                assert again[:-1] == indexes
+                indexes = again
+            assert len(list(job(ledger, tmp_path, 2))) == 7
+            assert [ledger.verify(each).index for each in job(ledger, tmp_path, 1)] == indexes
+            assert len(list(ledger.follow(subject="model/customer-7", wait=False))) == 11
+            assert ledger.check(tmp_path / "adapter-2", environment="production").approved
+
+            other = write(tmp_path / "other.jsonl", "other chats")
+            with pytest.raises(tally_ledger.DeniedError, match="subject_exists"):
+                ledger.command("dataset register", other, dataset="customer-7.1", once=True)
+            with pytest.raises(tally_ledger.InvalidError, match="once"):
+                ledger.draft("dataset register", other, dataset="customer-7.3", once=True)

@@ -1,8 +1,11 @@
 #include "command/submit_workflow.h"
 
+#include <jansson.h>
 #include <string.h>
 
 #include "artifact/file_list.h"
+#include "cli/out.h"
+#include "client/workflow/history.h"
 #include "command/options.h"
 #include "explain/builtin_policies.h"
 #include "log/cluster.h"
@@ -68,4 +71,15 @@ void submit_workflow_close(struct submit_workflow *made)
 {
     workflow_end(&made->run);
     submit_close(&made->submit);
+}
+
+enum tally_err submit_workflow_unchanged(struct cli *cli, const struct workflow_run *run)
+{
+    if (cli_flag(cli, "json"))
+        return out_json(
+            cli->output,
+            json_pack("{s:b, s:s, s:o*}", "sent", 0, "unchanged", run->unchanged, "recorded",
+                      run->repeated == NULL ? NULL : out_json_number(run->repeated->index)));
+    out_line(cli->output, "unchanged", "%s; nothing was recorded", run->unchanged);
+    return TALLY_OK;
 }

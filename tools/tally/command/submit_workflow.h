@@ -4,8 +4,11 @@
 #define COMMAND_SUBMIT_WORKFLOW_H
 
 #include "cli/cli.h"
+#include "client/workflow/once.h"
 #include "client/workflow/workflow.h"
 #include "submit/submit.h"
+
+#define WORKFLOW_ONCE {.name = "once", .type = CLI_FLAG, .text = ONCE_TEXT}
 
 struct submit_workflow {
     struct submit submit;
@@ -20,5 +23,8 @@ struct submit_workflow {
 TALLY_NODISCARD enum tally_err submit_workflow_open(struct cli *cli, const struct workflow *row,
                                                     struct submit_workflow *ret_made);
 void submit_workflow_close(struct submit_workflow *made); /* also after an error */
+/* Prints why nothing needs recording (run->unchanged). */
+TALLY_NODISCARD enum tally_err submit_workflow_unchanged(struct cli *cli,
+                                                         const struct workflow_run *run);
 
 #endif

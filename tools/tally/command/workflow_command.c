@@ -149,15 +149,6 @@ static enum tally_err send_event(struct cli *cli, struct submit_workflow *made,
     return err;
 }
 
-static enum tally_err tell_unchanged(struct cli *cli, const struct workflow_run *run)
-{
-    if (cli_flag(cli, "json"))
-        return out_json(cli->output,
-                        json_pack("{s:b, s:s}", "sent", 0, "unchanged", run->unchanged));
-    out_line(cli->output, "unchanged", "%s; nothing was recorded", run->unchanged);
-    return TALLY_OK;
-}
-
 static enum tally_err run_workflow(struct cli *cli)
 {
     const struct workflow *row = workflow_row((size_t)(cli->command - commands));
@@ -176,7 +167,7 @@ static enum tally_err run_workflow(struct cli *cli)
     if (err == TALLY_OK && cli_flag(cli, "draft"))
         err = out_json(cli->output, json_incref(made.run.event));
     else if (err == TALLY_OK)
-        err = made.run.unchanged[0] != '\0' ? tell_unchanged(cli, &made.run)
+        err = made.run.unchanged[0] != '\0' ? submit_workflow_unchanged(cli, &made.run)
                                             : send_event(cli, &made, &signers);
     signers_close(&signers);
     submit_workflow_close(&made);
@@ -190,7 +181,7 @@ static const struct cli_option common[] = {
     SUBMIT_RECEIPT, CLI_CLUSTER,    CLI_CA,          SUBMIT_TRUST,   SUBMIT_ACK,
     SUBMIT_DENIAL,  SUBMIT_DRY_RUN, CLI_TIMEOUT,     CLI_JSON,
 };
-static const struct cli_option as_root = SIGNERS_AS_ROOT;
+static const struct cli_option as_root = SIGNERS_AS_ROOT, once = WORKFLOW_ONCE;
 static const struct cli_exit exits[] = {
     {TALLY_E_INVALID, "a value is invalid, or the options conflict"},
     {TALLY_E_NOT_FOUND, "a file, or a subject that the event refers to, does not exist"},
@@ -258,6 +249,7 @@ static size_t make_options(const struct workflow *row, struct cli_option to[CLI_
         to[count] = option_of(event_type_info(row->type), count, &option);
     }
     if (role_may(ROLE_ADMIN, (uint32_t)row->type)) to[count++] = as_root;
+    if (once_is_offered(row->type)) to[count++] = once;
     ASSERT(count + CLI_COUNT(common) <= CLI_OPTIONS_MAX);
     memcpy(to + count, common, sizeof common);
     return count + CLI_COUNT(common);

@@ -23,7 +23,7 @@ from ._options import Option, option
 from ._pages import Pages
 from ._present import Answer, Question, is_root, refusal
 from ._present import subject as subject_of
-from ._receipt import Receipt, denied, trusted, verify
+from ._receipt import Receipt, denied, prove, trusted, verify
 from ._reports import Report, as_file
 from ._runs import producer
 from ._seeds import hides_seeds
@@ -33,7 +33,15 @@ from ._status import Status, status_of
 from ._tally import ffi, lib
 from ._thresholds import Metric, metrics_of
 from ._watch import Watch
-from .errors import DeadlineError, DeniedError, InvalidError, MalformedError, TallyError
+from .errors import (
+    DeadlineError,
+    DeniedError,
+    InvalidError,
+    MalformedError,
+    MismatchError,
+    QuorumError,
+    TallyError,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -45,6 +53,7 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 Folder = TypeVar("Folder", bound=str | os.PathLike[str])
 log = logging.getLogger("tally_ledger")
+MEMBERS_MAX = 23  # LIMIT_MEMBERS
 BRIEF_MS = 3000  # the longest wait for a dry run on which a write does not depend
 
 
@@ -568,6 +577,8 @@ class Ledger:
         """Record the event that a command of `tally` would record.
 
         If only preconditions fail, the denial is not recorded unless you pass `record_denial=True`.
+        With `once=True`, an event that you have already recorded is not sent again, and the method
+        returns its receipt.
 
         Args:
             name: The command, such as "deploy start".
@@ -586,8 +597,12 @@ class Ledger:
         self._signers.demand()
         record_denial = bool(options.pop("record_denial", False))
         dry_run, skip = options.pop("dry_run", False), bool(options.pop("skip_effects", False))
+        if dry_run:
+            _refuse_once(options, "a dry run")
         store = self._store_of(options)
         event, staged = self._stage(name, folder, {**options, "documents": store})
+        if "recorded" in event:
+            return self._earlier_receipt(event["recorded"], event["event_hash"])
         if dry_run:
             return self._dry_run(event)
         return self._record(event, staged, store, record_denial=record_denial, skip_effects=skip)
@@ -608,10 +623,34 @@ class Ledger:
         """
         dry_run, store = options.pop("dry_run", False), self._store_of(options)
         options.pop("skip_effects", None)
+        _refuse_once(options, "a draft")
         event, staged = self._stage(name, folder, {**options, "documents": store})
         if not dry_run:
             self._store(staged, store)
         return event
+
+    @waits
+    def _earlier_receipt(self, index: int, event_hash: str) -> Receipt:
+        """Fetch and verify the receipt of an event that a node reports as recorded."""
+        trust, needed = trusted(self._trust), 1
+        while True:  # the node raises QuorumError once `needed` is too high
+            data = self._ask(
+                lambda result: bytes(ffi.buffer(result.proof.data, result.proof.size)),
+                lib.tally_client_prove,
+                index,
+                needed,
+                min(BRIEF_MS, self._timeout_ms // 2),
+            )
+            try:
+                receipt = prove(data, trust, members_suffice=True)
+            except QuorumError:
+                if needed == MEMBERS_MAX:
+                    raise
+                needed += 1
+                continue
+            if not receipt.allowed or receipt.event_hash != event_hash:
+                raise MismatchError(f"record {index} is not the event that a node reported")
+            return receipt
 
     def _store_of(self, options: Mapping[str, Option]) -> str | None:
         given = options.get("documents") or self._documents
@@ -854,6 +893,11 @@ def _copy(
         if folder is not None:
             assert files and files.manifest
             files.manifest.copy(folder)
+
+
+def _refuse_once(options: Mapping[str, Option], what: str) -> None:
+    if options.get("once"):
+        raise InvalidError(f"{what} cannot use once=True", "omit the argument")
 
 
 def _explained(denial: DeniedError, why: str) -> DeniedError:

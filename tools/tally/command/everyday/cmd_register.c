@@ -9,7 +9,9 @@ static enum tally_err run(struct cli *cli)
     enum tally_err err = submit_workflow_open(cli, &workflow_register, &made);
 
     if (err == TALLY_OK)
-        err = signers_append(&made.submit, EVENT_VERSION_REGISTERED, made.run.event);
+        err = made.run.repeated != NULL
+                  ? submit_workflow_unchanged(cli, &made.run)
+                  : signers_append(&made.submit, EVENT_VERSION_REGISTERED, made.run.event);
     submit_workflow_close(&made);
     return err;
 }
@@ -58,6 +60,7 @@ static const struct cli_option options[] = {
     {.name = "any-files",
      .type = CLI_FLAG,
      .text = "register DIR even if files appear to be missing; a registration is permanent"},
+    WORKFLOW_ONCE,
     CLI_DOCUMENTS,
     SUBMIT_RECEIPT,
     SUBMIT_ACK,
