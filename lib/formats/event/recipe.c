@@ -36,6 +36,14 @@ static bool matches(const char *pattern, const char *model, const char *name)
     return strncmp(pattern, name, size) == 0 && (pattern[size] == '*' || name[size] == '\0');
 }
 
+bool recipe_patterns_match_any_model(const struct recipe_texts *patterns, const char *name)
+{
+    for (uint32_t i = 0; i < patterns->count; i++)
+        if (!begins(patterns->items[i], RECIPE_MODEL) && matches(patterns->items[i], "", name))
+            return true;
+    return false;
+}
+
 bool recipe_patterns_match(const struct recipe_texts *patterns, const char *model,
                            const char *name)
 {

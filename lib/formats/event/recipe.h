@@ -48,5 +48,7 @@ bool recipe_pattern_valid(const char *pattern, bool of_data);
  */
 bool recipe_patterns_match(const struct recipe_texts *patterns, const char *model,
                            const char *name);
+/* Does a pattern without RECIPE_MODEL match the name? */
+bool recipe_patterns_match_any_model(const struct recipe_texts *patterns, const char *name);
 
 #endif

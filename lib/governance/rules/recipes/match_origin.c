@@ -1,4 +1,6 @@
 /* Stores how data sets, runs and versions were recorded, and compares that with a recipe. */
+#include <stdio.h>
+
 #include "crypto/hash.h"
 #include "governance/rules/authorisation.h"
 #include "governance/rules/recipes/match.h"
@@ -84,25 +86,72 @@ static enum tally_err check_step(struct match *match, const struct origin_step *
     return err;
 }
 
-static bool is_named(const struct match *match, const char *subject)
+/* From feature level 5 on, a name that fits several models is for the longest of them. Otherwise
+ * "{model}.*" would let model/acme use the data of model/acme.eu. *ret_model is the longer model
+ * for which the name is, or NULL. */
+static enum tally_err find_longer_model(struct match *match, const char *name,
+                                        const char **ret_model)
+{
+    static const char prefix[] = "model/";
+    enum tally_err err = TALLY_OK;
+
+    *ret_model = NULL;
+    if (!inquiry_at_level_5(&match->inquiry) ||
+        recipe_patterns_match_any_model(&match->recipe->datasets, name))
+        return TALLY_OK;
+    for (size_t size = strlen(name);
+         size > strlen(match->model) && err == TALLY_OK && *ret_model == NULL; size--) {
+        char model[sizeof prefix + LIMIT_NAME_SIZE];
+        struct subject_state state;
+        bool found = false;
+
+        (void)snprintf(model, sizeof model, "%s%.*s", prefix, (int)size, name);
+        if (!recipe_patterns_match(&match->recipe->datasets, model + strlen(prefix), name))
+            continue;
+        err = subject_state_find(match->entries, model, strlen(model), &found, &state);
+        if (err == TALLY_OK && found) *ret_model = inquiry_text(&match->inquiry, "%s", model);
+    }
+    return err;
+}
+
+/* Does the recipe permit the name for this model? *ret_other is the model for which the name is
+ * instead, or NULL. */
+static enum tally_err judge_name(struct match *match, const char *subject, bool *ret_named,
+                                 const char **ret_other)
 {
     static const char prefix[] = "dataset/";
 
-    return strncmp(subject, prefix, strlen(prefix)) == 0 &&
-           recipe_patterns_match(&match->recipe->datasets, match->model,
-                                 subject + strlen(prefix));
+    *ret_named = false;
+    *ret_other = NULL;
+    if (strncmp(subject, prefix, strlen(prefix)) != 0 ||
+        !recipe_patterns_match(&match->recipe->datasets, match->model,
+                               subject + strlen(prefix)))
+        return TALLY_OK;
+    const enum tally_err err = find_longer_model(match, subject + strlen(prefix), ret_other);
+
+    *ret_named = err == TALLY_OK && *ret_other == NULL;
+    return err;
+}
+
+static enum tally_err is_named(struct match *match, const char *subject, bool *ret_named)
+{
+    const char *other = NULL;
+
+    return judge_name(match, subject, ret_named, &other);
 }
 
 /* Is it a data set that the recipe permits by its name or its manifest root? */
-static enum tally_err is_permitted(const struct match *match, const char *subject,
+static enum tally_err is_permitted(struct match *match, const char *subject,
                                    bool *ret_permitted)
 {
     const struct recipe *recipe = match->recipe;
     struct registration registration;
-    const enum tally_err err = registration_get(match->entries, subject, &registration);
+    enum tally_err err = registration_get(match->entries, subject, &registration);
 
-    *ret_permitted = is_named(match, subject) ||
-                     is_among(recipe->data_roots, recipe->data_roots_count, &registration.root);
+    if (err == TALLY_OK) err = is_named(match, subject, ret_permitted);
+    if (err == TALLY_OK && !*ret_permitted)
+        *ret_permitted =
+            is_among(recipe->data_roots, recipe->data_roots_count, &registration.root);
     return err;
 }
 
@@ -114,7 +163,7 @@ static enum tally_err check_files(struct match *match, const char *dataset, stru
 
     for (uint32_t i = 0; i < keys.count && err == TALLY_OK; i++) {
         const char *first = "";
-        bool permitted = false;
+        bool permitted = false, named = true;
         struct content content;
 
         err = content_get(match->entries, &keys.items[i], &content);
@@ -122,9 +171,9 @@ static enum tally_err check_files(struct match *match, const char *dataset, stru
         if (err == TALLY_OK && first[0] == '\0') first = content.first;
         if (err != TALLY_OK || first[0] == '\0') continue;
         err = is_permitted(match, first, &permitted);
-        if (err == TALLY_OK && !permitted && content.first[0] != '\0' &&
-            !is_named(match, content.first))
-            err = is_permitted(match, content.first, &permitted);
+        if (err == TALLY_OK && !permitted && content.first[0] != '\0')
+            err = is_named(match, content.first, &named);
+        if (err == TALLY_OK && !named) err = is_permitted(match, content.first, &permitted);
         if (!permitted)
             FAULT(match, "%s has a file of %s, which the recipe does not permit", dataset,
                   first);
@@ -145,9 +194,12 @@ static enum tally_err check_named_data(struct match *match, const char *dataset,
                          "registered");
     for (uint32_t i = 0; i < registration->keys.count && err == TALLY_OK; i++) {
         struct content content;
+        bool named = true;
 
         err = content_get(match->entries, &registration->keys.items[i], &content);
-        if (err == TALLY_OK && content.first[0] != '\0' && !is_named(match, content.first))
+        if (err == TALLY_OK && content.first[0] != '\0')
+            err = is_named(match, content.first, &named);
+        if (!named)
             FAULT(match, "%s has the content of %s, which the recipe does not permit", dataset,
                   content.first);
     }
@@ -163,6 +215,8 @@ static enum tally_err check_input(struct match *match, const char *input, struct
 {
     const struct recipe *recipe = match->recipe;
     const enum event_subject_kind kind = event_subject_kind(input, NULL);
+    const char *other = NULL;
+    bool named = false;
     struct registration registration;
     enum tally_err err = registration_get(match->entries, input, &registration);
 
@@ -180,9 +234,12 @@ static enum tally_err check_input(struct match *match, const char *input, struct
     *has_data = true;
     if (is_among(recipe->data_roots, recipe->data_roots_count, &registration.root))
         return TALLY_OK;
-    if (!is_named(match, input)) {
+    err = judge_name(match, input, &named, &other);
+    if (other != NULL)
+        FAULT(match, "the recipe does not permit %s, whose name is for %s", input, other);
+    if (!named) {
         FAULT(match, "the recipe does not permit %s", input);
-        return TALLY_OK;
+        return err;
     }
     for (uint32_t i = 0; i < registration.inputs.count && err == TALLY_OK; i++)
         err = names_add(match->entries->arena, inputs, registration.inputs.items[i]);
