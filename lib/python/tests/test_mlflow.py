@@ -417,6 +417,40 @@ def test_a_failed_version_is_not_latest_and_retires_nothing(server, logged, adap
     assert len(recorded(f"model/{name}/version/2")) == 1
 
 
+def test_the_advice_for_a_number_that_is_taken_works(server, logged, adapter, ledger):
+    client, name = server.client, "taken"
+    add_version(client, name, logged())
+    for number in "245":
+        ledger.register(adapter.folder, model=name, version=number, base="base/tiny-llama")
+
+    with pytest.raises(MlflowException, match=r"same model with copy_model_version.*number 3"):
+        add_version(client, name, logged())
+    refused("copy_model_version", client.set_registered_model_alias, name, "good", "2")
+    copy = client.copy_model_version(f"models:/{name}/2", name)
+    assert (copy.version, copy.status) == ("3", "READY")
+    client.set_registered_model_alias(name, "good", "3")
+
+    with pytest.raises(MlflowException, match=r"5, is taken too.*to a model name"):
+        add_version(client, name, logged())
+    assert client.copy_model_version(f"models:/{name}/4", "free").status == "READY"
+    client.set_registered_model_alias("free", "good", "1")
+
+
+def test_the_advice_for_the_same_files_on_another_base_works(server, adapter, ledger):
+    client, name = server.client, "other-base"
+    ledger.command("base register", "ab" * 32, base="mistaken")
+    ledger.command("model create", model=name, owner="author", risk_tier="low")
+    receipt = ledger.register(adapter.folder, model=name, version="1", base="base/tiny-llama")
+    run = client.create_run("0").info
+    client.log_artifacts(run.run_id, str(adapter.folder), "adapter")
+    client.create_registered_model(name, {"tally.base": "mistaken"})
+    with pytest.raises(MlflowException, match=r"tag tally\.base to base/tiny-llama"):
+        client.create_model_version(name, f"{run.artifact_uri}/adapter", run.run_id)
+    client.set_model_version_tag(name, "1", "tally.base", "base/tiny-llama")
+    version = client.get_model_version(name, "1")
+    assert (version.status, version.tags["tally.record"]) == ("READY", str(receipt.index))
+
+
 def test_a_pending_version_can_be_deleted(server, logged, monkeypatch):
     files = logged()
     monkeypatch.setattr(Store, "_register", lambda *_: None)

@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING, Any
 import yaml
 
 from .._present import subject
-from ..errors import DeniedError, InvalidError, NotFoundError
-from .tables import BASE_TAG, TIER_TAG
+from ..errors import DeniedError, InvalidError, NotFoundError, StaleError
+from .tables import BASE_TAG, TAKEN, TIER_TAG
 
 if TYPE_CHECKING:
     from .._ledger import Ledger
@@ -83,15 +83,47 @@ def root_of(event: dict[str, Any]) -> str:
     return str(event["artifacts"][0]["manifest_root"])
 
 
-def recorded_as(ledger: Ledger, event: dict[str, Any]) -> int | None:
-    """Return the index of an earlier registration of the same version, artifact and base."""
+def base_of(event: dict[str, Any]) -> str:
+    """Return the base that a registration names."""
+    return str(event["version_registered"]["base_model"])
 
-    def facts(one: dict[str, Any]) -> tuple[str, str, str]:
-        return one["subject"], root_of(one), one["version_registered"]["base_model"]
 
-    for record in ledger.follow(subject=event["subject"], wait=False):
+def registered(ledger: Ledger, version: str) -> tuple[int, dict[str, Any]] | None:
+    """Return the index and the event of a version's registration, given its subject."""
+    for record in ledger.follow(subject=version, wait=False):
         earlier = record["event"]["event"]
         allowed = record["event"]["decision"]["verdict"] == "VERDICT_ALLOW"
-        if allowed and "version_registered" in earlier and facts(earlier) == facts(event):
-            return int(record["index"])
+        if allowed and "version_registered" in earlier and earlier["subject"] == version:
+            return int(record["index"]), earlier
     return None
+
+
+def recorded_as(ledger: Ledger, event: dict[str, Any], next_number: int) -> int:
+    """Return the index of an earlier registration of the same version, artifact and base.
+
+    Otherwise raise an error with a remedy that works in MLflow, where users cannot choose a
+    version's number. `next_number` is the one that MLflow would give to a further version.
+    """
+    version = event["subject"]
+    if not (found := registered(ledger, version)):
+        raise StaleError(f"the node that responded does not have {version} yet")
+    index, earlier = found
+    if root_of(earlier) == root_of(event) and base_of(earlier) == base_of(event):
+        return index
+    if root_of(earlier) == root_of(event):
+        other, how = "another base", f"set the version's tag {BASE_TAG} to {base_of(earlier)}"
+    elif registered(ledger, f"{version.rpartition('/')[0]}/{next_number}"):
+        other = "other files"
+        how = (
+            f"the next number, {next_number}, is taken too, so copy the version with "
+            "copy_model_version to a model name that the ledger does not have"
+        )
+    else:
+        other = "other files"
+        how = (
+            "copy the version to the same model with copy_model_version, or create it again; "
+            f"MLflow then gives it the free number {next_number}"
+        )
+    raise DeniedError(
+        f"the ledger already has {version} with {other} ({TAKEN})", how, [TAKEN], None
+    )

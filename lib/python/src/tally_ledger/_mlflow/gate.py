@@ -36,6 +36,7 @@ from ..errors import (
     WrongLedgerError,
 )
 from .names import environments, stages
+from .tables import TAKEN
 
 if TYPE_CHECKING:
     import os
@@ -141,7 +142,9 @@ class Gate:
         title = f"version {version.version} of {version.name}"
         if version.status != "READY":
             self.refuse_banned(title, None, self._files.last_root(uri))
-            raise NotApprovedError(f"{title} has the status {version.status}", HOW_TO_REGISTER)
+            cause = version.status_message or ""
+            how = cause if TAKEN in cause else HOW_TO_REGISTER
+            raise NotApprovedError(f"{title} has the status {version.status}", how)
         subject = model and f"{model}/{version.version}"
         verdict = self._verdict(environment, subject, None) if subject else UNREGISTERED
         registered = verdict.root

@@ -113,6 +113,12 @@ class Outbox(SqlAlchemyStore):  # type: ignore[misc]
         with self._sessions() as session:
             return list(session.scalars(found))
 
+    def _next_number(self, name: str) -> int:
+        """Return the number of a model's next version. Deleted versions keep their numbers."""
+        highest = select(func.max(SqlModelVersion.version)).where(SqlModelVersion.name == name)
+        with self._sessions() as session:
+            return int(session.scalar(highest) or 0) + 1
+
     def _subject(self, name: str) -> str | None:
         """Return the model's name in the ledger, if it has one."""
         with self._sessions() as session:
@@ -363,9 +369,7 @@ class Outbox(SqlAlchemyStore):  # type: ignore[misc]
                 if ended and change.command in ("retire", "model archive"):
                     return None
                 if "subject_exists" in denial.rules and change.command in REGISTRATIONS:
-                    index = recorded_as(ledger, event)
-                    if index is not None:
-                        return index
+                    return recorded_as(ledger, event, self._next_number(change.name))
                 if denial.rules != ("head_mismatch",):
                     raise
                 # Another client has changed the model, so the event must be built again.
