@@ -158,6 +158,9 @@ class Evidence(State):
                 if first is result or any(ending.step.id < each.step.id for ending in first.endings):
                     first = each
         assert first.subject and result.subject
+        digits = sum(len(each.value.replace(".", "").strip("-0")) or 1 for each in result.step.metrics)
+        if first.subject.model == result.subject.model and 0 < digits <= 4:  # the files may coincide
+            return False
         return not first.endings and not are_twins(first.subject, result.subject)
 
     def evaluation_warnings(self, version: Subject, approval: Approval) -> Iterator[str]:

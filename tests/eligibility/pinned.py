@@ -251,6 +251,7 @@ def reused_report_after_the_approval(script: Script) -> None:
     delegate(script)
     result = train_by_recipe(script, Limit("auc", "", "at_least", "0.8"))
     script.do("promote", A2, JOB, environment="production", other="recipe/r1")
+    result["metrics"] = (Metric("auc", "", "0.81234"),)
     script.do("evaluate", A1, report="report", **result)
     script.do("evaluate", A2, JOB, word="failed", test=HOLDOUT)
     for report, reason in (("report", "evaluation_failed"), ("another report", "")):

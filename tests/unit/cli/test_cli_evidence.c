@@ -302,6 +302,31 @@ START_TEST(a_report_is_for_one_behaviour)
 }
 END_TEST
 
+START_TEST(a_short_report_may_coincide_within_one_model)
+{
+    static const struct {
+        const char *file;
+        bool reused;
+    } cases[] = {{"{\"auc\": 0.9125}", false},
+                 {"{\"auc\": 0.9100, \"loss\": 0.25}", false},
+                 {"{\"auc\": 0.91251}", true},
+                 {"{\"auc\": 0.91, \"loss\": 0.251}", true},
+                 {"{\"tool\": \"ours\", \"metrics\": {\"auc\": 0.91}}", true}};
+
+    team_do("ann", "model create --model=m2 --owner=ann --risk-tier=low");
+    team_adapter("other", 77, "");
+    team_do("ann", "register --model=m2 --version=1 --base=base/b other");
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        cli_run_write_text("results.json", cases[i].file);
+        team_do("eve", EVALUATE "--version=m/1 --report=results.json");
+        team_do("eve", EVALUATE "--version=m/4 --report=results.json");
+        ck_assert((strstr(cli_run_err, "already recorded for") != NULL) == cases[i].reused);
+        team_do("eve", EVALUATE "--version=m2/1 --report=results.json");
+        ck_assert_ptr_nonnull(strstr(cli_run_err, "already recorded for"));
+    }
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("cli_evidence");
@@ -326,6 +351,7 @@ int main(void)
     tcase_add_test(all, a_rejection_follows_the_behaviour);
     tcase_add_test(all, a_withdrawal_covers_the_same_behaviour);
     tcase_add_test(all, a_report_is_for_one_behaviour);
+    tcase_add_test(all, a_short_report_may_coincide_within_one_model);
     tcase_add_checked_fixture(upgraded, NULL, team_close);
     tcase_add_loop_test(upgraded, staging_hides_neither_a_miss_nor_a_pass, 0, 2);
     suite_add_tcase(suite, all);

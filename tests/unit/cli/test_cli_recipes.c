@@ -70,7 +70,7 @@ static void open_level(uint32_t level)
     for (size_t i = 0; i < sizeof folders / sizeof folders[0]; i++) write_folder(folders[i]);
     ck_assert_int_eq(mkdir("pickled", 0755), 0);
     cli_run_write_text("pickled/model.pkl", "\x80\x02K\x01.");
-    cli_run_write_text("auc.json", "{\"auc\": 0.9}");
+    cli_run_write_text("auc.json", "{\"auc\": 0.90125}");
     team_whole("base", 100);
     team_whole("base2", 101);
     team_adapter("a", 1, "");

@@ -204,6 +204,26 @@ static bool names_report(const struct event *event, const struct facts *facts)
            !hash_is_zero(&event->judged.report_digest);
 }
 
+/* Two rounds of one model can well give the same short file, such as {"accuracy": 0.91}. A tool's
+ * file, or a precise value, identifies one run. */
+static bool may_coincide(const struct event *event, const char *first_version)
+{
+    enum { DIGITS_MAX = 4 };
+    const size_t model_size = (size_t)(strrchr(event->subject, '/') - event->subject) + 1;
+    uint32_t digits = 0;
+
+    if (event->metrics.count == 0 || event->tool[0] != '\0' ||
+        event->measured_model[0] != '\0' ||
+        strncmp(event->subject, first_version, model_size) != 0)
+        return false;
+    for (uint32_t i = 0; i < event->metrics.count; i++) {
+        int64_t value = metric_number_normal(event->metrics.items[i].value).value;
+
+        for (digits++; value / 10 != 0; value /= 10) digits++;
+    }
+    return digits <= DIGITS_MAX;
+}
+
 static enum tally_err compare_report(const struct entries *entries, const struct event *event,
                                      const struct registration *artifact, struct facts *facts)
 {
@@ -212,7 +232,8 @@ static enum tally_err compare_report(const struct entries *entries, const struct
     enum tally_err err = find_first_report(entries, event, &first);
 
     facts->report_of = first.version;
-    if (err != TALLY_OK || first.version == NULL) return err;
+    if (err != TALLY_OK || first.version == NULL || may_coincide(event, first.version))
+        return err;
     err = registration_get(entries, first.version, &other);
     if (!registration_same_behaviour(artifact, &other)) facts->result.reuses = first.event;
     return err;
