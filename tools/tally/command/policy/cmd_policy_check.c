@@ -7,6 +7,7 @@
 #include "cli/out.h"
 #include "command/commands.h"
 #include "explain/policy_load.h"
+#include "explain/policy_result.h"
 #include "governance/policy/policy_survey.h"
 #include "governance/policy/policy_text.h"
 
@@ -196,6 +197,7 @@ struct report {
     struct cli *cli;
     const struct policy_load *load;
     json_t *list;
+    json_t *result; /* the judgement of --report, or NULL */
     uint32_t wrong, notes;
 };
 
@@ -238,18 +240,55 @@ static enum tally_err sum_up(struct report *report)
 
     if (cli_flag(report->cli, "json"))
         err = out_json(report->cli->output,
-                       json_pack("{s:s, s:i, s:i, s:i, s:O}", "name", policy->name, "rules",
-                                 (int)policy->rules_count, "persons", (int)persons, "wrong",
-                                 (int)report->wrong, "findings", report->list));
+                       json_pack("{s:s, s:i, s:i, s:i, s:O, s:O*}", "name", policy->name,
+                                 "rules", (int)policy->rules_count, "persons", (int)persons,
+                                 "wrong", (int)report->wrong, "findings", report->list,
+                                 "result", report->result));
     else
         out_line(report->cli->output, NULL, "%s: %u rules%s, %u problems, %u notes",
                  policy->name, policy->rules_count,
                  persons == 0 ? ", checked without --persons" : "", report->wrong,
                  report->notes);
+    if (report->result != NULL && !cli_flag(report->cli, "json"))
+        policy_result_print(report->cli->output, report->result);
     if (err == TALLY_OK && report->wrong > 0)
         err = cli_failf(report->cli, TALLY_E_INVALID, "found %u problems in %s", report->wrong,
                         report->cli->arguments[0]);
-    return err;
+    if (err != TALLY_OK || !json_is_false(json_object_get(report->result, "passes")))
+        return err;
+    if (json_array_size(json_object_get(report->result, "thresholds")) == 0)
+        return cli_failf(
+            report->cli, TALLY_E_DENIED,
+            "no threshold of the policy applies to %s, so a measured result would not "
+            "pass; check the suite, or give the one that you will record with --suite",
+            cli_text(report->cli, "report"));
+    return cli_failf(report->cli, TALLY_E_DENIED,
+                     "%s would not pass every threshold; --model and --category leave out the "
+                     "rules for other results",
+                     cli_text(report->cli, "report"));
+}
+
+static enum tally_err judge_result(struct report *report)
+{
+    static const char *const dependent[] = {"baseline", "suite",    "select",
+                                            "samples",  "category", "model"};
+    struct cli *cli = report->cli;
+    const struct policy_result_options options = {.report = cli_text(cli, "report"),
+                                                  .baseline = cli_text(cli, "baseline"),
+                                                  .suite = cli_text(cli, "suite"),
+                                                  .select = cli_text(cli, "select"),
+                                                  .samples = cli_number(cli, "samples", 0),
+                                                  .category = cli_text(cli, "category"),
+                                                  .model = cli_text(cli, "model")};
+
+    if (options.report != NULL)
+        return policy_result_judge(&cli->context, &report->load->file.policy, &options,
+                                   &report->result);
+    for (size_t i = 0; i < CLI_COUNT(dependent); i++)
+        if (cli_text(cli, dependent[i]) != NULL)
+            return cli_failf(cli, TALLY_E_INVALID,
+                             "--%s requires --report=FILE, the result to judge", dependent[i]);
+    return TALLY_OK;
 }
 
 /* Removes from `findings` the entries that also occur when nobody is absent. */
@@ -305,12 +344,14 @@ static enum tally_err run(struct cli *cli)
     if (err == TALLY_OK && persons == NULL && cli_flag(cli, "one-away"))
         err = cli_failf(cli, TALLY_E_INVALID,
                         "--one-away requires --persons=FILE, which lists the people");
+    if (err == TALLY_OK) err = judge_result(&report);
     if (err == TALLY_OK && findings == NULL) err = cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
     if (err == TALLY_OK && findings != NULL) {
         survey(&report, findings);
         err = sum_up(&report);
     }
     json_decref(report.list);
+    json_decref(report.result);
     policy_load_close(&load);
     free(findings);
     return err;
@@ -326,12 +367,45 @@ static const struct cli_option options[] = {
      .type = CLI_FLAG,
      .text =
          "also find rules that cannot be satisfied while any one of these people is absent"},
+    {.name = "report",
+     .type = CLI_TEXT,
+     .argument = "FILE",
+     .text = "result file or output folder of an evaluation; also show how the thresholds "
+             "would judge it"},
+    {.name = "baseline",
+     .type = CLI_TEXT,
+     .argument = "FILE",
+     .text = "result of the version in use, for the relative limits"},
+    {.name = "suite",
+     .type = CLI_TEXT,
+     .argument = "NAME",
+     .text = "the suite, as for 'tally evaluate'"},
+    {.name = "select",
+     .type = CLI_TEXT,
+     .argument = "PATH[,...]",
+     .text = "the metrics in other JSON, as for 'tally evaluate'"},
+    {.name = "samples",
+     .type = CLI_NUMBER,
+     .min = 1,
+     .max = METRIC_SAMPLES_MAX,
+     .argument = "N",
+     .text = "the number of samples, if the file does not state it"},
+    {.name = "category",
+     .type = CLI_TEXT,
+     .argument = "WORD",
+     .text = "judge the result only by the thresholds of this category, such as quality"},
+    {.name = "model",
+     .type = CLI_TEXT,
+     .argument = "NAME",
+     .text = "leave out the rules that name only other models"},
     CLI_JSON,
 };
 static const struct cli_exit exits[] = {
-    {TALLY_E_INVALID, "the policy has problems; each is printed as file:line:column"},
+    {TALLY_E_INVALID, "the policy has problems, which are printed as file:line:column, or "
+                      "--report cannot be recorded as a measured result"},
+    {TALLY_E_DENIED, "the result of --report would not pass, or no threshold applies to it"},
     {TALLY_E_MALFORMED, "a YAML file is invalid; every error is listed as file:line:column"},
-    {TALLY_E_NOT_FOUND, "a YAML file does not exist"},
+    {TALLY_E_NOT_FOUND, "a file does not exist"},
 };
 const struct cli_command command_policy_check = {
     .name = "policy check",
@@ -348,8 +422,13 @@ const struct cli_command command_policy_check = {
         "Each person counts once, and people whom a rule excludes do not count.\n\n"
         "A note is not a problem and does not affect the exit status. For example, a note "
         "names the people whose own involvement in a change would leave too few others to "
-        "approve it.",
-    .examples = "tally policy check --persons=persons.yaml default.yaml",
+        "approve it.\n\n"
+        "With --report, the command also reads a result as 'tally evaluate' does, and prints "
+        "each threshold that applies to its suite, with the value and the outcome. If the file "
+        "lacks a metric, a group or a suite, it prints the nearest name. It needs no ledger, "
+        "so use it before you publish the policy.",
+    .examples = "tally policy check --persons=persons.yaml default.yaml\n"
+                "tally policy check --report=results.json acme.yaml",
     .exits = exits,
     .exits_count = CLI_COUNT(exits),
     .run = run,
