@@ -79,6 +79,8 @@ def test_data_of_another_customer(box: Sandbox) -> None:
         box.run(retrain(number), *(line.replace("customer-7", other) for line in STEPS[:2]))
         steps = [line.replace("customer-7.$n", f"{other}.$n") for line in STEPS[2:]]
         check(f"not permit dataset/{other}" in box.run(f"n={number}", *steps, status=16), other)
+    copied = box.run(retrain(5), "echo 'chats 4' >chats.jsonl", *STEPS, status=16)
+    check("has the content of dataset/customer-7.eu.4" in copied, copied)
 
 
 def test_later_decisions_stay(box: Sandbox) -> None:

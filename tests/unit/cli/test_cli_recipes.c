@@ -171,12 +171,6 @@ static const struct pipeline mismatches[] = {
      "its run does not"},
     {"ann: dataset register --dataset=c-10 more", "ci: " START INPUTS ",c-10", .rule = ORIGIN,
      "not permit dataset/c-10"},
-    {"ci: model create --model=c-1.eu --owner=ann --risk-tier=low;"
-     "ann: dataset register --dataset=c-1.eu.2 more",
-     "ci: " START INPUTS ",c-1.eu.2", .rule = ORIGIN, "whose name is for model/c-1.eu"},
-    {"ci: model create --model=c-1.eu --owner=ann --risk-tier=low;"
-     "ann: dataset register --dataset=c-1.eu more;ann: dataset register --dataset=c-1.2 more",
-     "ci: " START INPUTS ",c-1.2", .rule = ORIGIN, "has the content of dataset/c-1.eu"},
     {"ci: dataset register --dataset=c-1.more more", "ci: " START INPUTS ",c-1.more",
      .rule = ORIGIN, "registered by principal/ci"},
     {"ann: dataset register --dataset=c-1.copy secret", "ci: " START INPUTS ",c-1.copy",

@@ -135,7 +135,7 @@ static const struct metric *nearest(const struct metrics *metrics,
 static const char *value_of(const struct metrics *metrics, const struct threshold *threshold,
                             char to[METRIC_NUMBER_SIZE])
 {
-    /* Every gap misses a negative limit, and the miss names the highest and the lowest group. */
+    /* Every gap misses a negative limit, and the miss names the extreme groups. */
     const struct threshold any_gap = {threshold->name, "", THRESHOLD_MAX_GAP, {-1, 0}};
     const struct metric *metric = metrics_find(metrics, threshold->name, threshold->group);
     struct threshold_miss miss;
@@ -212,7 +212,7 @@ static bool is_for_model(const struct policy_match *match, const char *model)
     return model[0] == '\0' || match->subjects_count == 0;
 }
 
-/* Returns the suite of the file's task that is most like `wanted`. `own` is the selected one. */
+/* Returns the suite of the file's task that is most like `wanted`. `own` is selected. */
 static const char *nearest_suite(const struct judge *judge, const char *wanted, const char *own,
                                  char to[LIMIT_NAME_SIZE + 1])
 {

@@ -204,8 +204,8 @@ static bool names_report(const struct event *event, const struct facts *facts)
            !hash_is_zero(&event->judged.report_digest);
 }
 
-/* Two rounds of one model can well give the same short file, such as {"accuracy": 0.91}. A tool's
- * file, or a precise value, identifies one run. */
+/* Two rounds of one model can well give the same short file, such as {"accuracy": 0.91}.
+ * A tool's file, or a precise value, identifies one run. */
 static bool may_coincide(const struct event *event, const char *first_version)
 {
     enum { DIGITS_MAX = 4 };

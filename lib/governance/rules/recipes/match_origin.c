@@ -86,9 +86,9 @@ static enum tally_err check_step(struct match *match, const struct origin_step *
     return err;
 }
 
-/* From feature level 5 on, a name that fits several models is for the longest of them. Otherwise
- * "{model}.*" would let model/acme use the data of model/acme.eu. *ret_model is the longer model
- * for which the name is, or NULL. */
+/* From feature level 5 on, a name that fits several models is for the longest of them.
+ * Otherwise "{model}.*" would let model/acme use the data of model/acme.eu. *ret_model is the
+ * longer model for which the name is, or NULL. */
 static enum tally_err find_longer_model(struct match *match, const char *name,
                                         const char **ret_model)
 {
