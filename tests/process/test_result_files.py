@@ -165,6 +165,7 @@ def plain_files():
         ("auc,9.300000000000000488e-01\nf1,0.5", "auc", "", "0.93"),
         ("Metrik;Gruppe;Wert\r\nauc;;0,9\r\nauc;Frauen;0,8", "auc", "Frauen", "0.8"),
         (",0\nauc,0.93\nf1,0.5", "auc", "", "0.93"),
+        ("Results\n\n,auc\nf,0.93\nm,0.5", "auc", "f", "0.93"),
         (",model,auc\n0,scorer-7,0.93", "auc", "", "0.93"),
         ("metric;value\nloss;1,234\nauc;0,9", "loss", "", "1.234"),
         ("group,auc,n\nall,0.9,\nZürich,,7", "n", "Z%C3%BCrich", "7"),

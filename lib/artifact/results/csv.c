@@ -111,7 +111,8 @@ static void add_row(struct reader *reader, struct table *table, struct table_row
     char number[NUMBER_TEXT_SIZE];
 
     if (table->count > 0 && table->rows[0].count == 1) {
-        const bool is_number = number_parse(row.cells[0], &kind, number);
+        const bool is_number =
+            row.cells[0][0] != '\0' && number_parse(row.cells[0], &kind, number);
 
         if (table->count == 1 && !is_number) table->count = 0;
     }

@@ -100,8 +100,8 @@ TALLY_NODISCARD enum tally_err results_read(const char *path, struct arena *aren
 TALLY_NODISCARD enum tally_err results_read_selected(const char *path, const char *select,
                                                      struct arena *arena,
                                                      struct results *ret_results);
-/* Keep those metrics of one task, with all their groups, that `select` names. Does nothing if it
- * is NULL or has been applied. Errors, with `why`: TALLY_E_INVALID, TALLY_E_TOO_LARGE. */
+/* Keep those metrics of one task, with all their groups, that `select` names. Does nothing if
+ * it is NULL or has been applied. Errors, with `why`: TALLY_E_INVALID, TALLY_E_TOO_LARGE. */
 TALLY_NODISCARD enum tally_err results_narrow(struct results *results, uint32_t index,
                                               const char *select, struct arena *arena);
 

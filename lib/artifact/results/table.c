@@ -132,7 +132,8 @@ static void add_row(const struct layout *layout, uint32_t row, const char *suite
     }
 }
 
-/* A merged cell leaves the rows below it empty. They would go to another task, or be read as overall values. */
+/* A merged cell leaves the rows below it empty. They would go to another task, or be read as
+ * overall values. */
 static void check_merged(const struct layout *layout, uint32_t row, const char *suite)
 {
     const bool no_suite = table_cell(layout, row, layout->suite)[0] == '\0';

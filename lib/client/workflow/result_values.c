@@ -1,5 +1,6 @@
 #include "client/workflow/result_values.h"
 
+#include <jansson.h>
 #include <stdio.h>
 #include <string.h>
 

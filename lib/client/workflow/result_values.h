@@ -6,11 +6,11 @@
 #ifndef WORKFLOW_RESULT_VALUES_H
 #define WORKFLOW_RESULT_VALUES_H
 
-#include <jansson.h>
-
 #include "artifact/results/results.h"
 #include "base/limits.h"
 #include "client/workflow/command_context.h"
+
+struct json_t;
 
 struct result_values {
     /* The caller sets these members, and zeroes the others. */
@@ -33,7 +33,7 @@ struct result_values {
 enum tally_err result_values_read(struct result_values *values);
 /* Select the task of a result file, and return its metrics as the JSON array of an event's
  * payload, which the caller frees. The array is empty only for a failure. */
-enum tally_err result_values_metrics(struct result_values *values, json_t **ret_metrics);
+enum tally_err result_values_metrics(struct result_values *values, struct json_t **ret_metrics);
 /* Derive the suite from the name of the selected task, or from `unnamed` if it has none. */
 enum tally_err result_values_suite(const struct result_values *values, const char *unnamed,
                                    char ret_suite[LIMIT_NAME_SIZE + 1]);

@@ -121,7 +121,7 @@ def _of_frame(frame: Any) -> dict[str, Any]:
         # pandas leaves out the samples whose feature is missing.
         if (lost := metrics[count] - sum(values[count] for values in groups.values())) > 0:
             document["incomplete"] = (
-                f"{lost:.0f} samples are in no group; give missing features a label such as 'unknown'"
+                f"{lost:.0f} samples are in no group; label missing features as 'unknown'"
             )
     return document
 
