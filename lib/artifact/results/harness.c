@@ -122,7 +122,7 @@ static const char *why_no_metrics(struct harness *harness, const char *name,
                                   struct elements result)
 {
     struct reader *reader = harness->reader;
-    bool bypassed = declared(harness, name, "bypass").count > 0;
+    bool bypassed = false;
 
     for (uint32_t i = 0; i < result.count; i++) {
         if (harness_is_bypass(result.items[i].key))
@@ -130,6 +130,7 @@ static const char *why_no_metrics(struct harness *harness, const char *name,
         else if (strchr(result.items[i].key, ',') != NULL)
             return NULL;
     }
+    bypassed |= declared(harness, name, "bypass").count > 0;
     return bypassed ? "it was run with --predict_only or the metric 'bypass', so nothing was "
                       "scored"
                     : reader_text(reader, "the task %.128s has no results", name);
