@@ -240,7 +240,8 @@ def folders() -> None:
     monitor = f"monitor --key=carol --endpoint=eu --kind=drift --from=-1d --root={'ab' * 32} --draft"
     check(tally(monitor, "--report=logs").json()["monitoring_reported"]["report_digest"] == stored, "monitor")
     typed = ("--suite=s", f"--tests={own}", "--result=passed")
-    check(draft("logs", *typed, "--metrics=a=1")["report_digest"] != stored, "with --metrics")
+    for option in ("--metrics=a=1", "--attach"):
+        check(draft("logs", *typed, option)["report_digest"] != stored, f"read with {option}")
     Path("logs/2026-03-02T10-00-00+00-00_sums_b.json").write_text("{")
     refused("logs", "has 2 result files; give one of them as --report: logs/2026-03-02")
     check(not names(draft("logs", *typed, says="none is read")), "one of several files was read")

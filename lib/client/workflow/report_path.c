@@ -76,6 +76,7 @@ enum tally_err report_path_take(struct workflow_run *run)
 
     run->report = context_text(run->context, "report");
     if (run->report == NULL || !has_results || context_text(run->context, "metrics") != NULL ||
+        context_flag(run->context, "attach") ||
         bytes_unhex(run->report, strlen(run->report), digest.bytes, sizeof digest.bytes))
         return TALLY_OK;
     return resolve(run->context, run->report, is_typed(run), run->arena, &run->report);

@@ -50,7 +50,8 @@ const struct workflow workflow_rows_evaluate[] = {
      .text =
          "--report reads the metrics, the suite, the test digest and the tool from the result "
          "file of a known tool, such as lm-evaluation-harness or Inspect, or from a JSON or "
-         "CSV table. In other JSON, --select names the metrics. Other options have priority "
+         "CSV table. It may name the tool's output folder. In other JSON, --select names the "
+         "metrics. Other options have priority "
          "over the file. If the file has several tasks, --suite selects one. Without --result, "
          "the result is 'measured', and the policy's thresholds decide.\n\n"
          "With --metrics or --result, a file that cannot be read is recorded as it is. "
