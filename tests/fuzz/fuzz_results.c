@@ -36,8 +36,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     ASSERT(fd >= 0 && write(fd, data, size) == (ssize_t)size);
     (void)snprintf(path, sizeof path, "/proc/self/fd/%d", fd);
     ASSERT(arena_open(RESULTS_MEMORY_MAX, &arena) == TALLY_OK);
-    const enum tally_err err = results_read(path, arena, &results);
+    /* The size chooses the selectors, so that a sample stays an ordinary file. */
+    static const char *const selectors[] = {NULL, NULL, ".", "metrics,x=0/value", "auc,x=f1"};
+    const char *select = selectors[size % (sizeof selectors / sizeof *selectors)];
+    enum tally_err err = results_read_selected(path, select, arena, &results);
 
+    if (err == TALLY_OK && results.format != RESULTS_OTHER)
+        err = results_narrow(&results, 0, select, arena);
     if (err == TALLY_OK && results.format != RESULTS_OTHER) {
         ASSERT(results.tasks_count > 0);
         for (uint32_t i = 0; i < results.tasks_count; i++) check_task(&results.tasks[i]);

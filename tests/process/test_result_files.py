@@ -277,6 +277,8 @@ def columns():
         ("code,town,r\n1,a,0.4\n2,b,0.5", "code r", 0, "column 'code' are read as a metric"),
         ("Unnamed: 0,seed,r\n0,42,0.4", "r", 0, "settings are ignored: Unnamed: 0, seed"),
         ('{"r": 0.4, "epoch": 3, "eval_samples": 7}', "r eval_samples", 7, "ignored: epoch"),
+        ('[{"name": "r", "score": 0.4, "ci": {"low": 0.3}}]', "r", 0, "ignored: ci"),
+        ('{"r": 0.4, "groups": {"ALL": {"s": 1}}}', "r s", 0, "'ALL' is read as the overall"),
         ('{"r": 0.4, "by": "ann", "curve": [1, 2]}', "r", 0, "ignored: by, curve"),
         ('{"metrics": {"r": 0.4}, "samples": 12, "model": "m"}', "r", 12, None),
         ('{"metrics": {"r": 0.4}, "limit": 9, "incomplete": false}', "r", 0, "ignored: limit"),

@@ -96,14 +96,29 @@ static bool is_flat(struct elements object)
     return true;
 }
 
-/* Records with the key "value" name their number, whatever else they contain. */
+/* A record of a long table names its number, whatever else it contains. */
+static bool names_its_value(struct elements record)
+{
+    bool name = false, value = false;
+
+    for (uint32_t i = 0; i < record.count; i++) {
+        const struct element item = record.items[i];
+
+        name |= item.kind == JSON_KIND_STRING &&
+                reader_word_in("metric metrics metric_name metrik name key", item.key);
+        value |= !has_named_numbers(item) &&
+                 reader_word_in("value metric_value wert score result", item.key);
+    }
+    return name && value;
+}
+
 static bool are_records(struct reader *reader, struct elements list)
 {
     for (uint32_t i = 0; i < list.count && i < RESULTS_VALUES_MAX; i++) {
         const struct elements record = element_open(reader, list.items[i]);
 
         if (list.items[i].kind != JSON_KIND_OBJECT ||
-            (!is_flat(record) && element_get(record, "value").kind != JSON_KIND_NUMBER))
+            (!is_flat(record) && !names_its_value(record)))
             return false;
     }
     return true;
@@ -118,6 +133,11 @@ static void add_groups(struct reader *reader, const char *suite, struct elements
             reader_fail(reader, TALLY_E_INVALID,
                         "'groups' must map each group to its metrics, as in {\"sex=female\": "
                         "{\"accuracy\": 0.93}}");
+        if (reader_word_in("all", groups.items[i].key))
+            reader_note(
+                reader,
+                "the group '%s' is read as the overall values; rename it if it is a category",
+                groups.items[i].key);
         paths_add_members(reader, suite, element_open(reader, groups.items[i]), "",
                           groups.items[i].key, true);
     }
