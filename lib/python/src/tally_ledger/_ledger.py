@@ -478,8 +478,9 @@ class Ledger:
         Args:
             version: The version, as "MODEL/VERSION".
             category: The category of the evaluation, such as "quality".
-            report: A result file, a fairlearn `MetricFrame` or an MLflow run. It supplies the
-                metrics, the suite, the test digest and the tool, and is stored as a document.
+            report: A result file or its folder, a fairlearn `MetricFrame` or an MLflow run.
+                It supplies the metrics, the suite, the test digest and the tool, and is stored as
+                a document.
             suite: The name of the suite. It selects the task if the report has several.
             tests: The file or folder of the tests, or its digest.
             result: "passed", "failed" or "inconclusive". Without it, the result is "measured",
