@@ -5,6 +5,7 @@ added to the policy `small`; then the same files are recorded and promoted in a 
 import json
 import os
 import pathlib
+import shutil
 import subprocess
 import tempfile
 from typing import Any
@@ -67,6 +68,17 @@ def test_misspelt_names() -> None:
     check("suite, 'holdout'; the nearest in the file is 'hold-out'" in text and "no threshold" in text, text)
 
 
+def test_the_folder_of_the_harness() -> None:
+    os.makedirs("out/model")
+    shutil.copy(f"{SOURCE}/tests/results/files/lm-eval-two-tasks.json", "out/model/results_2026-01-01T00-00-00.1.json")
+    sums = "kind: quality, suite: sums, min_samples: 6, metrics: [{name: %s, at_least: 0}]"
+    write_policy(sums % "acc", sums.replace("sums", "sum_short") % "acc")
+    text = judged(0, "--suite=sums", report="out")[1]
+    check("'sum_short'; the nearest in the file is 'sums_short'" in text, text)
+    write_policy(sums % "acc_nrom")
+    check("'acc_norm,none'" in judged(16, "--suite=sums", report="out")[1], "a metric with a filter")
+
+
 def test_selection_and_bad_input() -> None:
     write_policy(limits("{name: acc, at_least: 0.9}"), "kind: safety, metrics: [{name: toxicity, at_most: 0.1}]")
     judged(16, "--suite=holdout")
@@ -121,6 +133,7 @@ def main() -> None:
         pathlib.Path("better.csv").write_text(TABLE.format("0.95"), encoding="utf-8")
         test_outcomes()
         test_misspelt_names()
+        test_the_folder_of_the_harness()
         test_selection_and_bad_input()
         test_the_ledger_agrees()
 

@@ -438,7 +438,7 @@ def test_the_advice_for_a_number_that_is_taken_works(server, logged, adapter, le
 
 def test_the_advice_for_the_same_files_on_another_base_works(server, adapter, ledger):
     client, name = server.client, "other-base"
-    ledger.command("base register", "ab" * 32, base="mistaken")
+    ledger.command("base register", uuid.uuid4().hex + uuid.uuid4().hex, base="mistaken")
     ledger.command("model create", model=name, owner="author", risk_tier="low")
     receipt = ledger.register(adapter.folder, model=name, version="1", base="base/tiny-llama")
     run = client.create_run("0").info

@@ -233,5 +233,5 @@ def test_a_job_can_be_repeated_after_any_step(tmp_path):
             other = write(tmp_path / "other.jsonl", "other chats")
             with pytest.raises(tally_ledger.DeniedError, match="subject_exists"):
                 ledger.command("dataset register", other, dataset="customer-7.1", once=True)
-            with pytest.raises(tally_ledger.InvalidError, match="once"):
+            with pytest.raises(tally_ledger.errors.InvalidError, match="once"):
                 ledger.draft("dataset register", other, dataset="customer-7.3", once=True)
