@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Train a LoRA adapter with PEFT, and follow docs/guides/first-model.md with it and with the real lm-evaluation-harness.
+"""Train a LoRA adapter with PEFT, and follow docs/guides/first-model.md with it and the real harness.
 
 The first run installs PyTorch and downloads the base model that the page names. FIRST_MODEL_VENV
 names an environment that already has the packages. Every command of the page must succeed at once.

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""Goal: the pipeline of docs/guides/pipelines.md can retrain, and can be repeated after any step. Method: the page's own
-commands run in a sandbox, and the events of the ledger are counted."""
+"""Goal: the pipeline of docs/guides/pipelines.md can retrain, and can be repeated after any step. Method: the page's
+own commands run in a sandbox, and the events of the ledger are counted."""
 
 import json
 import pathlib
@@ -86,7 +86,7 @@ def test_data_of_another_customer(box: Sandbox) -> None:
 def test_later_decisions_stay(box: Sandbox) -> None:
     failure = step("evaluate").replace("0.91", "0.5")
     box.run("n=1", failure)
-    check("failed the quality test" in box.run(retrain(1), *STEPS, status=28), "the old pass does not clear the failure")
+    check("failed the quality test" in box.run(retrain(1), *STEPS, status=28), "the old pass clears nothing")
     box.run("tally withdraw --key=bob --version=customer-7/2 --environment=production --approval")
     box.run("n=2", step("promote"), status=16)
 

@@ -104,7 +104,8 @@ def test_the_ledger_agrees() -> None:
     try:
         done = shell(
             "tally register --key=alice --model=assistant --version=2 --base=tiny-llama adapter",
-            f"tally evaluate --key=alice --version=assistant/2 --category=quality --suite=holdout --report={here}/new.csv",
+            "tally evaluate --key=alice --version=assistant/2 --category=quality --suite=holdout"
+            f" --report={here}/new.csv",
         )
         check(done.returncode == 0, done)
         for metric, status in (
