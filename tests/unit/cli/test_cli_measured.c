@@ -199,7 +199,7 @@ static const char *const models[][2] = {
     {"pretrained=acme/llama,peft=a", "acme/llama + a\n"},
     {"pretrained=a", "a\n"},
     {"pretrained=acme/m-v1", "acme/m-v1\n"},
-    {"pretrained=acme/llama,peft=/home/ann/runs/best/", "acme/llama + ...best/\n"},
+    {"pretrained=acme/llama,peft=/people/ann/runs/best/", "acme/llama + ...best/\n"},
     {"pretrained=acme/llama,peft=acme/m-v12", "acme/llama + acme/m-v12\n"},
     {"pretrained=acme/llama", "acme/llama (warning: the report names no adapter, but"},
     {"pretrained=Acme/B", "Acme/B (warning: the name of the base, not"},
