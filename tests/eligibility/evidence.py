@@ -148,7 +148,7 @@ class Evidence(State):
         undeclared = clause.test_data == "declared" and not result.step.tested_on
         return bool(clause.test_data) and (undeclared or self.is_on_training_data(result, version))
 
-    def reuses_report(self, result: Record) -> bool:
+    def reuses_report(self, result: Record, unless_short: bool = False) -> bool:
         """Did an evaluation that is still not retracted name the report first, for another behaviour?"""
         if not result.step.report or result.level < 5:
             return False
@@ -159,7 +159,7 @@ class Evidence(State):
                     first = each
         assert first.subject and result.subject
         digits = sum(len(each.value.replace(".", "").strip("-0")) or 1 for each in result.step.metrics)
-        if first.subject.model == result.subject.model and 0 < digits <= 4:  # the files may coincide
+        if unless_short and first.subject.model == result.subject.model and 0 < digits <= 4:
             return False
         return not first.endings and not are_twins(first.subject, result.subject)
 
@@ -323,7 +323,7 @@ class Evidence(State):
         if clause.test_data:
             if self.reach(clause.test_data + " refuses a result", self.refuses_data(clause, result, version)):
                 return False
-        if clause.digest and self.reuses_report(result):
+        if clause.digest and self.reuses_report(result, unless_short=True):
             return False
         return self.accepts_recorder(clause, result, version, approved)
 

@@ -165,7 +165,7 @@ static enum tally_err clause_counts(const struct evidence *evidence,
     if (facts.measured && facts.limits == POLICY_LIMITS_NONE)
         err = put_limits(evidence, &view, &facts);
     if (err == TALLY_OK) err = evidence_baselines(arena, evidence->terms, clause, &view);
-    if (err == TALLY_OK && recorder.size > 0) /* the clause is that of a recipe */
+    if (err == TALLY_OK && recorder.size > 0 && !result->may_coincide) /* a recipe's clause */
         err = result_reuses_report(evidence->inquiry->entries, result, &reuses);
     *ret_counts = err == TALLY_OK && !reuses &&
                   requirement_accepts_tests(clause, &facts.test_digest) &&

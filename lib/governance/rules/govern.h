@@ -46,7 +46,7 @@ struct facts_view {
     struct policy_result results[RESULTS_MAX];
     struct tally_hash result_events[RESULTS_MAX]; /* of each result */
     uint64_t result_retractions[RESULTS_MAX];     /* the record that retracted each; or 0 */
-    bool result_reuses[RESULTS_MAX];              /* result_reuses_report() */
+    bool result_reuses[RESULTS_MAX];              /* so it does not count for a recipe */
     struct principal person;                      /* the one that is being looked up */
 };
 _Static_assert((int)RESULTS_MAX == (int)POLICY_RESULTS_MAX, "a policy can look at all of them");

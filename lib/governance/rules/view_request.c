@@ -167,6 +167,7 @@ static enum tally_err put_origin(struct view_maker *maker, const struct result *
     bool retracted = false;
     enum tally_err err = result_reuses_report(maker->entries, stored, &view->result_reuses[at]);
 
+    if (stored->may_coincide) view->result_reuses[at] = false;
     view->result_retractions[at] = 0;
     if (maker->facts->governance.level < LEVEL_EVIDENCE) return err;
     to->of_other_model = stored->owning_subject != model;

@@ -48,7 +48,9 @@ void value_result(struct value_reader *reader, void *ret)
     result->has_roles = value_flag(reader);
     value_names(reader, &result->roles);
     result->retractor = value_string(reader);
-    if (value_flag(reader)) value_hash(reader, &result->reuses);
+    if (!value_flag(reader)) return;
+    value_hash(reader, &result->reuses);
+    result->may_coincide = value_flag(reader);
 }
 
 void value_put_result(struct bytes_writer *writer, const void *from)
@@ -71,7 +73,9 @@ void value_put_result(struct bytes_writer *writer, const void *from)
     value_put_names(writer, &result->roles);
     value_put_string(writer, retractor);
     bytes_put_u8(writer, !hash_is_zero(&result->reuses));
-    if (!hash_is_zero(&result->reuses)) value_put_hash(writer, &result->reuses);
+    if (hash_is_zero(&result->reuses)) return;
+    value_put_hash(writer, &result->reuses);
+    bytes_put_u8(writer, result->may_coincide);
 }
 
 enum tally_err result_get(const struct entries *entries, const struct tally_hash *root,

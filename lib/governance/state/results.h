@@ -28,7 +28,8 @@ struct result {
     struct names roles;    /* that the recorder had over the subject at that time */
     const char *retractor; /* NULL or "": nobody retracted it at such a level */
     struct tally_hash
-        reuses; /* the event that named its report for other behaviour; or zeros */
+        reuses;        /* the event that named its report for other behaviour; or zeros */
+    bool may_coincide; /* the reused report is so short that it still counts for a recipe */
 };
 enum { RESULTS_MAX = 256 };
 TALLY_NODISCARD enum tally_err results_count(const struct entries *entries,

@@ -94,8 +94,11 @@ static const char *overruling_of(const struct event *event, const struct facts *
     else if (event->type == EVENT_EVALUATION_RECORDED && !hash_is_zero(&facts->result.reuses))
         text_put(&text,
                  "this report was already recorded for %s, which behaves differently, so the "
-                 "result gives a warning and does not count for a recipe",
-                 facts->report_of);
+                 "result gives a warning%s",
+                 facts->report_of,
+                 facts->result.may_coincide
+                     ? "; to avoid that, add the version or the time to the file"
+                     : " and does not count for a recipe");
     else if (event->type == EVENT_MONITORING_REPORTED && governed->policy != NULL &&
              policy_monitor(governed->policy, governed->view, &miss) == POLICY_REPORT_BREACH)
         text_put(&text, "the ledger counts this report as a %s breach: %s",

@@ -320,9 +320,10 @@ START_TEST(a_short_report_may_coincide_within_one_model)
         cli_run_write_text("results.json", cases[i].file);
         team_do("eve", EVALUATE "--version=m/1 --report=results.json");
         team_do("eve", EVALUATE "--version=m/4 --report=results.json");
-        ck_assert((strstr(cli_run_err, "already recorded for") != NULL) == cases[i].reused);
+        ck_assert_ptr_nonnull(strstr(cli_run_err, "gives a warning"));
+        ck_assert((strstr(cli_run_err, "not count for a recipe") != NULL) == cases[i].reused);
         team_do("eve", EVALUATE "--version=m2/1 --report=results.json");
-        ck_assert_ptr_nonnull(strstr(cli_run_err, "already recorded for"));
+        ck_assert_ptr_nonnull(strstr(cli_run_err, "not count for a recipe"));
     }
 }
 END_TEST

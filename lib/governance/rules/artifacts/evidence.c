@@ -232,10 +232,11 @@ static enum tally_err compare_report(const struct entries *entries, const struct
     enum tally_err err = find_first_report(entries, event, &first);
 
     facts->report_of = first.version;
-    if (err != TALLY_OK || first.version == NULL || may_coincide(event, first.version))
-        return err;
+    if (err != TALLY_OK || first.version == NULL) return err;
     err = registration_get(entries, first.version, &other);
-    if (!registration_same_behaviour(artifact, &other)) facts->result.reuses = first.event;
+    if (registration_same_behaviour(artifact, &other)) return err;
+    facts->result.reuses = first.event;
+    facts->result.may_coincide = may_coincide(event, first.version);
     return err;
 }
 
