@@ -7,6 +7,7 @@
 
 #include "formats/event/level.h"
 #include "support/check_main.h"
+#include "support/command/cli_evidence.h"
 #include "support/command/cli_people.h"
 #include "support/command/cli_run.h"
 #include "support/command/cli_team.h"
@@ -186,7 +187,7 @@ START_TEST(level_4_is_unchanged)
     write_policy("stage.transitioned", SAMPLES);
     cli_as("admin", TALLY_E_LEVEL, "policy publish --policy=own --file=own.yaml");
     cli_must_say("level 5");
-    team_do("admin+everyone", "cluster upgrade");
+    evidence_upgrade();
     team_do("ops", PROMOTE "m/1");
     team_close();
 }
