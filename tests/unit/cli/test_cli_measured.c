@@ -12,8 +12,7 @@
 #include "support/command/cli_run.h"
 #include "support/command/cli_team.h"
 
-#define EVALUATE "evaluate --category=quality --suite=holdout --tests=report --version="
-#define PROMOTE  "promote --environment=production --version="
+#define PROMOTED "promote --environment=production --version="
 #define SAMPLES                                                                                \
     "{evidence: {kind: quality, min_samples: 100, metrics: [{name: acc, at_least: 0.8}]}}"
 #define SHORT                                                                                  \
@@ -70,17 +69,17 @@ static void write_harness_file(const char *arguments)
 START_TEST(a_result_counts_only_with_enough_samples)
 {
     publish("stage.transitioned", SAMPLES);
-    team_do("eve", EVALUATE "m/1 --metrics=acc=0.9 --result=passed");
-    team_denied("ops", "does not state its number of samples", PROMOTE "m/1");
-    team_do("eve", EVALUATE "m/1 --metrics=acc=0.9 --samples=99");
-    team_denied("ops", "the number of samples is 99, but must be at least 100", PROMOTE "m/1");
+    team_do("eve", EVALUATE "--version=m/1 --metrics=acc=0.9 --result=passed");
+    team_denied("ops", "does not state its number of samples", PROMOTED "m/1");
+    team_do("eve", EVALUATE "--version=m/1 --metrics=acc=0.9 --samples=99");
+    team_denied("ops", "the number of samples is 99, but must be at least 100", PROMOTED "m/1");
     team_do("ann", "request --version=m/1 --environment=production");
     ck_assert_int_eq(cli_run("pending --cluster=u --version=m/1"), 0);
     cli_must_print("samples: 99");
     cli_must_print("min samples 100: TOO FEW");
     cli_must_print("at least 100 samples");
-    team_do("eve", EVALUATE "m/1 --metrics=acc=0.9 --samples=100");
-    team_do("ops", PROMOTE "m/1");
+    team_do("eve", EVALUATE "--version=m/1 --metrics=acc=0.9 --samples=100");
+    team_do("ops", PROMOTED "m/1");
     team_answer("a", "yes");
 }
 END_TEST
@@ -89,16 +88,16 @@ END_TEST
 START_TEST(a_small_run_neither_stops_a_version_nor_clears_a_failure)
 {
     publish("stage.transitioned", SAMPLES);
-    team_do("eve", EVALUATE "m/1 --metrics=acc=0.9 --samples=100");
-    team_do("ops", PROMOTE "m/1");
-    team_do("eve", EVALUATE "m/1 --metrics=acc=0.9 --samples=5");
+    team_do("eve", EVALUATE "--version=m/1 --metrics=acc=0.9 --samples=100");
+    team_do("ops", PROMOTED "m/1");
+    team_do("eve", EVALUATE "--version=m/1 --metrics=acc=0.9 --samples=5");
     team_answer("a", "yes");
-    team_do("eve", EVALUATE "m/1 --metrics=acc=0.5 --samples=100");
+    team_do("eve", EVALUATE "--version=m/1 --metrics=acc=0.5 --samples=100");
     team_answer("a", "evaluation_failed");
-    team_do("eve", EVALUATE "m/1 --metrics=acc=1 --samples=5");
-    team_do("eve", EVALUATE "m/1 --metrics=acc=1 --samples=5 --result=passed");
+    team_do("eve", EVALUATE "--version=m/1 --metrics=acc=1 --samples=5");
+    team_do("eve", EVALUATE "--version=m/1 --metrics=acc=1 --samples=5 --result=passed");
     team_answer("a", "evaluation_failed");
-    team_do("eve", EVALUATE "m/1 --metrics=acc=0.9 --samples=100");
+    team_do("eve", EVALUATE "--version=m/1 --metrics=acc=0.9 --samples=100");
     team_answer("a", "yes");
 }
 END_TEST
@@ -148,9 +147,11 @@ END_TEST
 START_TEST(an_option_cannot_contradict_the_file)
 {
     write_harness_file("pretrained=llama,peft=a");
-    cli_as("eve", TALLY_E_INVALID, EVALUATE "m/1 --report=results.json --samples=5000");
+    cli_as("eve", TALLY_E_INVALID,
+           EVALUATE "--version=m/1 --report=results.json --samples=5000");
     cli_must_say("which has 1000 samples");
-    cli_as("eve", TALLY_E_INVALID, EVALUATE "m/1 --report=results.json --measured-model=x");
+    cli_as("eve", TALLY_E_INVALID,
+           EVALUATE "--version=m/1 --report=results.json --measured-model=x");
     cli_must_say("leave out --measured-model");
 }
 END_TEST
@@ -160,16 +161,16 @@ END_TEST
 START_TEST(a_short_name_finds_the_only_filter)
 {
     publish("stage.transitioned", SHORT);
-    team_do("eve", EVALUATE "m/1 --metrics=acc,none=0.9,acc,strict=0.1");
-    team_denied("ops", "lacks the metric acc", PROMOTE "m/1");
-    team_do("eve", EVALUATE "m/1 --metrics=acc,none=0.9,acc_norm,none=0.1");
-    team_do("ops", PROMOTE "m/1");
-    team_do("eve", EVALUATE "m/2 --metrics=acc,none=0.85");
-    team_denied("ops", "acc is 0.85 against 0.9", PROMOTE "m/2");
-    team_do("eve", EVALUATE "m/2 --metrics=acc,none=0.95");
-    team_do("ops", PROMOTE "m/2");
+    team_do("eve", EVALUATE "--version=m/1 --metrics=acc,none=0.9,acc,strict=0.1");
+    team_denied("ops", "lacks the metric acc", PROMOTED "m/1");
+    team_do("eve", EVALUATE "--version=m/1 --metrics=acc,none=0.9,acc_norm,none=0.1");
+    team_do("ops", PROMOTED "m/1");
+    team_do("eve", EVALUATE "--version=m/2 --metrics=acc,none=0.85");
+    team_denied("ops", "acc is 0.85 against 0.9", PROMOTED "m/2");
+    team_do("eve", EVALUATE "--version=m/2 --metrics=acc,none=0.95");
+    team_do("ops", PROMOTED "m/2");
     team_answer("b", "yes");
-    team_do("eve", EVALUATE "m/2 --metrics=acc,none=0.85");
+    team_do("eve", EVALUATE "--version=m/2 --metrics=acc,none=0.85");
     team_answer("b", "evaluation_failed");
 }
 END_TEST
@@ -179,16 +180,16 @@ START_TEST(level_4_is_unchanged)
     open_at(LEVEL_ELIGIBILITY);
     publish("stage.transitioned", SHORT);
     write_harness_file("pretrained=acme/llama");
-    team_do("eve", EVALUATE "m/1 --report=results.json");
+    team_do("eve", EVALUATE "--version=m/1 --report=results.json");
     cli_must_say("names no adapter");
-    team_denied("ops", "lacks the metric acc", PROMOTE "m/1");
-    cli_as("eve", TALLY_E_LEVEL, EVALUATE "m/1 --metrics=acc=1 --samples=5");
+    team_denied("ops", "lacks the metric acc", PROMOTED "m/1");
+    cli_as("eve", TALLY_E_LEVEL, EVALUATE "--version=m/1 --metrics=acc=1 --samples=5");
     cli_must_say("--samples needs feature level 5");
     write_policy("stage.transitioned", SAMPLES);
     cli_as("admin", TALLY_E_LEVEL, "policy publish --policy=own --file=own.yaml");
     cli_must_say("level 5");
     evidence_upgrade();
-    team_do("ops", PROMOTE "m/1");
+    team_do("ops", PROMOTED "m/1");
     team_close();
 }
 END_TEST
@@ -216,7 +217,7 @@ START_TEST(approvers_see_the_measured_model)
 
     team_adapter("c", 3, "");
     write_harness_file(models[_i][0]);
-    team_do("eve", EVALUATE "m/1 --report=results.json");
+    team_do("eve", EVALUATE "--version=m/1 --report=results.json");
     ck_assert_int_eq(strstr(cli_run_err, "may be about another model") != NULL,
                      strchr(models[_i][1], '(') != NULL);
     team_do("ann", "request --version=m/1 --environment=production");
