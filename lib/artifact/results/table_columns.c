@@ -205,8 +205,8 @@ static bool rows_differ(const struct layout *layout, int end)
 
         hash_begin(&state);
         for (int column = 0; column < layout->width; column++)
-            if (layout->roles[column] == ROLE_NAMED ||
-                (layout->roles[column] == ROLE_LABEL && column < end))
+            if ((column < end && layout->roles[column] == ROLE_LABEL) ||
+                layout->roles[column] == ROLE_NAMED)
                 element_hash_text(&state, table_cell(layout, row, column));
         hash_finish(&state, &keys[row - 1]);
     }
@@ -269,7 +269,7 @@ static void find_wide_roles(struct layout *layout)
         check_title(layout, title);
         if (layout->roles[column] == ROLE_NAMED) continue;
         layout->roles[column] = wide_role(layout, column, first_metric < column);
-        if (layout->roles[column] == ROLE_METRIC && first_metric > column &&
+        if (column < first_metric && layout->roles[column] == ROLE_METRIC &&
             !plain_is_count(title) && !plain_is_setting(title))
             first_metric = column;
     }
