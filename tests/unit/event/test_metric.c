@@ -175,8 +175,10 @@ START_TEST(thresholds_are_judged)
     const struct threshold threshold = {rows[_i].name, rows[_i].group, rows[_i].kind,
                                         number(rows[_i].limit)};
     const struct thresholds list = {1, &threshold};
-    const struct metrics metrics = {sizeof measured / sizeof measured[0], measured};
-    const struct metrics baseline = {sizeof in_use / sizeof in_use[0], in_use};
+    const struct metrics metrics = {.count = sizeof measured / sizeof measured[0],
+                                    .items = measured};
+    const struct metrics baseline = {.count = sizeof in_use / sizeof in_use[0],
+                                     .items = in_use};
     struct threshold_miss miss;
     char text[THRESHOLD_TEXT_SIZE];
 
