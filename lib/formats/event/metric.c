@@ -148,7 +148,8 @@ bool metric_difference(struct decimal a, struct decimal b, struct decimal *ret_d
     if (!subtract(a, b, (struct decimal){0, 0}, &sum) || sum.value > INT64_MAX ||
         sum.value < INT64_MIN)
         return false;
-    *ret_difference = (struct decimal){(int64_t)sum.value, (int32_t)sum.exponent};
+    *ret_difference =
+        (struct decimal){(int64_t)sum.value, sum.value == 0 ? 0 : (int32_t)sum.exponent};
     return true;
 }
 

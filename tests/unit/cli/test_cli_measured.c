@@ -156,6 +156,18 @@ START_TEST(an_option_cannot_contradict_the_file)
 }
 END_TEST
 
+START_TEST(equal_groups_have_a_plain_gap)
+{
+    publish("stage.transitioned",
+            "{evidence: {kind: quality, metrics: [{name: acc, max_gap: 0.1}]}}");
+    cli_run_write_text("groups.csv", "sex,acc\nf,0.8866666666666667\nm,0.8866666666666667\n");
+    team_do("eve", EVALUATE "--version=m/1 --report=groups.csv");
+    team_do("ann", REQUEST "m/1");
+    ck_assert_int_eq(cli_run("pending --cluster=u --version=m/1"), 0);
+    cli_must_print("  0  ");
+}
+END_TEST
+
 /* ---- short names ---- */
 
 START_TEST(a_short_name_finds_the_only_filter)
@@ -239,6 +251,7 @@ int main(void)
     tcase_add_test(all, a_small_monitoring_report_is_a_breach);
     tcase_add_test(all, samples_alone_are_no_threshold);
     tcase_add_test(all, an_option_cannot_contradict_the_file);
+    tcase_add_test(all, equal_groups_have_a_plain_gap);
     tcase_add_test(all, a_short_name_finds_the_only_filter);
     tcase_add_loop_test(all, approvers_see_the_measured_model, 0,
                         sizeof models / sizeof models[0]);

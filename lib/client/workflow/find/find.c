@@ -59,6 +59,7 @@ static void put_evaluation(struct text *text, const struct event *event)
 
     text_put(text, ", suite %s, recorded as %s", event->judged.suite,
              event->judged.verdict <= METRIC_MEASURED ? verdicts[event->judged.verdict] : "");
+    if (event->measured_model[0] != '\0') text_put(text, ", of %s", event->measured_model);
     for (uint32_t i = 0; i < event->metrics.count && i < METRICS_SHOWN; i++) {
         const struct metric *metric = &event->metrics.items[i];
 
