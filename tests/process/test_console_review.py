@@ -432,6 +432,26 @@ def arithmetic(browser):
     )
 
 
+def short_names(browser):
+    """A threshold for acc finds acc,none in either version, so the node's baseline is no lie."""
+
+    def rows(name, value):
+        metric = {"name": name, "value": {"value": value}}
+        payload = {"category": "CATEGORY_QUALITY", "suite": "s", "suite_digest": "00", "metrics": [metric]}
+        return [{"allowed": True, "type": "evaluation.recorded", "judged": {"deciding": True}, "payload": payload}]
+
+    for own, other, told in (
+        ("acc", "acc,none", {"name": "acc", "value": "8", "outcome": "met"}),
+        ("acc,none", "acc", {"name": "acc,none", "value": "8", "outcome": "met"}),
+        ("f1", "acc,none", {"name": "acc", "outcome": "lacking"}),
+    ):
+        limit = {"category": "quality", "suite": "s", "threshold": "max_drop", "limit": "1", "value_in_use": "9"}
+        arguments = json.dumps([rows(own, 8), rows(other, 9), [limit | told]])
+        script = f"import('./pages/evaluations.js').then((e) => e.evaluationsOf(...{arguments}))"
+        found = browser.ask(script)[0]["metrics"][0]
+        check("fault" not in found and found["value_in_use"] == "9", f"{own} against {other}: {found}")
+
+
 def withheld(browser, story, address):
     """$TALLY_DOCUMENTS alone publishes nothing, and a store is not served to anonymous readers of other machines."""
     with console(address, f"http://{address}/"):
@@ -478,6 +498,7 @@ def main():
                 closed_requests(browser, story)
                 results_of_others(browser, story)
                 arithmetic(browser)
+                short_names(browser)
             withheld(browser, story, address.replace(":7700", ":7701"))
             strays = [
                 url for url in browser.requests if "planted" in url or not url.startswith(f"http://{address[:-1]}")

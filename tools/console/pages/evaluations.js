@@ -123,6 +123,17 @@ function exceeds({ threshold, limit = '', value, value_in_use: before }) {
 }
 
 /**
+ * A threshold for acc also finds acc,none, so the other version can have the metric under the other name. Renames it in
+ * each record that lacks the name of this version.
+ * @param {Metric[]} earlier @param {string} name
+ */
+function renamed(earlier, name) {
+  const synonym = name.endsWith(',none') ? name.slice(0, -',none'.length) : `${name},none`;
+  const exact = new Set(earlier.filter((metric) => metric.name === name).map(({ baseline }) => baseline));
+  return earlier.map((one) => (one.name === synonym && !exact.has(one.baseline) ? { ...one, name } : one));
+}
+
+/**
  * Compares a threshold that a node reported with the recorded values.
  * @param {Metric} told @param {Metric[]} own @param {Metric[]} earlier @returns {Metric}
  */
@@ -181,7 +192,7 @@ export function evaluationsOf(rows, otherRows = [], told = []) {
       .map((metric) =>
         metric.threshold === 'min_samples'
           ? checkThreshold(metric, samplesOf(row), [])
-          : checkThreshold(metric, own, earlier),
+          : checkThreshold(metric, own, renamed(earlier, metric.name)),
       );
     const rest = own
       .filter(
