@@ -86,7 +86,8 @@ def test_data_of_another_customer(box: Sandbox) -> None:
 def test_later_decisions_stay(box: Sandbox) -> None:
     failure = step("evaluate").replace("0.91", "0.5")
     box.run("n=1", failure)
-    check("failed the quality test" in box.run(retrain(1), *STEPS, status=28), "the old pass clears nothing")
+    box.run(retrain(1), *STEPS, status=16)
+    check("failed the quality test" in box.run(STEPS[-1], status=28), "the old pass clears nothing")
     box.run("tally withdraw --key=bob --version=customer-7/2 --environment=production --approval")
     box.run("n=2", step("promote"), status=16)
 

@@ -9,6 +9,7 @@
 #include "formats/event/draft.h"
 #include "formats/event/json/event_describe.h"
 #include "formats/event/json/event_json.h"
+#include "formats/event/level.h"
 
 bool once_is_offered(enum event_type type)
 {
@@ -106,17 +107,72 @@ static bool is_same(enum event_type type, const json_t *earlier, const json_t *w
            is_same_payload(type, json_object_get(earlier, name), json_object_get(wanted, name));
 }
 
-/* A promotion whose approval was withdrawn must not appear to succeed. The last row is about
- * the environment itself, whatever requests are open. */
-static bool has_lost_approval(const struct workflow_run *run)
+/* A promotion must not appear to succeed if its approval no longer lets the version run. */
+static enum tally_err check_approval(struct workflow_run *run)
 {
-    static const uint8_t none[TALLY_HASH_BYTES];
-    const struct tally_approvals_result *rows = run->approvals;
+    const struct tally_check_query query = {.version = run->subject,
+                                            .environment = run->repeated->event.environment};
+    const struct tally_check_result *result = NULL;
+    struct tally_diag diag = {""};
+    const enum tally_err err =
+        run->cluster.calls->check(run->cluster.client, &query, &result, &diag);
 
-    return run->row->type == EVENT_STAGE_TRANSITIONED &&
-           (rows == NULL || rows->approvals_count == 0 ||
-            memcmp(rows->approvals[rows->approvals_count - 1].transition, none, sizeof none) ==
-                0);
+    if (err != TALLY_OK) return cluster_refused(run->context, err, &diag);
+    if (result->answer != TALLY_OK) run->repeated = NULL;
+    run->cluster.calls->free_result(result);
+    return TALLY_OK;
+}
+
+/* A test can fail in the same way again after its failure was cleared or overridden. */
+static enum tally_err check_failure(struct workflow_run *run)
+{
+    const struct tally_approvals_query query = {.version = run->subject};
+    const uint64_t index = run->repeated->index;
+    const struct tally_approvals_result *version = NULL;
+    struct tally_diag diag = {""};
+    const enum tally_err err =
+        run->cluster.calls->approvals(run->cluster.client, &query, &version, &diag);
+
+    if (err != TALLY_OK) return cluster_refused(run->context, err, &diag);
+    for (size_t i = 0; i < version->judged_count; i++) {
+        const struct tally_version_result *result = &version->judged[i];
+
+        if (result->index == index && strcmp(result->outcome, "failed") == 0 && !result->blocks)
+            run->repeated = NULL;
+    }
+    run->cluster.calls->free_result(version);
+    return TALLY_OK;
+}
+
+/* Below feature level 5, a node does not tell which results are failures. */
+static enum tally_err check_newest(struct workflow_run *run, const struct history *history)
+{
+    const struct history_event *same = run->repeated;
+
+    for (const struct history_event *newer = same + 1; newer < history->events + history->count;
+         newer++)
+        if (newer->event.judged.kind == same->event.judged.kind &&
+            strcmp(newer->event.judged.suite, same->event.judged.suite) == 0)
+            return context_failf(run->context, TALLY_E_INVALID,
+                                 "record %llu has the same result, but record %llu has a newer "
+                                 "result of the suite; if you ran the test again, omit --once",
+                                 (unsigned long long)same->index,
+                                 (unsigned long long)newer->index);
+    return TALLY_OK;
+}
+
+/* Clears run->repeated if the ledger must decide about the event again. */
+static enum tally_err check_repeated(struct workflow_run *run, const struct history *history)
+{
+    struct tally_diag diag = {""};
+    uint32_t level = 0;
+
+    if (run->row->type == EVENT_STAGE_TRANSITIONED) return check_approval(run);
+    if (run->row->type != EVENT_EVALUATION_RECORDED) return TALLY_OK;
+    const enum tally_err err = cluster_level(run->cluster, &level, &diag);
+
+    if (err != TALLY_OK) return cluster_refused(run->context, err, &diag);
+    return level < LEVEL_EVIDENCE ? check_newest(run, history) : check_failure(run);
 }
 
 static enum tally_err find_same(struct workflow_run *run, const json_t *wanted)
@@ -131,15 +187,14 @@ static enum tally_err find_same(struct workflow_run *run, const json_t *wanted)
         if (is_same(run->row->type, earlier, wanted)) run->repeated = &history.events[i - 1];
         json_decref(earlier);
     }
-    return err;
+    return run->repeated == NULL ? err : check_repeated(run, &history);
 }
 
 enum tally_err once_find(struct workflow_run *run)
 {
     json_t *wanted = NULL;
 
-    if (!once_is_offered(run->row->type) || !context_flag(run->context, "once") ||
-        has_lost_approval(run))
+    if (!once_is_offered(run->row->type) || !context_flag(run->context, "once"))
         return TALLY_OK;
     if (context_text(run->context, "commit") != NULL)
         return context_failf(run->context, TALLY_E_INVALID,

@@ -13,8 +13,9 @@
 /* Return whether the command that records this type has the option. */
 bool once_is_offered(enum event_type type);
 /* With --once, look for an allowed event that equals run->event. If there is one, set
- * run->repeated and run->unchanged. Errors, reported: TALLY_E_INVALID, TALLY_E_NO_MEMORY, and
- * those of the client. */
+ * run->repeated and run->unchanged, unless it is a failure that has ended or the promotion of a
+ * version that may not run. Errors, reported: TALLY_E_INVALID, TALLY_E_NO_MEMORY, and those of
+ * the client. */
 TALLY_NODISCARD enum tally_err once_find(struct workflow_run *run);
 
 #endif

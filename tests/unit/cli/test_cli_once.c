@@ -1,0 +1,85 @@
+/* Goal: --once omits an event only while that is safe. It hides no failure, and reports no
+ * promotion of a version that may not run. Method: commands against a ledger in memory. */
+#include "formats/event/level.h"
+#include "support/check_main.h"
+#include "support/command/cli_evidence.h"
+#include "support/command/cli_people.h"
+#include "support/command/cli_run.h"
+#include "support/command/cli_team.h"
+
+#define ONCE         EVALUATE "--once --version=m/1 "
+#define PROMOTE_ONCE PROMOTE "m/1 --once"
+
+static void approve_at(uint32_t level, const char *clauses)
+{
+    evidence_open_at(level);
+    evidence_publish(clauses);
+    team_do("eve", ONCE "--metrics=auc=0.9");
+    team_do("ops", PROMOTE_ONCE);
+    team_do("ops", PROMOTE_ONCE);
+    cli_must_print("unchanged");
+}
+
+static const char *const failures[] = {ONCE "--metrics=auc=0.5", ONCE "--result=failed"};
+
+START_TEST(a_failure_that_was_cleared_is_recorded_again)
+{
+    approve_at(LEVEL_NEWEST, AUC);
+    team_do("eve", "%s", failures[_i]);
+    team_do("eve", "%s", failures[_i]);
+    cli_must_print("unchanged");
+    team_do("eve", ONCE "--metrics=auc=0.95");
+    team_answer("a", "yes");
+    team_do("eve", "%s", failures[_i]);
+    team_answer("a", "evaluation_failed");
+    team_do("eve", ONCE "--metrics=auc=0.95");
+    cli_must_print("unchanged");
+    team_answer("a", "evaluation_failed");
+    team_close();
+}
+END_TEST
+
+START_TEST(level_4_refuses_a_result_that_another_has_followed)
+{
+    approve_at(LEVEL_ELIGIBILITY, AUC);
+    team_do("eve", "%s", failures[0]);
+    team_do("eve", "%s", failures[0]);
+    cli_must_print("unchanged");
+    team_do("eve", ONCE "--metrics=auc=0.95");
+    cli_as("eve", TALLY_E_INVALID, failures[0]);
+    cli_must_say("a newer result of the suite");
+    team_close();
+}
+END_TEST
+
+START_TEST(the_promotion_of_a_failed_version_is_denied)
+{
+    approve_at(LEVEL_ELIGIBILITY + (uint32_t)_i, AUC);
+    team_do("eve", "%s", failures[1]);
+    cli_as("ops", TALLY_E_DENIED, PROMOTE_ONCE);
+    team_close();
+}
+END_TEST
+
+START_TEST(the_ledger_decides_after_an_approval_has_expired)
+{
+    approve_at(LEVEL_NEWEST, AUC ", {valid_for: 10d}");
+    team_wait(11 * TEAM_DAY_MS);
+    team_do("ops", PROMOTE_ONCE);
+    team_answer("a", "yes");
+    team_close();
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("cli once");
+    TCase *all = tcase_create("all");
+
+    tcase_add_loop_test(all, a_failure_that_was_cleared_is_recorded_again, 0, 2);
+    tcase_add_test(all, level_4_refuses_a_result_that_another_has_followed);
+    tcase_add_loop_test(all, the_promotion_of_a_failed_version_is_denied, 0, 2);
+    tcase_add_test(all, the_ledger_decides_after_an_approval_has_expired);
+    suite_add_tcase(suite, all);
+    return check_main(suite);
+}
