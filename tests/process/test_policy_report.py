@@ -54,6 +54,9 @@ def test_outcomes() -> None:
     check("the baseline is 0.91" in judged(0, *options, "--baseline=new.csv")[1], "an equal baseline")
     row = judged(16, *options, "--baseline=better.csv")[0]["thresholds"][2]
     check((row["baseline"], row["outcome"]) == ("0.95", "missed"), row)
+    check("--tests" not in judged(0, *options, "--baseline=new.csv")[1], "equal digests need no --tests")
+    pathlib.Path("fewer.json").write_text('{"acc": 0.91}', encoding="utf-8")
+    check("the same --tests" in judged(0, *options, "--baseline=fewer.json")[1], "other metrics give another digest")
     pathlib.Path("other.json").write_text('{"tests": "others", "metrics": {"acc": 0.1}}', encoding="utf-8")
     check(judged(16, *options, "--baseline=other.json")[0]["thresholds"][2]["outcome"] == "no_baseline", "other tests")
 

@@ -78,7 +78,7 @@ static enum tally_err take_samples(struct judge *judge)
 }
 
 /* The ledger compares only results of the same tests. The digests of two files that do not
- * describe their tests say nothing, because --tests replaces them. */
+ * describe their tests may differ, because --tests replaces them. */
 static enum tally_err take_baseline(struct judge *judge)
 {
     const enum tally_err err = read_file(judge, judge->options->baseline, &judge->baseline);
@@ -86,10 +86,17 @@ static enum tally_err take_baseline(struct judge *judge)
     if (err != TALLY_OK) return err;
     const struct results_task *own = judge->result.file.task,
                               *other = judge->baseline.file.task;
+    const bool same_suite =
+        judge->options->suite != NULL || strcmp(own->name, other->name) == 0;
 
-    if ((judge->options->suite != NULL || strcmp(own->name, other->name) == 0) &&
-        ((own->digest_weak && other->digest_weak) || hash_equal(&own->digest, &other->digest)))
+    if (same_suite && hash_equal(&own->digest, &other->digest)) return TALLY_OK;
+    if (same_suite && own->digest_weak && other->digest_weak) {
+        context_note(judge->context,
+                     "%s has another test digest, so the ledger accepts it as a baseline only "
+                     "if you record both results with the same --tests",
+                     judge->baseline.file.path);
         return TALLY_OK;
+    }
     context_note(judge->context,
                  "%s is no baseline, because it is of another suite or other tests",
                  judge->baseline.file.path);
