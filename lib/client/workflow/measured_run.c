@@ -189,7 +189,8 @@ static void put_name(struct text *text, const char *name)
     const char *kept = name;
     char encoded[LIMIT_METRIC_NAME_SIZE + 1];
 
-    if (name[0] == '/' || name[0] == '~' || strchr(name, '\\') != NULL)
+    if (name[0] == '/' || name[0] == '~' || strchr(name, '\\') != NULL ||
+        strstr(name, ":/") != NULL || strstr(name, "../") != NULL)
         kept = last_segment(name);
     if (size - (size_t)(kept - name) > NAME_SIZE) kept = name + size - NAME_SIZE;
     while (*kept != '\0' &&

@@ -214,6 +214,8 @@ static const char *const models[][2] = {
     {"pretrained=a", "a\n"},
     {"pretrained=acme/m-v1", "acme/m-v1\n"},
     {"pretrained=acme/llama,peft=/people/ann/runs/best/", "acme/llama + ...best/\n"},
+    {"pretrained=file:///people/ann/llama,peft=../../ann/best", "...llama + ...best\n"},
+    {"pretrained=acme/llama,peft=C:/Users/ann/best", "acme/llama + ...best\n"},
     {"pretrained=acme/llama,peft=acme/m-v12", "acme/llama + acme/m-v12\n"},
     {"pretrained=acme/llama", "acme/llama (warning: the report names no adapter, but"},
     {"pretrained=Acme/B", "Acme/B (warning: the name of the base, not"},
