@@ -228,6 +228,8 @@ def labels():
         (f"group,r\n{two},0.46", "f m -", "line 4 has an empty group"),
         ("metric,group,value\nr,f,0.45\nr,m,0.47\nr,,0.02", "f m -", "outside the range"),
         ("metric,group,value\nr,f,45\nr,m,47\nr,,92", "f m -", None),
+        ("metric,group,value\nr,f,45\nr,m,47\nr,,80", "f m -", "outside the range"),
+        ("group,n,tp\nf,45,4\nm,47,6\nold,30,7\nyoung,60,3\nall,92,10", "f m old young -", None),
         ("group,metric,value\nf,r,0.4\n,s,0.5", "f -", "merged cell"),
         (f"rating,r\n{two}average,0.4", "rating=f rating=m rating=average", "summarises"),
         ("sex,r\n0,0.45\n1,0.47\noverall,0.46", "sex=0 sex=1 -", None),
@@ -239,7 +241,7 @@ def labels():
         ("sex,t,r\nf,9ms,0.4\nm,8ms,0.5", "sex=f,t=9ms sex=m,t=8ms", "'t' is read as a part"),
         ("r,n/a\ns,0.5", "-", None),
         ("sex,age,r\nf,,0.4\nm,,0.5\n,old,0.6", "sex=f sex=m age=old", None),
-        ("metric,sex,value\nr,,0.4\nr,f,0.4\ns,m,0.5", "- sex=f sex=m", None),
+        ("metric,sex,value\nr,overall,0.4\nr,f,0.4\ns,m,0.5", "- sex=f sex=m", None),
     ]:
         got = {group or "-" for _, group in values(read(text, note=note))}
         check(got == set(groups.split()), f"{text!r} gave {got}")
@@ -247,6 +249,8 @@ def labels():
         (f"sex,r\n{two},0.02", "line 4 has an empty label"),
         (f"sex,r\n{two},0.46", "line 4 has an empty label"),
         (f"group,r\n{two},0.02", "line 4 has an empty label"),
+        ("metric,sex,value\nr,f,0.45\nr,m,0.47\nr,,0.02", "line 4 has an empty label"),
+        ("metric,sex,age,value\nr,f,,0.45\nr,,old,0.47\nr,,,0.02", "line 4 has an empty label"),
         ('[{"sex": "f", "r": 0.4}, {"sex": null, "r": 0}]', "record 2 has an empty label"),
         ("disease,r\nAML,0.45\nCLL,0.47\nALL,0.02", "the label 'ALL'"),
         ("sex,age,r\nf,young,0.4\n,old,0.5", "merged cell"),

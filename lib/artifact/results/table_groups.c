@@ -142,15 +142,14 @@ static int count_labels(const struct layout *layout, uint32_t row, int *ret_empt
     return count;
 }
 
-/* In a table of one attribute after another, each row fills at most one of several columns.
- * A long table has the overall values without a label even if it has only one. */
+/* In a table of one attribute after another, each row fills at most one of several columns. */
 static bool lists_attributes_apart(const struct layout *layout)
 {
     for (uint32_t row = layout->first; row < layout->table->count; row++) {
         int empty = 0;
         const int count = count_labels(layout, row, &empty);
 
-        if ((count < 2 && layout->name == NO_COLUMN) || count - empty > 1) return false;
+        if (count < 2 || count - empty > 1) return false;
     }
     return true;
 }
@@ -188,11 +187,13 @@ void table_find_labels(struct layout *layout)
 
 /* ---- overall values ------------------------------------------------------------------ */
 
-/* An average over all samples lies between the values of the groups, and a count above them. If
- * the value is one of a group, then only one outside that range can hide a gap. */
+/* An average over all samples lies between the values of the groups, and a count is their sum
+ * for each attribute. If the value is one of a group, then only one outside that range can hide
+ * a gap. */
 static bool is_outside_groups(const struct results_task *task, const char *name)
 {
     double overall = 0, low = 0, high = 0;
+    uint64_t total = 0, sum = 0;
     bool has_overall = false, has_groups = false, all_whole = true;
 
     for (uint32_t i = 0; i < task->metrics_count; i++) {
@@ -205,14 +206,19 @@ static bool is_outside_groups(const struct results_task *task, const char *name)
         all_whole &= plain_whole_number(metric->number, &whole);
         if (metric->group[0] == '\0') {
             overall = value;
+            total = whole;
             has_overall = true;
             continue;
         }
         if (!has_groups || value < low) low = value;
         if (!has_groups || value > high) high = value;
         has_groups = true;
+        sum += whole;
     }
-    return has_overall && has_groups && (overall < low || (overall > high && !all_whole));
+    const bool is_count =
+        all_whole && total > 0 && (plain_is_count(name) || (sum > 0 && sum % total == 0));
+
+    return has_overall && has_groups && (overall < low || (overall > high && !is_count));
 }
 
 /* Returns the label that made a row overall, unless that is the word "overall". */
@@ -245,7 +251,8 @@ bool table_doubt_overall(const struct layout *layout, uint32_t row,
 
     /* Some metrics, such as the AUC, can be outside that range, so the documented forms only
      * cause a remark. In capitals the word is more likely an abbreviation. */
-    if (strcmp(label, "ALL") == 0 || (label[0] == '\0' && layout->name == NO_COLUMN))
+    if (strcmp(label, "ALL") == 0 ||
+        (label[0] == '\0' && (layout->name == NO_COLUMN || layout->group == NO_COLUMN)))
         reader_fail(layout->reader, TALLY_E_INVALID, "%s", doubt);
     else
         reader_note(layout->reader, "%s", doubt);
