@@ -6,6 +6,7 @@ Usage: test_result_tools.py [FOLDER]. FOLDER holds the files that the real tools
 tests/results/make_others.py. Every file that this script builds or edits is an imitation.
 """
 
+import hashlib
 import json
 import os
 import re
@@ -28,7 +29,7 @@ class Draft:
         payload = result.json()["evaluation_recorded"]
         self.said, self.suite, self.digest = result.text, payload["suite"], payload["suite_digest"]
         self.samples, self.model = int(payload.get("samples", 0)), payload.get("measured_model", "")
-        self.tool = payload["tool"]
+        self.tool = payload.get("tool", "")
         self.values = {
             (one["name"], one.get("group", "")): float(
                 f"{one['value'].get('value', 0)}e{one['value'].get('exponent', 0)}"
@@ -186,6 +187,10 @@ def promptfoo():
 
     refused(edited(gradingResult={"pass": True, "reason": "No assertions"}), "no assertion")
     refused(edited(gradingResult={"componentResults": [{"metadata": {"graderError": True}}]}), "error")
+    partly = {"pass": True, "metadata": {"gradingIncomplete": True}}  # of a red-team attack
+    refused(edited(gradingResult={"pass": True, "componentResults": [partly]}), "error")
+    given = Draft(edited(testCase={"vars": {"a": 1}, "providerOutput": "2"}))
+    check(given.model == "" and "providerOutput" in given.said, given.said)
     refused(edited(promptIdx=1), "promptIdx")
     same(Draft(edited(provider={"id": "https://example.com/?key=secret"})).model, "")
     file = load("promptfoo.json")
@@ -211,6 +216,8 @@ def scikit_learn():
     rows, whole = (FILES / "sklearn-rows.csv").read_text(), Draft(FILES / "sklearn.json").values
     german = rows.replace(",", ";").replace(".", ",").replace("\n", "\r\n")
     same(Draft(saved(german, "report.csv", "utf-8-sig")).values, whole)
+    thousands = ";precision;recall;f1-score;support\na;1;1;1;5.000\nmacro avg;0,9;0,9;0,9;5.000\n"
+    refused(saved(thousands, "report.csv"), "thousands separator")
     lines = rows.splitlines(keepends=True)
     refused(saved("".join(lines[:1] + lines[2:]), "report.csv"), "does not add up")
     refused(saved("".join(lines[:-2]), "report.csv"), "lacks its averages")
@@ -250,6 +257,31 @@ def trainer():
     more = {"eval_samples": 6, "eval_runtime_mm": 1.5, "seed": 1}
     script = Draft(saved(load("trainer-all_results.json") | more))
     check((script.values, script.samples) == (best, 6) and "ignored: seed" in script.said, script.said)
+    own = load("trainer-eval_results.json") | {"auc": 0.5, "eval_PER": {"f1": 0.25}}
+    same(Draft(saved(own)).values, best | overall({"auc": 0.5, "eval_PER/f1": 0.25}))
+    refused(saved(own | {"auc": float("nan")}), "auc is NaN")
+    refused(saved(own | {"max_eval_samples": 10}), "'max_eval_samples' is set")
+    refused(saved(own | {"status": "error"}), "'status' is 'error'")
+    refused(saved(own | {"eval_samples": 0}), "no samples")
+
+
+def lookalikes():
+    """A member that a tool also writes does not make a file that tool's."""
+    for members in (
+        {"auc": 0.5, "evalId": "e1"},
+        {"auc": 0.5, "scores": [1, 0], "dataset_revision": "main"},
+        {"metrics": {"auc": 0.5}, "global_step": 3, "log_history": []},
+        {"metrics": {"auc": 0.5}, "results": {"sums": {"acc": 1}}, "versions": {"sums": 0}},
+    ):
+        same(Draft(saved(members)).values, {("auc", ""): 0.5})
+
+
+def changed_digest():
+    failed = ("--suite=earlier", f"--tests={hashlib.sha256(b'earlier').hexdigest()}", "--result=failed")
+    report = FILES / "trainer-eval_results.json"
+    good(TALLY, *EVALUATE, f"--report={report}", *failed)
+    said = Draft(report, "--suite=earlier").said
+    check(failed[1] in said, f"the digest of the failure is not named: {said}")
 
 
 def main():
@@ -261,7 +293,7 @@ def main():
             os.chdir(sandbox["directory"])
             register = "register --key=alice --model=scorer --version=1 --base=base/tiny-llama"
             good(TALLY, *register.split(), "adapter")
-            for test in (scikit_learn, trainer, promptfoo, garak, mteb, lighteval):
+            for test in (scikit_learn, trainer, promptfoo, garak, mteb, lighteval, lookalikes, changed_digest):
                 test()
             good(TALLY, *EVALUATE, f"--report={FILES}/garak.report.jsonl")
         finally:

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "artifact/results/harness.h"
+#include "artifact/results/plain.h"
 
 bool harness_old_matches(struct reader *reader, struct elements document)
 {
@@ -10,7 +11,9 @@ bool harness_old_matches(struct reader *reader, struct elements document)
     const struct elements versions = element_enter(reader, document, "versions");
     bool versioned = false;
 
-    if (element_get(document, "config_general").kind != JSON_KIND_BAD) return false;
+    if (plain_has_form(document) ||
+        element_get(document, "config_general").kind != JSON_KIND_BAD)
+        return false;
     for (uint32_t i = 0; i < results.count; i++) {
         if (results.items[i].kind != JSON_KIND_OBJECT) return false;
         versioned |= element_get(versions, results.items[i].key).kind != JSON_KIND_BAD;

@@ -196,7 +196,8 @@ bool mteb_read(struct reader *reader, struct elements document)
 
     if (!old && (element_get(document, "scores").kind == JSON_KIND_BAD ||
                  (element_get(document, "mteb_version").kind == JSON_KIND_BAD &&
-                  element_get(document, "dataset_revision").kind == JSON_KIND_BAD)))
+                  (element_get(document, "dataset_revision").kind == JSON_KIND_BAD ||
+                   element_get(document, "task_name").kind == JSON_KIND_BAD))))
         return false;
     const struct elements splits = old ? document : element_enter(reader, document, "scores");
     const struct split common = {

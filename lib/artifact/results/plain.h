@@ -5,6 +5,13 @@
 
 #include "artifact/results/reader.h"
 
+/* ---- plain_json.c ---- */
+
+/* Return whether a document has the member "metrics" of Tally's own form. */
+bool plain_has_form(struct elements document);
+/* Return why the members of a document show an incomplete run, or NULL. */
+const char *plain_why_incomplete(struct reader *reader, struct elements document);
+
 /* ---- plain_names.c ---- */
 
 bool plain_is_count(const char *name);   /* of samples */

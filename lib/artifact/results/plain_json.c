@@ -62,6 +62,13 @@ static void add_records(struct reader *reader, const char *suite, struct element
 
 /* ---- the form ------------------------------------------------------------------------ */
 
+bool plain_has_form(struct elements document)
+{
+    const enum json_kind kind = element_get(document, "metrics").kind;
+
+    return kind == JSON_KIND_OBJECT || kind == JSON_KIND_ARRAY;
+}
+
 /* Returns whether a value has a number inside an object. A plain list of numbers has none. */
 static bool has_named_numbers(struct element value)
 {
@@ -154,7 +161,7 @@ static void add_object(struct reader *reader, const char *suite, struct elements
     else
         paths_add_members(reader, suite, document, "", "", false);
     add_groups(reader, suite, document);
-    if (metrics.kind != JSON_KIND_ARRAY && metrics.kind != JSON_KIND_OBJECT) return;
+    if (!plain_has_form(document)) return;
     for (uint32_t i = 0; i < document.count; i++)
         if (!reader_word_in(own_members, document.items[i].key) &&
             !reader_word_in("metrics samples model run_id", document.items[i].key))
@@ -213,7 +220,7 @@ static const char *find_sign(struct reader *reader, struct elements items, uint3
     return sign;
 }
 
-static const char *why_incomplete(struct reader *reader, struct elements document)
+const char *plain_why_incomplete(struct reader *reader, struct elements document)
 {
     const struct element incomplete = element_get(document, "incomplete");
     const char *why = element_text(reader, incomplete);
@@ -261,7 +268,7 @@ void plain_json_read(struct reader *reader, struct elements document, bool is_ar
     const struct elements members = is_array ? (struct elements){0} : document;
     const struct element model = element_get(members, "model");
     const char *suite = element_text(reader, element_get(members, "suite"));
-    const char *incomplete = why_incomplete(reader, members);
+    const char *incomplete = plain_why_incomplete(reader, members);
 
     reader->results->incomplete = incomplete;
     reader->results->tool = element_text(reader, element_get(members, "tool"));

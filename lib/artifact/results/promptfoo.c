@@ -11,6 +11,7 @@ struct column {
     const char *provider; /* its label, or else its ID */
     const char *model;    /* its ID */
     uint32_t passed, errors, unchecked;
+    bool given;               /* a test supplied its own output */
     struct tally_hash *tests; /* a digest for each row */
     uint32_t rows;
 };
@@ -34,12 +35,14 @@ static void fail_layout(struct reader *reader, const char *cause)
 
 /* ---- rows ---------------------------------------------------------------------------- */
 
-/* promptfoo counts an assertion whose grading model did not answer as a failed test. */
+/* promptfoo counts an assertion whose grading model did not answer as a failed test, and a
+ * red-team attack of which some turns were not graded as a passed one. */
 static bool grader_failed(struct reader *reader, struct elements grading)
 {
     const struct elements parts = element_enter(reader, grading, "componentResults");
-    bool failed =
-        element_is_set(element_get(element_enter(reader, grading, "metadata"), "graderError"));
+    const struct elements metadata = element_enter(reader, grading, "metadata");
+    bool failed = element_is_set(element_get(metadata, "graderError")) ||
+                  element_is_set(element_get(metadata, "gradingIncomplete"));
 
     for (uint32_t i = 0; !failed && i < parts.count; i++)
         failed = grader_failed(reader, element_open(reader, parts.items[i]));
@@ -51,6 +54,7 @@ static void read_row(struct promptfoo *run, struct reader *record, struct elemen
     struct reader *reader = run->reader;
     const double index = tool_member(record, row, "promptIdx");
     const struct elements grading = element_enter(record, row, "gradingResult");
+    const struct elements test = element_enter(record, row, "testCase");
     const struct element success = element_get(row, "success");
     struct hash_state state;
 
@@ -76,9 +80,11 @@ static void read_row(struct promptfoo *run, struct reader *record, struct elemen
         column->errors += grader_failed(record, grading) ? 1 : 0;
     if (strcmp(element_text(record, element_get(grading, "reason")), "No assertions") == 0)
         column->unchecked++;
+    const struct element output = element_get(test, "providerOutput");
+
+    column->given |= element_is_set(output) && output.text.size > 0;
     hash_begin(&state);
-    element_hash_members(record, &state, element_enter(record, row, "testCase"),
-                         "vars assert threshold options",
+    element_hash_members(record, &state, test, "vars assert threshold options",
                          "sessionId _conversation __evalId __evalStepId __repeatIndex");
     column->tests = reader_allocated(
         reader, arena_grow(reader->arena, column->tests, column->rows, sizeof *column->tests));
@@ -194,7 +200,10 @@ static void add_column(const struct promptfoo *run, uint32_t index)
 
     if (metrics.count == 0) fail_layout(reader, "a prompt has no metrics");
     if (task == NULL) return;
-    task->model = tool_public_name(column->model);
+    task->model = column->given ? "" : tool_public_name(column->model);
+    if (column->given)
+        task->remark = "tests with 'providerOutput' supply their own output, so the file does "
+                       "not show which model answered";
     task->incomplete = why_incomplete(run, column, metrics);
     hash_begin(&state);
     element_hash_text(&state, "tally/tests/promptfoo/1");
@@ -241,7 +250,8 @@ bool promptfoo_read(struct reader *reader, struct elements document)
     const struct elements summary =
         is_summary(document) ? document : element_enter(reader, document, "results");
 
-    if (!is_summary(summary) && element_get(document, "evalId").kind == JSON_KIND_BAD)
+    if (!is_summary(summary) &&
+        (summary.count == 0 || element_get(document, "evalId").kind == JSON_KIND_BAD))
         return false;
     const struct elements prompts = element_enter(reader, summary, "prompts");
     struct promptfoo run = {.reader = reader,

@@ -8,7 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "artifact/results/reader.h"
+#include "artifact/results/plain.h"
 #include "artifact/results/tool.h"
 #include "base/os/file.h"
 
@@ -83,7 +83,7 @@ static void read_json(struct reader *reader, struct bytes text)
         harness_read(reader, document);
     else if (inspect_matches(document))
         inspect_read(reader, document);
-    else if (!tool_read_json(reader, document))
+    else if (plain_has_form(document) || !tool_read_json(reader, document))
         plain_json_read(reader, document, first_character(text) == '[');
 }
 

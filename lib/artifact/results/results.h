@@ -61,8 +61,8 @@ struct results_task {
     const char *remark;       /* for the user, such as what was left out; or NULL */
     struct results_metric *metrics; /* sorted by name and group, without duplicates */
     uint32_t metrics_count;
-    /* Other digests under which a ledger may know this test: those of earlier releases, and
-     * that of a run whose samples were not logged. */
+    /* Other digests under which a ledger may know this test: first that of a run whose
+     * samples were not logged, and then those of earlier releases. */
     const struct tally_hash *aliases;
     uint32_t aliases_count;
     bool samples_not_found; /* they were logged to another file, which the digest would cover */

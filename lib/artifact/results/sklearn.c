@@ -228,8 +228,14 @@ static const char *cell_at(const struct view *view, uint32_t row, uint32_t colum
                             : view->table->rows[row].cells[column];
 }
 
-/* A spreadsheet may have written a decimal comma. A separator of thousands, which only the
- * support can have, makes the sums differ or the number of samples unknown. */
+/* A separator in the support marks thousands if the score beside it has the other one. */
+static bool has_thousands(const char *support, const char *score)
+{
+    return (strchr(support, '.') != NULL && strchr(score, ',') != NULL) ||
+           (strchr(support, ',') != NULL && strchr(score, '.') != NULL);
+}
+
+/* A spreadsheet may have written a decimal comma. */
 static const char *with_point(struct reader *reader, const char *cell)
 {
     const char *comma = strchr(cell, ',');
@@ -283,7 +289,11 @@ static bool read_view(struct reader *reader, const struct view *view)
     }
     for (uint32_t i = 1; reader->err == TALLY_OK && i < view->rows; i++) {
         struct row *row = add_row(&report, cell_at(view, i, labels));
+        const char *support = cell_at(view, i, columns[SUPPORT]);
 
+        if (has_thousands(support, cell_at(view, i, columns[F1])))
+            reader_fail(reader, TALLY_E_INVALID,
+                        "the support '%.40s' has a thousands separator; remove it", support);
         for (int field = 0; row != NULL && field < FIELDS; field++)
             row->cells[field] = with_point(reader, cell_at(view, i, columns[field]));
     }

@@ -2,6 +2,7 @@
  * evaluation of a training, and the *_results.json files of save_metrics(). */
 #include <stdio.h>
 
+#include "artifact/results/plain.h"
 #include "artifact/results/tool.h"
 #include "base/limits.h"
 
@@ -36,8 +37,12 @@ static bool is_prefix(struct elements object, const char *key, size_t size)
  * script for GLUE appends "_mm" to the keys of a second data set. */
 static bool describes_run(struct elements object, const char *key)
 {
-    static const char *const ends[] = {"_runtime", "_per_second", "_model_preparation_time",
-                                       "_jit_compilation_time", "_num_tokens"};
+    static const char *const ends[] = {"_runtime",
+                                       "_per_second",
+                                       "_per_sec",
+                                       "_model_preparation_time",
+                                       "_jit_compilation_time",
+                                       "_num_tokens"};
     char plain[NUMBER_TEXT_SIZE];
 
     (void)snprintf(plain, sizeof plain, "%s", key);
@@ -87,8 +92,9 @@ static bool is_repeated(struct reader *reader, const struct results_task *task,
     return false;
 }
 
+/* A script may add its own metrics to those that it has `saved`, as in any flat object. */
 static void add_evaluation(struct reader *reader, struct results_task *task,
-                           struct elements object)
+                           struct elements object, bool saved)
 {
     for (uint32_t i = 0; task != NULL && reader->err == TALLY_OK && i < object.count; i++) {
         const struct element item = object.items[i];
@@ -96,8 +102,15 @@ static void add_evaluation(struct reader *reader, struct results_task *task,
 
         if (describes_run(object, item.key)) continue;
         if (task->metrics_count > LIMIT_REPEATED) return; /* which no event can hold */
-        if (!is_metric(object, item.key) ||
-            (item.kind != JSON_KIND_NUMBER && item.kind != JSON_KIND_NULL))
+        const bool known = is_metric(object, item.key);
+        const bool added =
+            saved && item.kind == JSON_KIND_NUMBER && !plain_is_setting(item.key);
+
+        if (saved && known && item.kind == JSON_KIND_OBJECT)
+            paths_add_members(reader, task->name, element_open(reader, item),
+                              reader_text(reader, "%s/", item.key), "", false);
+        else if (!added &&
+                 (!known || (item.kind != JSON_KIND_NUMBER && item.kind != JSON_KIND_NULL)))
             reader_ignore(reader, item.key);
         else if (!is_repeated(reader, task, item.key, text))
             reader_add(reader, task, item.key, "", text);
@@ -114,7 +127,7 @@ static void add_step(const struct history *history, struct results_task *task, u
 
     for (uint32_t i = from; reader->err == TALLY_OK && i < to; i++)
         if (history->steps[i] == step)
-            add_evaluation(reader, task, element_open(reader, history->log.items[i]));
+            add_evaluation(reader, task, element_open(reader, history->log.items[i]), false);
 }
 
 /* Finds the step of each evaluation, and the end of the training. */
@@ -233,24 +246,29 @@ static bool is_saved_metrics(const struct reader *reader, struct elements docume
 static void read_saved_metrics(struct reader *reader, struct elements document)
 {
     struct results_task *task = reader_task(reader, "");
+    bool counted = true;
 
-    if (!has_metric(document))
+    if (task == NULL) return;
+    add_evaluation(reader, task, document, true);
+    if (task->metrics_count == 0)
         reader_fail(reader, TALLY_E_INVALID,
                     "it has the Trainer's statistics of a run, but no evaluation; %s", remedy);
-    add_evaluation(reader, task, document);
-    if (task == NULL) return;
+    task->incomplete = plain_why_incomplete(reader, document);
     /* The count must hold for every metric, so with several data sets it is the smallest. */
     for (uint32_t i = 0; i < document.count; i++) {
         const char *key = document.items[i].key;
 
         if (!tool_ends(key, "_runtime") || tool_begins(key, "train_")) continue;
-        const uint64_t count = tool_count(tool_member(
-            reader, document,
-            reader_text(reader, "%.*s_samples", (int)(strlen(key) - strlen("_runtime")), key)));
+        const char *name =
+            reader_text(reader, "%.*s_samples", (int)(strlen(key) - strlen("_runtime")), key);
+        uint64_t count = 0;
 
-        if (task->samples == 0 || count < task->samples) task->samples = count;
-        if (count == 0) return;
+        if (plain_whole_number(element_text(reader, element_get(document, name)), &count))
+            plain_count(task, count);
+        else
+            counted = false;
     }
+    if (!counted) task->samples = 0;
 }
 
 bool trainer_read(struct reader *reader, struct elements document)
