@@ -276,7 +276,8 @@ def earlier_digests() -> None:
         weak, strong = digest(bare, "--suite=new"), digest(logged, "--suite=new")
         record("weak", weak)
         record("strong", strong)
-        check(digest(logged, "--suite=weak") == weak, f"{logged} does not continue {bare}")
+        continued = digest(logged, "--suite=weak", says="does not cover the questions")
+        check(continued == weak, f"{logged} does not continue {bare}")
         check(digest(bare, "--suite=strong", says=f"--tests={strong}") == weak, f"{bare} is guessed")
 
 

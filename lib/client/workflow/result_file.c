@@ -192,7 +192,9 @@ static enum tally_err take_test(const struct report *report)
                      "%s does not describe its tests, so the test digest covers only the names "
                      "of the metrics; give the tests with --tests",
                      report->file.path);
-    return find_test_digest(run, task);
+    return result_values_of_tool(&report->file)
+               ? find_test_digest(run, task)
+               : workflow_set_hash(run, "suite_digest", task->digest.bytes);
 }
 
 static enum tally_err take_evaluation_file(struct report *report)

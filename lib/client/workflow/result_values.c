@@ -34,10 +34,11 @@ bool result_name_encode(const char *name, char to[LIMIT_METRIC_NAME_SIZE + 1])
 
 /* ---- the task ------------------------------------------------------------------------ */
 
-static bool is_of_tool(const struct results *results)
+bool result_values_of_tool(const struct result_values *values)
 {
-    return results->format != RESULTS_OTHER && results->format != RESULTS_JSON &&
-           results->format != RESULTS_TABLE;
+    const enum results_format format = values->results.format;
+
+    return format != RESULTS_OTHER && format != RESULTS_JSON && format != RESULTS_TABLE;
 }
 
 static enum tally_err refuse_incomplete(const struct result_values *values, const char *cause)
@@ -49,7 +50,7 @@ static enum tally_err refuse_incomplete(const struct result_values *values, cons
         values->context, TALLY_E_INVALID,
         "%s is not a complete result: %s; repeat the whole run, or record this one with %s%s",
         values->path, why, values->remedy,
-        is_of_tool(&values->results)
+        result_values_of_tool(values)
             ? ""
             : ". If the run is complete, type its values with --metrics and --attach");
 }
@@ -67,8 +68,8 @@ enum tally_err result_values_read(struct result_values *values)
                             (err == TALLY_E_INVALID || err == TALLY_E_TOO_LARGE);
 
     /* Typed values must not pass off a tool's damaged file, or a limited run, as a success. */
-    if (unreadable &&
-        (values->is_failure || (!is_of_tool(results) && results->incomplete == NULL))) {
+    if (unreadable && (values->is_failure ||
+                       (!result_values_of_tool(values) && results->incomplete == NULL))) {
         results->format = RESULTS_OTHER;
         return TALLY_OK;
     }

@@ -121,8 +121,14 @@ static void tell(const struct search *search)
     const struct command_context *context = search->run->context;
     const struct use *same = &search->same, *other = &search->other, *alias = &search->alias;
     char hex[2 * TALLY_HASH_BYTES + 1];
+    const bool is_alias = !hash_equal(&same->digest, &search->task->digest);
 
-    if (same->rank != RANK_NONE && !hash_equal(&same->digest, &search->task->digest))
+    if (is_alias && hash_equal(&same->digest, &search->task->aliases[0]))
+        context_note(context,
+                     "the test digest is the one that record %llu has, which does not cover "
+                     "the questions; check that they are the same, or give them with --tests",
+                     (unsigned long long)same->index);
+    else if (is_alias)
         context_note(context, "the test digest is the one that record %llu has for this test",
                      (unsigned long long)same->index);
     else if (search->task->samples_not_found)
@@ -155,8 +161,6 @@ enum tally_err find_test_digest(struct workflow_run *run, const struct results_t
     /* A retry must produce the same event. */
     if (run->earlier != NULL && is_of_task(task, &run->before->judged.suite_digest))
         return workflow_set_hash(run, "suite_digest", run->before->judged.suite_digest.bytes);
-    if (task->aliases_count == 0)
-        return workflow_set_hash(run, "suite_digest", task->digest.bytes);
     (void)snprintf(search.model, sizeof search.model, "model/%.*s", (int)strcspn(name, "/"),
                    name);
     enum tally_err err = arena_open(0, &search.arena);
