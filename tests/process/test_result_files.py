@@ -410,7 +410,11 @@ def options():
     for line in (f"--suite=s --tests={report}", "--result=passed", "--suite=s --metrics=a=1"):
         check(tally(f"{EVALUATE} {line}").status == 64, f"{line} is a usage error")
     pdf = saved("%PDF-1.7\n\0", "report.pdf")
-    refused(pdf, "--suite is missing, and report.pdf is not a result file")
+    refused(pdf, "--suite, --tests and --result (or --metrics) are missing; give them to attach report.pdf")
+    refused(pdf, "--suite and --tests are missing, because --attach", "--attach", "--metrics=a=1")
+    nested = saved('{"n_samples": 300, "results": {"acc": 0.9}}', "nested.json")
+    refused(nested, "--select='results/acc'")
+    check(int(draft(nested, "--select=results")["samples"]) == 300, "the samples beside a selection")
     typed = draft(pdf, "--suite=s", f"--tests={pdf}", "--metrics=F1=0.5,acc,none=1e-05")
     check(values(typed) == {("F1", ""): 0.5, ("acc,none", ""): Decimal("1e-5")}, f"{typed}")
     for file in (report, FILES / "inspect-grouped.eval", FILES / "lm-eval.json"):

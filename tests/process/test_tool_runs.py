@@ -279,6 +279,8 @@ def earlier_digests() -> None:
         continued = digest(logged, "--suite=weak", says="does not cover the questions")
         check(continued == weak, f"{logged} does not continue {bare}")
         check(digest(bare, "--suite=strong", says=f"--tests={strong}") == weak, f"{bare} is guessed")
+        record("earlier", weak, version="2")
+        check(digest(logged, "--suite=earlier", says=f"--tests={weak}") == strong, "a weak digest spreads")
 
 
 def recipes() -> None:

@@ -179,5 +179,6 @@ void harness_digest(struct harness *harness, struct results_task *task)
     hash_tree(harness, task, task->name, false, &aliases[0]);
     legacy_harness_digests(harness, task->name, &aliases[1]);
     task->aliases = aliases;
+    task->aliases_weak = hash_equal(&aliases[0], &task->digest) ? 0 : 1;
     task->aliases_count = 1 + HARNESS_LEGACY_DIGESTS;
 }

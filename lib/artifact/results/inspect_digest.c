@@ -192,5 +192,6 @@ void inspect_digest(struct reader *reader, struct elements log, struct inspect_s
     for (uint32_t i = 0; i < samples->count; i++) digests[i] = samples->items[i].digest;
     hash_test(reader, log, digests, samples->count, &task->digest);
     task->aliases = aliases;
+    task->aliases_weak = samples->count == 0 ? 0 : 2;
     task->aliases_count = ALIASES;
 }

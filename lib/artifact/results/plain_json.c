@@ -229,6 +229,20 @@ const char *plain_why_incomplete(struct reader *reader, struct elements document
     return incomplete.kind == JSON_KIND_FALSE ? NULL : find_sign(reader, document, 1);
 }
 
+/* A member such as "n_samples" at the top of the document, which need not be selected; or 0. */
+static uint64_t samples_beside(struct reader *reader, struct elements document)
+{
+    for (uint32_t i = 0; i < document.count; i++) {
+        const struct element item = document.items[i];
+        uint64_t count = 0;
+
+        if (plain_is_count(item.key) && strstr(item.key, "ample") != NULL &&
+            plain_whole_number(element_text(reader, item), &count))
+            return count;
+    }
+    return 0;
+}
+
 /* Applies the members "tests", "samples" and "incomplete" to every task. */
 static void describe_tasks(struct reader *reader, struct elements document,
                            const char *incomplete)
@@ -260,6 +274,8 @@ static void describe_tasks(struct reader *reader, struct elements document,
             task->incomplete = incomplete;
         if (counted) task->samples = 0; /* the member has priority over a metric */
         if (counted) plain_count(task, count);
+        if (task->samples == 0 && reader->select != NULL)
+            task->samples = samples_beside(reader, document);
     }
 }
 

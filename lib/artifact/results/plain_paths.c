@@ -136,7 +136,7 @@ void paths_select(struct reader *reader, struct elements document, bool is_array
 struct listing {
     struct reader *reader;
     struct text text;
-    const char *first; /* path, or NULL */
+    const char *first; /* the path for the example, or NULL */
     uint32_t visits;
     bool all;  /* also list what looks like settings */
     bool more; /* some numbers are not listed */
@@ -159,7 +159,7 @@ static void list_path(struct listing *listing, const char *path)
     listing->more |= !fits;
     if (!fits) return;
     text_put(&listing->text, "%s%s", listing->first == NULL ? "" : ", ", path);
-    if (listing->first == NULL) listing->first = path;
+    if (listing->first == NULL || plain_is_count(listing->first)) listing->first = path;
 }
 
 static void list_items(struct listing *listing, struct elements items, bool is_array,

@@ -61,10 +61,10 @@ struct results_task {
     const char *remark;       /* for the user, such as what was left out; or NULL */
     struct results_metric *metrics; /* sorted by name and group, without duplicates */
     uint32_t metrics_count;
-    /* Other digests under which a ledger may know this test: first that of a run whose
-     * samples were not logged, and then those of earlier releases. */
+    /* Other digests under which a ledger may know this test. The first `aliases_weak` are those
+     * of a run whose samples were not logged. */
     const struct tally_hash *aliases;
-    uint32_t aliases_count;
+    uint32_t aliases_count, aliases_weak;
     bool samples_not_found; /* they were logged to another file, which the digest would cover */
 };
 

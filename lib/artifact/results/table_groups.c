@@ -172,7 +172,8 @@ const char *table_group(const struct layout *layout, uint32_t row)
             reader_fail(
                 layout->reader, TALLY_E_INVALID,
                 "%s has an empty label in %s; write 'overall' for the values of all samples, a "
-                "label such as 'unknown' for a group, or the label of a merged cell",
+                "label such as 'unknown' for a group, or the label of a merged cell; a header "
+                "must have only one row",
                 table_row_name(layout, row),
                 title[0] == '\0' ? "the index"
                                  : reader_text(layout->reader, "the column '%.60s'", title));

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/text/text.h"
 #include "client/workflow/find/find.h"
 #include "client/workflow/find/test_digest.h"
 #include "client/workflow/measured_run.h"
@@ -112,7 +113,7 @@ static void attach(struct report *report)
     for (uint32_t i = 0; file->task != NULL && i < file->task->metrics_count; i++)
         compare_typed(report, &file->task->metrics[i]);
     file->task = NULL;
-    file->results = (struct results){.why = "--attach takes nothing from it"};
+    file->results = (struct results){.format = RESULTS_OTHER};
 }
 
 static enum tally_err check_options(const struct report *report)
@@ -149,15 +150,42 @@ static struct report report_of(struct workflow_run *run, const char *field,
                  .remedy = remedy}};
 }
 
-static enum tally_err missing(const struct report *report, const char *option)
+/* `options` begins with "--", and `several` says whether it names more than one. */
+static enum tally_err missing(const struct report *report, const char *options, bool several)
 {
+    const struct command_context *context = report->run->context;
+    const char *verb = several ? "are" : "is", *pronoun = several ? "them" : "it";
+
     if (report->file.path == NULL)
-        return context_failf(report->run->context, TALLY_E_INVALID,
-                             "--%s is missing; give it, or give a result file with --report",
-                             option);
-    return context_failf(report->run->context, TALLY_E_INVALID,
-                         "--%s is missing, and %s is not a result file: %s", option,
-                         report->file.path, report->file.results.why);
+        return context_failf(context, TALLY_E_INVALID,
+                             "%s %s missing; give %s, or give a result file with --report",
+                             options, verb, pronoun);
+    if (context_flag(context, "attach"))
+        return context_failf(context, TALLY_E_INVALID,
+                             "%s %s missing, because --attach takes nothing from %s", options,
+                             verb, report->file.path);
+    return context_failf(
+        context, TALLY_E_INVALID,
+        "%s %s missing; give %s to attach %s as it is, because it is not a result file: %s",
+        options, verb, pronoun, report->file.path, report->file.results.why);
+}
+
+/* Name everything that an evaluation still lacks at once. */
+static enum tally_err check_complete(const struct report *report)
+{
+    struct workflow_run *run = report->run;
+    const char *lacking[3];
+    char options[64];
+    struct text text = text_begin(options, sizeof options);
+    uint32_t count = 0;
+
+    if (!workflow_has(run, "suite")) lacking[count++] = "--suite";
+    if (!workflow_has(run, "suite_digest")) lacking[count++] = "--tests";
+    if (!workflow_has(run, "result") && !workflow_has(run, "metrics"))
+        lacking[count++] = "--result (or --metrics)";
+    for (uint32_t i = 0; i < count; i++)
+        text_put(&text, "%s%s", i == 0 ? "" : i + 1 == count ? " and " : ", ", lacking[i]);
+    return count == 0 ? TALLY_OK : missing(report, options, count > 1);
 }
 
 /* Without a typed verdict, the ledger compares the metrics with the policy's thresholds. */
@@ -168,8 +196,8 @@ static enum tally_err default_verdict(const struct report *report, const char *f
     char action[64];
 
     if (workflow_has(run, field)) return TALLY_OK;
-    if (!workflow_has(run, "metrics")) return missing(report, field);
     (void)snprintf(action, sizeof action, "leaving out --%s", field);
+    if (!workflow_has(run, "metrics")) return missing(report, strchr(action, '-'), false);
     const enum tally_err err = find_require_level(run, LEVEL_ELIGIBILITY, action);
 
     return err == TALLY_OK ? workflow_set(run, field, json_string(measured)) : err;
@@ -255,8 +283,7 @@ enum tally_err take_evaluation(struct workflow_run *run)
 
     if (err == TALLY_OK) err = check_options(&report);
     if (err == TALLY_OK && report.file.path != NULL) err = take_evaluation_file(&report);
-    if (err == TALLY_OK && !workflow_has(run, "suite")) err = missing(&report, "suite");
-    if (err == TALLY_OK && !workflow_has(run, "suite_digest")) err = missing(&report, "tests");
+    if (err == TALLY_OK) err = check_complete(&report);
     if (err == TALLY_OK) err = default_verdict(&report, "result", "RESULT_MEASURED");
     result_values_close(&report.file);
     return err;

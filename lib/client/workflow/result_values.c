@@ -261,12 +261,13 @@ static void note_only_groups(const struct result_values *values, const json_t *l
     for (size_t i = 0; i < json_array_size(list); i++)
         if (json_object_get(json_array_get(list, i), "group") == NULL) return;
     if (first != NULL)
-        context_note(values->context,
-                     "%s has no overall values, only values of groups, such as the metric '%s' "
-                     "for the group '%s'; if its rows are metrics, name the columns 'metric' "
-                     "and 'value'",
-                     values->path, json_string_value(json_object_get(first, "name")),
-                     json_string_value(json_object_get(first, "group")));
+        context_note(
+            values->context,
+            "%s has no overall values, only values of groups, such as the metric '%s' "
+            "for the group '%s'; a threshold without a group needs a row 'overall', and "
+            "rows that are metrics need the columns 'metric' and 'value'",
+            values->path, json_string_value(json_object_get(first, "name")),
+            json_string_value(json_object_get(first, "group")));
 }
 
 enum tally_err result_values_metrics(struct result_values *values, json_t **ret_metrics)

@@ -26,6 +26,13 @@ struct search {
     struct use other;                   /* the best use of any other digest */
 };
 
+static bool is_weak(const struct results_task *task, const struct tally_hash *digest)
+{
+    for (uint32_t i = 0; i < task->aliases_weak; i++)
+        if (hash_equal(digest, &task->aliases[i])) return true;
+    return false;
+}
+
 static bool is_of_task(const struct results_task *task, const struct tally_hash *digest)
 {
     for (uint32_t i = 0; i < task->aliases_count; i++)
@@ -43,7 +50,10 @@ static void consider(struct search *search, const json_t *test, enum rank rank, 
         !json_equal(json_object_get(test, "category"), json_object_get(own, "category")) ||
         !out_hash_in(test, "suite_digest", &use.digest))
         return;
-    if (!is_of_task(search->task, &use.digest)) {
+    /* A weak digest does not pass to a new version, where easier data could then clear a
+     * failure. */
+    if (!is_of_task(search->task, &use.digest) ||
+        (rank == RANK_MODEL && is_weak(search->task, &use.digest))) {
         if (rank >= search->other.rank) search->other = use;
         return;
     }
@@ -123,7 +133,7 @@ static void tell(const struct search *search)
     char hex[2 * TALLY_HASH_BYTES + 1];
     const bool is_alias = !hash_equal(&same->digest, &search->task->digest);
 
-    if (is_alias && hash_equal(&same->digest, &search->task->aliases[0]))
+    if (is_alias && is_weak(search->task, &same->digest))
         context_note(context,
                      "the test digest is the one that record %llu has, which does not cover "
                      "the questions; check that they are the same, or give them with --tests",
