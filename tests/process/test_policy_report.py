@@ -69,6 +69,7 @@ def test_misspelt_names() -> None:
     check("the nearest in the file is 'f1_score'" in text, text)
     text = judged(16, "--suite=hold-out")[1]
     check("suite, 'holdout'; the nearest in the file is 'hold-out'" in text and "no threshold" in text, text)
+    check("recorded:" not in text, f"a trial claims a record: {text}")
 
 
 def test_the_folder_of_the_harness() -> None:

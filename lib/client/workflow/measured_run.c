@@ -16,6 +16,7 @@
 
 enum {
     KIND_ADAPTER = 1, /* of VersionKind in event.proto */
+    KIND_HUMAN = 1,   /* of PrincipalKind */
     NAME_SIZE = 64,   /* of each recorded name, so that a remark always fits after two */
     REMARK_SIZE = LIMIT_MEASURED_MODEL_SIZE - 2 * NAME_SIZE - 16,
     FOLDER_MIB_MAX = 2048,
@@ -152,8 +153,9 @@ static bool names_base(const struct question *question)
 }
 
 /* Say why the measured model may not be the version. The text stays empty without a sign of
- * that. The content of a folder has priority over its name. */
-static void put_remark(const struct question *question, struct text *text)
+ * that. The content of a folder has priority over its name. Returns whether the model is
+ * recognisably another version or the base. */
+static bool put_remark(const struct question *question, struct text *text)
 {
     const struct results *results = question->results;
     struct weight_digests weights;
@@ -162,7 +164,7 @@ static void put_remark(const struct question *question, struct text *text)
 
     if (hashed ? has_weights(question->version, &weights)
                : names_version(question->name, question->version->subject))
-        return;
+        return false;
     for (uint32_t i = 0; i < question->versions.count; i++) {
         const struct event *other = &question->versions.events[i].event;
 
@@ -171,15 +173,18 @@ static void put_remark(const struct question *question, struct text *text)
             continue;
         text_put(text, "%s version %s, not of this version",
                  hashed ? "the weights of" : "the name of", last_segment(other->subject));
-        return;
+        return true;
     }
-    if (results->adapter[0] == '\0' && names_base(question))
+    if (results->adapter[0] == '\0' && names_base(question)) {
         text_put(text, "the name of the base, not of this version");
-    else if (results->adapter[0] == '\0' && results->names_adapters &&
-             question->version->version_registered.kind == KIND_ADAPTER)
+        return true;
+    }
+    if (results->adapter[0] == '\0' && results->names_adapters &&
+        question->version->version_registered.kind == KIND_ADAPTER)
         text_put(text, "the report names no adapter, but this version is one");
     else if (hashed)
         text_put(text, "a folder with other weights than this version");
+    return false;
 }
 
 /* A path can contain a person's name, and a record is permanent. Only its end is kept. */
@@ -217,6 +222,27 @@ static enum tally_err find_versions(struct question *question)
     return err;
 }
 
+/* No approver may ever see what a service records, so a warning would not be enough. */
+static enum tally_err refuse_service(struct workflow_run *run, const char *path,
+                                     const char *measured)
+{
+    char principal[LIMIT_SUBJECT_SIZE + 1];
+    struct history history = {0};
+
+    if (run->signer == NULL || run->signer->name == NULL) return TALLY_OK;
+    (void)snprintf(principal, sizeof principal, "principal/%s", run->signer->name);
+    const enum tally_err err =
+        find_history(run, principal, EVENT_PRINCIPAL_REGISTERED, &history);
+
+    if (err != TALLY_OK || history.count == 0 ||
+        history.events[0].event.principal_registered.kind == KIND_HUMAN)
+        return err;
+    return context_failf(run->context, TALLY_E_INVALID,
+                         "%s seems to be about another model: it names %s; measure the version "
+                         "itself under a name of its own, or let a person record this result",
+                         path, measured);
+}
+
 enum tally_err measured_run_model(struct workflow_run *run, const struct result_values *file)
 {
     const struct results *results = &file->results;
@@ -233,15 +259,18 @@ enum tally_err measured_run_model(struct workflow_run *run, const struct result_
         return context_failf(run->context, TALLY_E_INVALID,
                              "%s names the measured model; leave out --measured-model",
                              file->path);
-    const enum tally_err err = find_versions(&question);
+    enum tally_err err = find_versions(&question);
 
     if (err != TALLY_OK) return err;
-    if (question.version != NULL) put_remark(&question, &why);
+    const bool is_other = question.version != NULL && put_remark(&question, &why);
+
     if (has_model) put_name(&text, results->model);
     if (has_model && has_adapter) text_put(&text, " + ");
     if (has_adapter) put_name(&text, results->adapter);
+    if (remark[0] != '\0') text_put(&text, MEASURED_RUN_WARNING "%s)", remark);
+    if (is_other && !file->is_failure) err = refuse_service(run, file->path, measured);
+    if (err != TALLY_OK) return err;
     if (remark[0] != '\0') {
-        text_put(&text, " (warning: %s)", remark);
         context_note(run->context,
                      "%s may be about another model: it names %s; if so, measure the version "
                      "itself, and retract this result",

@@ -10,9 +10,13 @@
 #include "client/workflow/result_values.h"
 #include "client/workflow/workflow.h"
 
+/* What precedes the remark in `measured_model`. */
+#define MEASURED_RUN_WARNING " (warning: "
+
 /* Take the samples of the selected task. It refuses a --samples that the file contradicts. */
 enum tally_err measured_run_samples(struct workflow_run *run, const struct result_values *file);
-/* Take the model of an evaluation. It refuses --measured-model if the file names one. Unless
+/* Take the model of an evaluation. It refuses --measured-model if the file names one, and a
+ * service's result of the base or of another version. Unless
  * the caller is remote, this hashes the model folder that the file names, if it exists here. */
 enum tally_err measured_run_model(struct workflow_run *run, const struct result_values *file);
 

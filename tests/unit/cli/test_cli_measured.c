@@ -239,6 +239,21 @@ START_TEST(approvers_see_the_measured_model)
     (void)snprintf(line, sizeof line, "measured model: %s", models[_i][1]);
     cli_must_print(line);
     cli_must_print("samples: 1000");
+    if (strchr(models[_i][1], '(') != NULL)
+        cli_must_print("holdout may be about another model");
+}
+END_TEST
+
+START_TEST(a_service_cannot_record_the_result_of_another_model)
+{
+    ck_assert_int_eq(cli_run("keygen --name=ci --out=ci"), 0);
+    team_do(ADMINS, "principal register --principal=ci --kind=service");
+    team_do(ADMINS, "key enrol --principal=ci --public-key=ci.pub");
+    write_harness_file("pretrained=acme/b");
+    cli_as("ci", TALLY_E_INVALID, EVALUATE "--version=m/1 --report=results.json");
+    cli_must_say("let a person record this result");
+    write_harness_file("pretrained=acme/b,peft=a");
+    cli_as("ci", TALLY_OK, EVALUATE "--version=m/1 --report=results.json --draft");
 }
 END_TEST
 
@@ -254,6 +269,7 @@ int main(void)
     tcase_add_test(all, samples_alone_are_no_threshold);
     tcase_add_test(all, an_option_cannot_contradict_the_file);
     tcase_add_test(all, equal_groups_have_a_plain_gap);
+    tcase_add_test(all, a_service_cannot_record_the_result_of_another_model);
     tcase_add_test(all, a_short_name_finds_the_only_filter);
     tcase_add_loop_test(all, approvers_see_the_measured_model, 0,
                         sizeof models / sizeof models[0]);

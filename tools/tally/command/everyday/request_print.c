@@ -6,6 +6,7 @@
 
 #include "base/text/text.h"
 #include "cli/out.h"
+#include "client/workflow/measured_run.h"
 #include "query/document_view.h"
 #include "query/request_licences.h"
 #include "query/request_metrics.h"
@@ -181,6 +182,12 @@ static void print_warnings(struct cli *cli, const json_t *row)
     {
         out_line(cli->output, "  warning", "%s: %s", out_text_in(item, "type"),
                  out_text_in(item, "text"));
+    }
+    json_array_foreach(json_object_get(json_object_get(row, "facts"), "results"), i, item)
+    {
+        if (strstr(out_text_in(item, "measured_model"), MEASURED_RUN_WARNING) != NULL)
+            out_line(cli->output, "  warning", "the result of %s may be about another model",
+                     out_text_in(item, "suite"));
     }
 }
 

@@ -256,16 +256,16 @@ static enum tally_err sum_up(struct report *report)
                         report->cli->arguments[0]);
     if (err != TALLY_OK || !json_is_false(json_object_get(report->result, "passes")))
         return err;
+    /* The status is that of a denial, but its text would say that something was recorded. */
     if (json_array_size(json_object_get(report->result, "thresholds")) == 0)
-        return cli_failf(
-            report->cli, TALLY_E_DENIED,
-            "no threshold of the policy applies to %s, so a measured result would not "
-            "pass; check the suite, or give the one that you will record with --suite",
-            cli_text(report->cli, "report"));
-    return cli_failf(report->cli, TALLY_E_DENIED,
-                     "%s would not pass every threshold; --model and --category leave out the "
-                     "rules for other results",
-                     cli_text(report->cli, "report"));
+        output_note(report->cli->output,
+                    "no threshold of the policy applies to %s, so a measured result would not "
+                    "pass; check the suite, or give the one that you will record with --suite",
+                    cli_text(report->cli, "report"));
+    else
+        output_note(report->cli->output, "%s would not pass every threshold",
+                    cli_text(report->cli, "report"));
+    return TALLY_E_DENIED;
 }
 
 static enum tally_err judge_result(struct report *report)
