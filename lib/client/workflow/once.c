@@ -184,6 +184,7 @@ static enum tally_err find_same(struct workflow_run *run, const json_t *wanted)
         json_t *earlier = json_of(history.events[i - 1].event.bytes, run->arena);
 
         if (earlier == NULL) return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
+        /* cppcheck-suppress autoVariables ; the events are in the arena */
         if (is_same(run->row->type, earlier, wanted)) run->repeated = &history.events[i - 1];
         json_decref(earlier);
     }
