@@ -200,7 +200,7 @@ static void add_task(const struct garak *run, const char *name, const struct pai
         reader_allocated(reader, arena_zalloc(reader->arena, count, sizeof *digests));
     struct results_task *task = reader_task(reader, name);
     struct hash_state state;
-    double lowest = NAN;
+    double lowest = (double)NAN;
 
     if (task == NULL || digests == NULL) return;
     for (uint32_t i = 0; i < count; i++) {
@@ -279,7 +279,7 @@ static bool is_report(struct bytes text)
 
 bool garak_read(struct reader *reader, struct bytes text)
 {
-    struct garak run = {.reader = reader, .prompt_cap = NAN};
+    struct garak run = {.reader = reader, .prompt_cap = (double)NAN};
 
     if (!is_report(text)) return false;
     tool_begin(reader, "garak", "");

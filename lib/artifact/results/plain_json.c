@@ -164,7 +164,7 @@ static void add_object(struct reader *reader, const char *suite, struct elements
     if (!plain_has_form(document)) return;
     for (uint32_t i = 0; i < document.count; i++)
         if (!reader_word_in(own_members, document.items[i].key) &&
-            !reader_word_in("metrics samples model run_id", document.items[i].key))
+            !reader_word_in("metrics samples model note run_id", document.items[i].key))
             reader_ignore(reader, document.items[i].key);
 }
 

@@ -85,7 +85,7 @@ static void add_task(const struct report *report, const char *name, int from, in
 {
     struct reader *reader = report->reader;
     struct results_task *task = reader_task(reader, name);
-    double of_classes = 0, total = NAN;
+    double of_classes = 0, total = (double)NAN;
     bool has_accuracy = false;
 
     for (uint32_t i = 0; task != NULL && reader->err == TALLY_OK && i < report->count; i++) {
