@@ -447,8 +447,8 @@ class Evidence(State):
             if result.level < 5:
                 return not (clause.exclude_author and result.step.by[0] in self.authors(version, approved=True))
             # It was judged to be a pass when it was recorded. That the approval counted it plays no part.
-            anew = replace(result, step=replace(result.step, word="passed"))
-            counts = accepts_artifact(clause, result, roots) and self.counts(clause, anew, version, approval)
+            as_pass = replace(result, step=replace(result.step, word="passed"))
+            counts = accepts_artifact(clause, result, roots) and self.counts(clause, as_pass, version, approval)
             return counts or is_exempt(clause, result)
 
         return all(
