@@ -37,9 +37,14 @@ static void fail_syntax(struct reader *reader, const struct json_scan *scan)
                 line);
 }
 
-static void sort_members(struct reader *reader, struct elements object)
+void element_sort(struct elements object)
 {
     if (object.count > 0) qsort(object.items, object.count, sizeof *object.items, compare_keys);
+}
+
+static void sort_members(struct reader *reader, struct elements object)
+{
+    element_sort(object);
     for (uint32_t i = 1; i < object.count; i++)
         if (compare_keys(&object.items[i - 1], &object.items[i]) == 0)
             reader_fail(reader, TALLY_E_INVALID,
@@ -114,6 +119,11 @@ const char *element_text(struct reader *reader, struct element value)
     return value.kind == JSON_KIND_STRING || value.kind == JSON_KIND_NUMBER
                ? decode(reader, value.text)
                : "";
+}
+
+uint64_t element_count(struct reader *reader, struct elements object, const char *key)
+{
+    return strtoull(element_text(reader, element_get(object, key)), NULL, 10);
 }
 
 bool element_is_set(struct element value)

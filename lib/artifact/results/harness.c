@@ -1,8 +1,6 @@
 /* Parses the results_*.json file of lm-evaluation-harness 0.4. */
 #include "artifact/results/harness.h"
 
-#include <stdlib.h>
-
 enum { GROUP_DEPTH_MAX = 16, VISITS_MAX = 4 * RESULTS_VALUES_MAX };
 
 /* A walk through a task, or through the members of a group. */
@@ -82,11 +80,6 @@ bool harness_is_bypass(const char *key)
 
 /* ---- completeness -------------------------------------------------------------------- */
 
-static uint64_t count_of(struct reader *reader, struct elements object, const char *key)
-{
-    return strtoull(element_text(reader, element_get(object, key)), NULL, 10);
-}
-
 const char *harness_why_limited(const struct harness *harness)
 {
     static const char *const options[] = {"limit", "samples", "max_samples"};
@@ -108,8 +101,8 @@ static uint64_t count_samples(struct harness *harness, const char *name, struct 
 {
     struct reader *reader = harness->reader;
     const uint64_t counts[] = {
-        count_of(reader, element_enter(reader, harness->counts, name), "effective"),
-        count_of(reader, result, "sample_len"), count_of(reader, result, "samples"),
+        element_count(reader, element_enter(reader, harness->counts, name), "effective"),
+        element_count(reader, result, "sample_len"), element_count(reader, result, "samples"),
         harness_leaf(harness, name)->samples.count};
     uint64_t least = 0;
 
@@ -165,7 +158,7 @@ static const char *visit_leaf(struct walk *walk, const char *name, uint32_t dept
     struct reader *reader = harness->reader;
     const struct elements result = element_enter(reader, harness->results, name);
     const struct elements counts = element_enter(reader, harness->counts, name);
-    const unsigned long long all = count_of(reader, counts, "original"),
+    const unsigned long long all = element_count(reader, counts, "original"),
                              used = count_samples(harness, name, result);
     const char *why = why_no_metrics(harness, name, result);
     const bool counted = all > 0 && element_is_set(element_get(counts, "effective"));
@@ -233,7 +226,7 @@ static void read_task(struct walk *walk, struct element item, bool even_empty)
     if (reader->err != TALLY_OK) return;
     task->covers_all = walk->leaves >= harness->configs.count;
     for (uint32_t i = 0; i < counts.count; i++) { /* of each metric of a group */
-        const uint64_t count = count_of(reader, counts, counts.items[i].key);
+        const uint64_t count = element_count(reader, counts, counts.items[i].key);
 
         if (count < task->samples) task->samples = count;
     }

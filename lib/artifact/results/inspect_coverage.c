@@ -139,20 +139,14 @@ static const char *why_samples(struct reader *reader, struct elements spec,
 
 /* ---- the header ---------------------------------------------------------------------- */
 
-static unsigned long long count_of(struct reader *reader, struct elements object,
-                                   const char *key)
-{
-    return strtoull(element_text(reader, element_get(object, key)), NULL, 10);
-}
-
 /* A score counts samples after their epochs were reduced, and otherwise every epoch. A sample
  * for which the scorer returned nothing is in neither of its counts. Lowers task->samples. */
 static const char *why_score(struct reader *reader, struct elements score,
                              unsigned long long distinct, unsigned long long epochs,
                              struct results_task *task)
 {
-    const unsigned long long scored = count_of(reader, score, "scored_samples"),
-                             unscored = count_of(reader, score, "unscored_samples");
+    const unsigned long long scored = element_count(reader, score, "scored_samples"),
+                             unscored = element_count(reader, score, "unscored_samples");
     const bool reduced = scored + unscored <= distinct;
     const unsigned long long planned = reduced ? distinct : distinct * epochs;
     const unsigned long long all = scored + unscored > planned ? scored + unscored : planned;
@@ -175,13 +169,13 @@ static const char *why_results(struct reader *reader, struct elements spec,
     const struct elements scores = element_enter(reader, results, "scores");
     const struct elements stops =
         element_enter(reader, element_enter(reader, results, "early_stopping"), "early_stops");
-    unsigned long long epochs =
-                           count_of(reader, element_enter(reader, spec, "config"), "epochs"),
-                       all =
-                           count_of(reader, element_enter(reader, spec, "dataset"), "samples"),
-                       completed = count_of(reader, results, "completed_samples");
-    const unsigned long long planned = count_of(reader, results, "total_samples"),
-                             logged = count_of(reader, results, "logged_samples");
+    unsigned long long epochs = element_count(reader, element_enter(reader, spec, "config"),
+                                              "epochs"),
+                       all = element_count(reader, element_enter(reader, spec, "dataset"),
+                                           "samples"),
+                       completed = element_count(reader, results, "completed_samples");
+    const unsigned long long planned = element_count(reader, results, "total_samples"),
+                             logged = element_count(reader, results, "logged_samples");
     const char *why = NULL;
 
     if (epochs == 0) epochs = 1;

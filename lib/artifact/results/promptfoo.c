@@ -221,11 +221,6 @@ static void add_column(const struct promptfoo *run, uint32_t index)
     add_named(run, task, metrics);
 }
 
-static int compare_keys(const void *a, const void *b)
-{
-    return strcmp(((const struct element *)a)->key, ((const struct element *)b)->key);
-}
-
 /* Returns the derived metrics as the members of an object, by their names. */
 static struct elements find_derived(struct reader *reader, struct elements config)
 {
@@ -234,7 +229,7 @@ static struct elements find_derived(struct reader *reader, struct elements confi
     for (uint32_t i = 0; i < list.count; i++)
         list.items[i].key =
             element_text(reader, element_get(element_open(reader, list.items[i]), "name"));
-    if (list.count > 0) qsort(list.items, list.count, sizeof *list.items, compare_keys);
+    element_sort(list);
     return list;
 }
 

@@ -81,6 +81,10 @@ uint32_t element_index(struct elements object, const char *key);
 struct elements element_enter(struct reader *reader, struct elements object, const char *key);
 /* Return a string's decoded text or a number's text, and "" for other values. */
 const char *element_text(struct reader *reader, struct element value);
+/* Return a member as a whole number, or 0 if it is absent. */
+uint64_t element_count(struct reader *reader, struct elements object, const char *key);
+/* Sort by key, as element_get() requires. */
+void element_sort(struct elements object);
 bool element_is_set(struct element value); /* neither absent, null nor false */
 /* Add a value to a digest in a form that does not depend on white space, escapes or the order
  * of members. Members that are null, or whose key is among the words of `without`, are left out

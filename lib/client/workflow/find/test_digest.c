@@ -93,19 +93,6 @@ static enum tally_err search_results(struct search *search, struct tally_diag *d
     return err;
 }
 
-/* `patterns` are names, or prefixes that end in '*'. */
-static bool covers(const json_t *patterns, const char *name)
-{
-    for (size_t i = 0; i < json_array_size(patterns); i++) {
-        const char *pattern = json_string_value(json_array_get(patterns, i));
-        const size_t size = strcspn(pattern, "*");
-
-        if (strncmp(pattern, name, size) == 0 && (pattern[size] == '*' || name[size] == '\0'))
-            return true;
-    }
-    return false;
-}
-
 /* A recipe names its tests for models that have no result yet. */
 static enum tally_err search_recipes(struct search *search, struct tally_diag *diag)
 {
@@ -114,13 +101,15 @@ static enum tally_err search_recipes(struct search *search, struct tally_diag *d
                                             search->arena, &history, diag);
 
     for (uint32_t i = 0; err == TALLY_OK && i < history.count; i++) {
-        json_t *recipe = history_payload(&history.events[i].event, search->arena);
+        const struct event *event = &history.events[i].event;
+
+        if (!recipe_patterns_match(&event->recipe.models, "", strchr(search->model, '/') + 1))
+            continue;
+        json_t *recipe = history_payload(event, search->arena);
         const json_t *suites = json_object_get(recipe, "suites");
 
-        if (covers(json_object_get(recipe, "models"), strchr(search->model, '/') + 1))
-            for (size_t n = 0; n < json_array_size(suites); n++)
-                consider(search, json_array_get(suites, n), RANK_RECIPE,
-                         history.events[i].index);
+        for (size_t n = 0; n < json_array_size(suites); n++)
+            consider(search, json_array_get(suites, n), RANK_RECIPE, history.events[i].index);
         json_decref(recipe);
     }
     return err;
