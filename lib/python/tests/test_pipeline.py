@@ -17,6 +17,7 @@ from support import Cluster, good
 import tally_ledger
 
 ADAPTERS = int(os.environ.get("TALLY_ADAPTERS", "4"))
+PEOPLE = "--people=admin:admin admin2:admin author:author evaluator:evaluator approver:approver"
 RECIPE = """
 models: [customer-*]
 environment: production
@@ -129,17 +130,20 @@ def ship(ledger, folder, number, accuracy):
     ledger.add_version(version, endpoint="lora", root=adapter)
 
 
+def connect_trainer(cluster):
+    return tally_ledger.connect(
+        cluster.env["TALLY_CLUSTER"],
+        ca=cluster.env["TALLY_CA"],
+        trust=cluster.env["TALLY_TRUST"],
+        key=cluster.key("trainer"),
+    )
+
+
 def test_a_service_ships_adapters_by_a_recipe(tmp_path, capsys):
     weak = ADAPTERS // 2
-    people = "--people=admin:admin admin2:admin author:author evaluator:evaluator approver:approver"
-    with Cluster(options=[people]) as cluster:
+    with Cluster(options=[PEOPLE]) as cluster:
         prepare(cluster, tmp_path)
-        with tally_ledger.connect(
-            cluster.env["TALLY_CLUSTER"],
-            ca=cluster.env["TALLY_CA"],
-            trust=cluster.env["TALLY_TRUST"],
-            key=cluster.key("trainer"),
-        ) as ledger:
+        with connect_trainer(cluster) as ledger:
             assert ledger.signers == ("trainer",)
             began = time.monotonic()
             for number in range(ADAPTERS):
@@ -211,15 +215,9 @@ def job(ledger, folder, month):
 
 
 def test_a_job_can_be_repeated_after_any_step(tmp_path):
-    people = "--people=admin:admin admin2:admin author:author evaluator:evaluator approver:approver"
-    with Cluster(options=[people]) as cluster:
+    with Cluster(options=[PEOPLE]) as cluster:
         prepare(cluster, tmp_path)
-        with tally_ledger.connect(
-            cluster.env["TALLY_CLUSTER"],
-            ca=cluster.env["TALLY_CA"],
-            trust=cluster.env["TALLY_TRUST"],
-            key=cluster.key("trainer"),
-        ) as ledger:
+        with connect_trainer(cluster) as ledger:
             indexes = []
             for steps in range(1, 8):
                 again = [each.index for each in itertools.islice(job(ledger, tmp_path, 1), steps)]
