@@ -1,0 +1,124 @@
+#include "server/api/list_cursor.h"
+
+#include <jansson.h>
+#include <string.h>
+
+#include "base/os/clock.h"
+#include "client/workflow/out_values.h"
+#include "crypto/hash.h"
+
+/* A cursor is the hex of its size, time and position, a digest of those and the query, and the
+ * first bytes of the root hash. */
+enum { NUMBERS_SIZE = 3 * 8, QUERY_SIZE = 4, ROOT_SIZE = 12 };
+enum { ROOT_AT = NUMBERS_SIZE + QUERY_SIZE, CURSOR_SIZE = ROOT_AT + ROOT_SIZE };
+
+const struct route_error list_errors[] = {
+    {409, .text = "A recovery dropped records that the cursor covers. Start the list again."},
+    {0}};
+
+/* Writes the part before the root hash. */
+static void encode(const struct call *call, const struct list_cursor *cursor,
+                   uint8_t to[CURSOR_SIZE])
+{
+    const struct route *route = call->route;
+    struct bytes_writer writer = bytes_writer(to, CURSOR_SIZE);
+    struct hash_state state;
+    struct tally_hash digest;
+
+    bytes_put_u64(&writer, cursor->size);
+    bytes_put_u64(&writer, cursor->time_ms);
+    bytes_put_u64(&writer, cursor->position);
+    hash_begin(&state);
+    hash_update(&state, to, NUMBERS_SIZE);
+    hash_update(&state, route->path, strlen(route->path) + 1);
+    for (size_t i = 0; i < route->parameters_count; i++) {
+        const char *name = route->parameters[i].name;
+        const json_t *value = json_object_get(call->parameters, name);
+        char text[1024];
+
+        if (value == NULL || strcmp(name, "cursor") == 0 || strcmp(name, "limit") == 0)
+            continue;
+        const size_t size = json_dumpb(value, text, sizeof text, JSON_ENCODE_ANY);
+
+        hash_update(&state, name, strlen(name) + 1);
+        hash_update(&state, text, size <= sizeof text ? size : 0);
+    }
+    hash_finish(&state, &digest);
+    bytes_put(&writer, digest.bytes, QUERY_SIZE);
+}
+
+static enum tally_err root_at(struct call *call, struct mirror_reader *reader, uint64_t size,
+                              struct tally_hash *ret_root)
+{
+    const struct merkle_reader tree = mirror_tree(reader, &call->diag);
+
+    return merkle_root_at(&tree, size, ret_root);
+}
+
+static enum tally_err begin(struct call *call, struct mirror_reader *reader,
+                            struct list_cursor *cursor)
+{
+    const uint64_t now_ms = clock_wall_ms();
+    struct replay_item last;
+
+    cursor->size = mirror_reader_size(reader);
+    const enum tally_err err =
+        mirror_record(reader, cursor->size - 1, call->arena, &last, &call->diag);
+
+    if (err == TALLY_OK)
+        cursor->time_ms = last.record.time_ms > now_ms ? last.record.time_ms : now_ms;
+    return err;
+}
+
+enum tally_err list_cursor_read(struct call *call, struct mirror_reader *reader,
+                                struct list_cursor *ret_cursor)
+{
+    const char *text = call_text(call, "cursor");
+    uint8_t given[CURSOR_SIZE] = {0}, expected[CURSOR_SIZE];
+    struct bytes_reader numbers = bytes_reader(given, NUMBERS_SIZE);
+    struct tally_hash root;
+
+    *ret_cursor =
+        (struct list_cursor){.limit = (uint32_t)call_number(call, "limit", LIST_LIMIT_DEFAULT)};
+    if (text == NULL) return begin(call, reader, ret_cursor);
+    const bool is_hex = bytes_unhex(text, strlen(text), given, sizeof given);
+
+    ret_cursor->size = bytes_get_u64(&numbers);
+    ret_cursor->time_ms = bytes_get_u64(&numbers);
+    ret_cursor->position = bytes_get_u64(&numbers);
+    encode(call, ret_cursor, expected);
+    if (!is_hex || ret_cursor->size == 0 || memcmp(given, expected, ROOT_AT) != 0)
+        return call_fail(call, TALLY_E_INVALID,
+                         "'cursor' must be the 'next' of an earlier page of this list, with "
+                         "the same filters");
+    if (ret_cursor->size <= mirror_reader_size(reader)) {
+        const enum tally_err err = root_at(call, reader, ret_cursor->size, &root);
+
+        if (err != TALLY_OK || memcmp(given + ROOT_AT, root.bytes, ROOT_SIZE) == 0) return err;
+    }
+    call->error_status = 409;
+    return call_fail(call, TALLY_E_LOST,
+                     "'cursor' covers records that the log does not have, as after a recovery; "
+                     "discard the earlier pages, and start again without a cursor");
+}
+
+enum tally_err list_respond(struct call *call, struct mirror_reader *reader,
+                            const struct list_cursor *cursor, uint64_t next, json_t *page)
+{
+    const struct list_cursor following = {cursor->size, cursor->time_ms, next, 0};
+    uint8_t encoded[CURSOR_SIZE];
+    struct tally_hash root = {{0}};
+    enum tally_err err = next == 0 ? TALLY_OK : root_at(call, reader, cursor->size, &root);
+
+    encode(call, &following, encoded);
+    memcpy(encoded + ROOT_AT, root.bytes, ROOT_SIZE);
+    if (err == TALLY_OK &&
+        (json_object_set_new(page, "next",
+                             next == 0 ? json_null() : out_json_hex(encoded, sizeof encoded)) !=
+             0 ||
+         json_object_set_new(page, "size", out_json_number(cursor->size)) != 0))
+        err = TALLY_E_NO_MEMORY;
+    if (err == TALLY_OK) return call_json(call, page);
+    json_decref(page);
+    return err;
+}
