@@ -4,12 +4,11 @@
 
 #include "crypto/hash.h"
 #include "formats/event/level.h"
-#include "governance/eligibility/eligibility.h"
-#include "governance/rules/release/requests.h"
 #include "ledger/answers/duties.h"
 #include "ledger/answers/gate.h"
 #include "ledger/answers/metric_rows.h"
 #include "ledger/answers/recipes.h"
+#include "ledger/answers/request_row.h"
 #include "ledger/answers/version_inputs.h"
 #include "ledger/read/read.h"
 #include "ledger/storage/entries.h"
@@ -38,97 +37,6 @@ struct asking {
 
 /* ---- one version in one environment ---- */
 
-/* The state of the version, of its stage and of the request. */
-struct subject {
-    struct subject_state subject_state;
-    struct stage stage;
-    struct request request;
-};
-
-/* Set row->stuck if the request can never complete. row->again tells whether a new request
- * would help, which it does if the version itself has no obstacle. */
-static enum tally_err find_end(struct asking *asking, const struct subject *subject,
-                               struct tally_approval *row)
-{
-    const struct entries *entries = &asking->gate.govern.entries;
-    const bool renewable = asking->gate.governance.level >= LEVEL_ELIGIBILITY;
-    const char *obstacle = NULL;
-    const struct govern *govern = &asking->gate.govern;
-    enum request_end end = REQUEST_END_NONE;
-    bool final = false;
-    enum tally_err err = eligibility_obstacle(entries, row->version,
-                                              asking->gate.govern.time_ms, &obstacle, &final);
-
-    if (err == TALLY_OK)
-        err = requests_end(govern, asking->gate.governance.level, row->version,
-                           &subject->request, &end);
-    if (err != TALLY_OK) return err;
-    if (final)
-        row->stuck = obstacle;
-    else if (subject->subject_state.ended)
-        row->stuck = "the version is retired";
-    else if (subject->stage.approved && !renewable)
-        row->stuck = "the version is already approved for this environment";
-    row->again = row->stuck[0] == '\0';
-    if (!row->again) return TALLY_OK;
-    if (end == REQUEST_END_SUPERSEDED)
-        row->stuck =
-            asking->gate.governance.level < LEVEL_EVIDENCE
-                ? "the request is older than the last approval or withdrawal"
-                : "the request is older than the last approval, withdrawal or rejection";
-    else if (end == REQUEST_END_EXPIRED)
-        row->stuck = "the request expired";
-    else if (end == REQUEST_END_POLICY ||
-             !requests_policy_same(govern, &subject->request.policy_digest))
-        row->stuck = "the policy changed after the request was made";
-    return TALLY_OK;
-}
-
-/* Add the request's votes that were not retracted. */
-static enum tally_err put_votes(struct asking *asking, const struct tally_hash *name,
-                                uint32_t count, struct tally_approval *row,
-                                struct tally_vote *votes)
-{
-    const struct entries *entries = &asking->gate.govern.entries;
-    enum tally_err err = TALLY_OK;
-
-    row->votes = votes;
-    for (uint32_t i = 0; i < count && err == TALLY_OK; i++) {
-        struct tally_vote *vote = &votes[row->votes_count];
-        struct approval approval;
-        bool retracted = false;
-
-        err = approval_at(entries, name, i, &approval);
-        if (err == TALLY_OK) err = retracted_get(entries, &approval.event, &retracted, NULL);
-        if (err != TALLY_OK || retracted) continue;
-        memcpy(vote->event, approval.event.bytes, sizeof vote->event);
-        vote->by = (const char *)arena_copy(entries->arena, approval.by).data;
-        vote->time_ms = approval.time_ms;
-        vote->lost = "";
-        row->votes_count++;
-        if (vote->by == NULL) err = TALLY_E_NO_MEMORY;
-    }
-    return err;
-}
-
-static enum tally_err put_request(struct asking *asking, const struct tally_hash *name,
-                                  const struct subject *subject, struct tally_approval *row,
-                                  struct tally_vote *votes)
-{
-    const struct request *request = &subject->request;
-
-    memcpy(row->request, name->bytes, sizeof row->request);
-    memcpy(row->policy_digest, request->policy_digest.bytes, sizeof row->policy_digest);
-    row->by =
-        (const char *)arena_copy(asking->gate.govern.entries.arena, request->by.items[0]).data;
-    row->time_ms = request->time_ms;
-    row->expires_ms = request->expires_ms;
-    if (row->by == NULL) return TALLY_E_NO_MEMORY;
-    const enum tally_err err = find_end(asking, subject, row);
-    return err == TALLY_OK ? put_votes(asking, name, request->approvals_count, row, votes)
-                           : err;
-}
-
 /* Call it after gate_try(), which gathers the facts unless the request is stuck. */
 static enum tally_err put_metrics(struct asking *asking, const struct tally_approval *row)
 {
@@ -151,7 +59,7 @@ static enum tally_err put_metrics(struct asking *asking, const struct tally_appr
 /* Add a version in an environment, with a request for it unless `name` is NULL. */
 static enum tally_err add_row(struct asking *asking, const char *version,
                               const char *environment, const struct tally_hash *name,
-                              struct subject *subject)
+                              struct request_subject *subject)
 {
     const struct entries *entries = &asking->gate.govern.entries;
     struct tally_vote *votes =
@@ -165,7 +73,8 @@ static enum tally_err add_row(struct asking *asking, const char *version,
     memcpy(row->manifest_root, subject->subject_state.manifest_root.bytes,
            sizeof row->manifest_root);
     memcpy(row->transition, subject->stage.transition.bytes, sizeof row->transition);
-    if (err == TALLY_OK && name != NULL) err = put_request(asking, name, subject, row, votes);
+    if (err == TALLY_OK && name != NULL)
+        err = request_row_fill(&asking->gate, name, subject, row, votes);
     if (err == TALLY_OK && row->stuck[0] == '\0') err = gate_try(&asking->gate, row, votes);
     if (err == TALLY_OK && row->stuck[0] == '\0' && name != NULL)
         err = gate_add_notices(&asking->gate, row);
@@ -180,7 +89,7 @@ static enum tally_err add_request(struct asking *asking, const char *version,
 {
     const struct entries *entries = &asking->gate.govern.entries;
     const char *wanted = asking->query->environment;
-    struct subject subject;
+    struct request_subject subject;
     struct tally_approval *row = &asking->rows[asking->count];
     bool found = false;
     enum tally_err err = request_get(entries, name, &found, &subject.request);
@@ -362,7 +271,7 @@ static enum tally_err add_version(struct asking *asking, struct tally_approvals_
                        environment =
                            arena_copy(entries->arena, text_bytes(asking->query->environment));
     const char *version = (const char *)path.data;
-    struct subject subject;
+    struct request_subject subject;
     bool found;
     enum tally_err err;
 
