@@ -12,9 +12,7 @@
 enum { NUMBERS_SIZE = 3 * 8, QUERY_SIZE = 4, ROOT_SIZE = 12 };
 enum { ROOT_AT = NUMBERS_SIZE + QUERY_SIZE, CURSOR_SIZE = ROOT_AT + ROOT_SIZE };
 
-const struct route_error list_errors[] = {
-    {409, .text = "A recovery dropped records that the cursor covers. Start the list again."},
-    {0}};
+const struct route_error list_errors[] = {LIST_ERROR, {0}};
 
 /* Writes the part before the root hash. */
 static void encode(const struct call *call, const struct list_cursor *cursor,
@@ -55,8 +53,8 @@ static enum tally_err root_at(struct call *call, struct mirror_reader *reader, u
     return merkle_root_at(&tree, size, ret_root);
 }
 
-static enum tally_err begin(struct call *call, struct mirror_reader *reader,
-                            struct list_cursor *cursor)
+enum tally_err list_cursor_begin(struct call *call, struct mirror_reader *reader,
+                                 struct list_cursor *cursor)
 {
     const uint64_t now_ms = clock_wall_ms();
     struct replay_item last;
@@ -80,7 +78,7 @@ enum tally_err list_cursor_read(struct call *call, struct mirror_reader *reader,
 
     *ret_cursor =
         (struct list_cursor){.limit = (uint32_t)call_number(call, "limit", LIST_LIMIT_DEFAULT)};
-    if (text == NULL) return begin(call, reader, ret_cursor);
+    if (text == NULL) return list_cursor_begin(call, reader, ret_cursor);
     const bool is_hex = bytes_unhex(text, strlen(text), given, sizeof given);
 
     ret_cursor->size = bytes_get_u64(&numbers);

@@ -31,9 +31,15 @@ struct list_cursor {
         {"next", API_TEXT, .nullable = true,                                                   \
          .text = "The `cursor` of the next page, or null if the list ends here."},             \
         {"size", API_NUMBER, .text = "The number of records that the list covers."}
-/* The `errors` of a list's route. */
+/* The `errors` of a list's route, and their only row. */
+#define LIST_ERROR                                                                             \
+    {409, .text = "A recovery dropped records that the cursor covers. Start the list again."}
 extern const struct route_error list_errors[];
 
+/* Sets only the size and the time, to those of a first page. Errors: those of the reader. */
+TALLY_NODISCARD enum tally_err list_cursor_begin(struct call *call,
+                                                 struct mirror_reader *reader,
+                                                 struct list_cursor *cursor);
 /* Reads the parameters `limit` and `cursor`. Without a cursor, the list begins at the reader's
  * size and the present time; the caller may then lower both, for a list as of a past date.
  * Errors: TALLY_E_INVALID; TALLY_E_LOST, with status 409 (the log lacks records of the cursor);

@@ -74,6 +74,15 @@ static const struct api_field answer_fields[] = {
 const struct api_schema answer_schema = {"Answer", "The output of `tally check --json`.",
                                          API_FIELDS(answer_fields)};
 
+static const struct api_field brief_answer_fields[] = {
+    FLAG("may_run", "The artifact may run."),
+    RESULT_FIELDS,
+    TEXT("approvers", "The principals that approved the version.", .list = true),
+};
+const struct api_schema brief_answer_schema = {"BriefAnswer",
+                                               "The answer of `tally check`, without a proof.",
+                                               API_FIELDS(brief_answer_fields)};
+
 /* ---- status ---- */
 
 #define PLACE_FIELDS                                                                           \

@@ -39,7 +39,7 @@ static bool has_path(const struct route *route, const char *path)
 
     if (route->path[fixed] == '\0') return strcmp(route->path, path) == 0;
     return strncmp(route->path, path, fixed) == 0 && path[fixed] != '\0' &&
-           strchr(path + fixed, '/') == NULL;
+           (route->slashes || strchr(path + fixed, '/') == NULL);
 }
 
 /* Sets call->route, or else lists the methods that the path supports. */

@@ -28,6 +28,7 @@ struct route {
     bool writes;     /* a read-only console does not have it */
     bool takes_keys; /* an enrolled key gives access; see key_callers.h */
     bool dry_run;    /* its handler must neither record nor store anything */
+    bool slashes;    /* the parameter of its path may contain slashes */
     const struct api_field *parameters;
     size_t parameters_count;
     const struct api_schema *request; /* of a JSON body, or NULL */

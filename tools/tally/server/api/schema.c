@@ -6,6 +6,7 @@
 #include "base/text/base64.h"
 #include "base/text/decimal.h"
 #include "base/text/json_scan.h"
+#include "base/text/text.h"
 
 /* ---- validating ---- */
 
@@ -23,13 +24,18 @@ static enum tally_err refuse(const struct api_field *field, struct tally_diag *d
                                         [API_BASE64] = "base64 with padding",
                                         [API_OBJECT] = "an object"};
     const char *each = field->list ? "each item of " : "";
+    char words[200];
+    struct text list = text_begin(words, sizeof words);
 
+    for (size_t i = 0; field->words != NULL && field->words[i] != NULL; i++)
+        text_put(&list, "%s%s", i == 0 ? "one of " : ", ", field->words[i]);
     if (field->type == API_NUMBER)
         tally_diag_set(diag, "%s'%s' must be a whole number from %llu to %llu", each,
                        field->name, (unsigned long long)field->min,
                        (unsigned long long)max_of(field));
     else
-        tally_diag_set(diag, "%s'%s' must be %s", each, field->name, forms[field->type]);
+        tally_diag_set(diag, "%s'%s' must be %s", each, field->name,
+                       field->words != NULL ? words : forms[field->type]);
     return TALLY_E_INVALID;
 }
 
@@ -56,7 +62,9 @@ static bool has_type(const struct api_field *field, const json_t *value)
     case API_TIME:
         break;
     }
-    return size > 0;
+    for (size_t i = 0; size > 0 && field->words != NULL && field->words[i] != NULL; i++)
+        if (strcmp(text, field->words[i]) == 0) return true;
+    return size > 0 && field->words == NULL;
 }
 
 static enum tally_err check_object(const struct api_schema *schema, json_t *object,
@@ -218,8 +226,12 @@ static json_t *describe_value(const struct api_field *field, bool request, json_
     case API_TEXT:
         break;
     }
-    return json_pack("{s:s, s:o*}", "type", "string", "minLength",
-                     request ? json_integer(1) : NULL);
+    json_t *words = field->words == NULL ? NULL : json_array();
+
+    for (size_t i = 0; words != NULL && field->words[i] != NULL; i++)
+        (void)json_array_append_new(words, json_string(field->words[i]));
+    return json_pack("{s:s, s:o*, s:o*}", "type", "string", "minLength",
+                     request ? json_integer(1) : NULL, "enum", words);
 }
 
 json_t *schema_describe_field(const struct api_field *field, bool request, json_t *components)

@@ -34,7 +34,8 @@ struct api_field {
     /* The range of a number, or else of the length of a list. A `max` of 0 means no limit. */
     uint64_t min, max;
     const struct api_schema *schema;
-    const char *example; /* of a parameter or a string; or NULL */
+    const char *example;      /* of a parameter or a string; or NULL */
+    const char *const *words; /* the only values of a text, ending with NULL; or NULL */
 };
 
 /* An object. A request may contain only the listed members. A response may gain members in
