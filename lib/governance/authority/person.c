@@ -48,8 +48,7 @@ uint64_t roles_over(const struct policy *policy, const struct principal *princip
     for (uint32_t i = 0; i < principal->roles_count; i++) {
         const struct held_role *role = &principal->roles[i];
 
-        if ((role->expires_ms == 0 || time_ms < role->expires_ms) &&
-            role_covers(role->scope, subject))
+        if (role_is_live(role, time_ms) && role_covers(role->scope, subject))
             roles |= role_bit(policy, role);
     }
     return roles;
@@ -65,7 +64,7 @@ bool roles_may(const struct held_role *roles, uint32_t count, const struct event
     for (uint32_t i = 0; i < count; i++) {
         if ((may >> roles[i].role & 1) == 0) continue;
         if (!role_covers(roles[i].scope, event->subject)) continue;
-        if (roles[i].expires_ms == 0 || time_ms < roles[i].expires_ms)
+        if (role_is_live(&roles[i], time_ms))
             live = true;
         else
             *ret_expired = true;

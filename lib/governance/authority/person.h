@@ -9,6 +9,11 @@
 
 /* Is `subject` the scope itself or below it? An empty scope covers everything. */
 bool role_covers(struct bytes scope, const char *subject);
+/* Has the role not yet expired at this time? */
+static inline bool role_is_live(const struct held_role *role, uint64_t time_ms)
+{
+    return role->expires_ms == 0 || time_ms < role->expires_ms;
+}
 /* Does the role have this name and exactly this scope? */
 bool role_is(const struct held_role *role, const char *name, const char *scope);
 /* Find that role among `count` roles; NULL if it is absent. */
