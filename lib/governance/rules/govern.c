@@ -111,6 +111,7 @@ static enum tally_err gather_modules(struct govern *govern, const struct batch *
 
     if (err == TALLY_OK) err = delegations_gather(govern, batch, event, facts);
     if (err == TALLY_OK) err = people_gather(entries, event, facts);
+    if (err == TALLY_OK) err = passkeys_gather_exceptions(govern, event, facts);
     if (err == TALLY_OK && evidence_adds(event)) err = evidence_gather(govern, event, facts);
     if (err == TALLY_OK) err = stages_gather(govern, event, facts);
     if (err == TALLY_OK) err = comments_gather(govern, event, facts);

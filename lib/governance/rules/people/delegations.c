@@ -9,6 +9,7 @@
 #include "governance/rules/failures.h"
 #include "governance/rules/govern.h"
 #include "governance/state/delegation.h"
+#include "governance/state/giver.h"
 
 static const uint64_t lifetime_max_ms = UINT64_C(24) * 60 * 60 * 1000 * DELEGATION_DAYS_MAX;
 
@@ -241,12 +242,37 @@ static enum tally_err note_enrolment(const struct govern *govern, const struct e
     return keyless_put(&govern->entries, event->subject, govern->index);
 }
 
+/* Note that a service depends on the giver of the delegation that the event grants or uses. A
+ * use reveals a delegation that was granted before the ledger kept this note. */
+static enum tally_err note_giver(struct govern *govern, const struct event *event,
+                                 const struct facts *facts)
+{
+    const bool grants = event->type == EVENT_DELEGATION_GRANTED;
+    const struct bytes giver = grants ? text_bytes(event->actor) : facts->actor.responsible;
+    struct delegations current = {.count = 0};
+    uint64_t noted_ms = 0, until_ms = grants ? event->delegation_granted.expires_ms : 0;
+
+    if (facts->governance.level < LEVEL_EVIDENCE ||
+        (!grants && facts->facts.delegation.used_index == 0))
+        return TALLY_OK;
+    enum tally_err err = giver_until_get(&govern->entries, giver, &noted_ms);
+
+    if (err == TALLY_OK && !grants && noted_ms <= govern->time_ms)
+        err = get_current(govern, facts, event->actor, &current);
+    for (uint32_t i = 0; i < current.count; i++)
+        if (current.items[i].terms.expires_ms > until_ms)
+            until_ms = current.items[i].terms.expires_ms;
+    if (err != TALLY_OK || until_ms <= noted_ms) return err;
+    return giver_until_put(&govern->entries, giver, until_ms);
+}
+
 enum tally_err delegations_change(struct govern *govern, const struct event *event,
                                   const struct facts *facts)
 {
     struct delegations current;
-    enum tally_err err;
+    enum tally_err err = note_giver(govern, event, facts);
 
+    if (err != TALLY_OK) return err;
     if (event->type == EVENT_PRINCIPAL_UPDATED &&
         !bytes_equal(facts->target.responsible,
                      text_bytes(event->principal_updated.responsible)))

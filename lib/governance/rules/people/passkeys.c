@@ -1,5 +1,10 @@
 #include "governance/rules/people/passkeys.h"
 
+#include "formats/event/level.h"
+#include "governance/authority/policy_admins.h"
+#include "governance/rules/govern.h"
+#include "governance/state/giver.h"
+
 /* The list names what is allowed, so that a new type is denied until someone adds it. Add a
  * type only if its events cannot change who may act, or under which conditions. A change to the
  * list changes decisions, and so needs a feature level. */
@@ -84,6 +89,60 @@ bool passkeys_forbidden(const struct event *event, const struct ledger_key *key,
     return pubkey_is_passkey(pubkey_bytes(&key->public_key)) &&
            !passkeys_may_sign(event->type) && !is_consent(event, key, meaning, by_actor);
 }
+
+/* ---- what feature level 5 adds ---- */
+
+/* Does the person hold a role that publishers need under the policy that is pending? */
+static enum tally_err is_next_admin(const struct govern *govern, const struct facts *facts,
+                                    bool *ret_is)
+{
+    const struct entries *entries = &govern->entries;
+    struct in_force next = {.version = facts->governance.newest};
+    struct bytes encoded;
+
+    *ret_is = false;
+    if (next.version == govern->policy.version) return TALLY_OK;
+    enum tally_err err = policy_get(entries, next.version, &next.digest, &encoded);
+
+    if (err == TALLY_OK)
+        err = policy_decode(encoded, entries->arena, &next.policy, entries->diag);
+    if (err == TALLY_OK) *ret_is = policy_admins_has(&next, &facts->target);
+    return err;
+}
+
+/* A suspension must not remove somebody who could undo it, and must not silence a service, such
+ * as one that reports breaches. A delegation lapses for good when its giver is suspended. */
+static enum tally_err is_protected(const struct govern *govern, const struct event *event,
+                                   const struct facts *facts, bool *ret_protected)
+{
+    const struct principal *target = &facts->target;
+    uint64_t giver_until_ms = 0;
+
+    *ret_protected = true;
+    if (target->kind != POLICY_ACTOR_HUMAN || policy_admins_has(&govern->policy, target))
+        return TALLY_OK;
+    for (uint32_t i = 0; i < target->roles_count; i++)
+        if (target->roles[i].role == ROLE_ADMIN) return TALLY_OK;
+    const enum tally_err err =
+        giver_until_get(&govern->entries, text_bytes(event->subject), &giver_until_ms);
+
+    if (err != TALLY_OK || govern->time_ms < giver_until_ms) return err;
+    return is_next_admin(govern, facts, ret_protected);
+}
+
+enum tally_err passkeys_gather_exceptions(const struct govern *govern,
+                                          const struct event *event, struct facts *facts)
+{
+    bool *forbidden = &facts->facts.trust.by_passkey;
+
+    if (!*forbidden || facts->governance.level < LEVEL_EVIDENCE) return TALLY_OK;
+    /* For each version, the approval counts only as far as the person's roles cover it. */
+    if (event->type == EVENT_RECIPE_APPROVED) *forbidden = false;
+    if (event->type != EVENT_PRINCIPAL_SUSPENDED) return TALLY_OK;
+    return is_protected(govern, event, facts, forbidden);
+}
+
+/* ---- reuse of keys ---- */
 
 static void plain_id(struct bytes key, struct tally_hash *ret_id)
 {
