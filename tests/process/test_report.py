@@ -32,10 +32,12 @@ def tell(cluster):
             "artifacts": [{"role": "data", "manifest_root": digest("d"), "size": 1, "file_count": 1}]}
     append("data", "author", data)
     append("model", "author", model("m"))
+    append("code", "author", dict(example("code.registered"), subject="code/train"))
     started = example("run.started")
     started["subject"] = "model/m/run/r"
     started["refs"] = [{"rel": "REL_BASE", "event_hash": hashes["base"]},
-                       {"rel": "REL_TRAINED_ON", "event_hash": hashes["data"]}]
+                       {"rel": "REL_TRAINED_ON", "event_hash": hashes["data"]},
+                       {"rel": "REL_PRODUCED_BY", "event_hash": hashes["code"]}]
     append("run", "author", started)
     completed = example("run.completed")
     completed["subject"] = "model/m/run/r"
@@ -116,13 +118,16 @@ def check_all(source, hashes, stolen):
     about("exports", names=["export"])
     about("times", "--threshold=100000", names=["late"])
     about("bundle", "--subject=model/m/version/1",
-          names=["base", "data", "model", "run", "completed", "version", "denied", "approval",
+          names=["base", "data", "model", "code", "run", "completed", "version", "denied", "approval",
                  "incident", "update"])
     about("bundle", "--subject=model/m/version/2",
-          names=["base", "other", "data", "model", "run", "completed", "version", "merge"])
+          names=["base", "other", "data", "model", "code", "run", "completed", "version", "merge"])
     about("derived", "--base=base/b", names=["version", "merge"])
     about("derived", "--dataset=dataset/d", names=["version", "merge"])
     about("derived", "--base=base/c", names=["merge"])
+    about("derived", "--version=m/1", names=["merge"])
+    rows = about("derived", "--code=train", names=["version", "merge"])
+    check([row["derived_from"] for row in rows] == [["model/m/run/r"], ["model/m/version/1"]], "derived: %s" % rows)
     rows = about("compromised")
     check(rows[0]["index"] == stolen and rows[-1]["event"] == "key.revoked", "compromised: %s" % rows)
     check(hashes["base"] not in [row["event_hash"] for row in rows], "signed before the window: %s" % rows)

@@ -1,4 +1,5 @@
 #include "support/command/report_parity.h"
+#include "report/impact.h"
 
 #include <ftw.h>
 #include <jansson.h>
@@ -118,8 +119,8 @@ static void ask_about(const char *subject, const char *middle)
     const enum event_subject_kind kind = event_subject_kind(subject, NULL);
     const char *option = event_subject_word(kind);
 
-    if (kind == SUBJECT_BASE) ask("derived --base=%s", subject);
-    if (kind == SUBJECT_DATASET) ask("derived --dataset=%s", subject);
+    if (impact_accepts(subject)) ask("derived --%s=%s", option, subject);
+    if (kind == SUBJECT_DATASET) ask("derived --dataset=%s --at=%s", subject, middle);
     if (kind == SUBJECT_VERSION) ask("bundle --version=%s", subject);
     if (kind == SUBJECT_VERSION || kind == SUBJECT_ENVIRONMENT) {
         ask("pack --%s=%s", option, subject);

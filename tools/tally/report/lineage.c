@@ -3,6 +3,7 @@
 #include <jansson.h>
 
 #include "cli/out.h"
+#include "governance/rules/subjects.h"
 
 bool lineage_has(const json_t *map, const char *key)
 {
@@ -44,17 +45,6 @@ void lineage_need_references(struct needs *needs, const struct event *event, nee
             needs_event(needs, &event->refs[i].event_hash, visit, context);
 }
 
-/* The subject of the run that made a version; false when it names none. */
-static bool run_of(const struct event *event, char to[LIMIT_SUBJECT_SIZE + 1])
-{
-    char model[LIMIT_SUBJECT_SIZE + 1];
-
-    if (event->version_registered.run[0] == '\0') return false;
-    (void)report_model_of(event->subject, model);
-    return snprintf(to, LIMIT_SUBJECT_SIZE + 1, "%s/run/%s", model,
-                    event->version_registered.run) <= LIMIT_SUBJECT_SIZE;
-}
-
 enum tally_err lineage_each_origin(struct report *report, const struct replay_item *item,
                                    enum tally_err (*each)(struct report *, const char *,
                                                           const char *))
@@ -74,7 +64,7 @@ enum tally_err lineage_each_origin(struct report *report, const struct replay_it
             err = each(report, event->derived_from.items[i], "source");
     if (err != TALLY_OK || event->type != EVENT_VERSION_REGISTERED) return err;
     err = each(report, event->version_registered.base, "base_model");
-    if (err == TALLY_OK && run_of(event, run)) err = each(report, run, "run");
+    if (err == TALLY_OK && subject_run(event, run)) err = each(report, run, "run");
     for (uint32_t i = 0; i < event->version_registered.merged_count && err == TALLY_OK; i++)
         err = each(report, event->version_registered.merged[i].version, "merge");
     return err;

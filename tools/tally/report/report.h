@@ -56,7 +56,7 @@ struct report {
     bool has_from, has_to;
     uint64_t from_ms, to_ms;                     /* records with from_ms <= time < to_ms */
     bool of_moment;                              /* the report describes report_moment() */
-    const char *subject;                         /* a version, base or data set */
+    const char *subject;                         /* a version, or any input */
     char subject_buffer[LIMIT_SUBJECT_SIZE + 1]; /* storage for `subject` */
     uint64_t threshold_ms, max_age_ms;
     struct report_scope scopes[REPORT_SCOPES];
@@ -85,6 +85,7 @@ struct report_kind {
     const char *command;        /* "report changes" */
     const char *const *columns; /* ends with NULL */
     uint32_t head;              /* the number of columns on a row's first line */
+    const char *csv_last;       /* this column and the later ones end a CSV row; or NULL */
     bool uncut;                 /* rows are not filtered by scope or interval */
     /* Validate the options before the log is read, and report errors; or NULL. */
     enum tally_err (*begin)(struct report *report);

@@ -1,195 +1,195 @@
-/* report derived: everything that is built from a base or a data set. */
+/* report derived: the versions that use a base, a data set, a piece of code or a version. */
 #include <jansson.h>
-#include <string.h>
+#include <stdlib.h>
 
-#include "cli/count.h"
 #include "cli/out.h"
-#include "crypto/hash.h"
+#include "report/impact_code.h"
+#include "report/impact_view.h"
 #include "report/lineage.h"
 
-/* maps[0]: event hash -> subject, for events about derived subjects; maps[1]: those subjects;
- * maps[2]: the origins of the current event; maps[3]: roots and weights of derived versions. */
+/* In report->maps: event hash -> subject, for lineage_each_origin(); the origins of the current
+ * version through which it uses the subject; the map of impact_code.h. */
+enum { SUBJECTS, THROUGH, RAN_CODE };
 
-static enum tally_err note_origin(struct report *report, const char *subject, const char *how)
+struct derived {
+    struct impact impact;
+    const struct impact_user *group; /* whose rows are being added, newest first */
+    uint32_t left;                   /* of those */
+};
+
+static bool is_about_code(const struct report *report)
 {
+    return event_subject_kind(report->subject, NULL) == SUBJECT_CODE;
+}
+
+static enum tally_err open_impact(struct report *report)
+{
+    const struct impact_query query = {report->replay, report->subject, report->maps[RAN_CODE],
+                                       &report->refusal};
+
+    if (report->state != NULL) return TALLY_OK;
+    struct derived *derived = arena_zalloc(report->arena, 1, sizeof *derived);
+
+    report->state = derived;
+    return derived == NULL ? TALLY_E_NO_MEMORY : impact_open(&query, &derived->impact);
+}
+
+static void derived_close(struct report *report)
+{
+    struct derived *derived = report->state;
+
+    if (derived != NULL) impact_close(&derived->impact);
+}
+
+static void derived_needs(struct report *report, struct needs *needs)
+{
+    needs_query(needs, (struct mirror_query){MIRROR_SUBJECT, .text = report->subject,
+                                             .allowed = true, .limit = 1});
+    if (is_about_code(report))
+        impact_code_read(needs, report->replay, report->subject, report->maps[RAN_CODE]);
+    if (needs->err != TALLY_OK || !needs_ok(needs, open_impact(report))) return;
+    const struct derived *derived = report->state;
+
+    for (uint32_t i = 0; i < derived->impact.count; i++)
+        needs_record(needs, derived->impact.users[i].index, NULL, NULL);
+}
+
+static enum tally_err derived_record(struct report *report, const struct replay_item *item)
+{
+    if (!report_allowed(item)) return TALLY_OK;
+    if (strcmp(item->event.subject, report->subject) == 0) report->found = true;
+    const enum tally_err err =
+        is_about_code(report) ? impact_code_learn(report->maps[RAN_CODE], report->subject, item)
+                              : TALLY_OK;
+
+    return err == TALLY_OK && item->event.type == EVENT_VERSION_REGISTERED
+               ? report_keep(report, item)
+               : err;
+}
+
+/* ---- rows ---- */
+
+static enum tally_err note_origin(struct report *report, const char *origin, const char *how)
+{
+    struct derived *derived = report->state;
+    struct provenance provenance;
+    const enum tally_err err = impact_provenance(&derived->impact, origin, &provenance);
+
     (void)how;
-    return lineage_has(report->maps[1], subject) ? lineage_note(report->maps[2], subject, "")
-                                                 : TALLY_OK;
+    return err == TALLY_OK && impact_find(&derived->impact, &provenance) != NULL
+               ? lineage_note(report->maps[THROUGH], origin, "")
+               : err;
 }
 
-static enum tally_err derived_row(struct report *report, const struct replay_item *item)
-{
-    const struct event_artifact *artifact =
-        event_artifact(&item->event, event_type_info(item->event.type)->artifact);
-    json_t *row = report_event(report, item), *from = json_array(), *value;
-    const char *key;
-
-    json_object_foreach(report->maps[2], key, value)(void)
-        json_array_append_new(from, json_string(key));
-    if (row == NULL || from == NULL) {
-        json_decref(row);
-        json_decref(from);
-        return TALLY_E_NO_MEMORY;
-    }
-    (void)json_object_set_new(row, "manifest_root",
-                              out_json_hex(artifact->manifest_root.bytes, TALLY_HASH_BYTES));
-    if (json_object_set_new(row, "derived_from", from) != 0) return TALLY_E_NO_MEMORY;
-    return report_add(report, row);
-}
-
-static bool contains_any(const struct provenance_item *item, const struct hashes *keys)
-{
-    for (uint32_t i = 0; i < keys->count; i++)
-        if (hashes_have(&item->registration.keys, &keys->items[i])) return true;
-    return false;
-}
-
-/* For a version that names no derived origin, adds those that its eligibility answer has. */
-static enum tally_err add_unnamed(struct report *report, const char *version, json_t *from)
+/* Lists the origins that the registration names and that lead to the subject. If there are
+ * none, the first step of the path takes their place. */
+static enum tally_err add_origins(struct report *report, const struct replay_item *item,
+                                  const json_t *path, json_t *origins)
 {
     const struct entries *entries = replay_entries(report->replay, &report->refusal);
-    struct provenance provenance = {.count = 0};
-    struct registration origin;
-    struct hashes attached = {.count = 0}; /* the keys of a finding against the origin */
-    enum tally_err err = registration_get(entries, report->subject, &origin);
+    enum tally_err err = TALLY_OK;
+    const char *origin = NULL;
+    json_t *unused;
 
-    if (err == TALLY_OK) err = registration_attached(entries->arena, &origin, &attached);
-    if (err == TALLY_OK) err = lineage_provenance(entries, version, &provenance);
-    for (uint32_t i = 0; i < provenance.count && err == TALLY_OK; i++) {
-        const struct provenance_item *item = &provenance.items[i];
+    (void)json_object_clear(report->maps[SUBJECTS]);
+    (void)json_object_clear(report->maps[THROUGH]);
+    for (uint32_t i = 0; i < item->event.refs_count && err == TALLY_OK; i++) {
+        const struct tally_hash *hash = &item->event.refs[i].event_hash;
 
-        /* A version is not derived from a later registration of its own weights. */
-        if (!provenance_by_makers(item) ||
-            (i == 0 && item->registration.index <= origin.index) ||
-            (strcmp(item->subject, report->subject) != 0 && !contains_any(item, &attached)))
-            continue;
-        if (json_array_append_new(from,
-                                  json_string(i == 0 ? report->subject : item->subject)) != 0)
-            err = TALLY_E_NO_MEMORY;
+        err = registered_path_get(entries, hash, &origin);
+        if (err == TALLY_OK && origin != NULL)
+            err = lineage_note_hash(report->maps[SUBJECTS], hash, origin);
+    }
+    if (err == TALLY_OK) err = lineage_each_origin(report, item, note_origin);
+    if (err == TALLY_OK && json_object_size(report->maps[THROUGH]) == 0)
+        err =
+            lineage_note(report->maps[THROUGH], out_text_in(json_array_get(path, 0), "to"), "");
+    json_object_foreach(report->maps[THROUGH], origin, unused)
+    {
+        if (json_array_append_new(origins, json_string(origin)) != 0) err = TALLY_E_NO_MEMORY;
     }
     return err;
 }
 
-static enum tally_err add_tested(void *context, uint64_t number, struct bytes entry)
+/* Adds the places as ENVIRONMENT:NAME, and the answers as ENVIRONMENT:REASON. */
+static int add_cells(json_t *row, const json_t *view)
 {
-    struct report *report = context;
-    json_t *row = json_loadb((const char *)entry.data, entry.size, JSON_ALLOW_NUL, NULL);
-    json_t *from = json_object_get(row, "derived_from");
-    const char *version = json_string_value(json_object_get(row, "subject"));
-    bool failed = false;
-    enum tally_err err = row == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+    int status = json_object_update_new(
+        row, json_pack("{s:O, s:[], s:O, s:O, s:[], s:[]}", "manifest_root",
+                       json_object_get(view, "manifest_root"), "derived_from", "use",
+                       json_object_get(view, "use"), "link", json_object_get(view, "link"),
+                       "serving", "answers"));
+    const json_t *each;
+    size_t i;
 
-    (void)number;
-    if (err == TALLY_OK && json_array_size(from) == 0) err = add_unnamed(report, version, from);
-    if (err == TALLY_OK && json_array_size(from) > 0) {
-        err = replay_failed(report->replay, version, &failed, NULL);
-        if (err == TALLY_OK) err = lineage_note(row, "tests", failed ? "failed" : "");
-        if (err == TALLY_OK) return report_add(report, row);
-    }
+    json_array_foreach(json_object_get(view, "serving"), i, each) status |=
+        json_array_append_new(
+            json_object_get(row, "serving"),
+            json_sprintf("%s:%s", out_text_in(each, "environment"), out_text_in(each, "name")));
+    json_array_foreach(json_object_get(view, "answers"), i, each) status |=
+        json_array_append_new(json_object_get(row, "answers"),
+                              json_sprintf("%s:%s", out_text_in(each, "environment"),
+                                           json_is_true(json_object_get(each, "may_run"))
+                                               ? "yes"
+                                               : out_text_in(each, "reason")));
+    return status;
+}
+
+static enum tally_err add_row(struct report *report, const struct replay_item *item)
+{
+    struct derived *derived = report->state;
+
+    if (derived->left == 0 || derived->group[derived->left - 1].index != item->record.index)
+        return TALLY_OK;
+    const struct impact_user *user = &derived->group[--derived->left];
+    const uint64_t time_ms = report->of_moment ? report_moment(report) : report_now(report);
+    json_t *row = report_event(report, item), *view = NULL;
+    bool failed = false;
+    enum tally_err err = impact_view_item(&derived->impact, user, time_ms, &view);
+
+    if (err == TALLY_OK && add_cells(row, view) != 0) err = TALLY_E_NO_MEMORY;
+    if (err == TALLY_OK)
+        err = add_origins(report, item, json_object_get(view, "path"),
+                          json_object_get(row, "derived_from"));
+    if (err == TALLY_OK)
+        err = replay_failed(report->replay, user->version, &failed, &report->refusal);
+    if (err == TALLY_OK) err = lineage_note(row, "tests", failed ? "failed" : "");
+    json_decref(view);
+    if (err == TALLY_OK) return report_add(report, row);
     json_decref(row);
     return err;
 }
 
-/* The rows are those of all versions so far. Keeps the derived ones, and marks those whose
- * weights failed a test, under any name, and passed no newer one. */
+/* The serving versions come first. Each group is in the order of the log. */
 static enum tally_err derived_state(struct report *report, struct ledger_replay *replay)
 {
-    struct spool rows = report->rows;
+    enum tally_err err = open_impact(report);
+    struct derived *derived = report->state;
 
     (void)replay;
-    report->rows = (struct spool){0};
-    const enum tally_err err = spool_each(&rows, add_tested, report, &report->refusal);
-    spool_close(&rows);
-    return err;
+    if (err != TALLY_OK || derived->impact.count == 0) return err;
+    derived->group = derived->impact.users;
+    derived->left = derived->impact.serving_count;
+    err = report_each_kept(report, add_row);
+    derived->group += derived->impact.serving_count;
+    derived->left = derived->impact.count - derived->impact.serving_count;
+    return err == TALLY_OK ? report_each_kept(report, add_row) : err;
 }
 
-/* Returns the hashes that identify an artifact: its root, then its primary weights, then
- * NULL. */
-static const struct tally_hash *identity_at(const struct event *event, uint32_t n)
-{
-    const struct event_artifact *artifact =
-        event_artifact(event, event_type_info(event->type)->artifact);
-
-    if (n == 0) return &artifact->manifest_root;
-    if (n <= artifact->primary_count) return &artifact->digests[n - 1];
-    return n == artifact->primary_count + 1 && !hash_is_zero(&artifact->weights)
-               ? &artifact->weights
-               : NULL;
-}
-
-static enum tally_err add_derived(struct report *report, const struct replay_item *item)
-{
-    const struct tally_hash *hash;
-    enum tally_err err = TALLY_OK;
-
-    for (uint32_t n = 0; err == TALLY_OK && (hash = identity_at(&item->event, n)) != NULL; n++)
-        err = lineage_note_hash(report->maps[3], hash, "");
-    return err;
-}
-
-/* A derived version that is registered again as a base passes its lineage on. */
-static bool is_derived_base(const struct report *report, const struct event *event)
-{
-    const struct tally_hash *hash;
-
-    if (event->type != EVENT_BASE_MODEL_REGISTERED) return false;
-    for (uint32_t n = 0; (hash = identity_at(event, n)) != NULL; n++)
-        if (lineage_at_hash(report->maps[3], hash) != NULL) return true;
-    return false;
-}
-
-static enum tally_err derived(struct report *report, const struct replay_item *item)
-{
-    const struct event *event = &item->event;
-    enum tally_err err = TALLY_OK;
-
-    if (!report_allowed(item)) return TALLY_OK;
-    if (!report->found && strcmp(event->subject, report->subject) == 0) {
-        report->found = true;
-        err = lineage_note(report->maps[1], event->subject, "");
-    }
-    if (err == TALLY_OK &&
-        (event->type == EVENT_RUN_STARTED || event->type == EVENT_VERSION_REGISTERED)) {
-        (void)json_object_clear(report->maps[2]);
-        err = lineage_each_origin(report, item, note_origin);
-        if (err == TALLY_OK && json_object_size(report->maps[2]) > 0) {
-            err = lineage_note(report->maps[1], event->subject, "");
-            if (err == TALLY_OK && event->type == EVENT_VERSION_REGISTERED)
-                err = add_derived(report, item);
-        }
-        if (err == TALLY_OK && event->type == EVENT_VERSION_REGISTERED)
-            err = derived_row(report, item);
-    }
-    if (err == TALLY_OK && is_derived_base(report, event))
-        err = lineage_note(report->maps[1], event->subject, "");
-    if (err == TALLY_OK && lineage_has(report->maps[1], event->subject))
-        err = lineage_note_hash(report->maps[0], &event->hash, event->subject);
-    return err;
-}
-
-static void need_references(void *context, const struct replay_item *item)
-{
-    lineage_need_references(context, &item->event, NULL, NULL);
-}
-
-/* Any version may inherit the subject through its weights, without naming it. */
-static void derived_needs(struct report *report, struct needs *needs)
-{
-    static const enum event_type types[] = {EVENT_BASE_MODEL_REGISTERED, EVENT_RUN_STARTED,
-                                            EVENT_VERSION_REGISTERED};
-
-    needs_query(needs, (struct mirror_query){MIRROR_SUBJECT, .text = report->subject,
-                                             .allowed = true, .limit = 1});
-    for (size_t i = 0; i < CLI_COUNT(types); i++)
-        needs_each(needs, (struct mirror_query){MIRROR_TYPE, .type = types[i], .allowed = true},
-                   need_references, needs);
-}
-
-static const char *const derived_columns[] = {REPORT_EVENT_COLUMNS, "derived_from",
-                                              "manifest_root", "tests", NULL};
+static const char *const derived_columns[] = {REPORT_EVENT_COLUMNS,
+                                              "derived_from",
+                                              "manifest_root",
+                                              "tests",
+                                              "use",
+                                              "link",
+                                              "serving",
+                                              "answers",
+                                              NULL};
 const struct report_kind report_derived = {.command = "report derived",
                                            .columns = derived_columns,
                                            .head = REPORT_EVENT_HEAD,
+                                           .csv_last = "use",
                                            .needs = derived_needs,
-                                           .record = derived,
-                                           .state = derived_state};
+                                           .record = derived_record,
+                                           .state = derived_state,
+                                           .close = derived_close};

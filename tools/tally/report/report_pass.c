@@ -35,7 +35,9 @@ static enum tally_err take_state(void *context, struct ledger_replay *replay)
 /* The time before which the kind wants the state, or 0 for the final state. */
 static uint64_t state_ms(const struct report *report)
 {
-    return report->kind->state_of_moment && report->has_to ? report->to_ms : 0;
+    return (report->kind->state_of_moment || report->of_moment) && report->has_to
+               ? report->to_ms
+               : 0;
 }
 
 enum tally_err report_pass_audit(struct report *report, uint32_t threads,

@@ -121,8 +121,10 @@ static uint32_t order_csv(const struct report *report, const char *to[COLUMNS_MA
     const struct report_kind *kind = report->kind;
     uint32_t count = 0;
     bool added = false;
+    size_t c = 0;
 
-    for (size_t c = 0; kind->columns[c] != NULL; c++) {
+    for (; kind->columns[c] != NULL; c++) {
+        if (kind->csv_last != NULL && strcmp(kind->columns[c], kind->csv_last) == 0) break;
         if (strcmp(kind->columns[c], REPORT_SIGNERS) == 0)
             added = true;
         else
@@ -133,6 +135,7 @@ static uint32_t order_csv(const struct report *report, const char *to[COLUMNS_MA
         to[count++] = "names";
         to[count++] = "documents";
     }
+    for (; kind->columns[c] != NULL; c++) to[count++] = kind->columns[c];
     return count;
 }
 

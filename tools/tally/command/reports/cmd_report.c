@@ -245,6 +245,15 @@ static const struct cli_option derived_options[] = {
      .type = CLI_TEXT,
      .argument = "DATASET",
      .text = "list the versions trained on this data set, as NAME or dataset/NAME"},
+    {.name = "code",
+     .type = CLI_TEXT,
+     .argument = "CODE",
+     .text = "list the versions made by this code, as NAME or code/NAME"},
+    {.name = "version",
+     .type = CLI_TEXT,
+     .argument = "MODEL/VERSION",
+     .text = "list the versions that are made from this version or have its weights"},
+    AT_OPTIONS,
     INTERVAL_OPTIONS,
     COMMON_OPTIONS};
 
@@ -372,11 +381,12 @@ REPORT(command_report_pack, "pack", pack_options,
        " --version=credit-scorer/7 --out=scorer-evidence");
 REPORT(
     command_report_derived, "derived", derived_options,
-    "list every version derived from a base model or a data set",
-    "A version is derived from a base or data set if it refers to it directly, or through any "
-    "number of bases, runs, data sets and merged versions. Each row lists the intermediate "
-    "steps. A derived version that was registered again as a base counts as one step. The "
-    "interval applies to the time at which the version was registered." INTERVAL,
+    "list every version that uses a base, a data set, code or a version",
+    "Lists every version whose answer a finding against the input can change, by the lineage "
+    "that 'tally check' uses. That includes weights and data under other names. Each row tells "
+    "how the version uses the input, where it is serving, and its answers. The serving "
+    "versions come first. --at and --on describe a past state. The interval applies only to "
+    "the time at which the version was registered." INTERVAL,
     " --base=base/llama-3");
 REPORT(command_report_access, "access", interval_options,
        "list the principals, keys and roles, and when each was valid",

@@ -5,6 +5,7 @@
 #include "base/os/clock.h"
 #include "base/text/duration.h"
 #include "base/text/moment.h"
+#include "cli/count.h"
 #include "client/workflow/workflow.h"
 #include "formats/event/event_types.h"
 
@@ -54,8 +55,13 @@ static enum tally_err take_interval(struct cli *cli, struct report *report)
 {
     enum tally_err err;
 
-    if (cli_has(cli, "at")) return take_moment(cli, report);
-    if (!cli_has(cli, "from")) return TALLY_OK;
+    if (!cli_has(cli, "from")) return cli_has(cli, "at") ? take_moment(cli, report) : TALLY_OK;
+    if (cli_has(cli, "at") && (cli_text(cli, "at") != NULL || cli_text(cli, "on") != NULL))
+        return cli_text(cli, "from") == NULL && cli_text(cli, "to") == NULL
+                   ? take_moment(cli, report)
+                   : cli_failf(cli, TALLY_E_INVALID,
+                               "pass either a moment (--at, --on) or an interval (--from, "
+                               "--to), not both");
     err = take_time(cli, "from", &report->has_from, &report->from_ms);
     if (err == TALLY_OK) err = take_time(cli, "to", &report->has_to, &report->to_ms);
     if (err != TALLY_OK) return err;
@@ -68,20 +74,23 @@ static enum tally_err take_interval(struct cli *cli, struct report *report)
 
 static enum tally_err take_subject(struct cli *cli, struct report *report)
 {
+    static const enum event_subject_kind kinds[] = {SUBJECT_BASE, SUBJECT_DATASET, SUBJECT_CODE,
+                                                    SUBJECT_VERSION};
     enum event_subject_kind kind = SUBJECT_VERSION;
-    const char *option = "version";
+    size_t count = 0;
 
-    if (cli_has(cli, "base")) {
-        const bool base = cli_text(cli, "base") != NULL;
+    for (size_t i = 0; i < CLI_COUNT(kinds); i++) {
+        const char *name = event_subject_word(kinds[i]);
 
-        if (base == (cli_text(cli, "dataset") != NULL))
-            return cli_failf(cli, TALLY_E_INVALID, "pass exactly one of --base and --dataset");
-        kind = base ? SUBJECT_BASE : SUBJECT_DATASET;
-        option = base ? "base" : "dataset";
+        if (!cli_has(cli, name) || cli_text(cli, name) == NULL) continue;
+        kind = kinds[i];
+        count++;
     }
-    const char *text = cli_has(cli, option) ? cli_text(cli, option) : NULL;
-
-    if (text == NULL) return TALLY_OK;
+    if (cli_has(cli, "base") && count != 1)
+        return cli_failf(cli, TALLY_E_INVALID,
+                         "pass exactly one of --base, --dataset, --code and --version");
+    if (count == 0) return TALLY_OK;
+    const char *option = event_subject_word(kind), *text = cli_text(cli, option);
     const enum event_subject_kind given = event_subject_kind(text, NULL);
 
     /* Without this check, model/m would be read as version m of a model named "model". */

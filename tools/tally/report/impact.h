@@ -1,0 +1,61 @@
+/* impact - Finds the versions that use a base, a data set, a piece of code or a version.
+ *
+ * Invariant: the list contains every other version whose answer a finding, an incident or a
+ * correction against the subject can change. It follows no names of its own: it reads each
+ * version's provenance, as an answer does, and looks there for the subject or its content.
+ *
+ * Time and memory grow with the number of registrations, not with the size of the log. Errors
+ * are those of the replay's entries, with a text in `diag`. One thread. */
+#ifndef REPORT_IMPACT_H
+#define REPORT_IMPACT_H
+
+#include "governance/eligibility/provenance.h"
+#include "report/needs.h"
+
+struct json_t;
+
+struct impact_user {
+    const char *version;
+    uint64_t index; /* of its registration */
+    bool serving;
+};
+
+struct impact_query {
+    struct ledger_replay *replay; /* it must not advance while the impact is open */
+    const char *subject;
+    const struct json_t *ran_code; /* see impact_code.h; NULL unless the subject is code */
+    struct tally_diag *diag;
+};
+
+struct impact {
+    struct impact_query query;
+    struct impact_user *users; /* those that serve, then the others; each newest first */
+    uint32_t count, serving_count;
+
+    /* The rest belongs to the impact*.c files. */
+    struct arena *arena;    /* lives as long as the impact */
+    struct entries entries; /* its arena is reset by impact_provenance() */
+    struct impact_entry *copied;
+    uint32_t copied_count;
+    struct hashes keys;     /* to which the subject's findings and licence attach, sorted */
+    const char *first_code; /* the name under which incidents about the code are stored */
+    struct json_t *places;  /* see impact_serving.h */
+};
+
+/* Is the subject of a kind that versions use? */
+bool impact_accepts(const char *subject);
+/* Lists the users; a subject that is not registered has none. The impact must not be moved.
+ * Close it even after an error. */
+TALLY_NODISCARD enum tally_err impact_open(const struct impact_query *query,
+                                           struct impact *ret_impact);
+void impact_close(struct impact *impact);
+
+/* Reads the provenance of any subject. It is valid until the next call. */
+TALLY_NODISCARD enum tally_err impact_provenance(struct impact *impact, const char *subject,
+                                                 struct provenance *ret_provenance);
+/* Returns the item with the strongest link that is the subject, has its content or was made by
+ * its code; or NULL. */
+const struct provenance_item *impact_find(const struct impact *impact,
+                                          const struct provenance *provenance);
+
+#endif
