@@ -13,6 +13,7 @@
  *   dry STEP NAME,... JSON         the same, but only ask what the decision would be
  *   effects STEP NAME,... JSON     the same, but list the immediate effects as `status` does
  *   answer|check|proof|replay Q    answer a question through one surface (surfaces.c)
+ *   impact SUBJECT                 list the versions that use it
  *   status                         list everything that is serving, with its answer
  *   preview                        the same, with the answer after an upgrade
  *   notices                        what the notifier has detected since the last such request

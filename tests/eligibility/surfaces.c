@@ -4,6 +4,7 @@
  * does not name; `check` also takes an endpoint in the place of the environment. An answer is
  * "REASON VERSION EXIT_STATUS VALID_UNTIL WARNING,... INPUT,...". */
 #include <inttypes.h>
+#include <jansson.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -12,6 +13,7 @@
 #include "formats/event/level.h"
 #include "governance/eligibility/eligibility.h"
 #include "ledger/storage/entries.h"
+#include "report/impact_view.h"
 #include "support/ledger/paper_ledger.h"
 #include "support/ledger/status_run.h"
 
@@ -176,6 +178,26 @@ static void list_serving(struct driver *driver, bool preview)
     } while (page.next[0] != '\0');
 }
 
+static void list_users(struct driver *driver, const char *subject)
+{
+    struct impact impact;
+
+    if (driver->replay == NULL) driver->replay = ledger_run_replay(&driver->run);
+    const struct impact_query query = {driver->replay, subject, .diag = &driver->diag};
+
+    driver_must(driver, impact_open(&query, &impact));
+    for (uint32_t i = 0; i < impact.count; i++) {
+        json_t *item = NULL;
+
+        driver_must(driver, impact_view_item(&impact, &impact.users[i],
+                                             driver->run.chain.time_ms, &item));
+        ASSERT(json_dumpf(item, stdout, JSON_COMPACT) == 0);
+        (void)putchar('\t');
+        json_decref(item);
+    }
+    impact_close(&impact);
+}
+
 bool surfaces_reply(struct driver *driver, const char *verb, char *request)
 {
     static const struct {
@@ -189,6 +211,10 @@ bool surfaces_reply(struct driver *driver, const char *verb, char *request)
 
     if (strcmp(verb, "status") == 0 || strcmp(verb, "preview") == 0) {
         list_serving(driver, verb[0] == 'p');
+        return true;
+    }
+    if (strcmp(verb, "impact") == 0) {
+        list_users(driver, request);
         return true;
     }
     for (size_t i = 0; i < sizeof surfaces / sizeof surfaces[0]; i++) {
