@@ -76,6 +76,28 @@ def reads_agree_with_the_commands(full):
         full.ask(f"/v1/records?{query}", status=400)
 
 
+def users_are_listed(full):
+    path = "/v1/impact?subject=base/tiny-llama&limit=1"
+    first = full.ask(path).json()
+    user = first["items"][0]
+    check(user["serving"][0]["name"] == "endpoint/chat" and user["answers"][0]["may_run"], first)
+    check((first["total"], first["serving_total"], first["graph"]["cut"]) == (2, 1, True), first)
+    last = full.ask(f"{path}&cursor={first['next']}").json()
+    check(last["items"][0]["version"] == "model/scorer/version/1" and last["next"] is None, last)
+    graph = full.ask("/v1/impact?subject=model/scorer/version/1").json()["graph"]
+    roles = {node["id"]: node["role"] for node in graph["nodes"]}
+    check(roles["base/tiny-llama"] == "input" and not graph["cut"], graph)
+    check(all({edge["from"], edge["to"]} <= set(roles) for edge in graph["edges"]), graph)
+    for query, status in (
+        ("subject=dataset/none", 404),
+        ("subject=base/tiny-llama&at=2000-01-01", 404),
+        ("subject=base/tiny-llama&at=soon", 400),
+        ("subject=model/scorer", 400),
+        ("limit=1", 400),
+    ):
+        full.ask(f"/v1/impact?{query}", status=status)
+
+
 def access_is_enforced(address, gate):
     examples = {"{index}": "1", "{hash}": "0" * 64, "{name}": "register"}
     for pattern, operations in DESCRIPTION["paths"].items():
@@ -300,6 +322,7 @@ def main():
                 return Client(address, secrets[1])
 
             reads_agree_with_the_commands(full())
+            users_are_listed(full())
             access_is_enforced(address, gate())
             tokens_are_reloaded(address)
             only_a_yes_succeeds(gate())

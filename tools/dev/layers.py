@@ -65,7 +65,7 @@ MAY = {
     "tools/tally/server/http": {"crypto", "wire"},
     "tools/tally/server/runtime": {"cli", "http"},
     "tools/tally/server/delivery": LIB | {"cli", "runtime"},
-    "tools/tally/server/api": LIB | {"cli", "log", "mirror", "query", "runtime", "http"},
+    "tools/tally/server/api": LIB | {"cli", "log", "mirror", "query", "report", "ledger", "runtime", "http"},
     "tools/tally/server/console": LIB | {"mirror", "cli", "log", "explain", "query", "report", "evidence", "http", "api"},
     "tools/tally/server/notify": LIB | {"cli", "source", "mirror", "query", "report", "runtime", "delivery", "ledger"},
     "tools/tally/server/tiles": LIB | LOG | {"cli", "runtime", "http", "ledger"},

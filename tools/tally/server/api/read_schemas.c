@@ -167,6 +167,15 @@ const struct api_schema status_schema = {"Status", "The output of `tally status 
 
 /* ---- effects ---- */
 
+static const struct api_field environment_answer_fields[] = {
+    TEXT("environment", "The name of the environment."),
+    FLAG("may_run", "The version may run there."),
+    RESULT_FIELDS,
+};
+const struct api_schema environment_answer_schema = {"EnvironmentAnswer",
+                                                     "The answer in one environment.",
+                                                     API_FIELDS(environment_answer_fields)};
+
 static const struct api_field effect_answer_fields[] = {
     FLAG("may_run", "The artifact may run there."),
     RESULT_FIELDS,

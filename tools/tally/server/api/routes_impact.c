@@ -1,0 +1,184 @@
+/* The route that lists what uses an input, with the schema of report/impact_view.h. */
+#include <jansson.h>
+
+#include "base/text/moment.h"
+#include "cli/out.h"
+#include "governance/state/subject.h"
+#include "report/impact_code.h"
+#include "report/impact_view.h"
+#include "server/api/api_mirror.h"
+#include "server/api/list_cursor.h"
+#include "server/api/read_schemas.h"
+
+#define TEXT(name, ...)   {name, API_TEXT, .text = __VA_ARGS__}
+#define NUMBER(name, ...) {name, API_NUMBER, .text = __VA_ARGS__}
+#define FLAG(name, ...)   {name, API_FLAG, .text = __VA_ARGS__}
+#define LIST(name, of, ...)                                                                    \
+    {name, API_OBJECT, .schema = (of), .list = true, .text = __VA_ARGS__}
+#define SCHEMA(id, name, text, ...)                                                            \
+    static const struct api_field id##_fields[] = {__VA_ARGS__};                               \
+    static const struct api_schema id = {name, text, API_FIELDS(id##_fields)}
+
+SCHEMA(edge, "ImpactEdge", "A step from a subject to something that it uses.",
+       TEXT("from", "The user."), TEXT("to", "What it uses."),
+       TEXT("how", "This is base, trained_on, source, derived_from, inherited, same_weights, "
+                   "shares_data, run, code or same_code."),
+       TEXT("text", "The same as words that stand between the two subjects."));
+SCHEMA(node, "ImpactNode", "A subject in a lineage graph.", TEXT("id", "The subject."),
+       TEXT("kind", "This is base, dataset, code, run or version."),
+       TEXT("role", "This is subject, input (of the subject), user (an item of this page) or "
+                    "between (on the path of a user)."),
+       FLAG("serving", "It is a version that is serving."));
+SCHEMA(graph_schema, "ImpactGraph", "The subject's inputs, and the paths of this page's items.",
+       LIST("nodes", &node, "At most 250 subjects."), LIST("edges", &edge, "Their links."),
+       FLAG("cut", "Inputs or users are missing, because they did not fit or are on other "
+                   "pages."));
+SCHEMA(place, "ImpactPlace", "A place at which a version is serving.",
+       TEXT("environment", "The name of its environment."),
+       TEXT("name", "This is endpoint/NAME or model/NAME@ALIAS."),
+       TEXT("how", "This is live, rollout, observed or alias."));
+SCHEMA(user, "ImpactUser", "A version that uses the subject.", TEXT("version", "The version."),
+       TEXT("model", "Its model."), NUMBER("index", "The record that registered it."),
+       {"manifest_root", API_HASH, .text = "The root of its artifact."},
+       TEXT("link", "This is declared, by_maker (a maker of the weights named the input "
+                    "elsewhere, before this registration) or by_others."),
+       TEXT("use", "The path as a sentence."),
+       LIST("path", &edge, "The steps from the version to the subject."),
+       LIST("serving", &place, "Where it is serving."),
+       LIST("answers", &environment_answer_schema,
+            "One for each environment in which it is serving or was ever approved."));
+SCHEMA(impact_schema, "Impact", "The versions that use a subject.", LIST_FIELDS(&user),
+       TEXT("subject", "The subject."), {"time", API_TIME, .text = "The time of the answers."},
+       NUMBER("total", "The number of items on all pages."),
+       NUMBER("serving_total", "How many of those are serving."),
+       {"graph", API_OBJECT, .schema = &graph_schema, .text = "The lineage graph."});
+
+/* Moves the cursor of a first page to the parameter `at`. */
+static enum tally_err take_moment(struct call *call, struct mirror_reader *reader,
+                                  struct list_cursor *cursor)
+{
+    const char *at = call_text(call, "at");
+
+    if (at == NULL || call_text(call, "cursor") != NULL) return TALLY_OK;
+    if (!moment_parse(at, &cursor->time_ms))
+        return call_fail(call, TALLY_E_INVALID,
+                         "the parameter 'at' is not a valid date or time; use the form "
+                         "2026-03-01 or 2026-03-01T12:00Z");
+    const enum tally_err err =
+        mirror_count_before(reader, cursor->time_ms, &cursor->size, &call->diag);
+
+    if (cursor->size == 0) cursor->size = 1; /* the genesis, which registers nothing */
+    return err;
+}
+
+/* An empty list for a mistyped name would look as if nothing used the input. */
+static enum tally_err require_registered(struct call *call, const struct impact_query *query)
+{
+    struct subject_state state;
+    bool found = false;
+    const enum tally_err err =
+        subject_state_find(replay_entries(query->replay, &call->diag), query->subject,
+                           strlen(query->subject), &found, &state);
+
+    if (err != TALLY_OK || (found && state.registered)) return err;
+    return call_fail(call, TALLY_E_NOT_FOUND, "%s %s", query->subject,
+                     call_text(call, "at") == NULL ? "is not registered"
+                                                   : "was not registered at that time");
+}
+
+static enum tally_err respond(struct call *call, struct mirror_reader *reader,
+                              const struct list_cursor *cursor, struct impact *impact)
+{
+    json_t *items = json_array(), *graph = NULL;
+    uint64_t next = cursor->position;
+    enum tally_err err = TALLY_OK;
+
+    for (; next < impact->count && json_array_size(items) < cursor->limit && err == TALLY_OK;
+         next++) {
+        json_t *item = NULL;
+
+        err = impact_view_item(impact, &impact->users[next], cursor->time_ms, &item);
+        if (json_array_append_new(items, item) != 0 && err == TALLY_OK) err = TALLY_E_NO_MEMORY;
+    }
+    if (err == TALLY_OK) err = impact_view_graph(impact, items, &graph);
+    if (err == TALLY_OK)
+        err = list_respond(
+            call, reader, cursor, next < impact->count ? next : 0,
+            json_pack("{s:s, s:o, s:o, s:o, s:O, s:O}", "subject", impact->query.subject,
+                      "time", out_json_time(cursor->time_ms), "total",
+                      out_json_number(impact->count), "serving_total",
+                      out_json_number(impact->serving_count), "items", items, "graph", graph));
+    json_decref(items);
+    json_decref(graph);
+    return err;
+}
+
+static enum tally_err list_users(struct call *call, struct mirror_reader *reader,
+                                 const struct list_cursor *cursor)
+{
+    json_t *ran_code = json_object();
+    struct impact_query query = {
+        .subject = call_text(call, "subject"), .ran_code = ran_code, .diag = &call->diag};
+    struct impact impact = {.count = 0};
+    enum tally_err err =
+        mirror_replay_at(reader, cursor->size, NULL, &query.replay, &call->diag);
+
+    if (err == TALLY_OK) err = require_registered(call, &query);
+    if (err == TALLY_OK && event_subject_kind(query.subject, NULL) == SUBJECT_CODE) {
+        struct needs needs;
+
+        needs_open(reader, cursor->size, &call->diag, &needs);
+        impact_code_read(&needs, query.replay, query.subject, ran_code);
+        err = needs.err;
+        needs_close(&needs);
+    }
+    if (err == TALLY_OK) err = impact_open(&query, &impact);
+    if (err == TALLY_OK) err = respond(call, reader, cursor, &impact);
+    impact_close(&impact);
+    replay_close(query.replay);
+    json_decref(ran_code);
+    return err;
+}
+
+static enum tally_err get_impact(struct call *call)
+{
+    struct mirror_reader *reader = NULL;
+    struct list_cursor cursor;
+
+    if (!impact_accepts(call_text(call, "subject")))
+        return call_fail(call, TALLY_E_INVALID,
+                         "the parameter 'subject' is not an input; use base/NAME, "
+                         "dataset/NAME, code/NAME or model/NAME/version/VERSION");
+    enum tally_err err = api_mirror(call->api, &reader, &call->diag);
+
+    if (err == TALLY_OK) err = list_cursor_read(call, reader, &cursor);
+    if (err == TALLY_OK) err = take_moment(call, reader, &cursor);
+    if (err == TALLY_OK) err = list_users(call, reader, &cursor);
+    mirror_reader_close(reader);
+    return err;
+}
+
+static const struct api_field parameters[] = {
+    TEXT("subject", "A base, a data set, a piece of code or a version, with its full name.",
+         .example = "dataset/loans"),
+    TEXT("at", "Describe the state just before this date or time. The default is now.",
+         .optional = true),
+    LIST_PARAMETERS,
+};
+const struct route route_impact = {
+    "GET",
+    "/v1/impact",
+    "getImpact",
+    "List the versions that use an input",
+    "The list has every other version whose answer a finding against the subject can change. "
+    "The serving versions come first, and each group is ordered newest first.",
+    .access = ACCESS_FULL,
+    ROUTE_PARAMETERS(parameters),
+    .response = &impact_schema,
+    .errors =
+        (const struct route_error[]){
+            {404, .text = "The subject is not registered."},
+            {409, .text = "A recovery dropped records that the cursor covers."},
+            {0}},
+    .handle = get_impact,
+};
