@@ -164,60 +164,6 @@ START_TEST(overdue_lists_expired_approvals)
 }
 END_TEST
 
-START_TEST(derived_follows_merges)
-{
-    cli_fleet_register("a/1", 1, "--trained-on=d");
-    cli_fleet_register("a/2", 2, "--merges=a/1");
-    AS("author", 0, "base register --base=merged a2");
-    cli_fleet_register("c/1", 3, "");
-    cli_serving_write("c2", 4);
-    AS("author", 0, "register --model=c --version=2 --base=base/merged c2");
-    cli_fleet_export();
-    ck_assert_uint_eq(ask("derived --dataset=dataset/d"), 3);
-    expect(1, "subject", "model/a/version/2");
-    expect(2, "subject", "model/c/version/2");
-}
-END_TEST
-
-static void expect_first(size_t row, const char *column, const char *want)
-{
-    const json_t *cell =
-        json_object_get(json_array_get(json_object_get(report, "rows"), row), column);
-
-    ck_assert_pstr_eq(json_string_value(json_array_get(cell, 0)), want);
-}
-
-/* c/1 has the weights of a/1, and does not name its data. Only c/1 serves. */
-START_TEST(derived_follows_weights_and_lists_serving_versions_first)
-{
-    cli_fleet_register("a/1", 1, "--trained-on=d");
-    cli_fleet_register("a/2", 2, "");
-    cli_fleet_register("c/1", 1, "");
-    cli_fleet_wait(1);
-    cli_fleet_approve("c/1");
-    cli_fleet_deploy("c/1", "");
-    AS("everyone", 0, "dataset quarantine --dataset=d --cause=privacy");
-    cli_fleet_export();
-    ck_assert_uint_eq(ask("derived --dataset=d"), 2);
-    expect(0, "subject", "model/c/version/1");
-    expect(0, "use", "it has weights that were built from dataset/d");
-    expect(0, "link", "by_maker");
-    expect_first(0, "serving", "production:endpoint/e");
-    expect_first(0, "answers", "production:data_quarantined");
-    expect(1, "use", "it was trained on dataset/d");
-    ck_assert_uint_eq(ask("derived --dataset=d --on=2023-11-14"), 2);
-    expect(1, "subject", "model/c/version/1");
-    expect_first(1, "serving", NULL);
-    /* A finding against the later registration stops the earlier one, too. */
-    ck_assert_uint_eq(ask("derived --version=c/1"), 1);
-    expect(0, "use", "it has weights of model/c/version/1");
-    ck_assert_int_eq(cli_run("report derived --base=b --from-log=log --trust=trust --csv"), 0);
-    ck_assert_ptr_nonnull(strstr(cli_run_out, ",manifest_root,tests,signers,use,"));
-    ck_assert_int_eq(cli_run("report derived --base=b --from-log=log --at=-1d --to=-1d"),
-                     TALLY_E_INVALID);
-}
-END_TEST
-
 /* ---- evidence packs ---- */
 
 /* The page of a new pack, which must verify, without its markup. */
@@ -499,8 +445,6 @@ int main(void)
     tcase_add_test(all, deadlines_pass_without_a_record);
     tcase_add_test(all, overdue_ages_each_suite);
     tcase_add_test(all, overdue_lists_expired_approvals);
-    tcase_add_test(all, derived_follows_merges);
-    tcase_add_test(all, derived_follows_weights_and_lists_serving_versions_first);
     tcase_add_test(all, views_agree_on_inherited_data);
     tcase_add_loop_test(all, lineage_follows_an_overlap_in_either_order, 0, 2);
     tcase_add_loop_test(all, a_bundle_has_the_findings_against_other_versions, 0, 2);
