@@ -16,8 +16,9 @@ static void count_again(const struct override *override, struct owner_assertion 
 }
 
 static enum tally_err count_answers(const struct entries *entries,
-                                    const struct tally_hash *weights, enum reach reach,
-                                    uint64_t owning_subject, struct owner_assertion *by_owner)
+                                    const struct tally_hash *weights,
+                                    enum assertion_reach reach, uint64_t owning_subject,
+                                    struct owner_assertion *by_owner)
 {
     struct governance governance = {0};
     struct override *overrides = NULL;
@@ -39,7 +40,7 @@ static enum tally_err count_answers(const struct entries *entries,
 }
 
 enum tally_err applicable_assertions(const struct entries *entries,
-                                     const struct tally_hash *root, enum reach reach,
+                                     const struct tally_hash *root, enum assertion_reach reach,
                                      uint64_t owning_subject,
                                      struct owner_assertion *ret_by_owner)
 {
@@ -59,7 +60,7 @@ enum tally_err applicable_assertions(const struct entries *entries,
 }
 
 enum tally_err applicable_lineage(const struct entries *entries, const struct tally_hash *root,
-                                  enum reach reach, uint64_t owning_subject,
+                                  enum assertion_reach reach, uint64_t owning_subject,
                                   struct lineage *ret_lineage)
 {
     bool full = false; /* the lineage was stored, so it fits */

@@ -13,14 +13,14 @@
 #include "formats/event/level.h"
 #include "governance/state/legacy/weights.h"
 
-enum reach {
+enum assertion_reach {
     REACH_ARTIFACT, /* levels 1 and 2: all assertions about exactly this artifact */
     REACH_ANYWHERE, /* about the weights, under any name; for new approvals */
     REACH_OWNER,    /* about the weights, by the owning subject; for existing approvals */
 };
 
 /* Return `reach`, or REACH_ARTIFACT at a feature level that does not track weights. */
-static inline enum reach reach_at(uint32_t level, enum reach reach)
+static inline enum assertion_reach reach_at(uint32_t level, enum assertion_reach reach)
 {
     return level < LEVEL_STATUS_PROOFS ? REACH_ARTIFACT : reach;
 }
@@ -29,12 +29,14 @@ static inline enum reach reach_at(uint32_t level, enum reach reach)
  * REACH_OWNER. Errors: those of the entries. */
 TALLY_NODISCARD enum tally_err applicable_assertions(const struct entries *entries,
                                                      const struct tally_hash *root,
-                                                     enum reach reach, uint64_t owning_subject,
+                                                     enum assertion_reach reach,
+                                                     uint64_t owning_subject,
                                                      struct owner_assertion *ret_by_owner);
 /* Read the inputs of the artifact that count within `reach`; see lineage_add_of(). */
 TALLY_NODISCARD enum tally_err applicable_lineage(const struct entries *entries,
                                                   const struct tally_hash *root,
-                                                  enum reach reach, uint64_t owning_subject,
+                                                  enum assertion_reach reach,
+                                                  uint64_t owning_subject,
                                                   struct lineage *ret_lineage);
 
 #endif

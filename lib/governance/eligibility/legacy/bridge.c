@@ -49,7 +49,7 @@ static enum tally_err find_revocation(const struct entries *entries,
     struct owner_assertion about;
     enum tally_err err =
         inputs == NULL ? TALLY_E_NO_MEMORY : governance_get(entries, &governance);
-    const enum reach reach = reach_at(governance.level, REACH_ANYWHERE);
+    const enum assertion_reach reach = reach_at(governance.level, REACH_ANYWHERE);
 
     if (err == TALLY_OK) err = applicable_assertions(entries, root, reach, 0, &about);
     if (err == TALLY_OK) err = inputs_of(entries, root, reach, 0, inputs);

@@ -10,7 +10,7 @@ static enum policy_input input_of(const struct assertion *assertion)
     return assertion->status == ASSERTION_ADVISORY ? POLICY_INPUT_ADVISORY : POLICY_INPUT_FINE;
 }
 
-enum tally_err inputs_judge(const struct entries *entries, enum reach reach,
+enum tally_err inputs_judge(const struct entries *entries, enum assertion_reach reach,
                             struct inputs *inputs)
 {
     enum tally_err err = TALLY_OK;
@@ -33,7 +33,8 @@ enum tally_err inputs_judge(const struct entries *entries, enum reach reach,
 }
 
 enum tally_err inputs_of(const struct entries *entries, const struct tally_hash *root,
-                         enum reach reach, uint64_t owning_subject, struct inputs *ret_inputs)
+                         enum assertion_reach reach, uint64_t owning_subject,
+                         struct inputs *ret_inputs)
 {
     const enum tally_err err =
         applicable_lineage(entries, root, reach, owning_subject, &ret_inputs->lineage);

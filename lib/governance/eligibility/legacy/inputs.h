@@ -18,12 +18,13 @@ struct inputs {
 };
 
 /* Evaluate inputs->lineage, using the status assertions within `reach`. */
-TALLY_NODISCARD enum tally_err inputs_judge(const struct entries *entries, enum reach reach,
-                                            struct inputs *inputs);
+TALLY_NODISCARD enum tally_err inputs_judge(const struct entries *entries,
+                                            enum assertion_reach reach, struct inputs *inputs);
 /* Read and evaluate all inputs of an artifact. `owning_subject` is used for REACH_OWNER. */
 TALLY_NODISCARD enum tally_err inputs_of(const struct entries *entries,
-                                         const struct tally_hash *root, enum reach reach,
-                                         uint64_t owning_subject, struct inputs *ret_inputs);
+                                         const struct tally_hash *root,
+                                         enum assertion_reach reach, uint64_t owning_subject,
+                                         struct inputs *ret_inputs);
 /* Is any input revoked? */
 bool inputs_tainted(const struct inputs *inputs);
 /* Is any input withdrawn or in quarantine? */

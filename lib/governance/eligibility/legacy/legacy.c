@@ -22,7 +22,7 @@ struct asking {
     const struct legacy_question *question;
     struct compromises compromises;
     struct legacy_result *legacy_result;
-    enum reach reach;
+    enum assertion_reach reach;
     struct tally_hash weights; /* whose results count; the manifest root up to level 2 */
     uint32_t results_count;
     struct judged *results;

@@ -9,7 +9,7 @@
 
 /* ---- facts ---- */
 
-enum reach assertions_reach(const struct facts *facts, const struct event *event)
+enum assertion_reach assertions_reach(const struct facts *facts, const struct event *event)
 {
     return reach_at(facts->governance.level,
                     stages_about(event->type) ? REACH_ANYWHERE : REACH_OWNER);
@@ -77,7 +77,7 @@ static enum tally_err gather_judged(const struct entries *entries,
 static enum tally_err gather_used(const struct entries *entries, const struct event *event,
                                   const struct tally_hash *root, struct facts *facts)
 {
-    const enum reach reach = assertions_reach(facts, event);
+    const enum assertion_reach reach = assertions_reach(facts, event);
     struct decide_assertion *assertion = &facts->facts.assertion;
     struct owner_assertion about;
     uint64_t owning_subject;

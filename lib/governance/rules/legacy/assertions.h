@@ -21,7 +21,7 @@ struct facts;
 struct govern;
 
 /* Return the reach of the status assertions that apply to this event. */
-enum reach assertions_reach(const struct facts *facts, const struct event *event);
+enum assertion_reach assertions_reach(const struct facts *facts, const struct event *event);
 
 /* Override the assertion that the event `overridden`, of type facts->objection, made about the
  * subject's artifact. The override stops counting if `event` turns out to be signed with a
