@@ -1,5 +1,5 @@
 # tally links everything except libc statically, so that an auditor needs only one file.
-file(GLOB sources CONFIGURE_DEPENDS tally/*/*.c tally/*/*/*.c)
+file(GLOB sources CONFIGURE_DEPENDS tally/*/*.c tally/*/*/*.c tally/*/*/*/*.c)
 if(sources)
   # The built-in policies are also embedded, as a table for explain/builtin_policies.c. policies/levelN holds the editions
   # for feature levels up to N.

@@ -43,8 +43,8 @@ def said(name: str) -> str:
     return Path(name).read_text(encoding="utf-8")
 
 
-def page(query: str) -> Any:
-    url = f"{os.environ['TALLY_GATEWAY']}/v1/records?{query}"
+def page(query: str, route: str = "records") -> Any:
+    url = f"{os.environ['TALLY_GATEWAY']}/v1/{route}?{query}"
     return good("curl", "-sS", "--oauth2-bearer", os.environ["TALLY_TOKEN"], url).json()
 
 
@@ -129,6 +129,7 @@ def follow_through_recoveries(cluster: Cluster, stack: contextlib.ExitStack) -> 
     ledger.approve("low/1")
     artifact = "files/low/1"
     snapshot, early = histories.grow(), page("limit=2")
+    people = [page("limit=1", "people")["next"]]
     the_whole_ledger_id_is_compared(histories, snapshot)
     stack.enter_context(running("log", "tally", "log", "--follow", "--json"))
     stack.enter_context(running("curl", f"{SOURCE}/docs/examples/curl/follow.sh", "cursor"))
@@ -143,12 +144,15 @@ def follow_through_recoveries(cluster: Cluster, stack: contextlib.ExitStack) -> 
     until(lambda: said("watch.out") and said("exec.out"), "the gates say yes")
     have_the_log()
     late = page("limit=500")
+    people.append(page("limit=1", "people")["next"])
     with witness_accepts(cluster.env["TALLY_NET"].removesuffix(".0/24")):
         histories.recover(snapshot)
         ledger.revoke("low/1")
     check([gate.wait(120) for gate in gates] == [REVOKED, REVOKED], said("watch.err") + said("exec.err"))
     is_no_failed_audit(LOST)
     positions_are_moved_back(histories, snapshot.size, early, late)
+    until(lambda: "items" in page(f"cursor={people[0]}", "people"), "a list continues whose records were kept")
+    check(page(f"cursor={people[1]}", "people").get("code") == LOST, "a list continues whose records were lost")
     have_the_log()
     check("was recovered" in said("log.err") and "was recovered" in said("curl.err"), "the loss is not reported")
 

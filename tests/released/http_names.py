@@ -50,6 +50,17 @@ def posts(services, facts, note):
     yield "witness", "/add-checkpoint", f"old {note.splitlines()[1]}\n\n{note}".encode()
 
 
+def resources(services):
+    """The lines of each list and of its newest item. The item of an empty list does not exist."""
+    for server in "gateway", "console":
+        for name in "models", "versions", "bases", "datasets", "endpoints", "requests", "people":
+            page = services.request(server, f"/v1/{name}")
+            check(page.status == http.HTTPStatus.OK, f"{server} /v1/{name}: {page.text}")
+            item = services.request(server, f"/v1/{name}/" + [*page.json()["items"], {"name": "none"}][0]["name"])
+            yield f"{server} GET /v1/{name}: {page.status} {page.media_type}"
+            yield f"{server} GET /v1/{name}/{{name}}: {item.status} {item.media_type}"
+
+
 def check_complete(services, lines):
     """A new route needs a request here, or else the next release's list would lack it."""
     tried = "\n".join(lines).replace("/model-create", "/{name}")
@@ -79,7 +90,7 @@ def routes(services, facts):
         "version": "model/fine/version/1",
     }
     requests = [*posts(services, facts, note), *((name, path, None) for name in GET for path in GET[name].split())]
-    lines = []
+    lines = list(resources(services))
     for server, path, body in requests:
         method = "GET" if body is None else "PUT" if "{upload}" in path else "POST"
         route = f"{server} {method} {path}"

@@ -1,0 +1,315 @@
+/* /v1/requests and /v1/endpoints. */
+#include "governance/rules/release/requests.h"
+#include "ledger/answers/check.h"
+#include "ledger/answers/request_row.h"
+#include "server/api/read_schemas.h"
+#include "server/api/resources/resource.h"
+
+/* ---- requests ---- */
+
+enum state { OPEN, PROMOTED, REJECTED, WITHDRAWN, SUPERSEDED, EXPIRED, OUTDATED, STUCK };
+static const char *const request_states[] = {"open",      "promoted",   "rejected",
+                                             "withdrawn", "superseded", "expired",
+                                             "outdated",  "stuck",      NULL};
+
+struct judged {
+    struct request_subject subject;
+    struct tally_approval row;
+    struct tally_vote votes[REQUEST_APPROVALS_MAX];
+    enum state state;
+};
+
+/* The state as far as the rule for open requests decides it. OPEN can still become STUCK. */
+static enum tally_err find_end(struct view *view, const char *version,
+                               const struct request *request, enum state *ret_state)
+{
+    static const enum state closed[] = {[REQUEST_REJECTED] = REJECTED,
+                                        [REQUEST_WITHDRAWN] = WITHDRAWN,
+                                        [REQUEST_DONE] = PROMOTED};
+    static const enum state ended[] = {[REQUEST_END_SUPERSEDED] = SUPERSEDED,
+                                       [REQUEST_END_EXPIRED] = EXPIRED,
+                                       [REQUEST_END_POLICY] = OUTDATED};
+    const struct gate *gate = &view->gate;
+    enum request_end end = REQUEST_END_NONE;
+    const enum tally_err err =
+        requests_end(&gate->govern, gate->governance.level, version, request, &end);
+
+    *ret_state = end == REQUEST_END_CLOSED ? closed[request->state] : ended[end];
+    if (*ret_state == OPEN && !requests_policy_same(&gate->govern, &request->policy_digest))
+        *ret_state = OUTDATED;
+    return err;
+}
+
+/* Completes a request whose state find_end() has set, as `tally pending` does. */
+static enum tally_err judge(struct view *view, const char *version, struct judged *judged)
+{
+    const struct entries *entries = &view->entries;
+    struct request_subject *subject = &judged->subject;
+    const struct request *request = &subject->request;
+    struct tally_approval *row = &judged->row;
+    bool found = false;
+
+    *row = (struct tally_approval){
+        .version = version,
+        .environment = (const char *)arena_copy(entries->arena, request->environment).data,
+        .stuck = ""};
+    if (row->environment == NULL) return TALLY_E_NO_MEMORY;
+    memcpy(row->manifest_root, request->manifest_root.bytes, sizeof row->manifest_root);
+    enum tally_err err = stage_get(entries, version, request->environment, &subject->stage);
+
+    if (err == TALLY_OK)
+        err = subject_state_find(entries, version, strlen(version), &found,
+                                 &subject->subject_state);
+    if (err == TALLY_OK)
+        err = request_row_fill(&view->gate, &request->name, subject, row, judged->votes);
+    if (err != TALLY_OK || judged->state != OPEN) return err;
+    if (row->stuck[0] == '\0') err = gate_try(&view->gate, row, judged->votes);
+    if (row->stuck[0] != '\0') judged->state = STUCK;
+    return err;
+}
+
+enum tally_err view_request_open(struct view *view, const char *version,
+                                 const struct tally_hash *name, bool *ret_open)
+{
+    struct judged judged = {.state = STUCK};
+    bool found = false;
+    enum tally_err err = request_get(&view->entries, name, &found, &judged.subject.request);
+
+    if (err == TALLY_OK && found)
+        err = find_end(view, version, &judged.subject.request, &judged.state);
+    if (err == TALLY_OK && judged.state == OPEN) err = judge(view, version, &judged);
+    *ret_open = judged.state == OPEN;
+    return err;
+}
+
+/* The state has only the number of a request's subject. That is usually one of the few
+ * versions that are stored with the artifact, which cost less to read than the record. */
+static enum tally_err find_version(struct view *view, const struct item *item,
+                                   const struct request *request, const char **ret_version)
+{
+    struct replay_item record;
+    struct content content = {.first = ""};
+    enum tally_err err = content_get(&view->entries, &request->manifest_root, &content);
+
+    for (uint32_t i = 0; i < content.versions.count && err == TALLY_OK; i++) {
+        struct subject_state state = {.list = 0};
+        bool found = false;
+
+        *ret_version = content.versions.items[i];
+        err = subject_state_find(&view->entries, *ret_version, strlen(*ret_version), &found,
+                                 &state);
+        if (found && state.list == request->list) return err;
+    }
+    if (err == TALLY_OK) err = view_record(view, item->index, &record);
+    if (err == TALLY_OK) *ret_version = record.event.subject;
+    return err;
+}
+
+static enum tally_err accept_request(struct view *view, const struct judged *judged)
+{
+    const struct request *request = &judged->subject.request;
+    const struct tally_approval *row = &judged->row;
+    const bool open = judged->state == OPEN;
+    json_t *votes = json_array(), *demands = json_array();
+    enum tally_err err = TALLY_OK;
+
+    for (size_t i = 0; i < row->votes_count; i++) {
+        const struct tally_vote *vote = &row->votes[i];
+
+        err =
+            resource_append(votes,
+                            json_pack("{s:s, s:o, s:o, s:o, s:o}", "by", vote->by, "time",
+                                      out_json_time(vote->time_ms), "event",
+                                      out_json_hex(vote->event, sizeof vote->event), "counts",
+                                      open ? json_boolean(vote->lost[0] == '\0') : json_null(),
+                                      "lost", resource_text(text_bytes(vote->lost))),
+                            err);
+    }
+    for (size_t i = 0; open && i < row->demands_count; i++)
+        err = resource_append(demands,
+                              json_pack("{s:s, s:o}", "text", row->demands[i].text, "lacks",
+                                        resource_text(text_bytes(row->demands[i].lacks))),
+                              err);
+    return view_accept(
+        view,
+        json_pack("{s:s, s:o, s:s, s:o, s:o, s:o, s:o, s:o, s:o}", "environment",
+                  row->environment, "manifest_root", resource_hash(&request->manifest_root),
+                  "state", request_states[judged->state], "why",
+                  resource_text(text_bytes(judged->state >= SUPERSEDED ? row->stuck : "")),
+                  "expires", resource_time(request->expires_ms), "approvals", votes,
+                  "approvals_needed", open ? json_integer(row->votes_needed) : json_null(),
+                  "approvals_missing", open ? json_integer(row->votes_missing) : json_null(),
+                  "requirements", demands),
+        err);
+}
+
+static bool wants_version(const struct view *view, const char *version)
+{
+    const char *model = view_filter(view, "model");
+
+    return view_wants(view, "version", version) &&
+           (model == NULL || subject_same_top(model, version));
+}
+
+static bool wants_bytes(const struct view *view, const char *name, struct bytes value)
+{
+    const char *wanted = view_filter(view, name);
+
+    return wanted == NULL || bytes_equal(text_bytes(wanted), value);
+}
+
+static enum tally_err describe_request(struct view *view, const struct item *item)
+{
+    struct judged judged;
+    struct request *request = &judged.subject.request;
+    const char *version = "";
+    bool found = false;
+    enum tally_err err = request_get(&view->entries, &item->hash, &found, request);
+
+    if (err != TALLY_OK || !found || !wants_bytes(view, "environment", request->environment) ||
+        !wants_bytes(view, "requester", request->by.items[0]))
+        return err;
+    if (request->state != REQUEST_OPEN) { /* its state does not depend on the version */
+        err = find_end(view, version, request, &judged.state);
+        if (!view_wants(view, "state", request_states[judged.state])) return err;
+    }
+    if (err == TALLY_OK) err = find_version(view, item, request, &version);
+    if (err != TALLY_OK || !wants_version(view, version)) return err;
+    err = find_end(view, version, request, &judged.state);
+    if (err != TALLY_OK ||
+        !(view_wants(view, "state", request_states[judged.state]) ||
+          (judged.state == OPEN && view_wants(view, "state", request_states[STUCK]))))
+        return err;
+    err = judge(view, version, &judged);
+    if (err != TALLY_OK || !view_wants(view, "state", request_states[judged.state])) return err;
+    return accept_request(view, &judged);
+}
+
+static const struct api_field vote_fields[] = {
+    TEXT("by", "The approver."),
+    TIME("time", "The time of the approval."),
+    HASH("event", "The hash of its event."),
+    FLAG("counts", "Whether it counts; null unless the request is open.", OR_NULL),
+    TEXT("lost", "Why it has stopped counting.", OR_NULL),
+};
+static const struct api_schema vote = {"RequestApproval", "An approval that was not withdrawn.",
+                                       API_FIELDS(vote_fields)};
+static const struct api_field demand_fields[] = {
+    TEXT("text", "The requirement, for people."),
+    TEXT("lacks", "What is missing, or null if it is met.", OR_NULL),
+};
+static const struct api_schema demand = {"RequestRequirement", "A condition of the promotion.",
+                                         API_FIELDS(demand_fields)};
+static const struct api_field requests_fields[] = {
+    ITEM_FIELDS,
+    TEXT("environment", "The name of the environment."),
+    HASH("manifest_root", "The manifest root of the version, which is the `subject`."),
+    TEXT("state",
+         "Only an open request can complete. A request is outdated if the policy has changed, "
+         "and stuck if its version or its evidence prevents it.",
+         .words = request_states),
+    TEXT("why", "Why it cannot complete although nobody has closed it.", OR_NULL),
+    TIME("expires", "When the request expires.", OR_NULL),
+    LIST("approvals", &vote, "The approvals that it has received."),
+    NUMBER("approvals_needed", "How many the policy requires; null unless it is open.",
+           OR_NULL),
+    NUMBER("approvals_missing", "How many of those are missing; likewise.", OR_NULL),
+    LIST("requirements", &demand, "The requirements; empty unless it is open."),
+};
+static const struct api_field requests_filters[] = {
+    FILTER("model", "List only the requests for versions of this model."),
+    FILTER("version", "List only the requests for this version, given as MODEL/VERSION."),
+    FILTER("environment", "List only the requests for this environment."),
+    FILTER("requester", "List only the requests of this principal."),
+    FILTER("state", "List only requests in this state.", .words = request_states),
+    LIST_PARAMETERS,
+};
+RESOURCE(requests, "Requests", "ApprovalRequest", "an approval request", "approval requests",
+         NULL, .tag = 'q', .describe = describe_request);
+
+/* ---- endpoints ---- */
+
+enum { IDLE, SERVING, REFUSED };
+static const char *const endpoint_states[] = {"idle", "serving", "refused", NULL};
+static const char *const ways[] = {"live", "rollout", "observed", NULL};
+
+/* Appends one artifact, and updates the endpoint's state and whether it matches the filters. */
+static enum tally_err put_served(struct view *view, const char *environment,
+                                 const struct endpoint *endpoint, const struct served *served,
+                                 json_t *list, int *state, bool *wanted)
+{
+    struct eligibility_question question = {.root = served->manifest_root,
+                                            .environment = text_bytes(environment)};
+    struct tally_answer answer;
+    enum tally_err err = check_model_of(&view->entries, endpoint, served, &question.model);
+
+    if (err == TALLY_OK) err = view_answer(view, question, &answer);
+    if (err != TALLY_OK) return err;
+    const char *version = served->version[0] != '\0' ? served->version : answer.check.version;
+
+    if (*state != REFUSED) *state = answer.check.answer == TALLY_OK ? SERVING : REFUSED;
+    if (version[0] != '\0' && wants_version(view, version)) *wanted = true;
+    return resource_append(
+        list,
+        json_pack("{s:s, s:o, s:o, s:o, s:o, s:o, s:o}", "how",
+                  tally_serving_how_name((enum tally_serving_how)served->how), "name",
+                  resource_text(text_bytes(served->name)), "version",
+                  resource_text(text_bytes(version)), "manifest_root",
+                  resource_hash(&served->manifest_root), "index",
+                  out_json_number(served->index), "time", out_json_time(served->time_ms),
+                  "answer", resource_answer(&answer)),
+        TALLY_OK);
+}
+
+static enum tally_err describe_endpoint(struct view *view, const struct item *item)
+{
+    const char *environment = NULL;
+    struct endpoint endpoint = {.count = 0};
+    int state = IDLE;
+    bool wanted = view_filter(view, "model") == NULL && view_filter(view, "version") == NULL;
+    enum tally_err err = check_environment_of(&view->entries, item->subject, &environment);
+
+    if (err != TALLY_OK || !view_wants(view, "environment", environment)) return err;
+    json_t *list = json_array();
+
+    err = endpoint_get(&view->entries, item->subject, &endpoint);
+    for (uint32_t i = 0; i < endpoint.count && err == TALLY_OK; i++)
+        err =
+            put_served(view, environment, &endpoint, &endpoint.items[i], list, &state, &wanted);
+    if (wanted && view_wants(view, "state", endpoint_states[state]))
+        err = view_accept(view,
+                          json_pack("{s:s, s:s, s:O}", "environment", environment, "state",
+                                    endpoint_states[state], "serving", list),
+                          err);
+    json_decref(list);
+    return err;
+}
+
+static const struct api_field served_fields[] = {
+    TEXT("how", "How the artifact is serving.", .words = ways),
+    TEXT("name", "The name of the deployment, or of the observed replica.", OR_NULL),
+    TEXT("version", "The subject of the version, if one is known.", OR_NULL),
+    HASH("manifest_root", "The manifest root of the artifact."),
+    NUMBER("index", "The record since which it is serving in this way."),
+    TIME("time", "The time of that record."),
+    PART("answer", &brief_answer_schema, "Whether it may run there."),
+};
+static const struct api_schema served = {"EndpointArtifact", "An artifact at an endpoint.",
+                                         API_FIELDS(served_fields)};
+static const struct api_field endpoints_fields[] = {
+    ITEM_FIELDS,
+    TEXT("environment", "The name of its environment."),
+    TEXT("state", "It is refused if one of its artifacts may not run, and idle if it has none.",
+         .words = endpoint_states),
+    LIST("serving", &served, "Its artifacts."),
+};
+static const struct api_field endpoints_filters[] = {
+    NAME_FILTER,
+    FILTER("environment", "List only the endpoints of this environment."),
+    FILTER("model", "List only endpoints that serve a version of this model."),
+    FILTER("version", "List only endpoints that serve this version, given as MODEL/VERSION."),
+    FILTER("state", "List only endpoints in this state.", .words = endpoint_states),
+    LIST_PARAMETERS,
+};
+RESOURCE(endpoints, "Endpoints", "Endpoint", "an endpoint", "endpoints", "chat",
+         .kind = SUBJECT_ENDPOINT, .tag = 'w', .describe = describe_endpoint);

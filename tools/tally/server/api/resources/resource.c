@@ -1,0 +1,383 @@
+#include "server/api/resources/resource.h"
+
+#include <stddef.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "formats/event/json/event_describe.h"
+#include "formats/event/json/event_json.h"
+#include "server/api/api_mirror.h"
+
+/* A page ends early after so many reads of an entry. Finding the order of the items is not
+ * counted, because every page needs it. */
+enum { PAGE_WORK_MAX = 150000 };
+
+const struct route_error resource_list_errors[] = {
+    {404, .text = "A filter names a subject that is not registered."}, LIST_ERROR, {0}};
+const struct route_error resource_item_errors[] = {{404, .text = "There is no such item."},
+                                                   {0}};
+
+/* ---- the view ---- */
+
+static enum tally_err count_read(void *context, const struct entry_key *key,
+                                 struct arena *arena, struct bytes *ret_value,
+                                 struct tally_diag *diag)
+{
+    struct view *view = context;
+
+    view->work++;
+    return view->stored.get(view->stored.context, key, arena, ret_value, diag);
+}
+
+/* get() does not see the subjects that the replay has yet to write. */
+static enum tally_err count_subject(void *context, const struct entry_key *key, bool *ret_found,
+                                    struct subject_state *ret_state, struct tally_diag *diag)
+{
+    struct view *view = context;
+
+    view->work++;
+    return view->stored.subject(view->stored.context, key, ret_found, ret_state, diag);
+}
+
+static enum tally_err view_open(struct call *call, struct view *view)
+{
+    struct list_cursor now;
+
+    *view = (struct view){.call = call, .filters = json_object()};
+    enum tally_err err = api_mirror(call->api, &view->reader, &call->diag);
+
+    if (err == TALLY_OK) err = list_cursor_begin(call, view->reader, &now);
+    if (err == TALLY_OK)
+        err = mirror_replay_at(view->reader, now.size, NULL, &view->replay, &call->diag);
+    if (err != TALLY_OK) return err;
+    view->stored = *replay_entries(view->replay, &call->diag);
+    /* The gate's own memory must outlive the items. */
+    struct entries entries = {.get = count_read,
+                              .subject = count_subject,
+                              .context = view,
+                              .arena = call->arena,
+                              .diag = &call->diag};
+
+    err = gate_open(&entries, now.size, now.time_ms, NULL, &view->gate);
+    entries.arena = NULL;
+    if (err == TALLY_OK) err = arena_open(0, &entries.arena);
+    view->gate.govern.entries = view->entries = entries;
+    return err;
+}
+
+static void view_close(struct view *view)
+{
+    json_decref(view->item);
+    json_decref(view->filters);
+    gate_close(&view->gate);
+    arena_close(view->entries.arena);
+    replay_close(view->replay);
+    mirror_reader_close(view->reader);
+}
+
+/* ---- items and their order ---- */
+
+/* Finds the record that created the item. */
+static enum tally_err locate(struct view *view, enum event_subject_kind kind, struct item *item,
+                             bool *ret_found)
+{
+    const struct entries *entries = &view->entries;
+    struct event_position position = {.index = 0};
+    struct subject_state state = {.registration = item->hash, .registered = true};
+    struct registration registration = {.index = 0};
+    struct principal principal = {.registered_index = 0};
+    enum tally_err err = TALLY_OK;
+
+    if (kind == SUBJECT_PRINCIPAL) {
+        err = principal_get(entries, item->subject, ret_found, &principal);
+        item->index = principal.registered_index;
+    } else if (kind == SUBJECT_VERSION) { /* the most numerous kind needs one read less */
+        err = registration_get(entries, item->subject, &registration);
+        item->index = registration.index;
+        *ret_found = item->index != 0;
+    } else {
+        if (kind != SUBJECT_NONE)
+            err = subject_state_find(entries, item->subject, strlen(item->subject), ret_found,
+                                     &state);
+        *ret_found = false;
+        if (err == TALLY_OK && state.registered)
+            err = event_position_get(entries, &state.registration, ret_found, &position);
+        item->index = position.index;
+    }
+    return err;
+}
+
+/* Names an item by its subject, or else by its hash. */
+static enum tally_err name_item(struct arena *arena, const char *subject, struct item *item)
+{
+    char name[LIMIT_SUBJECT_SIZE + 1];
+
+    if (subject == NULL) {
+        (void)out_hex(item->hash.bytes, name);
+    } else {
+        const char *first = strchr(subject, '/') + 1, *last = strrchr(subject, '/');
+
+        (void)snprintf(name, sizeof name, "%.*s%s", (int)strcspn(first, "/"), first,
+                       last < first ? "" : last);
+        item->subject = (const char *)arena_copy(arena, text_bytes(subject)).data;
+        if (item->subject == NULL) return TALLY_E_NO_MEMORY;
+    }
+    item->name = (const char *)arena_copy(arena, text_bytes(name)).data;
+    return item->name == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+}
+
+/* Only the principals of the genesis share a record. */
+static int compare_items(const void *a, const void *b)
+{
+    const struct item *x = a, *y = b;
+
+    return x->index != y->index ? (x->index > y->index) - (x->index < y->index)
+                                : strcmp(y->name, x->name);
+}
+
+struct items {
+    struct arena *arena;
+    size_t count;
+    struct item *list; /* the oldest first */
+};
+
+static enum tally_err read_keys(struct view *view, const struct resource *resource,
+                                struct items *items)
+{
+    const char *form = resource->kind == SUBJECT_NONE ? "" : event_subject_form(resource->kind);
+    const int top = (int)strcspn(form, "<");
+    struct view_keys keys;
+    enum tally_err err =
+        view_keys(view, resource->tag,
+                  bytes_of(form, resource->kind == SUBJECT_PRINCIPAL ? 0 : (size_t)top), &keys);
+
+    items->list = arena_zalloc(items->arena, keys.count + 1U, sizeof *items->list);
+    if (items->list == NULL) return TALLY_E_NO_MEMORY;
+    for (uint32_t i = 0; i < keys.count && err == TALLY_OK; i++) {
+        struct item *item = &items->list[items->count];
+        char subject[2 * LIMIT_SUBJECT_SIZE];
+
+        if (resource->kind == SUBJECT_NONE) {
+            if (keys.items[i].size != sizeof item->hash) continue;
+            memcpy(&item->hash, keys.items[i].data, sizeof item->hash);
+        } else {
+            (void)snprintf(subject, sizeof subject, "%.*s%s", top, form,
+                           (const char *)keys.items[i].data);
+            if (event_subject_kind(subject, NULL) != resource->kind) continue;
+        }
+        err = name_item(items->arena, resource->kind == SUBJECT_NONE ? NULL : subject, item);
+        items->count++;
+    }
+    return err;
+}
+
+/* Finds the items among the first `size` records. No later record changes this list. */
+static enum tally_err find_items(struct view *view, const struct resource *resource,
+                                 uint64_t size, struct items *items)
+{
+    const char *part = view_filter(view, "name");
+    enum tally_err err = read_keys(view, resource, items);
+    size_t kept = 0;
+
+    for (size_t i = 0; i < items->count && err == TALLY_OK; i++) {
+        struct item *item = &items->list[i];
+        bool found = false;
+
+        if (part != NULL && strstr(item->name, part) == NULL) continue;
+        arena_reset(view->entries.arena, 0);
+        err = locate(view, resource->kind, item, &found);
+        if (found && item->index < size) items->list[kept++] = *item;
+    }
+    items->count = kept;
+    if (err == TALLY_OK) qsort(items->list, kept, sizeof *items->list, compare_items);
+    return err;
+}
+
+/* ---- one item ---- */
+
+static enum tally_err copy_fields(struct view *view, const char *const (*copies)[2],
+                                  const struct event *event)
+{
+    char name[EVENT_PAYLOAD_NAME_SIZE];
+    struct bytes text;
+    enum tally_err err =
+        event_json_encode(event->bytes, false, view->entries.arena, &text, &view->call->diag);
+
+    if (err != TALLY_OK) return err;
+    json_t *all = json_loadb((const char *)text.data, text.size, 0, NULL);
+    const json_t *payload = json_object_get(all, event_payload_name(event->type, name));
+
+    for (; (*copies)[0] != NULL && err == TALLY_OK; copies++) {
+        json_t *value = json_object_get(payload, (*copies)[1]);
+
+        if (all == NULL ||
+            json_object_set(view->item, (*copies)[0], value == NULL ? json_null() : value) != 0)
+            err = TALLY_E_NO_MEMORY;
+    }
+    json_decref(all);
+    return err;
+}
+
+/* *ret_json is NULL if the item does not match the filters. */
+static enum tally_err describe(struct view *view, const struct resource *resource,
+                               const struct item *item, json_t **ret_json)
+{
+    struct replay_item record;
+
+    *ret_json = NULL;
+    arena_reset(view->entries.arena, 0);
+    enum tally_err err = resource->describe(view, item);
+
+    if (err != TALLY_OK || view->item == NULL) return err;
+    err = view_record(view, item->index, &record);
+    if (err == TALLY_OK && resource->copies != NULL)
+        err = copy_fields(view, resource->copies, &record.event);
+    if (err != TALLY_OK) return err;
+    json_t *json = json_pack("{s:s, s:s, s:o, s:o, s:o, s:o}", "subject",
+                             item->subject != NULL ? item->subject : record.event.subject,
+                             "name", item->name, "index", out_json_number(item->index), "time",
+                             out_json_time(record.record.time_ms), "event",
+                             resource_hash(&record.event.hash), "by",
+                             resource_text(text_bytes(record.event.actor)));
+
+    if (json_object_update_new(json, view->item) == 0)
+        *ret_json = json;
+    else
+        json_decref(json);
+    view->item = NULL;
+    return *ret_json == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+}
+
+/* ---- filters ---- */
+
+/* An empty list for a mistyped name would look like an answer. */
+static enum tally_err read_filters(struct view *view)
+{
+    static const struct {
+        const char *name;
+        enum event_subject_kind kind;
+    } subjects[] = {{"model", SUBJECT_MODEL},        {"version", SUBJECT_VERSION},
+                    {"base", SUBJECT_BASE},          {"environment", SUBJECT_ENVIRONMENT},
+                    {"owner", SUBJECT_PRINCIPAL},    {"author", SUBJECT_PRINCIPAL},
+                    {"requester", SUBJECT_PRINCIPAL}};
+    struct call *call = view->call;
+    const char *part = call_text(call, "name");
+
+    if (json_object_update(view->filters, call->parameters) != 0) return TALLY_E_NO_MEMORY;
+    if (part != NULL && part[strspn(part, "abcdefghijklmnopqrstuvwxyz0123456789._-/")] != '\0')
+        return call_fail(
+            call, TALLY_E_INVALID,
+            "'name' can match nothing: names have only a-z, 0-9, '.', '_' and '-'");
+    for (size_t i = 0; i < CLI_COUNT(subjects); i++) {
+        struct item item = {.subject = NULL};
+        bool found = true;
+        enum tally_err err =
+            call_subject(call, subjects[i].name, subjects[i].kind, &item.subject);
+
+        if (err == TALLY_OK && item.subject == NULL) continue;
+        if (err == TALLY_OK) err = locate(view, subjects[i].kind, &item, &found);
+        if (err != TALLY_OK) return err;
+        if (!found)
+            return call_fail(call, TALLY_E_NOT_FOUND, "'%s' names %s, which is not registered",
+                             subjects[i].name, item.subject);
+        if (subjects[i].kind == SUBJECT_ENVIRONMENT) item.subject += strlen("environment/");
+        if (json_object_set_new(view->filters, subjects[i].name, json_string(item.subject)) !=
+            0)
+            return TALLY_E_NO_MEMORY;
+    }
+    return TALLY_OK;
+}
+
+/* ---- the routes ---- */
+
+/* A position is the number of items that remain. The page goes on to the next match, so that a
+ * full last page has no `next`. */
+static enum tally_err respond(struct view *view, const struct resource *resource,
+                              const struct list_cursor *cursor, const struct items *items)
+{
+    json_t *page = json_array();
+    size_t left = cursor->position == 0 || cursor->position > items->count
+                      ? items->count
+                      : (size_t)cursor->position;
+    enum tally_err err = TALLY_OK;
+
+    for (view->work = 0; left > 0 && view->work < PAGE_WORK_MAX && err == TALLY_OK; left--) {
+        json_t *json = NULL;
+
+        err = describe(view, resource, &items->list[left - 1], &json);
+        if (json == NULL) continue;
+        if (json_array_size(page) == cursor->limit) {
+            json_decref(json);
+            break;
+        }
+        err = resource_append(page, json, err);
+    }
+    if (err == TALLY_OK)
+        err = list_respond(view->call, view->reader, cursor, left,
+                           json_pack("{s:O}", "items", page));
+    json_decref(page);
+    return err;
+}
+
+#define RESOURCE_OF(call, member)                                                              \
+    ((const void *)((const char *)(call)->route - offsetof(struct resource, member)))
+
+enum tally_err resource_list(struct call *call)
+{
+    const struct resource *resource = RESOURCE_OF(call, list);
+    struct items items = {.arena = NULL};
+    struct list_cursor cursor;
+    struct view view;
+    enum tally_err err = view_open(call, &view);
+
+    if (err == TALLY_OK) err = list_cursor_read(call, view.reader, &cursor);
+    if (err == TALLY_OK) err = read_filters(&view);
+    if (err == TALLY_OK) err = arena_open(0, &items.arena);
+    if (err == TALLY_OK) err = find_items(&view, resource, cursor.size, &items);
+    if (err == TALLY_OK && resource->check != NULL)
+        err = resource->check(&view, items.list, items.count);
+    if (err == TALLY_OK) err = respond(&view, resource, &cursor, &items);
+    arena_close(items.arena);
+    view_close(&view);
+    return err;
+}
+
+/* The hash of an event that repeated a request is another name of that request. */
+static enum tally_err find_request(struct view *view, struct item *item, bool *ret_found)
+{
+    const char *name = call_text(view->call, "name");
+    struct request request;
+
+    if (!bytes_unhex(name, strlen(name), item->hash.bytes, sizeof item->hash.bytes))
+        return call_fail(view->call, TALLY_E_INVALID,
+                         "'name' must be the hash of the request's event, in 64 hex digits");
+    const enum tally_err err = request_get(&view->entries, &item->hash, ret_found, &request);
+
+    if (err == TALLY_OK && *ret_found) item->hash = request.name;
+    return err;
+}
+
+enum tally_err resource_get(struct call *call)
+{
+    const struct resource *resource = RESOURCE_OF(call, item);
+    const char *subject = NULL;
+    struct item item = {.subject = NULL};
+    json_t *json = NULL;
+    bool found = true;
+    struct view view;
+    enum tally_err err = view_open(call, &view);
+
+    if (err == TALLY_OK)
+        err = resource->kind == SUBJECT_NONE
+                  ? find_request(&view, &item, &found)
+                  : call_subject(call, "name", resource->kind, &subject);
+    if (err == TALLY_OK) err = name_item(call->arena, subject, &item);
+    if (err == TALLY_OK && found) err = locate(&view, resource->kind, &item, &found);
+    if (err == TALLY_OK && !found)
+        err = call_fail(call, TALLY_E_NOT_FOUND, "%s has no item with the name %s",
+                        resource->list.path, item.name);
+    if (err == TALLY_OK) err = describe(&view, resource, &item, &json);
+    if (err == TALLY_OK) err = call_json(call, json);
+    view_close(&view);
+    return err;
+}
