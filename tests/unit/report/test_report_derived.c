@@ -5,6 +5,7 @@
 #include <jansson.h>
 #include <string.h>
 
+#include "formats/event/level.h"
 #include "support/check_main.h"
 #include "support/command/cli_fleet.h"
 #include "support/command/cli_people.h"
@@ -96,14 +97,44 @@ START_TEST(derived_follows_weights_and_lists_serving_versions_first)
 }
 END_TEST
 
+static void open_older(void)
+{
+    cli_people_open_level(LEVEL_EVIDENCE - 1);
+}
+
+/* Below feature level 5, only the records connect a run with its code. */
+START_TEST(code_has_users_at_an_older_level)
+{
+    AS("author", 0, "base register --base=b %064x", 1U);
+    AS("author", 0, "model create --model=a --owner=author --risk-tier=low");
+    AS("author", 0, "code register --code=train bytes");
+    AS("author", 0,
+       "run start --run=a/r --base=b --code=train --method=lora --hyper-parameters=report");
+    cli_serving_write("a1", 1);
+    AS("author", 0, "run complete --run=a/r --flop=1 --output-root=a1");
+    AS("author", 0, "register --model=a --version=1 --base=b --run=r a1");
+    cli_fleet_register("a/2", 2, "--merges=a/1");
+    cli_fleet_register("a/3", 3, "");
+    cli_fleet_export();
+    ck_assert_uint_eq(ask(_i == 0 ? "derived --code=train" : "derived --code=train --state=s"),
+                      2);
+    expect(1, "use",
+           "it is made from model/a/version/1, which was produced by model/a/run/r, which "
+           "executed code/train");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("report_derived");
-    TCase *all = tcase_create("all");
+    TCase *all = tcase_create("all"), *older = tcase_create("older");
 
     tcase_add_checked_fixture(all, cli_fleet_open, teardown);
     tcase_add_test(all, derived_follows_merges);
     tcase_add_test(all, derived_follows_weights_and_lists_serving_versions_first);
     suite_add_tcase(suite, all);
+    tcase_add_checked_fixture(older, open_older, teardown);
+    tcase_add_loop_test(older, code_has_users_at_an_older_level, 0, 2);
+    suite_add_tcase(suite, older);
     return check_main(suite);
 }
