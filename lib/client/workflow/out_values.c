@@ -2,13 +2,12 @@
 
 #include <jansson.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
 #include "base/bytes.h"
 #include "crypto/hash.h"
-
-enum { HEX_BYTES_MAX = 256 };
 
 const char *out_time_s(uint64_t time_s, char to[OUT_TIME_SIZE])
 {
@@ -44,11 +43,14 @@ const char *out_actor(const char *actor)
 
 struct json_t *out_json_hex(const void *data, size_t size)
 {
-    char hex[2 * HEX_BYTES_MAX + 1];
+    char *hex = malloc(2 * size + 1);
 
-    if (size > HEX_BYTES_MAX) return NULL;
+    if (hex == NULL) return NULL;
     bytes_hex(data, size, hex);
-    return json_string(hex);
+    json_t *text = json_string(hex);
+
+    free(hex);
+    return text;
 }
 
 struct json_t *out_json_number(uint64_t value)
