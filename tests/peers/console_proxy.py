@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Goal: the console works behind ssh -L, nginx and oauth2-proxy as docs/operations/console.md says, and nobody
-bypasses the sign-in. Method: the page's own commands and configurations run with the real programs, a mock OpenID
+bypasses the sign-in, and a link keeps its page across it.
+Method: the page's own commands and configurations run with the real programs, a mock OpenID
 Connect provider and Chromium, in a network namespace that has only a loopback interface.
 
 It needs root, and installs missing peers first: Debian packages, and the others in build/peers. TALLY_BIN_DIR has
@@ -183,6 +184,7 @@ def reverse_proxy(folder):
 
 
 def sign_in(browser, user):
+    browser.click("form[action$='/oauth2/start'] button")  # on the proxy's own page
     browser.wait("document.querySelector('input[name=sub]')")
     browser.ask(f"const field = document.querySelector('input[name=sub]'); field.value = '{user}'; field.form.submit()")
 
@@ -209,7 +211,7 @@ def single_sign_on(folder):
         nginx(folder, server.partition("location")[0] + location + "}"),
     ):
         check(
-            status(PUBLIC, *forged) == 302 and status(PUBLIC + "api/status", *forged) == 401,
+            status(PUBLIC, *forged) == 403 and status(PUBLIC + "api/status", *forged) == 401,
             "the proxy asks for no sign-in",
         )
         check(
@@ -219,6 +221,11 @@ def single_sign_on(folder):
         with visit(PUBLIC) as browser:
             sign_in(browser, "eve")
             browser.wait("document.body?.innerText.includes('Forbidden')")
+        for page in "#/enrol/carol", "#/review/" + "ab" * 32, "#/cosign/AQID-_":
+            with visit(PUBLIC + page) as browser:
+                sign_in(browser, "carol")
+                browser.wait("document.body.dataset.page")
+                check(browser.ask("location.href") == PUBLIC + page, f"the sign-in loses the page {page}")
         with visit(PUBLIC) as browser:
             sign_in(browser, "carol")
             read_ledger(browser, PUBLIC)
