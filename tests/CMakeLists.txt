@@ -318,6 +318,9 @@ tally_program(parity ${CMAKE_CURRENT_SOURCE_DIR}/support/program/parity.c)
 # chain_vectors: receipts with good and damaged chains, for process/test_verifier.
 tally_program(chain_vectors ${CMAKE_CURRENT_SOURCE_DIR}/support/program/chain_vectors.c)
 
+# client_data_forms: parses the client data of passkeys, for process/test_verifier.
+tally_program(client_data_forms ${CMAKE_CURRENT_SOURCE_DIR}/support/program/client_data_forms.c)
+
 # recorder: many threads that record through one service, for process/test_recorder.
 tally_program(recorder ${CMAKE_CURRENT_SOURCE_DIR}/support/program/recorder.c)
 
@@ -340,7 +343,8 @@ if(TALLY_OTHER_BUILDS)
   file(CREATE_LINK ../bin/tally ${release}/commands/tally SYMBOLIC)
   tally_test(build/release other 1200 ${PROJECT_SOURCE_DIR}/tools/dev/build ${release} -DCMAKE_BUILD_TYPE=RelWithDebInfo
     -DTALLY_TESTS=ON -- tally tallyd tallyd_faults tally-signer-pkcs11 sim network_faults steady impostor record_event
-    signed_logs tally_killed tally-static record_command watchers replica supervise parity chain_vectors)
+    signed_logs tally_killed tally-static record_command watchers replica supervise parity chain_vectors
+    client_data_forms)
   tally_test(build/threads other 1200 ${PROJECT_SOURCE_DIR}/tools/dev/build ${threads} -DCMAKE_C_COMPILER=clang
     -DCMAKE_CXX_COMPILER=clang++ -DCMAKE_BUILD_TYPE=Debug -DTALLY_SANITIZE=thread
     -- tallyd tallyd_faults sim ${threaded})

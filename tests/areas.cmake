@@ -99,7 +99,7 @@ tally_area(gateway
   PROGRAMS http_peer)
 tally_area(console
   TESTS "unit/test_(cli_console|console_link)" "process/test_(console.*|decide|passkeys|verifier|witnessed_console)"
-  PROGRAMS parity chain_vectors)
+  PROGRAMS parity chain_vectors client_data_forms)
 tally_area(notify
   TESTS unit/delivery/ unit/notify/ process/test_notify)
 tally_area(witness

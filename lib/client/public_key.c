@@ -1,4 +1,5 @@
 /* Implements the functions of tally/event.h that convert public keys and signatures. */
+#include <string.h>
 #include <tally/event.h>
 
 #include "crypto/pubkey.h"
@@ -8,8 +9,14 @@ enum tally_err tally_public_key_parse(const void *data, size_t size,
 {
     const struct bytes given = bytes_of(data, size);
     struct pubkey key = {0};
+    struct pubkey_wrapped wrapped;
     enum tally_err err = TALLY_OK;
 
+    if (pubkey_type(given) == PUBKEY_PASSKEY_RS256) {
+        tally_diag_set(diag, "an RS256 passkey can sign only in a browser; list its key id "
+                             "in the event's required_signers");
+        return TALLY_E_INVALID;
+    }
     if (pubkey_type(given) != PUBKEY_UNKNOWN)
         key = pubkey_of(given);
     else if (size == P256_POINT_BYTES && given.data[0] == 0x04)
@@ -20,8 +27,10 @@ enum tally_err tally_public_key_parse(const void *data, size_t size,
     err = pubkey_check(pubkey_bytes(&key));
     if (err == TALLY_E_INVALID)
         tally_diag_set(diag, "the public key is not a point on the curve P-256");
-    if (err == TALLY_OK) pubkey_wrap(pubkey_bytes(&key), ret_key);
-    return err;
+    if (err != TALLY_OK) return err;
+    pubkey_wrap(pubkey_bytes(&key), &wrapped);
+    memcpy(ret_key->bytes, wrapped.bytes, sizeof ret_key->bytes);
+    return TALLY_OK;
 }
 
 const uint8_t *tally_signer_public_key(const struct tally_signer *signer, size_t *ret_size)

@@ -13,17 +13,17 @@
 
 _Static_assert(P256_SIGNATURE_BYTES == SIGN_SIGNATURE_BYTES, "one size of signature");
 
-/* A wrapped typed key is the marker, the key's size as one byte, and the key. The marker is
+/* A wrapped typed key is the marker, the key's size as a u16, and the key. The marker is
  * text, so nobody has an Ed25519 secret key for it. */
 static const char marker[] = "tally/typed-public-key/wrapped/1";
 _Static_assert(sizeof marker - 1 == SIGN_PUBLIC_BYTES, "it takes the place of an Ed25519 key");
-_Static_assert(SIGN_PUBLIC_BYTES + 1 + PUBKEY_SIZE_MAX <= sizeof(struct tally_public_key),
-               "the longest key fits");
-_Static_assert(PUBKEY_SIZE_MAX <= UINT8_MAX, "one byte holds the size");
+_Static_assert(SIGN_PUBLIC_BYTES + 2 + PUBKEY_P256_BYTES + LIMIT_PASSKEY_ORIGIN_SIZE <=
+                   sizeof(struct tally_public_key),
+               "every key but an RS256 passkey fits");
 
 struct pubkey pubkey_of(struct bytes key)
 {
-    struct pubkey copy = {.size = (uint8_t)key.size};
+    struct pubkey copy = {.size = (uint16_t)key.size};
 
     ASSERT(key.size <= sizeof copy.data);
     if (key.size > 0) memcpy(copy.data, key.data, key.size);
@@ -53,6 +53,9 @@ static struct bytes claimed_origin(struct bytes key)
         start = PUBKEY_P256_BYTES;
     if (key.size > 1 + SIGN_PUBLIC_BYTES && key.data[0] == PUBKEY_PASSKEY_ED25519)
         start = 1 + SIGN_PUBLIC_BYTES;
+    if (key.size > 1 + RS256_BYTES && key.data[0] == PUBKEY_PASSKEY_RS256 &&
+        rs256_modulus_valid(key.data + 1))
+        start = 1 + RS256_BYTES;
     return start == key.size ? (struct bytes){0} : bytes_of(key.data + start, key.size - start);
 }
 
@@ -77,13 +80,15 @@ struct pubkey pubkey_of_passkey(struct bytes plain, struct bytes origin)
     bytes_put(&writer, ecdsa ? plain.data + 1 : plain.data,
               ecdsa ? P256_POINT_BYTES : SIGN_PUBLIC_BYTES);
     bytes_put(&writer, origin.data, origin.size);
-    key.size = (uint8_t)writer.at;
+    key.size = (uint16_t)writer.at;
     return key;
 }
 
 struct pubkey pubkey_plain(struct bytes key)
 {
     if (!pubkey_is_passkey(key)) return pubkey_of(key);
+    if (key.data[0] == PUBKEY_PASSKEY_RS256)
+        return pubkey_of(bytes_of(key.data, 1 + RS256_BYTES));
     return key.data[0] == PUBKEY_PASSKEY_ES256 ? pubkey_of_p256(key.data + 1)
                                                : pubkey_of_ed25519(key.data + 1);
 }
@@ -103,7 +108,8 @@ static bool is_ecdsa(enum pubkey_type type)
 
 const char *pubkey_type_name(enum pubkey_type type)
 {
-    static const char *const names[] = {"ed25519", "p256", "passkey-es256", "passkey-ed25519"};
+    static const char *const names[] = {"ed25519", "p256", "passkey-es256", "passkey-ed25519",
+                                        "passkey-rs256"};
 
     return type == PUBKEY_UNKNOWN ? "unknown" : names[type];
 }
@@ -151,11 +157,21 @@ enum tally_err pubkey_verify_assertion(struct bytes key, const struct tally_hash
         return TALLY_E_SIGNATURE;
     }
     const struct pubkey plain = pubkey_plain(key);
-    const enum tally_err err =
-        pubkey_verify(pubkey_bytes(&plain), webauthn_signed(assertion, buffer), signature);
+    const struct bytes message = webauthn_signed(assertion, buffer);
+    enum tally_err err = TALLY_E_SIGNATURE;
+
+    if (key.data[0] == PUBKEY_PASSKEY_RS256)
+        err = rs256_verify(key.data + 1, message, assertion->rs256_signature);
+    else if (assertion->rs256_signature.size == 0)
+        err = pubkey_verify(pubkey_bytes(&plain), message, signature);
     if (err == TALLY_E_SIGNATURE)
         tally_diag_set(diag, "the passkey did not sign this assertion");
     return err;
+}
+
+size_t pubkey_signature_size(struct bytes key)
+{
+    return pubkey_type(key) == PUBKEY_PASSKEY_RS256 ? RS256_BYTES : SIGN_SIGNATURE_BYTES;
 }
 
 enum tally_err pubkey_signature_import(struct bytes key, struct bytes signature,
@@ -229,15 +245,15 @@ enum tally_err pubkey_from_spki(struct bytes spki, struct pubkey *ret_key,
 
 /* ---- keys in struct tally_signer ---- */
 
-void pubkey_wrap(struct bytes key, struct tally_public_key *ret_wrapped)
+void pubkey_wrap(struct bytes key, struct pubkey_wrapped *ret_wrapped)
 {
-    struct tally_public_key wrapped = {{0}};
+    struct pubkey_wrapped wrapped = {{0}};
     struct bytes_writer writer = bytes_writer(wrapped.bytes, sizeof wrapped.bytes);
 
     ASSERT(pubkey_type(key) != PUBKEY_UNKNOWN);
     if (key.size != SIGN_PUBLIC_BYTES || memcmp(key.data, marker, SIGN_PUBLIC_BYTES) == 0) {
         bytes_put(&writer, marker, SIGN_PUBLIC_BYTES);
-        bytes_put_u8(&writer, (uint8_t)key.size);
+        bytes_put_u16(&writer, (uint16_t)key.size);
     }
     bytes_put(&writer, key.data, key.size);
     *ret_wrapped = wrapped;
@@ -247,6 +263,7 @@ struct bytes pubkey_unwrap(const uint8_t *signer_public_key)
 {
     if (memcmp(signer_public_key, marker, SIGN_PUBLIC_BYTES) != 0)
         return bytes_of(signer_public_key, SIGN_PUBLIC_BYTES);
-    return bytes_of(signer_public_key + SIGN_PUBLIC_BYTES + 1,
-                    signer_public_key[SIGN_PUBLIC_BYTES]);
+    struct bytes_reader size = bytes_reader(signer_public_key + SIGN_PUBLIC_BYTES, 2);
+
+    return bytes_of(signer_public_key + SIGN_PUBLIC_BYTES + 2, bytes_get_u16(&size));
 }

@@ -4,6 +4,8 @@
 
 #include "base/assert.h"
 #include "base/text/base64.h"
+#include "base/text/json_scan.h"
+#include "crypto/client_data.h"
 #include "crypto/hash.h"
 
 enum { FLAGS_OFFSET = TALLY_HASH_BYTES, LABEL_SIZE_MAX = 63, PORT_MAX = 65535 };
@@ -99,7 +101,9 @@ bool webauthn_sizes_valid(const struct webauthn_assertion *assertion)
     return assertion->authenticator_data.size >= WEBAUTHN_AUTHENTICATOR_DATA_MIN &&
            assertion->authenticator_data.size <= LIMIT_AUTHENTICATOR_DATA_SIZE &&
            assertion->client_data.size > 0 &&
-           assertion->client_data.size <= LIMIT_CLIENT_DATA_SIZE;
+           assertion->client_data.size <= LIMIT_CLIENT_DATA_SIZE &&
+           (assertion->rs256_signature.size == 0 ||
+            assertion->rs256_signature.size == RS256_BYTES);
 }
 
 bool webauthn_has_flag(const struct webauthn_assertion *assertion, uint8_t flag)
@@ -122,28 +126,40 @@ const char *webauthn_text(const struct webauthn_assertion *assertion)
                                webauthn_has_flag(assertion, WEBAUTHN_BACKUP_ELIGIBLE));
 }
 
-/* Browsers write the first members in a fixed order and form, so that a verifier needs no JSON
- * parser. A valid origin has no character that JSON escapes. */
-static const char *client_data_fault(struct bytes rest, struct bytes origin,
+static const char *client_data_fault(struct bytes data, struct bytes origin,
                                      const struct tally_hash *challenge)
 {
-    char text[BASE64_TEXT_SIZE(TALLY_HASH_BYTES)];
+    char text[BASE64_TEXT_SIZE(TALLY_HASH_BYTES)], origin_text[LIMIT_PASSKEY_ORIGIN_SIZE + 1];
+    struct client_data members;
+    const char *fault = client_data_parse_prefix(data, &members)
+                            ? NULL
+                            : client_data_parse_json(data, &members);
 
+    if (fault != NULL) return fault;
     base64_encode(challenge->bytes, TALLY_HASH_BYTES, text);
-    text[sizeof text - 1] = '"'; /* replaces the padding */
+    text[sizeof text - 1] = '\0'; /* replaces the padding */
     for (size_t i = 0; i < sizeof text; i++) {
         if (text[i] == '+') text[i] = '-';
         if (text[i] == '/') text[i] = '_';
     }
-    if (!skip_text(&rest, "{\"type\":\"webauthn.get\",\"challenge\":\""))
-        return "the client data is not that of a WebAuthn assertion";
-    if (!skip(&rest, bytes_of(text, sizeof text)))
+    if (!json_string_is(members.challenge, text))
         return "the assertion answers a different challenge";
-    if (!skip_text(&rest, ",\"origin\":\"") || !skip(&rest, origin) || !skip_text(&rest, "\""))
+    ASSERT(origin.size < sizeof origin_text);
+    memcpy(origin_text, origin.data, origin.size);
+    origin_text[origin.size] = '\0';
+    if (!json_string_is(members.origin, origin_text))
         return "the assertion was not made at the origin for which the passkey is enrolled";
-    if (!skip_text(&rest, "}") && !skip_text(&rest, ",\"crossOrigin\":false"))
-        return "the client data does not rule out a frame inside a page of another origin";
     return NULL;
+}
+
+const char *webauthn_form_fault(const struct webauthn_assertion *assertion, bool json)
+{
+    struct client_data members;
+
+    if (json) return client_data_parse_json(assertion->client_data, &members);
+    if (client_data_parse_prefix(assertion->client_data, &members)) return NULL;
+    return "the client data of this browser or device requires feature level 5; see 'tally "
+           "cluster upgrade'";
 }
 
 const char *webauthn_fault(const struct webauthn_assertion *assertion, struct bytes origin,

@@ -16,6 +16,7 @@
 
 #include "base/bytes.h"
 #include "base/limits.h"
+#include "crypto/rs256.h"
 
 enum {
     /* The SHA-256 of the relying party id, one byte of flags, and a 4-byte counter. */
@@ -32,6 +33,9 @@ enum {
 
 struct webauthn_assertion {
     struct bytes authenticator_data, client_data;
+    /* An RS256 signature does not fit the 64 bytes that every signer has, which are then zeros.
+     * This is empty for other passkeys. */
+    struct bytes rs256_signature;
 };
 
 /* Is this `https://host[:port]` or `http://localhost:port`, of at most
@@ -42,7 +46,7 @@ bool webauthn_origin_valid(struct bytes origin);
 /* Returns the relying party id of a valid origin, which is its host. */
 struct bytes webauthn_rp_id(struct bytes origin);
 
-/* Are both parts within their size limits? */
+/* Are all parts within their size limits? */
 bool webauthn_sizes_valid(const struct webauthn_assertion *assertion);
 
 /* Does an assertion with valid sizes (asserted) have the flag? */
@@ -55,9 +59,15 @@ const char *webauthn_flags_text(bool user_verified, bool backup_eligible);
 const char *webauthn_text(const struct webauthn_assertion *assertion);
 
 /* Returns NULL if the assertion answers `challenge` at the valid `origin` with a verified user.
- * Otherwise returns the reason, as a static string. */
+ * Otherwise returns the reason, as a static string. The client data may have the form of any
+ * feature level, because a receipt does not state the level. */
 const char *webauthn_fault(const struct webauthn_assertion *assertion, struct bytes origin,
                            const struct tally_hash *challenge);
+
+/* For an assertion that webauthn_fault() accepts, returns NULL if its client data has the form
+ * that the ledger requires: JSON from feature level 5 on, and otherwise the fixed prefix
+ * (crypto/client_data.h). Otherwise returns the reason, as a static string. */
+const char *webauthn_form_fault(const struct webauthn_assertion *assertion, bool json);
 
 /* Writes the bytes that the authenticator signs into `buffer`, and returns them. The sizes must
  * be valid (asserted). */

@@ -1,8 +1,12 @@
-/* Any bytes as a block, a batch and a record: no crash, and what decodes encodes to itself. */
+/* Any bytes as a block, a batch, a record and a passkey's client data: no crash, and what
+ * decodes encodes to itself. */
+#include <jansson.h>
 #include <stdint.h>
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/text/json_scan.h"
+#include "crypto/client_data.h"
 #include "formats/record/batch.h"
 #include "formats/record/block.h"
 #include "formats/record/record.h"
@@ -64,6 +68,32 @@ static void try_record(struct bytes bytes, struct arena *arena)
     if (record_event(&record, arena, &event, NULL) == TALLY_OK) ASSERT(event.subject != NULL);
 }
 
+/* Jansson must find the same members in accepted JSON, and so must the parser of the prefix. */
+static void try_client_data(struct bytes bytes)
+{
+    struct client_data members, prefix;
+    const bool has_prefix = client_data_parse_prefix(bytes, &prefix);
+    json_error_t error;
+
+    if (client_data_parse_json(bytes, &members) != NULL) return;
+    ASSERT(!has_prefix || (bytes_equal(prefix.challenge, members.challenge) &&
+                           bytes_equal(prefix.origin, members.origin)));
+    const size_t mark = bytes.data[0] == 0xef ? 3 : 0;
+    json_t *object = json_loadb((const char *)bytes.data + mark, bytes.size - mark,
+                                JSON_REJECT_DUPLICATES, &error);
+    if (object == NULL) {
+        ASSERT(json_error_code(&error) == json_error_numeric_overflow);
+        return;
+    }
+    ASSERT(json_string_is(members.challenge,
+                          json_string_value(json_object_get(object, "challenge"))));
+    ASSERT(
+        json_string_is(members.origin, json_string_value(json_object_get(object, "origin"))));
+    ASSERT(json_object_get(object, "topOrigin") == NULL &&
+           !json_is_true(json_object_get(object, "crossOrigin")));
+    json_decref(object);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct arena *arena = NULL;
@@ -72,6 +102,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     try_block(bytes_of(data, size), arena);
     try_batch(bytes_of(data, size), arena);
     try_record(bytes_of(data, size), arena);
+    try_client_data(bytes_of(data, size));
     arena_close(arena);
     return 0;
 }

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Goal: a passkey's assertion is recorded through the HTTP API or a .pending file, and every tool accepts and shows it.
 
-Method: software passkeys of both types sign on a ledger of one node. No browser is involved.
+Method: software passkeys of all types sign on a ledger of one node. No browser is involved.
 """
 
 import base64
@@ -9,7 +9,7 @@ import contextlib
 from pathlib import Path
 
 from runner.http_api import Client, serve, token
-from runner.soft_passkey import BACKUP_ELIGIBLE, USER_PRESENT, USER_VERIFIED, SoftPasskey, sha256
+from runner.soft_passkey import BACKUP_ELIGIBLE, USER_PRESENT, USER_VERIFIED, SoftPasskey, field, sha256
 from support import SOURCE, Cluster, base, check, good
 
 AUTHOR, APPROVE = 1, 3  # Meaning in proto/event.proto
@@ -71,9 +71,21 @@ def record_and_show(ledger, passkey, name, flags):
     check(f"[author by passkey, {text}]" in ledger.tally("log", f"--subject=model/{name}").out, "log")
 
 
-def field(number, value):
-    size = [len(value)] if len(value) < 128 else [len(value) % 128 + 128, len(value) // 128]
-    return bytes([number << 3 | 2, *size]) + value
+def other_authenticators(ledger):
+    """An RS256 passkey with the client data of Google Play Services is enrolled from its file, and signs."""
+    passkey = SoftPasskey("c.pem", "rs256")
+    enrol = "key", "enrol", "--principal=author", "--public-key=c.pub", "--key=keys/admin", ledger.trust
+    usual = passkey.client_data
+    passkey.client_data = lambda message: usual(message)[:-1] + b',"crossOrigin":true}'
+    Path("c.pub").write_text(passkey.public_file("author", ledger.id))
+    refused = ledger.cluster.tally(*enrol).text
+    check("two members of the same name" in refused, f"a trial that only level 4 accepts: {refused}")
+    passkey.client_data, passkey.play_services = usual, True
+    Path("c.pub").write_text(passkey.public_file("author", ledger.id))
+    check(good("tally", "key", "show", "--json", "c.pub").json()["type"] == "passkey-rs256", "key show")
+    ledger.tally(*enrol)
+    record_and_show(ledger, passkey, "c", SYNCED)
+    return passkey
 
 
 def pending_file(ledger, passkey):
@@ -82,14 +94,12 @@ def pending_file(ledger, passkey):
     ledger.tally("key", "enrol", "--principal=auditor", "--public-key=other.pub", "--key=keys/admin", "--ack=committed")
     options = {"model": "together", "owner": "author", "risk-tier": "low"}
     event = ledger.draft("model-create", options, passkey.key.hex(), other)
-    data, client = passkey.authenticator_data(), passkey.client_data(ledger.message(event))
-    signer = field(1, passkey.key) + bytes([2 << 3, AUTHOR]) + field(3, passkey.sign(data + sha256(client)))
-    batch = field(1, base64.b64decode(event)) + field(2, signer + field(4, data) + field(5, client))
+    batch = field(1, base64.b64decode(event)) + passkey.batch_signer(ledger.message(event))
     Path("together.pending").write_bytes(b"tally-pending v1\n" + batch)
     good("tally", "sign", "--key=other", "together.pending")
     ledger.tally("append", ledger.trust, "--out=together", "together.pending")
     signers = good("tally", "verify", "--json", ledger.trust, "--proof=together").json()["signers"]
-    check(sorted(one["key_type"] for one in signers) == ["p256", "passkey-ed25519"], signers)
+    check(sorted(one["key_type"] for one in signers) == ["p256", "passkey-rs256"], signers)
 
 
 def comments(ledger, passkey):
@@ -133,10 +143,11 @@ def audit(ledger):
     good(Path(SOURCE, "cluster/sample-adapter"), "adapter")
     check(ledger.cluster.append("author", base("b")).status == 0, "the base")
     ledger.tally("register", "--model=a", "--version=1", "--base=b", "adapter", "--key=keys/author", ledger.trust)
+    ledger.tally("register", "--model=c", "--version=1", "--base=b", "adapter", "--key=keys/author", ledger.trust)
     ledger.cluster.wait()
     good("tally", "audit", *ledger.log)
     check("(passkey,UV,BE)" in good("tally", "report", "changes", *ledger.log).out, "the report")
-    good("tally", "report", "pack", "--subject=a/1", "--out=pack", *ledger.log)
+    good("tally", "report", "pack", "--subject=c/1", "--out=pack", *ledger.log)
     good("tally", "verify", ledger.trust, "pack")
     pages = "".join(page.read_text(encoding="utf-8") for page in Path("pack").glob("*.html"))
     check("by passkey (user verified, may be synced)" in pages, "the page of the evidence pack")
@@ -154,7 +165,7 @@ def main():
             ledger = Ledger(cluster, Client(address, secret))
             record_and_show(ledger, passkeys[0], "a", SYNCED)
             record_and_show(ledger, passkeys[1], "b", USER_PRESENT | USER_VERIFIED)
-            pending_file(ledger, passkeys[1])
+            pending_file(ledger, other_authenticators(ledger))
         audit(ledger)
         Path("store").mkdir()
         with serve("--documents=store", *options, command="console") as address:

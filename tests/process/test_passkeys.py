@@ -203,7 +203,8 @@ def lose(page, laptop, spare):
     pathlib.Path("spare.pub").write_text(page.saved("document.querySelector('#keys tbody button').click()"))
     phone = passkeys.Authenticator(browser)
     only([spare, phone], phone)
-    passkeys.create(browser, URL, "officer", "third.pub")
+    passkeys.create(browser, URL, "officer", "third.pub", passkeys.RS256)
+    check(shown("third.pub")["type"] == "passkey-rs256", "the third key's kind")
     only([spare, phone], spare)
     consent(page, "third.pub", "spare.pub")
     page.open("passkeys")
@@ -224,6 +225,13 @@ def without_passkey(page):
     tally("evaluator", "key", "rotate", "--principal=evaluator", "--public-key=rotated.pub")
     page.open("passkeys")
     page.browser.shows(shown("rotated.pub")["code"], "In use here")
+
+
+def public_key_sources(page):
+    """Each algorithm's key is the same from getPublicKey() and, if that fails, from the attestation object."""
+    script = pathlib.Path(SOURCE, "tests/process/runner/key_sources.js").read_text()
+    found = page.browser.ask(script)
+    check(found == {"4": [-7, -8], "5": [-7, -8, -257], "types": [2, 3, 4]}, f"the sources of public keys: {found}")
 
 
 def hostile_page(page, device):
@@ -257,6 +265,12 @@ def hostile_page(page, device):
     check(not good("tally", "log", "--fresh", "--type=version.quarantined").out, "a refused event was recorded")
     check(attempt("unchanged")["status"] == 200, "the unchanged event was refused too")
     browser.complaints[:] = [text for text in browser.complaints if "/v1/batches" not in text]
+
+
+def quarantine_receipt():
+    index = good("tally", "log", "--fresh", "--json", "--type=version.quarantined").json()["index"]
+    good("tally", "prove", f"--index={index}", "--out=quarantine.tlog-proof")
+    return "quarantine.tlog-proof"
 
 
 def all_agree(page, cluster, receipts):
@@ -302,7 +316,9 @@ def main():
             receipt, phone = lose(page, laptop, spare)
             receipts[receipt] = "passkey-ed25519", "Ed25519", "(no BE)"
             hostile_page(page, phone)
+            receipts[quarantine_receipt()] = "passkey-rs256", "RS256", "(no BE)"
             without_passkey(page)
+            public_key_sources(page)
             all_agree(page, cluster, receipts)
             expected = "pubKeyCredParams is missing", "api/receipt?event"  # the co-signing page looks for a record
             complaints = [text for text in browser.complaints if not any(part in text for part in expected)]

@@ -4,6 +4,7 @@ release, whole and with one bit changed at many places, and a folder with leftov
 one that the console brings are tried with signatures that libraries disagree about: those of tests/unit/crypto/test_sign.c.
 
 test_verifier.py [BYTES]: how many bytes of each kind of receipt are changed"""
+import collections
 import json
 import os
 import pathlib
@@ -15,6 +16,7 @@ import sys
 import tempfile
 from collections.abc import Iterable
 
+from runner import client_data
 from support import BIN, SOURCE, check, fail, good, run
 
 KINDS = {0: "OK", 1: "OK", 16: "OK", 2: "MALFORMED", 3: "PROOF", 4: "SIGNATURE", 5: "SPLIT_VIEW", 14: "QUORUM", 19: "WRONG_LEDGER",
@@ -105,6 +107,25 @@ def passkey_signatures(console: pathlib.Path) -> None:
         check(said == json.dumps(row["valid"]), "%r: the console says %s" % (row.get("name") or row["origin"], said))
 
 
+def client_data_forms(console: pathlib.Path) -> None:
+    """Both verifiers find the same members in generated client data, and the prefix is the released one."""
+    rng = random.Random(os.environ.get("TALLY_CLIENT_DATA_SEED", "1"))
+    inputs = [client_data.generate(rng) for _ in range(int(os.environ.get("TALLY_CLIENT_DATA_COUNT", "10000")))]
+    lines = [data.hex() for data in inputs]
+    by_c = subprocess.run([os.path.join(BIN, "client_data_forms")], input="".join(line + "\n" for line in lines),
+                          stdout=subprocess.PIPE, text=True, check=True).stdout.splitlines()
+    wanted = f"{client_data.CHALLENGE.hex()}:{client_data.ORIGIN.hex()}"
+    kinds: collections.Counter[tuple[bool, bool]] = collections.Counter()
+    for data, ours, said in zip(inputs, by_c, by_modules("client_data.mjs", console, lines=lines), strict=True):
+        prefix, strict = ours.split()
+        check(said == ours, f"{data!r}: the console says {said}, tally {ours}")
+        check((prefix == wanted) == client_data.level_4_accepts(data), f"{data!r}: level 4 has changed")
+        check("-" in (prefix, strict) or prefix == strict, f"{data!r}: the two forms have different members")
+        kinds[prefix == wanted, strict == wanted] += 1
+    check(len(kinds) == 4, f"the inputs give only {kinds}")
+    print(f"{len(inputs)} client data, by (valid at level 4, valid at level 5): {dict(kinds)}")
+
+
 def folders(folder: pathlib.Path, console: pathlib.Path) -> None:
     """A folder with all that other programs leave beside a model, and names that are almost like these."""
     table = pathlib.Path(SOURCE, "lib/artifact/leftovers.c").read_text(encoding="utf-8")
@@ -138,6 +159,7 @@ def main() -> None:
         signatures(console)
         p256_signatures(console)
         passkey_signatures(console)
+        client_data_forms(console)
         folders(folder, console)
         chains(folder, console)
         check(by_modules("growth.mjs", console) == ["210"], "proofs that trees extend each other")

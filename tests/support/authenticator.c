@@ -1,5 +1,8 @@
 #include "support/authenticator.h"
 
+#include <openssl/core_names.h>
+#include <openssl/evp.h>
+#include <openssl/rsa.h>
 #include <sodium.h>
 #include <stdio.h>
 #include <string.h>
@@ -7,9 +10,50 @@
 #include "base/assert.h"
 #include "crypto/hash.h"
 
+/* The key is random, and is kept until the process ends. */
+static EVP_PKEY *rsa_key(uint64_t seed)
+{
+    static EVP_PKEY *keys[4];
+
+    ASSERT(seed < sizeof keys / sizeof keys[0]);
+    if (keys[seed] == NULL) keys[seed] = EVP_PKEY_Q_keygen(NULL, NULL, "RSA", (size_t)2048);
+    ASSERT(keys[seed] != NULL);
+    return keys[seed];
+}
+
+static struct pubkey rs256_passkey(uint64_t seed, struct bytes origin)
+{
+    struct pubkey key = {.size = (uint16_t)(1 + RS256_BYTES + origin.size),
+                         .data = {PUBKEY_PASSKEY_RS256}};
+    BIGNUM *modulus = NULL;
+    const bool made =
+        EVP_PKEY_get_bn_param(rsa_key(seed), OSSL_PKEY_PARAM_RSA_N, &modulus) == 1 &&
+        BN_bn2binpad(modulus, key.data + 1, RS256_BYTES) == RS256_BYTES;
+
+    ASSERT(made);
+    BN_free(modulus);
+    memcpy(key.data + 1 + RS256_BYTES, origin.data, origin.size);
+    return key;
+}
+
+static struct bytes sign_rs256(uint64_t seed, struct bytes message, struct arena *arena)
+{
+    EVP_MD_CTX *context = EVP_MD_CTX_new();
+    uint8_t *signature = arena_alloc(arena, RS256_BYTES);
+    size_t size = RS256_BYTES;
+    const bool signed_it =
+        EVP_DigestSignInit(context, NULL, EVP_sha256(), NULL, rsa_key(seed)) == 1 &&
+        EVP_DigestSign(context, signature, &size, message.data, message.size) == 1;
+
+    ASSERT(signed_it);
+    EVP_MD_CTX_free(context);
+    return bytes_of(signature, size);
+}
+
 struct authenticator authenticator_new(enum pubkey_type type, uint64_t seed, const char *origin)
 {
     struct authenticator key = {.flags = WEBAUTHN_USER_PRESENT | WEBAUTHN_USER_VERIFIED,
+                                .seed = seed,
                                 .origin = origin,
                                 .client_tail = ",\"crossOrigin\":false}"};
     uint8_t raw[P256_POINT_BYTES], secret[crypto_sign_SECRETKEYBYTES];
@@ -20,7 +64,9 @@ struct authenticator authenticator_new(enum pubkey_type type, uint64_t seed, con
                             : crypto_sign_seed_keypair(raw, secret, key.secret.bytes) == 0;
     ASSERT(made);
     const struct pubkey plain = ecdsa ? pubkey_of_p256(raw) : pubkey_of_ed25519(raw);
-    key.public_key = pubkey_of_passkey(pubkey_bytes(&plain), bytes_of(origin, strlen(origin)));
+    const struct bytes at = bytes_of(origin, strlen(origin));
+    key.public_key = type == PUBKEY_PASSKEY_RS256 ? rs256_passkey(seed, at)
+                                                  : pubkey_of_passkey(pubkey_bytes(&plain), at);
     pubkey_id(pubkey_bytes(&key.public_key), &key.id);
     bytes_hex(key.public_key.data, key.public_key.size, key.hex);
     return key;
@@ -60,13 +106,17 @@ struct batch_signer authenticator_answer(const struct authenticator *key,
     (void)snprintf(client, CLIENT_CAPACITY,
                    "{\"type\":\"webauthn.get\",\"challenge\":\"%s\",\"origin\":\"%s\"%s", text,
                    key->origin, key->client_tail);
-    *assertion =
-        (struct webauthn_assertion){bytes_of(data, size), bytes_of(client, strlen(client))};
+    *assertion = (struct webauthn_assertion){
+        bytes_of(data, size), bytes_of(client, strlen(client)), {0}};
     (void)crypto_hash_sha256(data, rp_id.data, rp_id.size);
     data[TALLY_HASH_BYTES] = key->flags;
     (void)crypto_hash_sha256(data + size, assertion->client_data.data,
                              assertion->client_data.size);
-    sign_raw(key, bytes_of(data, size + TALLY_HASH_BYTES), signer.signature);
+    const struct bytes message = bytes_of(data, size + TALLY_HASH_BYTES);
+    if (key->public_key.data[0] == PUBKEY_PASSKEY_RS256)
+        assertion->rs256_signature = sign_rs256(key->seed, message, arena);
+    else
+        sign_raw(key, message, signer.signature);
     return signer;
 }
 

@@ -15,6 +15,7 @@
 struct authenticator {
     struct pubkey public_key;
     struct tally_hash id, secret;
+    uint64_t seed;
     char hex[2 * PUBKEY_SIZE_MAX + 1]; /* of the public key */
     uint8_t flags;                     /* at first, user present and user verified */
     const char *origin;                /* in the client data; at first, the key's */
@@ -22,7 +23,8 @@ struct authenticator {
     size_t extension_size;             /* zero bytes after the first 37 of authenticator data */
 };
 
-/* The same type and seed give the same raw key. `origin` is borrowed. */
+/* The same type and seed give the same raw key; for RS256, only within one process and for
+ * seeds below 4. `origin` is borrowed. */
 struct authenticator authenticator_new(enum pubkey_type type, uint64_t seed,
                                        const char *origin);
 

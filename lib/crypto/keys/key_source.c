@@ -17,7 +17,7 @@ struct key_source {
     /* These members are constant. */
     char path[PATH_SHOWN_MAX + 1];
     struct key_spec spec;
-    struct tally_public_key wrapped;
+    struct pubkey_wrapped wrapped;
     /* `lock` guards the rest. `pair` and `secret` are constant once `ready` is set. */
     pthread_mutex_t lock;
     pthread_cond_t idle;

@@ -122,7 +122,7 @@ static bool take_key(struct key_text *text, struct pubkey *ret_key)
     const char *hex = key_text_take(text, "key", &size);
 
     if (hex == NULL || size > 2 * sizeof ret_key->data) return false;
-    ret_key->size = (uint8_t)(size / 2);
+    ret_key->size = (uint16_t)(size / 2);
     const bool decoded = bytes_unhex(hex, size, ret_key->data, ret_key->size);
     const enum pubkey_type type = pubkey_type(pubkey_bytes(ret_key));
 

@@ -88,8 +88,9 @@ static enum tally_err parse_trial(struct bytes text, struct public_file *file,
                                   struct tally_diag *diag)
 {
     uint8_t authenticator[LIMIT_AUTHENTICATOR_DATA_SIZE], client[LIMIT_CLIENT_DATA_SIZE];
-    uint8_t signature[SIGN_SIGNATURE_BYTES];
-    struct webauthn_assertion assertion = {{authenticator, 0}, {client, 0}};
+    uint8_t signature[RS256_BYTES];
+    const size_t signature_size = pubkey_signature_size(pubkey_bytes(&file->key));
+    struct webauthn_assertion assertion = {{authenticator, 0}, {client, 0}, {signature, 0}};
     struct tally_diag detail = {""};
     struct tally_hash challenge;
     const size_t ledger = take_hex(&text, "ledger ", file->ledger_id.bytes, TALLY_HASH_BYTES);
@@ -99,17 +100,22 @@ static enum tally_err parse_trial(struct bytes text, struct public_file *file,
     assertion.authenticator_data.size =
         take_hex(&text, "authenticator-data ", authenticator, sizeof authenticator);
     assertion.client_data.size = take_hex(&text, "client-data ", client, sizeof client);
-    if (take_hex(&text, "signature ", signature, sizeof signature) != sizeof signature ||
+    if (take_hex(&text, "signature ", signature, sizeof signature) != signature_size ||
         ledger != TALLY_HASH_BYTES || file->credential_size == 0 || text.size > 0) {
         tally_diag_set(diag,
                        "the passkey's file is incomplete or damaged; ask its owner to send "
                        "it again as an attachment");
         return TALLY_E_MALFORMED;
     }
+    if (signature_size == RS256_BYTES) assertion.rs256_signature.size = RS256_BYTES;
     public_file_challenge(file, &challenge);
     const enum tally_err err = pubkey_verify_assertion(pubkey_bytes(&file->key), &challenge,
                                                        &assertion, signature, &detail);
-    if (err == TALLY_OK) file->synced = webauthn_has_flag(&assertion, WEBAUTHN_BACKUP_ELIGIBLE);
+    if (err == TALLY_OK) {
+        file->synced = webauthn_has_flag(&assertion, WEBAUTHN_BACKUP_ELIGIBLE);
+        file->prefix_fault = webauthn_form_fault(&assertion, false);
+        file->json_fault = webauthn_form_fault(&assertion, true);
+    }
     if (err != TALLY_E_SIGNATURE) return err;
     tally_diag_set(diag,
                    "the passkey's trial signature is invalid (%.100s); ask its owner for an "
@@ -136,7 +142,7 @@ static enum tally_err parse_typed(struct bytes text, struct public_file *file,
 
     if (hex.size <= 2 * sizeof file->key.data &&
         bytes_unhex((const char *)hex.data, hex.size, file->key.data, hex.size / 2)) {
-        file->key.size = (uint8_t)(hex.size / 2);
+        file->key.size = (uint16_t)(hex.size / 2);
         err = pubkey_check(pubkey_bytes(&file->key));
     }
     if (err == TALLY_OK && text.size > 0) {

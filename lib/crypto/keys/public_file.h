@@ -28,6 +28,8 @@ struct public_file {
     uint8_t credential_id[LIMIT_CREDENTIAL_ID_SIZE];
     struct tally_hash ledger_id;
     bool synced; /* the flag BE */
+    /* webauthn_form_fault() of the trial assertion, below feature level 5 and from it on. */
+    const char *prefix_fault, *json_fault;
 };
 
 /* Writes the start of the key id in groups, for people to compare aloud. Returns `to`. */

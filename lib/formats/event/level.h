@@ -12,7 +12,8 @@
  *             status proofs; members have keys for TLS, and one log key
  *   level 4   findings have an authority; thresholds, recipes; P-256 keys; passkeys
  *   level 5   eligibility as docs/reference/eligibility.md defines it; status proofs cover
- *             endpoints; the ledger records who may read
+ *             endpoints; the ledger records who may read; RS256 passkeys; a passkey's client
+ *             data is parsed as JSON
  *
  * Pure; thread-safe. */
 #ifndef EVENT_LEVEL_H
@@ -30,6 +31,7 @@ enum {
     LEVEL_ENDPOINTS = 5,
     LEVEL_EVIDENCE = 5,
     LEVEL_READERS = 5,
+    LEVEL_AUTHENTICATORS = 5,
     LEVEL_NEWEST = LEVEL_ENDPOINTS, /* new ledgers begin with it */
 };
 

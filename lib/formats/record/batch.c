@@ -70,13 +70,6 @@ struct batch_signer batch_signer_of(const struct record_signer *signer, struct b
     return whole;
 }
 
-bool batch_has_typed_signer(const struct batch *batch)
-{
-    for (uint32_t i = 0; i < batch->signers_count; i++)
-        if (batch->signers[i].public_key.size > SIGN_PUBLIC_BYTES) return true;
-    return false;
-}
-
 enum batch_fault batch_fault(enum tally_err err)
 {
     ASSERT(err != TALLY_E_NO_MEMORY);
@@ -87,13 +80,13 @@ enum batch_fault batch_fault(enum tally_err err)
     return BATCH_FAULT_MALFORMED;
 }
 
-static enum tally_err take_assertion(const Tally__BatchSigner *from, size_t number,
+static enum tally_err take_signature(const Tally__BatchSigner *from, size_t number,
                                      struct arena *arena, struct batch_signer *to,
                                      struct tally_diag *diag)
 {
-    const enum tally_err err =
-        record_assertion_of(canon_bytes(from->authenticator_data),
-                            canon_bytes(from->client_data), arena, &to->assertion);
+    const enum tally_err err = record_signature_of(
+        canon_bytes(from->signature), canon_bytes(from->authenticator_data),
+        canon_bytes(from->client_data), arena, to->signature, &to->assertion);
 
     if (err == TALLY_E_NO_MEMORY) return err;
     if (err == TALLY_OK && (to->assertion != NULL) == pubkey_is_passkey(to->public_key))
@@ -120,19 +113,18 @@ static enum tally_err take_signers(const Tally__Batch *from, struct arena *arena
         const Tally__BatchSigner *signer = from->signers[i];
 
         if (pubkey_type(canon_bytes(signer->public_key)) == PUBKEY_UNKNOWN ||
-            signer->signature.len != SIGN_SIGNATURE_BYTES ||
+            signer->signature.len != pubkey_signature_size(canon_bytes(signer->public_key)) ||
             signer->meaning == TALLY__MEANING__MEANING_UNSPECIFIED) {
             tally_diag_set(
                 diag,
                 "signer %zu needs an Ed25519 key, a P-256 key or a passkey, a meaning and a "
-                "64-byte signature",
+                "64-byte signature (256 bytes for RS256)",
                 i);
             return TALLY_E_MALFORMED;
         }
         signers[i].public_key = canon_bytes(signer->public_key);
-        const enum tally_err err = take_assertion(signer, i, arena, &signers[i], diag);
+        const enum tally_err err = take_signature(signer, i, arena, &signers[i], diag);
         if (err != TALLY_OK) return err;
-        memcpy(signers[i].signature, signer->signature.data, SIGN_SIGNATURE_BYTES);
         signers[i].meaning = (uint8_t)signer->meaning;
         pubkey_id(signers[i].public_key, &signers[i].key_id);
     }
@@ -373,6 +365,8 @@ struct bytes batch_encode(const struct bytes *events, uint32_t events_count,
     for (uint32_t i = 0; i < events_count; i++)
         bodies[i] = canon_data(events[i].data, events[i].size);
     for (uint32_t i = 0; i < signers_count; i++) {
+        const struct bytes signature =
+            record_signature_field(signers[i].signature, signers[i].assertion);
         uint32_t position = 0;
 
         for (uint32_t k = 0; k < signers_count; k++) {
@@ -382,7 +376,7 @@ struct bytes batch_encode(const struct bytes *events, uint32_t events_count,
         encoded[i].public_key =
             canon_data(signers[i].public_key.data, signers[i].public_key.size);
         encoded[i].meaning = (Tally__Meaning)signers[i].meaning;
-        encoded[i].signature = canon_data(signers[i].signature, SIGN_SIGNATURE_BYTES);
+        encoded[i].signature = canon_data(signature.data, signature.size);
         if (signers[i].assertion != NULL) {
             const struct webauthn_assertion *from = signers[i].assertion;
 

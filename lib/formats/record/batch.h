@@ -54,8 +54,6 @@ struct record_signer batch_signer_record(const struct batch_signer *signer, uint
                                          uint64_t batch_index);
 struct batch_signer batch_signer_of(const struct record_signer *signer,
                                     struct bytes public_key);
-/* Does a key sign the batch that is not Ed25519? */
-bool batch_has_typed_signer(const struct batch *batch);
 
 /* Why a batch is invalid. The values are those of VoidReason in proto/ledger.proto. */
 enum batch_fault {

@@ -30,20 +30,41 @@ const char *record_kind_name(enum record_kind kind)
 
 /* ---- assertions ---- */
 
-enum tally_err record_assertion_of(struct bytes authenticator_data, struct bytes client_data,
-                                   struct arena *arena,
+/* The genesis event has more signers, but none of them is a passkey. */
+_Static_assert(LIMIT_EVENT_SIGNERS * (128 + LIMIT_ASSERTION_SIZE + RS256_BYTES) <=
+                   LIMIT_GENESIS_SIGNERS * (128 + LIMIT_ASSERTION_SIZE),
+               "RS256 signatures fit the space that a record has for signers");
+
+enum tally_err record_signature_of(struct bytes signature, struct bytes authenticator_data,
+                                   struct bytes client_data, struct arena *arena,
+                                   uint8_t ret_signature[SIGN_SIGNATURE_BYTES],
                                    const struct webauthn_assertion **ret_assertion)
 {
-    const struct webauthn_assertion given = {authenticator_data, client_data};
+    struct webauthn_assertion given = {authenticator_data, client_data, {0}};
 
     *ret_assertion = NULL;
-    if (authenticator_data.size == 0 && client_data.size == 0) return TALLY_OK;
+    if (signature.size == SIGN_SIGNATURE_BYTES) {
+        memmove(ret_signature, signature.data, SIGN_SIGNATURE_BYTES);
+        if (authenticator_data.size == 0 && client_data.size == 0) return TALLY_OK;
+    } else {
+        if (signature.size != RS256_BYTES) return TALLY_E_MALFORMED;
+        memset(ret_signature, 0, SIGN_SIGNATURE_BYTES);
+        given.rs256_signature = signature;
+    }
     if (!webauthn_sizes_valid(&given)) return TALLY_E_MALFORMED;
     struct webauthn_assertion *copy = arena_alloc(arena, sizeof *copy);
     if (copy == NULL) return TALLY_E_NO_MEMORY;
     *copy = given;
     *ret_assertion = copy;
     return TALLY_OK;
+}
+
+struct bytes record_signature_field(const uint8_t signature[SIGN_SIGNATURE_BYTES],
+                                    const struct webauthn_assertion *assertion)
+{
+    return assertion != NULL && assertion->rs256_signature.size > 0
+               ? assertion->rs256_signature
+               : bytes_of(signature, SIGN_SIGNATURE_BYTES);
 }
 
 /* The encoded size of a field of fewer than 16,384 bytes, with its tag and length. */
@@ -53,7 +74,7 @@ static size_t field_size(struct bytes value)
 }
 
 /* The bytes that assertions add to a record. Each also makes its Signer longer than 127 bytes,
- * and so adds a byte to that length. */
+ * and so adds a byte to that length. An RS256 signature counts as far as it is the longer one. */
 static size_t assertions_size(const struct record *record)
 {
     size_t size = 0;
@@ -61,8 +82,10 @@ static size_t assertions_size(const struct record *record)
     for (uint32_t i = 0; i < record->event.signers_count; i++) {
         const struct webauthn_assertion *one = record->event.signers[i].assertion;
 
-        if (one != NULL)
-            size += field_size(one->authenticator_data) + field_size(one->client_data) + 1;
+        if (one == NULL) continue;
+        size += field_size(one->authenticator_data) + field_size(one->client_data) + 1;
+        if (one->rs256_signature.size > 0)
+            size += field_size(one->rs256_signature) - (2 + SIGN_SIGNATURE_BYTES);
     }
     return size;
 }
@@ -141,6 +164,7 @@ static void put_decision(struct backward *to, const struct record_decision *deci
 static void put_signer(struct backward *to, const struct record_signer *signer)
 {
     const struct webauthn_assertion *assertion = signer->assertion;
+    const struct bytes signature = record_signature_field(signer->signature, assertion);
     const uint8_t *end = to->at;
 
     if (assertion != NULL) {
@@ -150,7 +174,7 @@ static void put_signer(struct backward *to, const struct record_signer *signer)
     }
     put_number(to, 5, signer->batch_index);
     put_number(to, 4, signer->batch_size);
-    put_bytes(to, 3, signer->signature, sizeof signer->signature);
+    put_bytes(to, 3, signature.data, signature.size);
     put_number(to, 2, signer->meaning);
     put_bytes(to, 1, signer->key_id.bytes, sizeof signer->key_id.bytes);
     put_length(to, 2, end);
@@ -302,20 +326,20 @@ static enum tally_err decode_event(const Tally__SequencedEvent *from, struct are
         const Tally__Signer *signer = from->signers[i];
         struct record_signer *view = &to->event.signers[i];
 
-        if (signer->key_id.len != 32 || signer->signature.len != SIGN_SIGNATURE_BYTES ||
+        if (signer->key_id.len != 32 ||
+            (signer->signature.len != SIGN_SIGNATURE_BYTES && signer->client_data.len == 0) ||
             signer->meaning == TALLY__MEANING__MEANING_UNSPECIFIED || signer->batch_size == 0 ||
             signer->batch_size > LIMIT_BLOCK_EVENTS ||
             signer->batch_index >= signer->batch_size) {
             return malformed(diag, "signer is malformed");
         }
-        const enum tally_err err =
-            record_assertion_of(canon_bytes(signer->authenticator_data),
-                                canon_bytes(signer->client_data), arena, &view->assertion);
+        const enum tally_err err = record_signature_of(
+            canon_bytes(signer->signature), canon_bytes(signer->authenticator_data),
+            canon_bytes(signer->client_data), arena, view->signature, &view->assertion);
         if (err == TALLY_E_MALFORMED)
             return malformed(diag, "passkey assertion has an invalid size");
         if (err != TALLY_OK) return err;
         memcpy(view->key_id.bytes, signer->key_id.data, 32);
-        memcpy(view->signature, signer->signature.data, SIGN_SIGNATURE_BYTES);
         view->meaning = (uint8_t)signer->meaning;
         view->batch_size = signer->batch_size;
         view->batch_index = signer->batch_index;

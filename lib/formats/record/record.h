@@ -91,11 +91,16 @@ TALLY_NODISCARD enum tally_err record_event(const struct record *record, struct 
 /* Returns whether the record of an event, which has `size` bytes, would fit
  * LIMIT_DENIED_LEAF_SIZE if its signers had no assertions. */
 bool record_fits_denied(const struct record *record, size_t size);
-/* Take a signer's assertion from its two fields, which it borrows. *ret_assertion is NULL if
- * both are empty. Errors: TALLY_E_MALFORMED (a size is invalid), TALLY_E_NO_MEMORY. */
-TALLY_NODISCARD enum tally_err
-record_assertion_of(struct bytes authenticator_data, struct bytes client_data,
-                    struct arena *arena, const struct webauthn_assertion **ret_assertion);
+/* Take a signer's signature and assertion from their three fields. The assertion borrows them,
+ * and is NULL if both of its own fields are empty. Errors: TALLY_E_MALFORMED (a size is
+ * invalid), TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err record_signature_of(
+    struct bytes signature, struct bytes authenticator_data, struct bytes client_data,
+    struct arena *arena, uint8_t ret_signature[SIGN_SIGNATURE_BYTES],
+    const struct webauthn_assertion **ret_assertion);
+/* The reverse: return the field `signature`, which borrows. `assertion` may be NULL. */
+struct bytes record_signature_field(const uint8_t signature[SIGN_SIGNATURE_BYTES],
+                                    const struct webauthn_assertion *assertion);
 const char *record_kind_name(enum record_kind kind); /* "event"; "?" if unknown */
 
 #endif

@@ -125,6 +125,24 @@ bool ingress_enrols_typed_key(const struct event *event)
            event->key_enrolled.public_key.size > SIGN_PUBLIC_BYTES;
 }
 
+static uint32_t key_level(struct bytes key)
+{
+    if (key.size <= SIGN_PUBLIC_BYTES) return 0;
+    return key.data[0] == PUBKEY_PASSKEY_RS256 ? LEVEL_AUTHENTICATORS : LEVEL_TYPED_KEYS;
+}
+
+uint32_t ingress_signers_level(const struct batch *batch)
+{
+    uint32_t level = 0;
+
+    for (uint32_t i = 0; i < batch->signers_count; i++) {
+        const uint32_t own = key_level(batch->signers[i].public_key);
+
+        if (own > level) level = own;
+    }
+    return level;
+}
+
 uint32_t ingress_event_level(const struct event *event)
 {
     const struct event_type_info *info = event_type_info(event->type);
@@ -149,7 +167,7 @@ uint32_t ingress_event_level(const struct event *event)
          event->type == EVENT_DEPLOYMENT_OBSERVED) &&
         event->deployment.mode != 0)
         return LEVEL_ELIGIBILITY;
-    if (ingress_enrols_typed_key(event)) return LEVEL_TYPED_KEYS;
+    if (ingress_enrols_typed_key(event)) return key_level(event->key_enrolled.public_key);
     if (has_new_measurement(event)) return LEVEL_ELIGIBILITY;
     if (mentions_recipes(event)) return LEVEL_ELIGIBILITY;
     return info == NULL ? 0 : info->level;
@@ -159,8 +177,7 @@ uint32_t ingress_event_level(const struct event *event)
  * supports appending a recovery. */
 static enum tally_err types_known(const struct entries *entries, const struct batch *batch)
 {
-    bool by_key = batch_has_typed_signer(batch);
-    uint32_t begins = by_key ? LEVEL_TYPED_KEYS : 0;
+    uint32_t keys_begin = ingress_signers_level(batch), begins = keys_begin;
     const char *what = "the event";
     struct governance governance;
     enum tally_err err;
@@ -176,17 +193,38 @@ static enum tally_err types_known(const struct entries *entries, const struct ba
         }
         if (level > begins) begins = level;
         if (states_fairness(&batch->events[i])) what = "the cause 'fairness'";
-        by_key = by_key || ingress_enrols_typed_key(&batch->events[i]);
+        if (ingress_enrols_typed_key(&batch->events[i]) && level > keys_begin)
+            keys_begin = level;
     }
     if (level_knows(0, begins)) return TALLY_OK;
     err = governance_get(entries, &governance);
     if (err != TALLY_OK || level_knows(governance.level, begins)) return err;
+    if (keys_begin == begins)
+        what = begins == LEVEL_TYPED_KEYS ? "a P-256 key or a passkey" : "an RS256 passkey";
     tally_diag_set(entries->diag,
                    "%s requires feature level %u, but the ledger is at level %u; see "
                    "'tally cluster upgrade'",
-                   by_key ? "a P-256 key or a passkey" : what, (unsigned)begins,
-                   (unsigned)governance.level);
+                   what, (unsigned)begins, (unsigned)governance.level);
     return TALLY_E_MALFORMED;
+}
+
+enum tally_err ingress_client_data(const struct entries *entries, const struct batch *batch)
+{
+    for (uint32_t i = 0; i < batch->signers_count; i++) {
+        struct governance governance;
+
+        if (batch->signers[i].assertion == NULL) continue;
+        const enum tally_err err = governance_get(entries, &governance);
+        if (err != TALLY_OK) return err;
+        const char *fault = webauthn_form_fault(batch->signers[i].assertion,
+                                                governance.level >= LEVEL_AUTHENTICATORS);
+        if (fault == NULL) continue;
+        tally_diag_set(entries->diag,
+                       "the passkey's signature is invalid at feature level %u: %s",
+                       (unsigned)governance.level, fault);
+        return TALLY_E_SIGNATURE;
+    }
+    return TALLY_OK;
 }
 
 enum tally_err ingress_authentic(const struct entries *entries, const struct batch *batch)
@@ -195,6 +233,7 @@ enum tally_err ingress_authentic(const struct entries *entries, const struct bat
     enum tally_err err = types_known(entries, batch);
 
     ASSERT(batch->signers_count <= LIMIT_GENESIS_SIGNERS);
+    if (err == TALLY_OK) err = ingress_client_data(entries, batch);
     if (err != TALLY_OK) return err;
     if (batch->events[0].actor[0] == '\0') return all_by_roots(entries, batch);
     for (uint32_t i = 0; i < batch->signers_count; i++) {

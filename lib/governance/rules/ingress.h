@@ -12,10 +12,18 @@
  * it acts must have signed too. Alternatively, no event has an actor and the root keys signed
  * each one.
  *   TALLY_E_MALFORMED                     an event or a key requires a higher feature level
+ *   TALLY_E_SIGNATURE                     as ingress_client_data()
  *   TALLY_E_UNKNOWN_KEY, TALLY_E_SIGNERS  the diagnostic names the key or the principal */
 TALLY_NODISCARD enum tally_err ingress_authentic(const struct entries *entries,
                                                  const struct batch *batch);
 
+/* The part of ingress_authentic() that does not depend on the events. Errors: TALLY_E_SIGNATURE
+ * if a passkey's client data does not have the form that the feature level requires. */
+TALLY_NODISCARD enum tally_err ingress_client_data(const struct entries *entries,
+                                                   const struct batch *batch);
+
+/* Return the first feature level that supports the keys of all signers; 0 for Ed25519. */
+uint32_t ingress_signers_level(const struct batch *batch);
 /* Return the first feature level that supports the event. The type of a truncated event is
  * unknown. */
 uint32_t ingress_event_level(const struct event *event);

@@ -141,7 +141,8 @@ enum tally_err role_since_put(const struct entries *entries, struct bytes princi
 /* ---- keys ---- */
 
 /* An entry begins with its Ed25519 key. That of a typed key begins with zeros instead, has this
- * flag in its state byte, and has the key's size and the key before the principal. */
+ * flag in its state byte, and has the key's size and the key before the principal. The size
+ * is one byte; for a key of over 255 bytes, that byte is 0 and a u16 follows. */
 enum { KEY_TYPED = 0x80 };
 
 static bool decode_key(struct bytes value, void *ret)
@@ -160,6 +161,7 @@ static bool decode_key(struct bytes value, void *ret)
     if (ends >= KEY_TYPED) {
         ends -= KEY_TYPED;
         key->public_key.size = bytes_get_u8(&reader);
+        if (key->public_key.size == 0) key->public_key.size = bytes_get_u16(&reader);
         if (key->public_key.size > sizeof key->public_key.data) return false;
         bytes_get_copy(&reader, key->public_key.data, key->public_key.size);
     }
@@ -186,7 +188,7 @@ enum tally_err key_put(const struct entries *entries, const uint8_t key_id[32],
 {
     static const uint8_t zeros[SIGN_PUBLIC_BYTES];
     const bool typed = key->public_key.size > SIGN_PUBLIC_BYTES;
-    uint8_t value[32 + 4 + 8 + 1 + 8 + 1 + PUBKEY_SIZE_MAX + LIMIT_SUBJECT_SIZE];
+    uint8_t value[32 + 4 + 8 + 1 + 8 + 3 + PUBKEY_SIZE_MAX + LIMIT_SUBJECT_SIZE];
     struct bytes_writer writer = bytes_writer(value, sizeof value);
     struct entry_key name;
 
@@ -197,7 +199,10 @@ enum tally_err key_put(const struct entries *entries, const uint8_t key_id[32],
                                     (typed ? KEY_TYPED : 0)));
     bytes_put_u64(&writer, key->revoked ? key->revoked_index : 0);
     if (typed) {
-        bytes_put_u8(&writer, key->public_key.size);
+        const uint16_t size = key->public_key.size;
+
+        bytes_put_u8(&writer, size > UINT8_MAX ? 0 : (uint8_t)size);
+        if (size > UINT8_MAX) bytes_put_u16(&writer, size);
         bytes_put(&writer, key->public_key.data, key->public_key.size);
     }
     bytes_put(&writer, key->principal, strlen(key->principal));

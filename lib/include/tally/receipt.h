@@ -42,7 +42,8 @@ struct tally_receipt_signer {
 
 /* The public key of a signer, of any type. */
 struct tally_receipt_key {
-    /* The type of the key: "ed25519", "p256", "passkey-es256" or "passkey-ed25519". */
+    /* The type of the key: "ed25519", "p256", "passkey-es256", "passkey-ed25519" or
+     * "passkey-rs256". */
     const char *type;
     /* The key as the ledger encodes it. */
     const uint8_t *data;

@@ -243,6 +243,7 @@ static enum tally_err apply_batch(struct apply *apply, const struct batch *batch
     arena_reset(apply->ledger->scratch, 0);
     err = ingress_authentic(entries, batch);
     if (err == TALLY_E_MALFORMED) return void_batch(apply, batch, BATCH_FAULT_MALFORMED);
+    if (err == TALLY_E_SIGNATURE) return void_batch(apply, batch, BATCH_FAULT_SIGNATURE);
     if (err == TALLY_E_UNKNOWN_KEY) return void_batch(apply, batch, VOID_UNKNOWN_KEY);
     if (err == TALLY_E_SIGNERS) return void_batch(apply, batch, BATCH_FAULT_SIGNERS);
     if (err == TALLY_OK) err = ingress_known(entries, batch, &ids);

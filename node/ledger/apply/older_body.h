@@ -9,8 +9,8 @@
 #include "formats/record/body.h"
 
 /* Call this for a decoded and verified body, with the ledger's level at the start of the
- * block. It sets a part's fault to BATCH_FAULT_MALFORMED where those programs do.
- *   TALLY_E_MALFORMED  below level 4, a typed key signs a batch; the whole body is malformed
+ * block. It sets a part's fault where those programs find another one.
+ *   TALLY_E_MALFORMED  a signer's key is of a later level; the whole body is malformed
  *   TALLY_E_NO_MEMORY */
 TALLY_NODISCARD enum tally_err older_body_judge(struct body *body, uint32_t level,
                                                 const struct tally_hash *ledger_id,

@@ -172,6 +172,8 @@ static enum tally_err check_authentic(struct ledger_replay *replay, const struct
             tally_diag_set(diag, "the event is not signed by its actor, or by the principal on "
                                  "whose behalf the actor acts");
             err = TALLY_E_SIGNERS;
+        } else {
+            err = ingress_client_data(entries, &one);
         }
     }
     return err;

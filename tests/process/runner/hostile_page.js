@@ -48,9 +48,10 @@
         userVerification: 'required',
       },
     });
+    const signature = new Uint8Array(response.signature);
     /** @type {Record<string, Uint8Array>} */
     const parts = {
-      signature: fromDer(new Uint8Array(response.signature)),
+      signature: key.publicKey[0] === 2 ? fromDer(signature) : signature,
       authenticator_data: new Uint8Array(response.authenticatorData),
       client_data: new Uint8Array(response.clientDataJSON),
       event: events[0].bytes,

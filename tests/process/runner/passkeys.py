@@ -13,7 +13,7 @@ import pathlib
 from runner.browser import Browser, Message
 from support import good
 
-ES256, EDDSA = -7, -8
+ES256, EDDSA, RS256 = -7, -8, -257
 
 
 def localhost(address: str) -> str:
@@ -55,7 +55,7 @@ def create(browser: Browser, url: str, principal: str, path: str, algorithm: int
         document.getElementById('create').click()""")
     browser.wait("document.getElementById('public-file')")
     pathlib.Path(path).write_text(browser.ask("document.getElementById('public-file').textContent"))
-    # Chromium warns about every page that does not offer RS256, which the ledger does not support.
+    # Chromium warns about a page that does not offer both ES256 and RS256.
     browser.complaints[:] = [text for text in browser.complaints if "pubKeyCredParams is missing" not in text]
     browser.ask("location.hash = '#/passkeys'")
     browser.wait("document.getElementById('keys')")

@@ -3,6 +3,7 @@
 #include <jansson.h>
 #include <string.h>
 
+#include "formats/record/record.h"
 #include "support/authenticator.h"
 #include "support/check_main.h"
 
@@ -42,14 +43,13 @@ START_TEST(signatures)
     ck_assert_int_eq(arena_open(0, &arena), TALLY_OK);
     json_array_foreach(rows, i, row)
     {
-        const struct webauthn_assertion assertion = {unhex(row, "authenticator_data", arena),
-                                                     unhex(row, "client_data", arena)};
-        struct batch_signer signer = {
-            .public_key = unhex(row, "public_key", arena),
-            .assertion = assertion.authenticator_data.size > 0 ? &assertion : NULL};
+        struct batch_signer signer = {.public_key = unhex(row, "public_key", arena)};
         const bool valid = json_is_true(json_object_get(row, "valid"));
+        const enum tally_err err = record_signature_of(
+            unhex(row, "signature", arena), unhex(row, "authenticator_data", arena),
+            unhex(row, "client_data", arena), arena, signer.signature, &signer.assertion);
 
-        memcpy(signer.signature, unhex(row, "signature", arena).data, sizeof signer.signature);
+        if (err == TALLY_E_MALFORMED && !valid) continue;
         ck_assert_msg(batch_signer_verify(&signer, unhex(row, "message", arena).data, NULL) ==
                           (valid ? TALLY_OK : TALLY_E_SIGNATURE),
                       "%s", text_of(row, "name").data);
@@ -101,6 +101,27 @@ START_TEST(keys)
 }
 END_TEST
 
+START_TEST(rs256_keys)
+{
+    static const char origin[] = "https://tally.example";
+    struct pubkey key = {.size = RS256_BYTES + sizeof origin,
+                         .data = {PUBKEY_PASSKEY_RS256, 0x80}};
+    struct tally_public_key released;
+    struct pubkey_wrapped wrapped;
+
+    memcpy(key.data + 1 + RS256_BYTES, origin, sizeof origin - 1);
+    ck_assert_int_eq(pubkey_type(pubkey_bytes(&key)), PUBKEY_UNKNOWN); /* an even modulus */
+    key.data[RS256_BYTES] = 1;
+    ck_assert_int_eq(pubkey_type(pubkey_bytes(&key)), PUBKEY_PASSKEY_RS256);
+    pubkey_wrap(pubkey_bytes(&key), &wrapped);
+    ck_assert(bytes_equal(pubkey_unwrap(wrapped.bytes), pubkey_bytes(&key)));
+    ck_assert_int_eq(tally_public_key_parse(key.data, key.size, &released, NULL),
+                     TALLY_E_INVALID);
+    key.data[1] = 0x7f;
+    ck_assert_int_eq(pubkey_type(pubkey_bytes(&key)), PUBKEY_UNKNOWN); /* 2047 bits */
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("passkey");
@@ -109,6 +130,7 @@ int main(void)
     tcase_add_test(tc, signatures);
     tcase_add_test(tc, origins);
     tcase_add_loop_test(tc, keys, PUBKEY_PASSKEY_ES256, PUBKEY_PASSKEY_ED25519 + 1);
+    tcase_add_test(tc, rs256_keys);
     suite_add_tcase(suite, tc);
     return check_main(suite);
 }

@@ -15,7 +15,7 @@ enum { VOID_BLOCK = 1, VOID_KEY_UNKNOWN = 5 }; /* VoidReason */
 struct key {
     struct tally_hash secret, id;
     struct pubkey public_key;
-    struct tally_public_key wrapped;
+    struct pubkey_wrapped wrapped;
     char hex[2 * PUBKEY_SIZE_MAX + 1];
 };
 

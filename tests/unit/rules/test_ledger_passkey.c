@@ -31,6 +31,11 @@ static void open_at(uint32_t level, int type)
     spare = authenticator_new((enum pubkey_type)type, 2, ORIGIN);
 }
 
+static uint32_t level_of(int type)
+{
+    return type == PUBKEY_PASSKEY_RS256 ? LEVEL_AUTHENTICATORS : LEVEL_TYPED_KEYS;
+}
+
 static void finish(void)
 {
     ledger_run_audit(&run);
@@ -165,7 +170,7 @@ START_TEST(enrolment_and_use)
 {
     struct fixture_spec spec = model("model/a");
 
-    open_at(LEVEL_TYPED_KEYS, _i);
+    open_at(level_of(_i), _i);
     trust_run(&run, ADMIN, ALONE, enrol(AUTHOR, &key.public_key), 0);
     ck_assert_int_eq(ledger_flush(run.ledger, NULL), TALLY_OK);
     ledger_run_restart(&run);
@@ -216,12 +221,12 @@ END_TEST
 
 /* The released programs cannot split a block with a passkey's signature, nor decode an event
  * that enrols one. */
-START_TEST(below_level_4)
+START_TEST(below_its_level)
 {
     struct ledger_event_result result;
     bool known;
 
-    open_at((uint32_t)_i, PUBKEY_PASSKEY_ES256);
+    open_at((uint32_t)_i, _i < LEVEL_TYPED_KEYS ? PUBKEY_PASSKEY_ES256 : PUBKEY_PASSKEY_RS256);
     const struct fixture_spec spec = enrol(AUTHOR, &key.public_key);
     const struct bytes event = fixture_event(&run.fixture, &spec);
     const struct bytes block[] = {fixture_batch(&run.fixture, ADMIN, &event, 1),
@@ -287,7 +292,7 @@ START_TEST(any_changed_byte)
     static struct paper paper;
     struct batch batch;
 
-    open_at(LEVEL_TYPED_KEYS, _i);
+    open_at(level_of(_i), _i);
     paper.fixture = run.fixture; /* the same ledger and arena */
     struct arena *arena = run.fixture.arena;
     trust_run(&run, ADMIN, ALONE, enrol(AUTHOR, &key.public_key), 0);
@@ -329,7 +334,7 @@ START_TEST(assertions_do_not_count_for_truncation)
 {
     unsigned whole = 0, cut = 0;
 
-    open_at(LEVEL_TYPED_KEYS, PUBKEY_PASSKEY_ED25519);
+    open_at(level_of(_i), _i);
     trust_run(&run, ADMIN, ALONE, enrol(FIXTURE_NOBODY, &key.public_key), 0);
     key.extension_size = LIMIT_AUTHENTICATOR_DATA_SIZE - WEBAUTHN_AUTHENTICATOR_DATA_MIN;
     for (uint32_t padding = 3000; cut < 3; padding += 20) {
@@ -474,11 +479,11 @@ int main(void)
     Suite *suite = suite_create("ledger_passkey");
     TCase *tc = tcase_create("all");
 
-    tcase_add_loop_test(tc, enrolment_and_use, FIRST, END);
+    tcase_add_loop_test(tc, enrolment_and_use, FIRST, END + 1);
     tcase_add_loop_test(tc, assertions_belong_to_passkeys, 0, 2);
-    tcase_add_loop_test(tc, below_level_4, 1, LEVEL_TYPED_KEYS);
-    tcase_add_loop_test(tc, any_changed_byte, FIRST, END);
-    tcase_add_test(tc, assertions_do_not_count_for_truncation);
+    tcase_add_loop_test(tc, below_its_level, 1, LEVEL_AUTHENTICATORS);
+    tcase_add_loop_test(tc, any_changed_byte, FIRST, END + 1);
+    tcase_add_loop_test(tc, assertions_do_not_count_for_truncation, END - 1, END + 1);
     tcase_add_loop_test(tc, a_key_is_enrolled_once_in_any_form, FIRST, END);
     tcase_add_test(tc, a_passkey_does_not_keep_an_administrator);
     tcase_add_test(tc, what_a_passkey_cannot_sign);

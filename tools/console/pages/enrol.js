@@ -5,12 +5,13 @@ import { encode, hex, join, sha256, unhex } from '../verify/bytes.js';
 import { save } from '../ui/dom.js';
 import { passkeyHistory, remember, storageKey, usable } from '../sign/identity.js';
 import { person } from '../ui/names.js';
-import { assert, create, unavailable } from '../sign/passkey.js';
+import { assert, create, levelFault, unavailable } from '../sign/passkey.js';
 import { keyId } from '../verify/pubkey.js';
 import { trustNow } from '../receipts.js';
 import { button, callout, card, h, pageHeader } from '../ui/ui.js';
 
 /** @typedef {import('../sign/passkey.js').Credential} Credential */
+/** @typedef {{id: Uint8Array, name: string, level: number}} Ledger */
 /** @typedef {{principal: string, id: string, text: string}} PublicFile `id` is the key id in hex. */
 
 // The newest file, so that closing the tab before sending it loses nothing. It has no secret.
@@ -35,17 +36,19 @@ export const publicText = (principal, key) => `tally-public v2\nname ${principal
 /**
  * Signs the trial assertion with one prompt, and returns the file (docs/reference/formats.md, "Key files").
  * @param {string} principal
- * @param {Uint8Array} ledger its id
+ * @param {Ledger} ledger
  * @param {Credential} credential
  * @returns {Promise<PublicFile>}
  */
 async function trial(principal, ledger, credential) {
   const { publicKey, credentialId } = credential;
   const id = await keyId(publicKey);
-  const message = join(encode('tally/enrol/v1\n'), ledger, id, await sha256(credentialId), encode(principal));
+  const message = join(encode('tally/enrol/v1\n'), ledger.id, id, await sha256(credentialId), encode(principal));
   const assertion = await assert(credential, message);
+  const fault = levelFault(assertion, ledger.level);
+  if (fault !== null) throw new Error(fault);
   const lines = Object.entries({
-    ledger,
+    ledger: ledger.id,
     credential: credentialId,
     'authenticator-data': assertion.authenticator_data,
     'client-data': assertion.client_data,
@@ -105,7 +108,7 @@ const isRegistered = (principal) =>
 /**
  * The button that creates a passkey. It is replaced with the next steps.
  * @param {string} principal
- * @param {{id: Uint8Array, name: string}} ledger
+ * @param {Ledger} ledger
  * @param {Credential[]} existing
  */
 function creator(principal, ledger, existing) {
@@ -132,8 +135,8 @@ function creator(principal, ledger, existing) {
     start.disabled = true;
     try {
       status.replaceChildren(h.p('Follow the prompts of your device.'));
-      credential ??= await create(principal, ledger.name, existing);
-      const file = await trial(principal, ledger.id, credential);
+      credential ??= await create(principal, ledger, existing);
+      const file = await trial(principal, ledger, credential);
       localStorage.setItem(CREATED, JSON.stringify(file));
       // A second passkey is usually a spare, so the browser keeps using the first.
       remember(principal, existing.length > 0 ? undefined : await keyId(credential.publicKey));
@@ -166,7 +169,7 @@ export async function enrolPage(principal = '') {
       pageHeader('This invitation is incomplete'),
       h.p('Check that you copied the whole link, or ask your administrator for a new one.'),
     ];
-  const [id, { ledger: name }, history, registered] = await Promise.all([
+  const [id, { ledger: name, feature_level: level }, history, registered] = await Promise.all([
     ledgerId(),
     askJson('ledger'),
     passkeyHistory(principal),
@@ -186,7 +189,7 @@ export async function enrolPage(principal = '') {
           h.p('You can continue if this id is right. Your administrator must register it before the passkey.'),
         ),
       obstacle === null
-        ? creator(principal, { id, name }, history.filter(usable))
+        ? creator(principal, { id, name, level }, history.filter(usable))
         : callout('danger', 'You cannot create a passkey here.', h.p(obstacle)),
     ),
   ];

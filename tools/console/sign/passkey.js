@@ -1,7 +1,9 @@
 // Creates passkeys and signs with them, through the browser's WebAuthn API. It converts between WebAuthn's encodings and
 // those of docs/reference/formats.md. Every error that it throws has a message for the user.
 import { encode, equal, hex, join, number, sha256 } from '../verify/bytes.js';
-import { P256_ORDER, passkeyFault } from '../verify/pubkey.js';
+import { parseJson, parsePrefix } from '../verify/client_data.js';
+import { P256_ORDER, passkeyFault, passkeyOrigin } from '../verify/pubkey.js';
+import { EDDSA, ES256, RS256, publicKeyOf } from './attestation.js';
 
 /** @typedef {Uint8Array<ArrayBuffer>} Bytes */
 /** @typedef {{publicKey: Bytes, credentialId: Bytes}} Credential */
@@ -10,11 +12,8 @@ import { P256_ORDER, passkeyFault } from '../verify/pubkey.js';
 const TIMEOUT_MS = 120000;
 const CREDENTIAL_ID_MAX = 1023;
 
-// By COSE algorithm, in the order of preference: the key type, and the SubjectPublicKeyInfo up to the key itself.
-const ALGORITHMS = new Map([
-  [-7, { type: 2, size: 65, prefix: '3059301306072a8648ce3d020106082a8648ce3d030107034200' }],
-  [-8, { type: 3, size: 32, prefix: '302a300506032b6570032100' }],
-]);
+// From this feature level on, the ledger accepts RS256 and parses client data as JSON.
+const LEVEL_AUTHENTICATORS = 5;
 
 /** Returns why passkeys cannot work on this page, as a sentence, or null if they can. */
 export function unavailable() {
@@ -36,7 +35,7 @@ const REASONS = new Map([
   ],
   ['InvalidStateError', 'This device already holds one of your passkeys. Use another device or a security key.'],
   ['ConstraintError', 'This device cannot verify who you are. Set up a PIN or a fingerprint on it, and try again.'],
-  ['NotSupportedError', 'This device supports neither ES256 nor Ed25519. Use another device or a security key.'],
+  ['NotSupportedError', 'This device has no algorithm that the ledger accepts. Use another device or a security key.'],
   ['SecurityError', 'The browser does not allow passkeys at this address. Check that its certificate is trusted.'],
 ]);
 
@@ -103,13 +102,30 @@ export async function assert(key, message) {
 }
 
 /**
+ * Returns why a ledger at this feature level would refuse a valid assertion, as a sentence, or null.
+ * @param {Assertion} assertion
+ * @param {number} level
+ */
+export function levelFault({ client_data: data }, level) {
+  if (level >= LEVEL_AUTHENTICATORS)
+    return parseJson(data) ? null : 'The client data of this browser or device is not valid. Use another one.';
+  if (parsePrefix(data)) return null;
+  return (
+    `This browser or device needs a ledger at feature level ${LEVEL_AUTHENTICATORS}, but this ledger is at level ` +
+    `${level}. Use another one, or ask your administrator to upgrade the ledger.`
+  );
+}
+
+/**
  * Creates a passkey for this page's origin with one prompt.
  * @param {string} principal the id, without "principal/"
- * @param {string} ledger the ledger's name, which the device shows beside the id
+ * @param {{name: string, level: number}} ledger the device shows its name beside the id
  * @param {Credential[]} existing passkeys whose devices must refuse
  * @returns {Promise<Credential>}
  */
 export async function create(principal, ledger, existing) {
+  // A device takes the first algorithm that it has.
+  const algorithms = ledger.level >= LEVEL_AUTHENTICATORS ? [ES256, EDDSA, RS256] : [ES256, EDDSA];
   const credential = await prompt(() =>
     navigator.credentials.create({
       publicKey: {
@@ -118,27 +134,26 @@ export async function create(principal, ledger, existing) {
         user: {
           id: crypto.getRandomValues(new Uint8Array(32)),
           name: principal,
-          displayName: `${principal} (${ledger})`,
+          displayName: `${principal} (${ledger.name})`,
         },
         challenge: crypto.getRandomValues(new Uint8Array(32)),
-        pubKeyCredParams: [...ALGORITHMS.keys()].map((alg) => ({ type: 'public-key', alg })),
+        pubKeyCredParams: algorithms.map((alg) => ({ type: 'public-key', alg })),
         authenticatorSelection: { userVerification: 'required', residentKey: 'preferred' },
         excludeCredentials: descriptors(existing),
         timeout: TIMEOUT_MS,
       },
     }),
   );
-  const response = /** @type {AuthenticatorAttestationResponse} */ (credential.response);
-  const algorithm = ALGORITHMS.get(response.getPublicKeyAlgorithm?.());
-  const info = new Uint8Array(response.getPublicKey?.() ?? new ArrayBuffer(0));
-  if (!algorithm || hex(info.subarray(0, -algorithm.size)) !== algorithm.prefix)
-    throw new Error('The browser did not return an ES256 or Ed25519 public key. Use another browser or device.');
+  const key = publicKeyOf(/** @type {AuthenticatorAttestationResponse} */ (credential.response));
+  const publicKey = key && join(key, encode(location.origin));
+  if (!publicKey || passkeyOrigin(publicKey) === null)
+    throw new Error(
+      'The device did not return a key that the ledger accepts: ES256, Ed25519, or RS256 with 2048 bits and the ' +
+        'exponent 65537. Use another browser or device.',
+    );
   if (credential.rawId.byteLength > CREDENTIAL_ID_MAX)
     throw new Error("This device's credential id is too long for the ledger. Use another device.");
-  return {
-    publicKey: join(Uint8Array.of(algorithm.type), info.subarray(-algorithm.size), encode(location.origin)),
-    credentialId: new Uint8Array(credential.rawId),
-  };
+  return { publicKey, credentialId: new Uint8Array(credential.rawId) };
 }
 
 /**

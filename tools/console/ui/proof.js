@@ -11,12 +11,14 @@ export const artifactRoot = (event) => event.artifacts?.[0] && hex(event.artifac
 
 const step = (title, ...text) => h.li(h.b(title), ' ', text);
 
+const ALGORITHMS = { 'passkey-es256': 'ES256', 'passkey-ed25519': 'Ed25519', 'passkey-rs256': 'RS256' };
+
 // How a passkey signed. The flags are the authenticator's claims; a signature without UV does not verify.
 function passkeyNote(key, signer) {
   const flags = passkeyFlags(signer);
   if (flags === null) return null;
   return [
-    `, a passkey (${keyType(key) === 'passkey-es256' ? 'ES256' : 'Ed25519'}) at ${passkeyOrigin(key)}. `,
+    `, a passkey (${ALGORITHMS[keyType(key)]}) at ${passkeyOrigin(key)}. `,
     'Its device reported that it verified the user (UV), and that the passkey ',
     flags.synced ? 'may be synced to other devices (BE)' : 'cannot be synced to other devices (no BE)',
   ];

@@ -1,5 +1,6 @@
 // The public keys of principals and their signatures, as docs/reference/formats.md ("Typed keys") defines them.
 import { decode, encode, equal, hex, join, sha256, tagged, toBase64 } from './bytes.js';
+import { parseJson, parsePrefix } from './client_data.js';
 import { verify as verifyEd25519 } from './ed25519.js';
 
 /** @typedef {Uint8Array<ArrayBuffer>} Bytes */
@@ -23,7 +24,8 @@ const ORIGIN = new RegExp(`^(?:https://${HOST}(?::${PORT})?|http://localhost:${P
  * @returns {string | null}
  */
 export function passkeyOrigin(key) {
-  const start = key[0] === 2 && key[1] === 4 ? 66 : key[0] === 3 ? 33 : key.length;
+  const rsa = key[0] === 4 && key[1] >= 0x80 && key[256] % 2 === 1;
+  const start = key[0] === 2 && key[1] === 4 ? 66 : key[0] === 3 ? 33 : rsa ? 257 : key.length;
   const origin = decode(key.subarray(start)) ?? '';
   const [whole, secure, local] = (origin.length <= 128 && ORIGIN.exec(origin)) || [];
   return whole && secure !== '443' && local !== '80' && Number(secure ?? local ?? 0) <= 65535 ? origin : null;
@@ -32,11 +34,12 @@ export function passkeyOrigin(key) {
 /**
  * Returns null if the bytes are not the encoding of a key.
  * @param {Bytes} key
- * @returns {'ed25519' | 'p256' | 'passkey-es256' | 'passkey-ed25519' | null}
+ * @returns {'ed25519' | 'p256' | 'passkey-es256' | 'passkey-ed25519' | 'passkey-rs256' | null}
  */
 export function keyType(key) {
   if (key.length === 32) return 'ed25519';
-  if (passkeyOrigin(key) !== null) return key[0] === 2 ? 'passkey-es256' : 'passkey-ed25519';
+  if (passkeyOrigin(key) !== null)
+    return key[0] === 2 ? 'passkey-es256' : key[0] === 3 ? 'passkey-ed25519' : 'passkey-rs256';
   return key.length === 66 && key[0] === 1 && key[1] === 4 ? 'p256' : null;
 }
 
@@ -60,6 +63,22 @@ async function verifyP256(point, message, signature) {
   }
 }
 
+/** @param {Bytes} bytes */
+const toBase64Url = (bytes) => toBase64(bytes).replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '');
+
+/**
+ * @param {Bytes} modulus
+ * @param {Bytes} message
+ * @param {Bytes} signature
+ */
+async function verifyRs256(modulus, message, signature) {
+  if (hex(signature) >= hex(modulus)) return false;
+  const algorithm = { name: 'RSASSA-PKCS1-v1_5', hash: 'SHA-256' };
+  const jwk = { kty: 'RSA', n: toBase64Url(modulus), e: 'AQAB' };
+  const key = await crypto.subtle.importKey('jwk', jwk, algorithm, false, ['verify']);
+  return crypto.subtle.verify(algorithm, key, signature, message);
+}
+
 /** @typedef {{signature?: Bytes, authenticator_data?: Bytes, client_data?: Bytes, batch_size?: number}} Signer */
 
 /**
@@ -71,13 +90,8 @@ export function passkeyFlags({ authenticator_data: data }) {
 }
 
 /**
- * @param {Bytes} bytes
- * @param {string} text
- */
-const startsWith = (bytes, text) => equal(bytes.subarray(0, text.length), encode(text));
-
-/**
- * Returns why a passkey's assertion is not a valid signature of the message, or null if it is valid.
+ * Returns why a passkey's assertion is not a valid signature of the message, or null if it is valid. The client data
+ * may have the form of any feature level, because a receipt does not state the level.
  * @param {Bytes} key the encoding of a passkey
  * @param {Bytes} message
  * @param {Signer} signer
@@ -85,15 +99,13 @@ const startsWith = (bytes, text) => equal(bytes.subarray(0, text.length), encode
 export async function passkeyFault(key, message, signer) {
   const { signature, authenticator_data: data, client_data: client, batch_size: events = 1 } = signer;
   const origin = passkeyOrigin(key);
-  if (origin === null || signature?.length !== 64 || !data || !client) return 'it is not an assertion of a passkey';
+  const size = key[0] === 4 ? 256 : 64;
+  if (origin === null || signature?.length !== size || !data || !client) return 'it is not an assertion of a passkey';
   if (data.length < 37 || data.length > 128 || client.length > 512) return 'a part of the assertion has the wrong size';
   if (events !== 1) return 'a passkey can sign only one event at a time';
-  const challenge = toBase64(await sha256(message))
-    .replaceAll('+', '-')
-    .replaceAll('/', '_')
-    .replace('=', '');
-  const start = `{"type":"webauthn.get","challenge":"${challenge}","origin":"${origin}"`;
-  if (!startsWith(client, `${start}}`) && !startsWith(client, `${start},"crossOrigin":false`))
+  const members = parsePrefix(client) ?? parseJson(client);
+  if (members === null) return 'the client data is not that of an assertion from a top-level page';
+  if (members.challenge !== toBase64Url(await sha256(message)) || members.origin !== origin)
     return `the passkey signed another message, or not on a page of ${origin}`;
   const host = origin.replace(/^https?:\/\/|:[0-9]+$/g, '');
   if (!equal(data.subarray(0, 32), await sha256(encode(host)))) return `the passkey does not belong to ${host}`;
@@ -101,10 +113,8 @@ export async function passkeyFault(key, message, signer) {
   if (!(data[32] & USER_VERIFIED))
     return 'the device did not verify its user with a PIN, a fingerprint or a face check';
   const signed = join(data, await sha256(client));
-  const valid =
-    key[0] === 2
-      ? await verifyP256(key.subarray(1, 66), signed, signature)
-      : await verifyEd25519(key.subarray(1, 33), signed, signature);
+  const verify = key[0] === 2 ? verifyP256 : key[0] === 3 ? verifyEd25519 : verifyRs256;
+  const valid = await verify(key.subarray(1, -origin.length), signed, signature);
   return valid ? null : 'the signature does not match the public key';
 }
 

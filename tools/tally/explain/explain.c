@@ -446,7 +446,7 @@ static enum tally_err take_state(void *context, struct ledger_replay *replay)
 {
     struct explain *explain = context;
     const uint64_t now_ms = clock_wall_ms();
-    struct tally_public_key wrapped;
+    struct pubkey_wrapped wrapped;
     const struct tally_signer signer = {.name = explain->key.name, .public_key = wrapped.bytes};
     const struct draft_fill fill = {.ledger_id = replay_ledger_id(replay),
                                     .signers = &signer,

@@ -8,6 +8,7 @@
 #include <stdint.h>
 #include <tally/err.h>
 
+#include "crypto/pubkey.h"
 #include "submit/submit.h"
 
 struct json_t;
@@ -16,7 +17,7 @@ struct json_t;
 struct signer {
     const char *meaning; /* NULL: the default meaning (formats/event/draft.h) */
     bool signs_now;      /* the secret key is available */
-    struct tally_public_key public_key;
+    struct pubkey_wrapped public_key;
     struct user_key key; /* secret; wiped by signers_close() */
 };
 /* Opens one FILE or FILE:MEANING of `option` into a zeroed struct, and may shorten `text`. A

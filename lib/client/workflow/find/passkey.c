@@ -32,6 +32,30 @@ static enum tally_err check_ledger(struct workflow_run *run, const char *path,
                          out_hex(ledger_id.bytes, ours));
 }
 
+/* A passkey whose trial assertion the ledger would refuse could never sign. */
+static enum tally_err check_level(struct workflow_run *run, const char *path,
+                                  const struct public_file *file)
+{
+    uint32_t level = 0;
+
+    if (file->json_fault != NULL) {
+        const enum tally_err err = find_level(run, &level);
+
+        if (err != TALLY_OK) return err;
+    }
+    if (level >= LEVEL_AUTHENTICATORS)
+        return context_failf(run->context, TALLY_E_MALFORMED,
+                             "%s: the passkey's trial signature is invalid (%s); ask its owner "
+                             "to use another browser or device",
+                             path, file->json_fault);
+    if (pubkey_type(pubkey_bytes(&file->key)) == PUBKEY_PASSKEY_RS256)
+        return find_require_level(run, LEVEL_AUTHENTICATORS, "an RS256 passkey");
+    if (file->prefix_fault != NULL)
+        return find_require_level(run, LEVEL_AUTHENTICATORS,
+                                  "the client data of this passkey's browser or device");
+    return find_require_level(run, LEVEL_TYPED_KEYS, "a passkey");
+}
+
 enum tally_err take_passkey(struct workflow_run *run)
 {
     const char *path = context_text(run->context, "public-key");
@@ -56,7 +80,7 @@ enum tally_err take_passkey(struct workflow_run *run)
                              "--principal, or send a new link from 'tally key invite'",
                              path, file.name, principal);
     err = check_ledger(run, path, &file);
-    if (err == TALLY_OK) err = find_require_level(run, LEVEL_ELIGIBILITY, "a passkey");
+    if (err == TALLY_OK) err = check_level(run, path, &file);
     if (err != TALLY_OK) return err;
     context_note(run->context, "the passkey has the code %s, and signs only at %.*s",
                  public_file_code(&file, code), (int)origin.size, (const char *)origin.data);

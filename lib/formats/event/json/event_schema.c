@@ -105,9 +105,10 @@ static json_t *bytes_schema(uint64_t min, uint64_t max)
     return string_schema(pattern, 0, 0);
 }
 
-/* An Ed25519 key, a P-256 key, or a passkey of either kind with its origin. */
+/* An Ed25519 key, a P-256 key, or a passkey of any kind with its origin. */
 #define ANY_KEY                                                                                \
-    "^([0-9a-f]{64}|0104[0-9a-f]{128}|(0204[0-9a-f]{128}|03[0-9a-f]{64})([0-9a-f]{2})+)$"
+    "^([0-9a-f]{64}|0104[0-9a-f]{128}|(0204[0-9a-f]{128}|03[0-9a-f]{64}|"                      \
+    "04[89a-f][0-9a-f]{510}[13579bdf])([0-9a-f]{2})+)$"
 
 static json_t *message_schema(const struct event_message *rows);
 

@@ -101,9 +101,13 @@ static enum tally_err copy_assertion(struct arena *arena, struct batch_signer *s
     if (signer->assertion == NULL) return TALLY_OK;
     const struct bytes first = arena_copy(arena, signer->assertion->authenticator_data),
                        second = arena_copy(arena, signer->assertion->client_data);
+    const struct bytes signature =
+        arena_copy(arena, record_signature_field(signer->signature, signer->assertion));
 
-    if (first.data == NULL || second.data == NULL) return TALLY_E_NO_MEMORY;
-    return record_assertion_of(first, second, arena, &signer->assertion);
+    if (first.data == NULL || second.data == NULL || signature.data == NULL)
+        return TALLY_E_NO_MEMORY;
+    return record_signature_of(signature, first, second, arena, signer->signature,
+                               &signer->assertion);
 }
 
 enum tally_err audit_window_add(struct audit_window *window,

@@ -161,7 +161,7 @@ static enum tally_err find_principal(struct call *call, struct tally_client *cli
 static enum tally_err encode_note(struct call *call, const struct credential *credential,
                                   const char *principal, struct bytes *ret_event)
 {
-    struct tally_public_key key;
+    struct pubkey_wrapped key;
     struct tally_hash digest;
 
     pubkey_id(pubkey_bytes(&credential->key), &digest);

@@ -17,7 +17,7 @@
 #include "formats/record/record.h"
 #include "server/api/write_schemas.h"
 
-enum { NUMBER_SIZE = 24, SIGNATURE_SIZE_MAX = 80 };
+enum { NUMBER_SIZE = 24 };
 
 static enum tally_err refuse(const char *text, struct tally_diag *diag)
 {
@@ -225,7 +225,7 @@ static enum tally_err take_key(const json_t *object, struct pubkey *ret_key,
                                struct tally_diag *diag)
 {
     ret_key->size =
-        (uint8_t)hex_in(object, "public_key", ret_key->data, sizeof ret_key->data).size;
+        (uint16_t)hex_in(object, "public_key", ret_key->data, sizeof ret_key->data).size;
     return pubkey_type(pubkey_bytes(ret_key)) != PUBKEY_UNKNOWN
                ? TALLY_OK
                : refuse("'public_key' must be lower-case hex: 32 bytes of Ed25519, 01 and "
@@ -240,7 +240,7 @@ static enum tally_err take_signers(const json_t *body, struct arena *arena,
     const size_t count = json_array_size(list);
     const char *actor = workflow_bare_name(SUBJECT_PRINCIPAL, text_in(body, "actor"));
     struct tally_signer *signers = arena_zalloc(arena, count, sizeof *signers);
-    struct tally_public_key *keys = arena_zalloc(arena, count, sizeof *keys);
+    struct pubkey_wrapped *keys = arena_zalloc(arena, count, sizeof *keys);
 
     if (signers == NULL || keys == NULL) return TALLY_E_NO_MEMORY;
     if (!event_segment_valid(actor))
@@ -354,14 +354,16 @@ enum tally_err write_request_event(json_t *body, struct arena *arena, struct eve
     return event.data == NULL ? TALLY_E_NO_MEMORY : event_decode(event, arena, ret_event, diag);
 }
 
-static enum tally_err take_assertion(const json_t *object, struct arena *arena,
-                                     struct batch_signer *signer, struct tally_diag *diag)
+static enum tally_err take_assertion(const json_t *object, struct bytes signature,
+                                     struct arena *arena, struct batch_signer *signer,
+                                     struct tally_diag *diag)
 {
     const struct bytes first = from_base64(text_in(object, "authenticator_data"), arena),
                        second = from_base64(text_in(object, "client_data"), arena);
 
     if (first.data == NULL || second.data == NULL) return TALLY_E_NO_MEMORY;
-    const enum tally_err err = record_assertion_of(first, second, arena, &signer->assertion);
+    const enum tally_err err = record_signature_of(signature, first, second, arena,
+                                                   signer->signature, &signer->assertion);
     if (err == TALLY_E_NO_MEMORY) return err;
     if (err == TALLY_OK && (signer->assertion != NULL) == pubkey_is_passkey(signer->public_key))
         return TALLY_OK;
@@ -378,18 +380,23 @@ static enum tally_err take_signature(const json_t *object, const struct event *e
                                      struct arena *arena, struct batch_signer *signer,
                                      struct tally_diag *diag)
 {
-    uint8_t signature[SIGNATURE_SIZE_MAX];
+    uint8_t *buffer = arena_alloc(arena, RS256_BYTES);
     struct pubkey key;
     enum tally_err err = take_key(object, &key, diag);
 
     if (err != TALLY_OK) return err;
-    if (pubkey_signature_import(pubkey_bytes(&key),
-                                hex_in(object, "signature", signature, sizeof signature),
-                                signer->signature) != TALLY_OK)
-        return refuse("'signature' must be lower-case hex: 64 bytes, or DER for ECDSA", diag);
+    if (buffer == NULL) return TALLY_E_NO_MEMORY;
+    const struct bytes given = hex_in(object, "signature", buffer, RS256_BYTES);
+    const size_t size = pubkey_signature_size(pubkey_bytes(&key));
+    if (size == RS256_BYTES
+            ? given.size != size
+            : pubkey_signature_import(pubkey_bytes(&key), given, buffer) != TALLY_OK)
+        return refuse("'signature' must be lower-case hex: 64 bytes, DER for ECDSA, or 256 "
+                      "bytes for RS256",
+                      diag);
     signer->public_key = arena_copy(arena, pubkey_bytes(&key));
     if (signer->public_key.data == NULL) return TALLY_E_NO_MEMORY;
-    err = take_assertion(object, arena, signer, diag);
+    err = take_assertion(object, bytes_of(buffer, size), arena, signer, diag);
     if (err != TALLY_OK) return err;
     pubkey_id(pubkey_bytes(&key), &signer->key_id);
     for (uint32_t i = 0; i < event->signers_count; i++) {

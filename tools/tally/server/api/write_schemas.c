@@ -198,7 +198,8 @@ const struct api_schema dry_run_request_schema = {"DryRunRequest", "An event to 
 
 static const struct api_field signature_fields[] = {
     PUBLIC_KEY,
-    {"signature", API_TEXT, .text = "The signature in hex: 64 bytes, or DER for ECDSA."},
+    {"signature", API_TEXT,
+     .text = "The signature in hex: 64 bytes, DER for ECDSA, or 256 bytes for RS256."},
     {"authenticator_data", API_BASE64, .optional = true,
      .text = "For a passkey: the authenticator data of its assertion."},
     {"client_data", API_BASE64, .optional = true,

@@ -153,8 +153,8 @@ static enum tally_err answer_deadlines(struct call *call)
     return err == TALLY_OK ? call_json(call, deadlines) : err;
 }
 
-/* Returns {ledger, records, documents}. It must be fast, because every list starts with this
- * request. */
+/* Returns {ledger, records, documents, feature_level}. It must be fast, because every list
+ * starts with this request. */
 static enum tally_err answer_ledger(struct call *call)
 {
     const struct tally_status_result *result = NULL;
@@ -163,9 +163,10 @@ static enum tally_err answer_ledger(struct call *call)
 
     if (err == TALLY_OK) err = cluster_calls->status(client, &result, &call->diag);
     if (err != TALLY_OK) return err;
-    err = call_json(call, json_pack("{s:s, s:I, s:b}", "ledger", result->ledger, "records",
+    err = call_json(call, json_pack("{s:s, s:I, s:b, s:i}", "ledger", result->ledger, "records",
                                     (json_int_t)result->records, "documents",
-                                    call->api->settings.documents != NULL));
+                                    call->api->settings.documents != NULL, "feature_level",
+                                    (int)result->feature_level));
     cluster_calls->free_result(result);
     return err;
 }
