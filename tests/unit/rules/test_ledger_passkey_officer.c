@@ -1,4 +1,5 @@
-/* What a passkey can sign from feature level 5 on: some suspensions, and approvals of recipes. */
+/* What a passkey can sign from feature level 5 on: some suspensions, and approvals of
+ * recipes. */
 #include <check.h>
 #include <string.h>
 
@@ -42,8 +43,8 @@ static void finish(void)
     ledger_run_close(&run);
 }
 
-/* Appends the event, and returns the rules that it failed as text. The passkey signs as the actor,
- * or else approves the signature of `actor`. */
+/* Appends the event, and returns the rules that it failed as text. The passkey signs as the
+ * actor, or else approves the signature of `actor`. */
 static const char *by_passkey(struct fixture_spec spec, enum fixture_who actor)
 {
     const uint8_t meaning = event_actor_meaning(spec.type);

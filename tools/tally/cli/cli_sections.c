@@ -36,6 +36,7 @@ static const struct cli_section sections[] = {
     {"Audit the log", CLI_SECTION_OTHER,
      "audit, export, export record, prove, trust update, console link"},
     {"Write reports", CLI_SECTION_OTHER,
+     "report inventory, "
      "report pack, report bundle, report live, report changes, report denied, "
      "report derived, report overdue, report access, report breakglass, report compromised, "
      "report compute, report exports, report times"},

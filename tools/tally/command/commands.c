@@ -77,6 +77,7 @@ static const struct cli_command *const rest[] = {
     &command_report_denied,
     &command_report_derived,
     &command_report_exports,
+    &command_report_inventory,
     &command_report_live,
     &command_report_overdue,
     &command_report_pack,

@@ -53,8 +53,8 @@ extern const struct cli_command command_trust_documents;
 extern const struct cli_command command_report_access, command_report_bundle,
     command_report_changes, command_report_compromised, command_report_compute,
     command_report_denied, command_report_derived, command_report_exports, command_report_times;
-extern const struct cli_command command_report_live, command_report_overdue,
-    command_report_breakglass, command_report_pack;
+extern const struct cli_command command_report_inventory, command_report_live,
+    command_report_overdue, command_report_breakglass, command_report_pack;
 extern const struct cli_command command_policy_check, command_policy_compile,
     command_policy_explain, command_policy_test;
 extern const struct cli_command command_bench;

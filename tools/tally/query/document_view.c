@@ -55,7 +55,8 @@ struct json_t *document_view(const struct documents *store, const struct event_d
                   out_json_hex(named->id.hash.bytes, TALLY_HASH_BYTES), "state", state);
     if (err != TALLY_OK) return view;
     (void)json_object_set_new(view, "size", out_json_number(document.size));
-    if (workflow_word_in(NOTES_REASON " " NOTES_COMMENT " " MODEL_CARD_KIND " rationale", role))
+    if (workflow_word_in(
+            NOTES_REASON " " NOTES_COMMENT " " MODEL_CARD_KIND " rationale purpose", role))
         add_text(view, &document);
     document_free(&document);
     return view;

@@ -43,6 +43,7 @@ void report_close(struct report *report)
     for (size_t i = 0; i < CLI_COUNT(report->maps); i++) json_decref(report->maps[i]);
     for (size_t i = 0; i < REPORT_SCOPES; i++) json_decref(report->scopes[i].known);
     json_decref(report->keys);
+    json_decref(report->filters);
     json_decref(report->recoveries);
     report_documents_close(&report->documents);
     spool_close(&report->rows);

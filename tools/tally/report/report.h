@@ -60,6 +60,7 @@ struct report {
     char subject_buffer[LIMIT_SUBJECT_SIZE + 1]; /* storage for `subject` */
     uint64_t threshold_ms, max_age_ms;
     struct report_scope scopes[REPORT_SCOPES];
+    struct json_t *filters;   /* the kind's own that were given, by name; or NULL */
     bool csv;                 /* print CSV in place of text */
     const char *trust_file;   /* that the source is opened with, or NULL */
     const char *mirror;       /* the folder of --state, or NULL */
@@ -87,6 +88,7 @@ struct report_kind {
     uint32_t head;              /* the number of columns on a row's first line */
     const char *csv_last;       /* this column and the later ones end a CSV row; or NULL */
     bool uncut;                 /* rows are not filtered by scope or interval */
+    bool needs_mirror;          /* without --state, it reads a temporary one */
     /* Validate the options before the log is read, and report errors; or NULL. */
     enum tally_err (*begin)(struct report *report);
     /* `record` receives only the allowed events of these types, which end with 0; or NULL. */
@@ -101,6 +103,9 @@ struct report_kind {
     bool state_of_moment;
     /* Called after the last record; or NULL. */
     enum tally_err (*end)(struct report *report);
+    /* Prints a row as text or CSV, in place of `columns`; or NULL. No row means the CSV's
+     * header. */
+    enum tally_err (*print)(const struct report *report, const struct json_t *row);
     void (*close)(struct report *report); /* NULL: nothing is left to free */
 };
 
@@ -108,6 +113,7 @@ extern const struct report_kind report_changes, report_denied, report_exports, r
 extern const struct report_kind report_bundle, report_derived;
 extern const struct report_kind report_access, report_compromised, report_compute;
 extern const struct report_kind report_live, report_overdue, report_breakglass, report_pack;
+extern const struct report_kind report_inventory;
 
 /* ---- for the kinds ---- */
 

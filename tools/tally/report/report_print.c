@@ -143,6 +143,11 @@ static void print_csv_header(const struct report *report)
 {
     FILE *out = report->output->out;
     const char *columns[COLUMNS_MAX];
+
+    if (report->kind->print != NULL) {
+        (void)report->kind->print(report, NULL);
+        return;
+    }
     const uint32_t count = order_csv(report, columns);
 
     for (uint32_t c = 0; c < count; c++)
@@ -348,6 +353,7 @@ static json_t *json_covers(const struct report *report, const struct source *sou
 
     (void)json_object_set_new(covers, "current", json_boolean(source_is_current(source)));
     (void)json_object_set(covers, "recoveries", report->recoveries);
+    if (report->filters != NULL) (void)json_object_set(covers, "filters", report->filters);
     if (report->mirror != NULL) {
         (void)json_object_set_new(covers, "state", json_string(report->mirror));
         (void)json_object_set_new(covers, "resumed", out_json_number(result->resumed));
@@ -389,6 +395,11 @@ static void print_covers(const struct report *report, const struct source *sourc
     for (size_t i = 0; i < REPORT_SCOPES; i++)
         if (report->scopes[i].subject[0] != '\0')
             (void)fprintf(to, "only       %s\n", report->scopes[i].subject);
+    char *filters =
+        json_object_size(report->filters) > 0 ? cell_text(report->filters, true) : NULL;
+
+    if (filters != NULL) (void)fprintf(to, "only       %s\n", filters);
+    free(filters);
     if (report->of_moment)
         (void)fprintf(to, "moment     %s%s\n", out_time_ms(report_moment(report), until),
                       report->has_to ? "" : ", now");
@@ -476,6 +487,7 @@ enum tally_err report_print(struct report *report, const struct source *source,
     if (output->json) {
         err = print_json(report, source, result);
     } else {
+        if (report->kind->print != NULL) printer.print = report->kind->print;
         if (csv) print_csv_header(report);
         err = spool_each(&report->rows, print_entry, &printer, &report->refusal);
         if (err == TALLY_OK)

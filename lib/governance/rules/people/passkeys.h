@@ -15,8 +15,8 @@
 struct facts;
 struct govern;
 
-/* Can a passkey sign every event of this type, at every level that has passkeys? It is false for
- * a type that nobody has classified. */
+/* Can a passkey sign every event of this type, at every level that has passkeys? It is false
+ * for a type that nobody has classified. */
 bool passkeys_may_sign(enum event_type type);
 
 /* Is this signature, by an enrolled key, one that a passkey must not give? `by_actor` states
@@ -25,8 +25,8 @@ bool passkeys_forbidden(const struct event *event, const struct ledger_key *key,
                         uint8_t meaning, bool by_actor);
 
 /* Clear facts->facts.trust.by_passkey for the further events that a passkey can sign from
- * feature level 5 on: the approval of a recipe, and the suspension of a person who is neither an
- * administrator nor the giver of a delegation. Call it after people_gather(). */
+ * feature level 5 on: the approval of a recipe, and the suspension of a person who is neither
+ * an administrator nor the giver of a delegation. Call it after people_gather(). */
 TALLY_NODISCARD enum tally_err passkeys_gather_exceptions(const struct govern *govern,
                                                           const struct event *event,
                                                           struct facts *facts);

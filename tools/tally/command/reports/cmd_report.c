@@ -64,7 +64,7 @@ static enum tally_err ask(struct cli *cli, struct report *report, struct source 
 
     report->source = source;
     report->checkpoint = &source->checkpoint;
-    enum tally_err err = report->mirror == NULL
+    enum tally_err err = report->mirror == NULL && !report->kind->needs_mirror
                              ? report_pass_audit(report, options_threads(cli), &result)
                              : read_mirror(cli, report, &mirror, &result);
 
@@ -79,10 +79,10 @@ static enum tally_err ask(struct cli *cli, struct report *report, struct source 
 static const struct report_kind *kind_of(const struct cli *cli)
 {
     static const struct report_kind *const kinds[] = {
-        &report_changes, &report_denied,  &report_exports, &report_times,
-        &report_bundle,  &report_derived, &report_access,  &report_compromised,
-        &report_compute, &report_live,    &report_overdue, &report_breakglass,
-        &report_pack};
+        &report_changes, &report_denied,   &report_exports, &report_times,
+        &report_bundle,  &report_derived,  &report_access,  &report_compromised,
+        &report_compute, &report_live,     &report_overdue, &report_breakglass,
+        &report_pack,    &report_inventory};
 
     for (size_t i = 0; i < CLI_COUNT(kinds); i++)
         if (strcmp(kinds[i]->command, cli->command->name) == 0) return kinds[i];
@@ -202,6 +202,24 @@ static const struct cli_option compute_options[] = {INTERVAL_OPTIONS, MODEL_OPTI
                                                     COMMON_OPTIONS};
 static const struct cli_option live_options[] = {AT_OPTIONS, MODEL_OPTION, ENVIRONMENT_OPTION,
                                                  COMMON_OPTIONS};
+#define FILTER(word, value, what)                                                              \
+    {.name = (word), .type = CLI_TEXT, .argument = (value), .text = "include only " what}
+static const struct cli_option inventory_options[] = {
+    AT_OPTIONS,
+    MODEL_OPTION,
+    ENVIRONMENT_OPTION,
+    FILTER("name", "TEXT", "the models whose name in their subject contains this text"),
+    FILTER("owner", "NAME", "the models of this principal"),
+    FILTER("tier", "WORD", "the models of this risk tier: low, medium, high"),
+    FILTER("serving", "WORD",
+           "the models that serve (yes), do not (no), or serve something that may not run "
+           "(refused)"),
+    FILTER("incidents", "WORD", "the models with (open) or without (none) an open incident"),
+    {.name = "attention",
+     .type = CLI_FLAG,
+     .text = "include only the models with a refused use, an endpoint that differs, an "
+             "approval that ends within 45 days, or an open incident"},
+    COMMON_OPTIONS};
 static const struct cli_option overdue_options[] = {
     AT_OPTIONS,
     MODEL_OPTION,
@@ -421,6 +439,14 @@ REPORT(command_report_live, "live", live_options,
        "artifact that "
        "was deployed without a record appears only if an observation of it was recorded.",
        " --on=2026-03-01 --environment=production");
+REPORT(command_report_inventory, "inventory", inventory_options,
+       "list every model with its owner, purpose, uses, approvals, inputs and incidents",
+       "Describes each model as it was at a given time. Its uses are everything that serves, "
+       "and the newest approval in each environment. Each use has the answer of 'tally check', "
+       "its approvers and expiry, its bases, data and licences, and its newest evaluations and "
+       "monitoring report. The CSV has one row for each use. Without --state, the command "
+       "needs space for a copy of the log in $TMPDIR.",
+       " --on=2026-03-31 --csv");
 REPORT(command_report_overdue, "overdue", overdue_options,
        "list overdue evaluations, monitoring and reviews, and expired approvals",
        "For each artifact that is serving, lists every suite whose newest evaluation did not "

@@ -1,54 +1,33 @@
 #include "command/reports/report_options.h"
 
-#include <string.h>
+#include <jansson.h>
 
-#include "base/os/clock.h"
 #include "base/text/duration.h"
-#include "base/text/moment.h"
 #include "cli/count.h"
 #include "client/workflow/workflow.h"
 #include "formats/event/event_types.h"
+#include "report/moment.h"
 
-enum { THRESHOLD_S = 300, DAY_MS = 24 * 60 * 60 * 1000 };
+enum { THRESHOLD_S = 300 };
 
 static enum tally_err take_time(struct cli *cli, const char *name, bool *ret_has,
                                 uint64_t *ret_time_ms)
 {
-    const char *text = cli_text(cli, name);
-    const uint64_t now_ms = clock_wall_ms();
-    uint64_t offset_ms = 0;
+    struct tally_diag diag;
+    const enum tally_err err =
+        report_time_read("--", name, cli_text(cli, name), ret_has, ret_time_ms, &diag);
 
-    *ret_has = text != NULL;
-    if (text == NULL || moment_parse(text, ret_time_ms)) return TALLY_OK;
-    /* An offset needs its sign. In the other commands, 30d lies in the future, which would give
-     * an empty report to a reader who meant the past. */
-    if ((text[0] == '-' || text[0] == '+') && duration_parse(text + 1, &offset_ms) &&
-        (text[0] == '+' || offset_ms < now_ms)) {
-        *ret_time_ms = text[0] == '+' ? now_ms + offset_ms : now_ms - offset_ms;
-        return TALLY_OK;
-    }
-    return cli_failf(cli, TALLY_E_INVALID,
-                     "--%s=%s is not a valid date or time; use the form 2026-03-01, "
-                     "2026-03-01T12:00 (UTC) or 2026-03-01T12:00+01:00, or an offset from now "
-                     "with its sign, such as -30d",
-                     name, text);
+    return err == TALLY_OK ? err : cli_fail(cli, err, &diag);
 }
 
-/* --at is an exact time (a date means the start of that day); --on is the end of a day. */
 static enum tally_err take_moment(struct cli *cli, struct report *report)
 {
-    const char *day = cli_text(cli, "on");
+    struct tally_diag diag;
+    const enum tally_err err = report_moment_read(
+        "--", cli_text(cli, "at"), cli_text(cli, "on"), &report->has_to, &report->to_ms, &diag);
 
     report->of_moment = true;
-    if (day == NULL) return take_time(cli, "at", &report->has_to, &report->to_ms);
-    if (cli_text(cli, "at") != NULL)
-        return cli_failf(cli, TALLY_E_INVALID, "pass either --at or --on, not both");
-    if (strlen(day) != strlen("2026-03-01") || !moment_parse(day, &report->to_ms))
-        return cli_failf(cli, TALLY_E_INVALID,
-                         "--on=%s is not a valid date; use the form 2026-03-01", day);
-    report->has_to = true;
-    report->to_ms += DAY_MS;
-    return TALLY_OK;
+    return err == TALLY_OK ? err : cli_fail(cli, err, &diag);
 }
 
 static enum tally_err take_interval(struct cli *cli, struct report *report)
@@ -134,6 +113,30 @@ static enum tally_err take_age(struct cli *cli, struct report *report)
                      text);
 }
 
+static enum tally_err take_filters(struct cli *cli, struct report *report)
+{
+    static const char *const names[] = {"name", "tier", "serving", "incidents"};
+    const char *owner = cli_text(cli, "owner");
+    char subject[LIMIT_SUBJECT_SIZE + 1];
+    const enum tally_err err =
+        owner == NULL
+            ? TALLY_OK
+            : workflow_subject(&cli->context, "owner", SUBJECT_PRINCIPAL, owner, subject);
+
+    if (err != TALLY_OK) return err;
+    report->filters = json_pack("{s:s*, s:o*}", "owner", owner == NULL ? NULL : subject,
+                                "attention", cli_flag(cli, "attention") ? json_true() : NULL);
+    if (report->filters == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
+    for (size_t i = 0; i < CLI_COUNT(names); i++) {
+        const char *text = cli_text(cli, names[i]);
+
+        if (text != NULL &&
+            json_object_set_new(report->filters, names[i], json_string(text)) != 0)
+            return cli_failf(cli, TALLY_E_INVALID, "--%s is not valid UTF-8", names[i]);
+    }
+    return TALLY_OK;
+}
+
 enum tally_err report_options_read(struct cli *cli, struct report *report)
 {
     enum tally_err err = take_interval(cli, report);
@@ -141,6 +144,7 @@ enum tally_err report_options_read(struct cli *cli, struct report *report)
     if (err == TALLY_OK) err = take_subject(cli, report);
     if (err == TALLY_OK) err = take_scopes(cli, report);
     if (err == TALLY_OK) err = take_age(cli, report);
+    if (err == TALLY_OK && report->kind == &report_inventory) err = take_filters(cli, report);
     if (err != TALLY_OK) return err;
     report->documents.wanted = report->kind != &report_pack; /* which reads the store itself */
     report->documents.folder = cli_text(cli, "documents");

@@ -16,7 +16,7 @@ static const struct route *const routes[] = {
     &route_purge,         &route_upload,        &route_command,        &route_draft,
     &route_dry_run,       &route_batch,         &route_upload_dry_run, &route_command_dry_run,
     &route_draft_dry_run, &route_batch_dry_run, &route_health,         &route_openapi,
-    &route_impact,        RESOURCE_ROUTES,
+    &route_impact,        &route_inventory,     &route_inventory_csv,  RESOURCE_ROUTES,
 };
 
 const struct route *route_at(size_t n)

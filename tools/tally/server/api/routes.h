@@ -47,7 +47,7 @@ extern const struct route route_health, route_openapi, route_ledger, route_statu
     route_check, route_document, route_put_document, route_purge, route_upload, route_command,
     route_draft, route_dry_run, route_batch, route_upload_dry_run, route_command_dry_run,
     route_draft_dry_run, route_batch_dry_run;
-extern const struct route route_impact;
+extern const struct route route_impact, route_inventory, route_inventory_csv;
 
 /* Returns the n-th route, or NULL after the last one. */
 const struct route *route_at(size_t n);

@@ -1,0 +1,118 @@
+/* survey - The working state of model_inventory_read(), for the files of this folder.
+ *
+ * The first error is kept in `err`. After it, the functions return empty or partial results,
+ * which the caller discards. New JSON values belong to the caller. One thread. */
+#ifndef INVENTORY_SURVEY_H
+#define INVENTORY_SURVEY_H
+
+#include "governance/eligibility/provenance.h"
+#include "log/mirror/mirror.h"
+#include "report/inventory/model_inventory.h"
+#include "report/serving.h"
+
+/* A version or an artifact in one place. Strings are never NULL. */
+struct use {
+    const char *model, *version; /* "": no version has the artifact */
+    const char *environment;     /* "": the version is only registered */
+    struct tally_hash root;
+    uint64_t index, time_ms;            /* of the record that put it there */
+    const struct report_target *target; /* NULL: it does not serve */
+    const struct served *item, *seen;   /* of the target; `seen` is its observation, or NULL */
+    bool differs;                       /* the target serves something that is not deployed */
+    bool ended; /* of a use that does not serve: the version is retired or revoked */
+    /* From the answer, once `judged` is set: */
+    bool judged, refused;
+    uint64_t until_ms; /* the end of a yes; 0: none is known */
+};
+struct uses {
+    uint32_t count;
+    struct use *items;
+};
+
+/* The uses of one model. Those that serve come first. */
+struct model_uses {
+    const char *model;
+    struct uses uses;
+    uint32_t serving_count;
+    bool complete; /* it has the other uses too, and these counts: */
+    uint32_t versions_count, older_approvals;
+};
+
+struct survey {
+    struct report *report;
+    const struct documents *store; /* or NULL */
+    const struct model_filter *filter;
+    enum tally_err err;
+    uint64_t size;            /* of the replay */
+    struct entries entries;   /* its arena is scratch space, which survey_entries() resets */
+    struct arena *of_model;   /* for the model that is being examined */
+    struct uses serving;      /* in the filter's environment, ordered by model */
+    struct json_t *incidents; /* incident/<id> -> the description of an open incident */
+    struct json_t
+        *incidents_of;     /* a model or an endpoint -> the set of the open ones about it */
+    struct json_t *people; /* principal/<id> -> its description */
+};
+
+/* ---- survey.c ---- */
+
+/* Keep the first error. They return whether there was none so far. */
+bool survey_ok(struct survey *survey, enum tally_err err);
+bool survey_has(struct survey *survey, const void *allocation);
+/* Set a member, add all members or append an element, and release the value. */
+void survey_set(struct survey *survey, struct json_t *object, const char *name,
+                struct json_t *value);
+void survey_merge(struct survey *survey, struct json_t *object, struct json_t *members);
+void survey_append(struct survey *survey, struct json_t *array, struct json_t *value);
+/* Returns a copy in the arena, with a NUL; "" after an error. */
+const char *survey_copy(struct survey *survey, struct arena *arena, struct bytes text);
+/* Returns the state. Whatever was read from it before, and any record, becomes invalid. */
+const struct entries *survey_entries(struct survey *survey);
+/* Visits the entries whose key is the tag, the prefix and anything else; see replay_scan(). */
+void survey_scan(struct survey *survey, char tag, const char *prefix, store_visit *visit,
+                 void *context);
+/* Lists those keys without their tag, in the report's arena. */
+struct names survey_keys(struct survey *survey, char tag, const char *prefix);
+/* Lists the allowed events in the scratch arena; only those before the moment if `to` is 0. */
+struct mirror_matches survey_find(struct survey *survey, struct mirror_query query);
+/* Decode a record into the scratch arena. They return NULL after an error. */
+const struct replay_item *survey_record(struct survey *survey, uint64_t index);
+const struct replay_item *survey_event(struct survey *survey, const struct tally_hash *hash);
+/* Returns a time, or null for 0. */
+struct json_t *survey_time(uint64_t time_ms);
+
+/* ---- uses.c ---- */
+
+/* Fills survey->serving. */
+void uses_read_serving(struct survey *survey);
+/* Returns the serving uses of a model, or for "" those of no model. */
+struct model_uses uses_of_model(const struct survey *survey, const char *model);
+/* Adds the other uses, in survey->of_model. */
+void uses_complete(struct survey *survey, struct model_uses *model);
+/* Asks as `tally check` does. The answer is valid until the replay is used again. */
+bool use_answer(struct survey *survey, struct use *use, struct eligibility *ret_eligibility);
+/* Does it serve although it may not run? */
+bool use_is_refused(struct survey *survey, struct use *use);
+
+/* ---- use_json.c ---- */
+
+struct json_t *use_json(struct survey *survey, struct use *use);
+
+/* ---- incidents.c ---- */
+
+/* Fills survey->incidents and survey->incidents_of. */
+void incidents_read_open(struct survey *survey);
+/* Adds the open incidents that concern a use or a model to an object, like survey->incidents.
+ * Both reset the scratch arena. */
+void incidents_of_use(struct survey *survey, const struct use *use, struct json_t *set);
+void incidents_of_model(struct survey *survey, const struct model_uses *model,
+                        struct json_t *set);
+
+/* ---- texts.c ---- */
+
+/* Returns the purpose of a model. If `bounded` is set, one that many later notes follow is
+ * unavailable. Both functions reset the scratch arena. */
+struct json_t *texts_purpose(struct survey *survey, const char *model, bool bounded);
+/* Returns {principal, state, name}. */
+struct json_t *texts_person(struct survey *survey, const char *principal);
+
+#endif

@@ -1,0 +1,358 @@
+/* The routes of the model inventory (report/inventory/model_inventory.h). */
+#include <jansson.h>
+#include <stdlib.h>
+
+#include "cli/out.h"
+#include "report/inventory/model_inventory.h"
+#include "report/moment.h"
+#include "server/api/api_mirror.h"
+#include "server/api/list_cursor.h"
+
+enum { USES_MAX = 100 }; /* of an item in a page */
+
+/* ---- schemas ---- */
+
+#define TEXT(name, ...)     {name, API_TEXT, .text = __VA_ARGS__}
+#define TIME(name, ...)     {name, API_TIME, .text = __VA_ARGS__}
+#define FLAG(name, ...)     {name, API_FLAG, .text = __VA_ARGS__}
+#define NUMBER(name, ...)   {name, API_NUMBER, .text = __VA_ARGS__}
+#define PART(name, of, ...) {name, API_OBJECT, .schema = (of), .text = __VA_ARGS__}
+#define LIST(name, of, ...) PART(name, of, __VA_ARGS__, .list = true)
+#define OR_NULL             .nullable = true
+#define MAYBE               .optional = true
+#define SCHEMA(id, name, text, ...)                                                            \
+    static const struct api_field id##_fields[] = {__VA_ARGS__};                               \
+    static const struct api_schema id = {name, text, API_FIELDS(id##_fields)}
+
+#define INDEX  NUMBER("index", "The index of its record.")
+#define MISSED TEXT("missed_threshold", "The threshold that it missed, or an empty string.")
+#define STATE  TEXT("state", "This is present, none, unavailable or erased.")
+
+SCHEMA(warning_schema, "InventoryWarning", "A warning that accompanies a yes.",
+       TEXT("type", "Its identifier."), TEXT("text", "The warning for people."),
+       NUMBER("index", "The record that causes it, or 0."));
+SCHEMA(input_schema, "InventoryInput", "Something that a version is built from.",
+       TEXT("subject", "Its subject."), TEXT("kind", "This is base, dataset or version."),
+       TEXT("link", "This is declared, by_maker or by_others."),
+       TEXT("licences", "The licences that apply. An empty string is one that is not stated.",
+            .list = true));
+SCHEMA(evaluation_schema, "InventoryEvaluation", "The newest result of a suite.",
+       TEXT("category", "Its category."), TEXT("suite", "The suite."),
+       TEXT("result", "This is passed, failed, inconclusive or measured."), MISSED,
+       TIME("time", "The time of its record."), INDEX);
+SCHEMA(monitoring_schema, "InventoryMonitoring", "A monitoring report.",
+       TEXT("kind", "What was monitored."),
+       TEXT("outcome", "This is within, warning, breach or measured."),
+       TIME("period_end", "The end of its period."), TIME("time", "The time of its record."),
+       INDEX);
+SCHEMA(breach_schema, "InventoryBreach", "A monitoring breach that has not ended.",
+       TEXT("kind", "What was monitored."), TEXT("endpoint", "Where it was reported."), MISSED,
+       INDEX);
+SCHEMA(use_schema, "InventoryUse", "A version in one place, with the answer of a check.",
+       TEXT("how", "This is live, rollout, observed, alias, approved or registered."),
+       FLAG("serving", "It is neither only approved nor only registered."),
+       TEXT("environment", "The environment; empty if the version is only registered."),
+       TEXT("endpoint", "The endpoint, or an empty string."),
+       TEXT("alias", "The alias as model/NAME@ALIAS, or an empty string."),
+       TEXT("version", "The version; empty if no version has the artifact."),
+       {"manifest_root", API_HASH, .text = "The manifest root of the artifact."},
+       TIME("since", "The time of its deployment, observation, alias or approval.", OR_NULL),
+       TIME("observed", "The time of its newest observation there.", OR_NULL),
+       FLAG("differs", "The endpoint serves an artifact that is not deployed there."),
+       FLAG("may_run", "The answer; null if the version is only registered.", OR_NULL),
+       TEXT("reason", "The identifier of the reason for a no."),
+       TEXT("why", "The answer for people."), TIME("valid_until", "The end of a yes.", OR_NULL),
+       LIST("warnings", &warning_schema, "The warnings of a yes."),
+       TEXT("checked_version", "The version with this artifact that the answer is about."),
+       TEXT("approvers", "Who approved it, or its recipe.", .list = true),
+       TEXT("recipe", "The recipe that approved it, or an empty string."),
+       TIME("approved", "The time of its approval.", OR_NULL),
+       TIME("approval_expires", "The expiry of its approval, which may have passed.", OR_NULL),
+       TEXT("tier", "The highest risk tier of its model, its assessments and its sources."),
+       TEXT("hosted", "The identifier of a hosted model, or an empty string."),
+       LIST("inputs", &input_schema, "Its lineage."),
+       LIST("evaluations", &evaluation_schema, "Its evaluations."),
+       PART("monitoring", &monitoring_schema, "The newest report at this endpoint.", OR_NULL),
+       LIST("breaches", &breach_schema, "The breaches of its weights at any endpoint."),
+       TEXT("incidents", "The open incidents that concern this use.", .list = true));
+SCHEMA(purpose_schema, "InventoryPurpose",
+       "The newest note of the kind `purpose` about a model.", STATE,
+       TEXT("text", "The text, if it is present."),
+       FLAG("truncated", "The document is longer."),
+       {"hash", API_HASH, .text = "The hash of the document.", OR_NULL});
+SCHEMA(incident_schema, "InventoryIncident", "An open incident.",
+       TEXT("incident", "Its subject."),
+       TEXT("about", "The subject that it is about, or an empty string."),
+       TEXT("severity", "This is low, medium, high or serious."),
+       TIME("opened", "The time at which it was opened."), INDEX);
+SCHEMA(person_schema, "InventoryPerson", "The name of a principal.",
+       TEXT("principal", "The principal."), STATE, TEXT("name", "The name, if it is present."));
+SCHEMA(model_schema, "InventoryModel", "A row of `tally report inventory --json`.",
+       TEXT("model", "Its subject."), TEXT("name", "Its display name."),
+       TEXT("status", "This is refused, serving, approved, registered or empty."),
+       FLAG("attention", "The filter `attention` selects it."), TEXT("owner", "Its owner."),
+       TEXT("tier", "Its risk tier."), TIME("created", "The time of its creation."),
+       FLAG("archived", "It is archived."), PART("purpose", &purpose_schema, "Its purpose."),
+       NUMBER("versions_count", "The number of its versions."),
+       NUMBER("serving_count", "The number of its uses that serve."),
+       NUMBER("refused_count", "The number of those that may not run."),
+       NUMBER("older_approvals", "The number of approvals that are not among its uses."),
+       NUMBER("uses_omitted", "The number of uses beyond the first 100. The CSV has them."),
+       LIST("uses", &use_schema, "Its uses. Those that serve but may not run come first."),
+       LIST("incidents", &incident_schema, "The open incidents that concern it."),
+       LIST("people", &person_schema, "Its owner and its approvers."));
+SCHEMA(page_schema, "Inventory", "A page of the model inventory.", LIST_FIELDS(&model_schema),
+       NUMBER("total", "The number of matching models in all pages."),
+       TIME("time", "The moment that the inventory describes."),
+       FLAG("verified", "The server verifies the log's checkpoints against a trust file."),
+       NUMBER("recoveries", "The number of recoveries, which may have lost records."),
+       LIST("unregistered", &use_schema, "What serves but is no version of any model."),
+       NUMBER("unregistered_omitted", "The number of such uses beyond the first 100."));
+
+#define FILTERS                                                                                \
+    TEXT("at",                                                                                 \
+         "The state just before this time, in any form that reports accept for --at. A "       \
+         "date means the start of that day in UTC. The default is now.",                       \
+         MAYBE),                                                                               \
+        TEXT("on", "In place of `at`, the state at the end of this day in UTC.", MAYBE),       \
+        TEXT("name", "Only models whose name in their subject contains this text.", MAYBE),    \
+        TEXT("owner", "Only the models of this principal.", MAYBE),                            \
+        TEXT("tier", "Only models of this risk tier: low, medium or high.", MAYBE),            \
+        TEXT("environment", "Only what serves or is approved in this environment.", MAYBE),    \
+        TEXT("serving",                                                                        \
+             "Only models that serve (yes), do not (no), or serve something that may "         \
+             "not run (refused).",                                                             \
+             MAYBE),                                                                           \
+        TEXT("incidents", "Only models with (open) or without (none) an open incident.",       \
+             MAYBE),                                                                           \
+        FLAG("attention",                                                                      \
+             "Only models with a refused use, an endpoint that differs, an approval "          \
+             "that ends within 45 days, or an open incident.",                                 \
+             MAYBE)
+
+/* ---- reading ---- */
+
+struct request {
+    struct call *call;
+    struct report report;
+    struct model_filter filter;
+    struct list_cursor cursor;
+    json_t *page; /* of /v1/inventory */
+    FILE *csv;    /* of /v1/inventory.csv */
+};
+
+static bool is_abandoned(void *context)
+{
+    return http_abandoned(((const struct request *)context)->call->request);
+}
+
+static enum tally_err read_filter(struct request *request)
+{
+    struct call *call = request->call;
+    struct report *report = &request->report;
+    struct model_filter *filter = &request->filter;
+    enum tally_err err = model_filter_read(call->parameters, "", filter, &call->diag);
+
+    if (err == TALLY_OK) err = call_subject(call, "owner", SUBJECT_PRINCIPAL, &filter->owner);
+    if (err == TALLY_OK) err = call_environment(call, &filter->environment);
+    if (err != TALLY_OK) return err;
+    return report_moment_read("", call_text(call, "at"), call_text(call, "on"), &report->has_to,
+                              &report->to_ms, &call->diag);
+}
+
+/* An empty list for a misspelt environment would look like an answer. */
+static enum tally_err require_environment(struct request *request)
+{
+    struct call *call = request->call;
+    char subject[sizeof "environment/" + LIMIT_SUBJECT_SIZE];
+    const struct mirror_query query = {MIRROR_SUBJECT, .text = subject, .allowed = true,
+                                       .limit = 1};
+    struct mirror_matches found;
+
+    if (request->filter.environment == NULL) return TALLY_OK;
+    (void)snprintf(subject, sizeof subject, "environment/%s", request->filter.environment);
+    const enum tally_err err =
+        mirror_find(request->report.reader, &query, call->arena, &found, &call->diag);
+
+    return err != TALLY_OK || found.count > 0
+               ? err
+               : call_fail(call, TALLY_E_NOT_FOUND, "the log does not contain %s", subject);
+}
+
+/* Later pages take the size and the moment from their cursor. */
+static enum tally_err open_state(struct request *request)
+{
+    struct call *call = request->call;
+    struct report *report = &request->report;
+    struct list_cursor *cursor = &request->cursor;
+    enum tally_err err = api_mirror(call->api, &report->reader, &call->diag);
+
+    if (err == TALLY_OK) err = list_cursor_read(call, report->reader, cursor);
+    if (err == TALLY_OK) err = require_environment(request);
+    if (err == TALLY_OK && report->has_to && call_text(call, "cursor") == NULL) {
+        cursor->time_ms = report->to_ms;
+        err = mirror_count_before(report->reader, report->to_ms, &cursor->size, &call->diag);
+        if (cursor->size == 0) cursor->size = 1; /* the genesis */
+    }
+    report->has_to = true;
+    report->to_ms = cursor->time_ms;
+    return err == TALLY_OK ? mirror_replay_at(report->reader, cursor->size, NULL,
+                                              &report->replay, &call->diag)
+                           : err;
+}
+
+static enum tally_err read_models(struct request *request, struct model_page *page)
+{
+    struct call *call = request->call;
+    const enum tally_err err =
+        model_inventory_read(&request->report, call->api->documents, &request->filter, page);
+
+    if (err != TALLY_OK) call->diag = request->report.refusal;
+    return err;
+}
+
+static enum tally_err serve(struct call *call,
+                            enum tally_err (*respond)(struct request *request))
+{
+    struct request request = {.call = call};
+    enum tally_err err = report_open(&call->output, NULL, &request.report);
+
+    request.report.context = &request;
+    request.report.abandoned = is_abandoned;
+    if (err == TALLY_OK) err = read_filter(&request);
+    if (err == TALLY_OK) err = open_state(&request);
+    if (err == TALLY_OK) err = respond(&request);
+    replay_close(request.report.replay);
+    mirror_reader_close(request.report.reader);
+    report_close(&request.report);
+    return err;
+}
+
+/* ---- JSON ---- */
+
+static enum tally_err take_item(struct report *report, json_t *item)
+{
+    json_t *page = ((const struct request *)report->context)->page;
+    const int status =
+        out_text_in(item, "model")[0] != '\0'
+            ? json_array_append(json_object_get(page, "items"), item)
+            : json_object_set(page, "unregistered", json_object_get(item, "uses")) |
+                  json_object_set(page, "unregistered_omitted",
+                                  json_object_get(item, "uses_omitted"));
+
+    json_decref(item);
+    return status == 0 ? TALLY_OK : TALLY_E_NO_MEMORY;
+}
+
+static enum tally_err respond_json(struct request *request)
+{
+    const struct mirror_query recovered = {MIRROR_TYPE, .type = EVENT_LEDGER_RECOVERED,
+                                           .allowed = true};
+    const struct list_cursor *cursor = &request->cursor;
+    struct model_page page = {.first = cursor->position,
+                              .limit = cursor->limit,
+                              .uses_max = USES_MAX,
+                              .take = take_item};
+    struct mirror_reader *reader = request->report.reader;
+    struct call *call = request->call;
+    struct mirror_matches recoveries;
+    enum tally_err err = mirror_find(reader, &recovered, call->arena, &recoveries, &call->diag);
+
+    if (err != TALLY_OK) return err;
+    request->page =
+        json_pack("{s:[], s:[], s:i, s:o, s:b, s:o}", "items", "unregistered",
+                  "unregistered_omitted", 0, "time", out_json_time(cursor->time_ms), "verified",
+                  api_has_trust(call->api), "recoveries", out_json_number(recoveries.count));
+    err = read_models(request, &page);
+    if (err == TALLY_OK &&
+        json_object_set_new(request->page, "total", out_json_number(page.total)) != 0)
+        err = TALLY_E_NO_MEMORY;
+    if (err == TALLY_OK) return list_respond(call, reader, cursor, page.next, request->page);
+    json_decref(request->page);
+    return err;
+}
+
+static enum tally_err get_inventory(struct call *call)
+{
+    return serve(call, respond_json);
+}
+
+#define UNKNOWN_ENVIRONMENT {404, .text = "The environment is not registered."}
+
+static const struct api_field list_parameters[] = {FILTERS, LIST_PARAMETERS};
+const struct route route_inventory = {
+    "GET",
+    "/v1/inventory",
+    "getInventory",
+    "List the model inventory",
+    "Lists every model in the order of the names, with what serves where and whether it may "
+    "run.",
+    .access = ACCESS_FULL,
+    ROUTE_PARAMETERS(list_parameters),
+    .response = &page_schema,
+    .errors =
+        (const struct route_error[]){
+            UNKNOWN_ENVIRONMENT,
+            {409, .text = "The log lacks records that the cursor covers."},
+            {0}},
+    .handle = get_inventory,
+};
+
+/* ---- CSV ---- */
+
+static enum tally_err take_rows(struct report *report, json_t *item)
+{
+    const struct request *request = report->context;
+    const enum tally_err err = model_inventory_csv(request->csv, item, report_moment(report));
+
+    json_decref(item);
+    return err;
+}
+
+/* The response is sent only when it is complete, so a failure never looks like a short list. */
+static enum tally_err respond_csv(struct request *request)
+{
+    struct model_page page = {.take = take_rows};
+    struct call *call = request->call;
+    char *text = NULL, time[OUT_TIME_SIZE], disposition[64];
+    size_t size = 0;
+
+    request->csv = open_memstream(&text, &size);
+    if (request->csv == NULL) return TALLY_E_NO_MEMORY;
+    model_inventory_csv_header(request->csv);
+    enum tally_err err = read_models(request, &page);
+    const bool failed = ferror(request->csv) != 0;
+
+    if ((fclose(request->csv) != 0 || failed) && err == TALLY_OK) err = TALLY_E_NO_MEMORY;
+    if (err == TALLY_OK) {
+        /* The end of a day is named after that day. */
+        const bool ends_day = call_text(call, "on") != NULL;
+
+        (void)snprintf(disposition, sizeof disposition,
+                       "attachment; filename=\"inventory-%.10s.csv\"",
+                       out_time_ms(request->cursor.time_ms - ends_day, time));
+        err = call_bytes(call, "text/csv; charset=utf-8", bytes_of(text, size));
+        http_response_header(&call->response, "Content-Disposition", disposition);
+    }
+    free(text);
+    return err;
+}
+
+static enum tally_err get_inventory_csv(struct call *call)
+{
+    return serve(call, respond_csv);
+}
+
+static const struct api_field csv_parameters[] = {FILTERS};
+const struct route route_inventory_csv = {
+    "GET",
+    "/v1/inventory.csv",
+    "getInventoryCsv",
+    "Download the model inventory",
+    "Returns all matching rows, as `tally report inventory --csv` prints them.",
+    .access = ACCESS_FULL,
+    ROUTE_PARAMETERS(csv_parameters),
+    .response_type = "text/csv",
+    .errors = (const struct route_error[]){UNKNOWN_ENVIRONMENT, {0}},
+    .handle = get_inventory_csv,
+};
