@@ -114,7 +114,8 @@ def items_have_their_state(api: Api) -> None:
         (
             "versions?model=scorer",
             "stage",
-            "late:registered open:requested rejected:registered withdrawn:registered revoked:registered stopped:refused",
+            "open:requested stopped:refused late:registered rejected:registered withdrawn:registered "
+            "revoked:registered",
         ),
         (
             "requests?model=scorer",
@@ -185,7 +186,8 @@ def filters_select(api: Api, resource: str) -> None:
         elif name not in {"limit", "cursor"}:
             values = values_of(api, resource, name)
             others = {"environment": ["staging"], "author": ["principal/bob"], "requester": ["principal/bob"]}
-            for value in {*parameter["schema"].get("enum", others.get(name, [])), *itertools.chain(*map(values, items))}:
+            known = parameter["schema"].get("enum", others.get(name, []))
+            for value in {*known, *itertools.chain(*map(values, items))}:
                 path = f"{resource}?{name}={value}"
                 check(api.all(path) == [item for item in items if value in values(item)], path)
 

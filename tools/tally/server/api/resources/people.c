@@ -1,4 +1,6 @@
 /* /v1/people: principals, with their roles and keys as the rules see them. */
+#include <jansson.h>
+
 #include "governance/authority/person.h"
 #include "governance/policy/policy_words.h"
 #include "server/api/resources/resource.h"

@@ -1,4 +1,6 @@
 /* /v1/models, /v1/versions, /v1/bases and /v1/datasets. */
+#include <jansson.h>
+
 #include "crypto/hash.h"
 #include "governance/eligibility/concerns.h"
 #include "governance/eligibility/corrected.h"

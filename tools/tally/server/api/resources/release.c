@@ -1,4 +1,6 @@
 /* /v1/requests and /v1/endpoints. */
+#include <jansson.h>
+
 #include "governance/rules/release/requests.h"
 #include "ledger/answers/check.h"
 #include "ledger/answers/request_row.h"

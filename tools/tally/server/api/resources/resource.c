@@ -1,5 +1,6 @@
 #include "server/api/resources/resource.h"
 
+#include <jansson.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>

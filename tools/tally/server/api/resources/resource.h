@@ -7,8 +7,6 @@
 #ifndef API_RESOURCES_RESOURCE_H
 #define API_RESOURCES_RESOURCE_H
 
-#include <jansson.h>
-
 #include "client/workflow/out_values.h"
 #include "ledger/answers/gate.h"
 #include "server/api/list_cursor.h"
@@ -21,8 +19,8 @@ struct view {
     struct entries stored;
     struct entries entries; /* their arena is reset before each item */
     struct gate gate;       /* on `entries`, with the present time and the policy in force */
-    json_t *filters;        /* the parameters, with subjects in their full form */
-    json_t *item;           /* see view_accept() */
+    struct json_t *filters; /* the parameters, with subjects in their full form */
+    struct json_t *item;    /* see view_accept() */
     uint64_t work;          /* in reads of an entry */
 };
 
@@ -63,7 +61,7 @@ const char *view_filter(const struct view *view, const char *name);
 bool view_wants(const struct view *view, const char *name, const char *value);
 /* Makes `members` (NULL: no memory) the item, to which the engine adds ITEM_FIELDS. Releases it
  * and returns `err` if that is an error. */
-TALLY_NODISCARD enum tally_err view_accept(struct view *view, json_t *members,
+TALLY_NODISCARD enum tally_err view_accept(struct view *view, struct json_t *members,
                                            enum tally_err err);
 /* Lists, in the entries' arena, the rest of each key that has this tag and prefix. */
 struct view_keys {
@@ -83,12 +81,13 @@ TALLY_NODISCARD enum tally_err view_request_open(struct view *view, const char *
                                                  const struct tally_hash *name, bool *ret_open);
 
 /* New JSON values. An empty text, a time of 0 and a hash of zeros become null. */
-json_t *resource_text(struct bytes text);
-json_t *resource_time(uint64_t time_ms);
-json_t *resource_hash(const struct tally_hash *hash);
-json_t *resource_answer(const struct tally_answer *answer); /* see brief_answer_schema */
+struct json_t *resource_text(struct bytes text);
+struct json_t *resource_time(uint64_t time_ms);
+struct json_t *resource_hash(const struct tally_hash *hash);
+struct json_t *resource_answer(const struct tally_answer *answer); /* see brief_answer_schema */
 /* Appends `value` (NULL: no memory), or releases it and returns `err` if that is an error. */
-TALLY_NODISCARD enum tally_err resource_append(json_t *list, json_t *value, enum tally_err err);
+TALLY_NODISCARD enum tally_err resource_append(struct json_t *list, struct json_t *value,
+                                               enum tally_err err);
 
 /* ---- for the tables ---- */
 

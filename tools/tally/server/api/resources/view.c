@@ -1,4 +1,6 @@
 /* The functions with which resources read the state and build their items. */
+#include <jansson.h>
+
 #include "crypto/hash.h"
 #include "query/answer.h"
 #include "server/api/resources/resource.h"
