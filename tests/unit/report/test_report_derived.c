@@ -97,6 +97,22 @@ START_TEST(derived_follows_weights_and_lists_serving_versions_first)
 }
 END_TEST
 
+/* The withdrawal blocks new approvals of a/1, so both directions must show it. */
+START_TEST(data_that_are_named_later_count)
+{
+    cli_fleet_register("a/1", 1, "");
+    cli_fleet_register("c/1", 1, "--trained-on=d");
+    AS("everyone", 0, "dataset withdraw --dataset=d --scope=all --records-count=1");
+    cli_fleet_export();
+    ck_assert_uint_eq(ask("derived --dataset=d"), 2);
+    expect(0, "link", "by_others");
+    expect(ask("bundle --version=a/1") - 1, "event", "dataset.consent_withdrawn");
+    ck_assert_int_eq(cli_run("report pack --version=a/1 --from-log=log --trust=trust --out=p"),
+                     0);
+    ck_assert_int_eq(cli_run("verify --trust=trust p"), 0);
+}
+END_TEST
+
 static void open_older(void)
 {
     cli_people_open_level(LEVEL_EVIDENCE - 1);
@@ -132,6 +148,7 @@ int main(void)
     tcase_add_checked_fixture(all, cli_fleet_open, teardown);
     tcase_add_test(all, derived_follows_merges);
     tcase_add_test(all, derived_follows_weights_and_lists_serving_versions_first);
+    tcase_add_test(all, data_that_are_named_later_count);
     suite_add_tcase(suite, all);
     tcase_add_checked_fixture(older, open_older, teardown);
     tcase_add_loop_test(older, code_has_users_at_an_older_level, 0, 2);

@@ -285,8 +285,8 @@ enum tally_err bundle_inputs(struct report *report, json_t *subjects, json_t *re
         const struct provenance_item *item =
             &provenance.items[i]; /* the first is the version */
 
-        if (!provenance_by_makers(item)) continue;
-        err = lineage_note(subjects, item->subject, "");
+        /* What others attribute is no input of the version, but its findings still count. */
+        if (provenance_by_makers(item)) err = lineage_note(subjects, item->subject, "");
         if (err == TALLY_OK) err = add_findings(records, item);
     }
     return err == TALLY_OK ? lineage_note(subjects, report_model_of(report->subject, model), "")
