@@ -237,7 +237,7 @@ def single_sign_on(folder):
                 "a user's own header is not replaced",
             )
             browser.call("Network.clearBrowserCookies")
-            browser.ask("location.hash = '#/models'")
+            browser.ask("location.hash = '#/inventory'")
             browser.wait("document.body.innerText.includes('sign in again')")
     logged = set(re.findall(r"user ([\w.@]+)", pathlib.Path(log.name).read_text()))
     check(logged == {"carol@acme.example"}, f"the log names {logged}")

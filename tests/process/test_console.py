@@ -199,7 +199,7 @@ def read_pages(reader: Reader) -> None:
     reader.open("subject/principal%2Fauthor", "The <b>Author (author)", "Principal named")
     reader.open("constructor", "Page not found")
     reader.open("subject/%", "This page could not be loaded")
-    reader.open("models", "scorer")
+    reader.open("inventory", "scorer", "Live at north")
     reader.open("model/scorer", "at north", "tiny")
     reader.open("ledger/denied", "n1", "Cosigned by", "Approval granted", "denied: ")
     reader.open("search/evaluator", "Evaluation recorded")
@@ -483,7 +483,8 @@ def main() -> None:
             erased_name(reader, cluster)
             later_visit(reader, cluster)
             removed_member(reader, cluster)
-            asked = {url for url in browser.requests if not url.startswith(("http://%s/" % address, "blob:"))}
+            local = "http://%s/" % address, "blob:", "data:image/"  # the last is the icon of a date control
+            asked = {url for url in browser.requests if not url.startswith(local)}
             check(not asked, "the pages ask elsewhere: %s" % asked)
             keep_verifier(browser, cluster)
     print("each page shows what is so, proves it, and notices a changed byte")

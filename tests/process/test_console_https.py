@@ -151,7 +151,7 @@ def links(site: Site, cluster: Cluster) -> None:
     check(answer.status == 303 and answer.headers["Location"] == "/", "the link stays in the address")
     cookie, *limits = answer.headers["Set-Cookie"].split("; ")
     check({"Path=/", "Secure", "HttpOnly", "SameSite=Strict"} <= set(limits), "others get the cookie: %s" % limits)
-    for path in "/", "/api/status":
+    for path in "/", "/api/status", "/v1/inventory?limit=1":
         check(site.ask(path, Cookie="a=b; " + cookie + "; c=d").status == 200, path)
     changed = right.replace("carol", "carla")
     refused(changed, "is not valid for this console")
@@ -219,7 +219,7 @@ def behind_proxy(site: Site, cluster: Cluster) -> None:
         entered = ask(made.removeprefix("https://acme.example"), Host="acme.example")
         check(entered.status == 303 and entered.headers["Location"] == "/tally/", "a link leaves the console's path")
         cookie = entered.headers["Set-Cookie"].split(";")[0]
-        for path in "/tally/api/ledger", "/tally/%61pi/ledger", "/api/ledger":
+        for path in "/tally/api/ledger", "/tally/%61pi/ledger", "/api/ledger", "/tally/v1/inventory.csv":
             check([ask(path, Host="acme.example", Cookie=given).status for given in (cookie, "")] == [200, 403], path)
 
 

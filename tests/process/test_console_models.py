@@ -2,6 +2,8 @@
 """The pages about models show the ledger's own answers, never a plain green for a version with a setback, and users'
 text as text. A headless Chromium reads them; then responses are changed on their way, and the pages have to notice."""
 
+import contextlib
+import csv
 import json
 import shutil
 import sys
@@ -118,11 +120,87 @@ class Pages:
     def state(self, number):
         return f"#versions tr:has(th a[href$='/version/{number}']) .state"
 
+    @contextlib.contextmanager
+    def fetching(self, part, expression):
+        """Answer the requests whose address has this part with an expression, which may use `url` and `real`."""
+        self.browser.ask("window.real = fetch")
+        self.browser.ask(f"fetch = async (url) => url.includes('{part}') ? {expression} : real(url)")
+        yield
+        self.browser.ask("fetch = real")
+
+    def failing(self, part, error, detail):
+        body = json.dumps({"detail": detail, "error": error}, separators=(",", ":"))
+        return self.fetching(part, f"new Response({json.dumps(body)}, {{status: 503}})")
+
+    def download(self, kind):
+        self.browser.ask("window.saved = null; URL.createObjectURL = (blob) => ((saved = blob), 'javascript:')")
+        self.browser.ask("HTMLAnchorElement.prototype.click = () => {}")
+        self.browser.click(f".page-header button:nth-child({1 if kind == 'csv' else 2})")
+        self.browser.wait("saved")
+        return self.browser.ask("delete HTMLAnchorElement.prototype.click; saved.text()")
+
+
+def inventory(pages):
+    browser = pages.browser
+
+    def listed(page, *texts):
+        pages.open(page, *texts)
+        return browser.ask("[...document.querySelectorAll('.entry')].map((one) => one.dataset.model)")
+
+    facts = HTML.format("title"), HTML.format("use"), "in production since", NAME, "(mit)", "(cc-by-4.0)", "Quality"
+    check(listed("inventory", *facts, "unverified") == ["scorer", "scorer-b"], "a model is missing")
+    check("1 open incident" in pages.texts("[data-model=scorer-b].flagged-warning .badge"), "an incident has no flag")
+    states = pages.texts(".entry .state > .badge")
+    check(states == ["Approved", "Approved \u00b7 rolled back"], f"states: {states}")
+    with browser.spoilt("/v1/inventory", lambda body: body.replace(b'"may_run":true', b'"may_run":false')):
+        pages.open("inventory/show=serving")
+        check(pages.texts(".entry tr.danger .badge") == ["Must not run"], "a no that serves does not stand out")
+    pages.open("inventory/on=2020-01-01", "at the end of 2020-01-01", "had no model")
+    check(listed("models/r-b") == listed("inventory/show=incidents") == ["scorer-b"], "the filter keeps another model")
+    check(listed("inventory/owner=nobody", "No model matches") == [], "an unknown owner is ignored")
+    check(listed("inventory/show=nothing", "could not be read") == [], "an unknown filter is ignored")
+    pages.open("inventory/on=2026-02-30", "is not a date")
+    pages.open("inventory")
+    browser.ask("{ const form = document.querySelector('.filters'); form.tier.value = 'low'; form.requestSubmit(); }")
+    browser.wait("location.hash === '#/inventory/tier=low'")
+    pages.settle("1 model matches")
+    rows = list(csv.DictReader(pages.download("csv").splitlines()))
+    check({row["model"] for row in rows} == {"model/scorer"}, f"the CSV file ignores the filter: {rows}")
+    with pages.fetching("v1/inventory", "real(url.replace(/limit=\\d+/, 'limit=1'))"):
+        check(listed("inventory", "Showing the first 1 of 2") == ["scorer"], "the first page")
+        whole = json.loads(pages.download("json"))
+        check((len(whole["items"]), whole["next"]) == (2, None), "the JSON file has only one page")
+        browser.click("#inventory .paged button:not(table + button)")
+        browser.wait("document.activeElement.textContent === 'scorer-b'")
+    with pages.failing("v1/inventory", "E_BUSY", "the server has done 25 of 100 records; try again shortly"):
+        browser.ask("location.hash = '#/inventory/tier=high'")
+        browser.wait("document.querySelector('#inventory progress')?.value === 0.25")
+        browser.click(".meanwhile summary")
+        browser.shows("scorer-b", within=".meanwhile")
+    pages.settle("1 model matches")
+
+
+def used_by(pages):
+    browser = pages.browser
+    pages.open("subject/dataset%2Fold", f"{OLD_VERSIONS + 6} versions use this, and 1 is serving", "Live at north")
+    check(pages.texts("#used-by tbody th a")[0] == "scorer 2", "the serving version is not the first")
+    check("Approved \u00b7 rolled back" in pages.texts("#used-by .badge.warning"), "a rollback is not shown")
+    check(pages.texts("#lineage .cut") and pages.texts(".lineage a.in-use[href$='version%2F2']"), "the graph")
+    check("scorer 2 was trained on old" in pages.texts(".relations li"), "the graph has no text")
+    with pages.failing("v1/impact", "E_QUORUM", "no node answers"):
+        browser.click("#used-by .paged button")
+        pages.settle("This list is incomplete", "No node answers")
+    browser.click("#used-by .callout button")
+    browser.wait(f"document.querySelectorAll('#used-by tbody tr').length === {OLD_VERSIONS + 6}")
+    with pages.failing("v1/impact", "E_QUORUM", "no node answers"):
+        pages.open("subject/base%2Flarge", "could not be read")
+    browser.click("#used-by .callout button")
+    pages.settle("1 version uses this, and none is serving", "scorer 5")
+    pages.open("model/scorer/version/5", "No registered version uses this.")
+    check({"large", "old", "new"} <= set(pages.texts(".lineage text")) and not pages.texts(".cut"), "the inputs")
+
 
 def versions(pages):
-    pages.open("models", HTML.format("title"), "scorer-b", "1 open incident", "Live at north in production")
-    pages.open("models/r-b", "scorer-b")
-    check(len(pages.texts("main tbody tr")) == 1, "the filter keeps another model")
     pages.open("model/scorer", HTML.format("use"), "Waiting for 1 approval", "Rejected by " + NAME)
     expected = {
         1: "Approved \u00b7 past incident",
@@ -136,7 +214,7 @@ def versions(pages):
     check(found == expected, f"states: {found}")
     check(len(pages.texts("#versions .badge.success")) == len(pages.texts(pages.state(2) + " .success")) == 1, "green")
     check(pages.texts(pages.state(5) + " a[href='#/review/scorer/5/production']"), "no link to the review")
-    check("large (base)" in pages.texts(".lineage text"), "the drawing lacks the base")
+    check({"large", "new", "scorer 5"} <= set(pages.texts(".lineage text")), "the graph lacks an input")
     check(len(pages.texts("#versions tbody tr")) == 20, "the first page has another length")
     pages.browser.click("#versions .paged button")
     pages.settle()
@@ -230,12 +308,13 @@ def main():
             with ledger.console() as url, Browser() as browser:
                 queries(url)
                 browser.look(1200, 4000)  # everything is in view, and therefore loads
-                browser.call("Page.navigate", url=url + "#/models")
+                browser.call("Page.navigate", url=url + "#/model/scorer")
                 browser.click("#use-local")
                 browser.wait("document.querySelector('main .mark.proven')")
-                for part in versions, history, comparison, data_sets, version_page:
+                for part in inventory, used_by, versions, history, comparison, data_sets, version_page:
                     part(Pages(browser))
-                complaints = [text for text in browser.complaints if "api/version" not in text]  # of version 99
+                expected = "api/version", "2026-02-30", "status of 503"  # version 99, a bad date, a slow first start
+                complaints = [text for text in browser.complaints if not any(part in text for part in expected)]
                 check(not complaints, f"the pages complain: {complaints}")
         finally:
             ledger.stop()

@@ -1,24 +1,41 @@
 // What the nodes say, by way of the console (tools/tally/server/console/ask.c). It is their word until receipts.js has
 // checked it.
 
-async function ask(what, parameters = {}) {
+// The API explains an error in `detail`. A proxy's error may have no text.
+function complaint(text, status) {
+  try {
+    return JSON.parse(text).detail ?? text;
+  } catch {
+    return text.trim() || `the console answered with status ${status}`;
+  }
+}
+
+// The path is relative, because a proxy may serve the console below a prefix.
+async function get(path, parameters = {}) {
   const given = Object.entries(parameters).filter(([, value]) => value !== undefined && value !== '');
-  const response = await fetch(`api/${what}?${new URLSearchParams(given)}`).catch(() => null);
+  const response = await fetch(`${path}?${new URLSearchParams(given)}`).catch(() => null);
   if (response === null)
     throw new Error(
       "the console is not responding; reload the page, or ask its operator to check that 'tally console' is running",
     );
-  if (response.status === 401) throw new Error('your session has ended; reload the page to sign in again');
+  const { ok, status } = response;
+  if (status === 401) throw new Error('your session has ended; reload the page to sign in again');
+  if (ok) return response;
   const text = await response.text();
-  if (!response.ok) throw Object.assign(new Error(text.trim()), { status: response.status });
-  return text;
+  throw Object.assign(new Error(complaint(text, status)), { status, busy: /"error":"E_BUSY"/.test(text) });
 }
+
+const ask = async (what, parameters = {}) => (await get(`api/${what}`, parameters)).text();
 
 // The digits of a metric can exceed 2^53, which JSON.parse would round. They are kept as a string.
 const parse = (text) => JSON.parse(text.replace(/([{,]\s*"value":\s*)(-?\d{16,})/g, '$1"$2"'));
 
 export const askText = ask;
 export const askJson = async (what, parameters) => parse(await ask(what, parameters));
+
+// The routes of the HTTP API, without their prefix /v1/.
+export const askRoute = async (route, parameters) => parse(await (await get(`v1/${route}`, parameters)).text());
+export const askRouteFile = async (route, parameters) => (await get(`v1/${route}`, parameters)).blob();
 
 // What is needed of a record to list it.
 export function rowOf(record) {

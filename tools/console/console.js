@@ -6,10 +6,10 @@ import { h } from './ui/dom.js';
 import { comparePage } from './pages/compare.js';
 import { enrolPage } from './pages/enrol.js';
 import { me } from './sign/identity.js';
+import { inventoryPage } from './pages/inventory.js';
 import { ledgerPage, recordPage } from './pages/ledger.js';
 import { livePage } from './pages/live.js';
 import { modelPage } from './pages/model.js';
-import { modelsPage } from './pages/models.js';
 import { forgetInputs, loadPeople, person } from './ui/names.js';
 import { overviewPage } from './pages/overview.js';
 import { passkeysPage } from './pages/passkeys.js';
@@ -26,7 +26,8 @@ const pages = {
   '': overviewPage,
   review: reviewPage,
   live: livePage,
-  models: modelsPage,
+  inventory: inventoryPage,
+  models: (name = '') => inventoryPage(`name=${name}`), // the address in earlier releases
   model: modelPage,
   compare: comparePage,
   subject: (subject) => (isVersion(subject) ? versionPage(subject) : subjectPage(subject)),
@@ -42,14 +43,15 @@ const pages = {
 // The link of the navigation that is current on a page without a link of its own.
 const PARENTS = new Map([
   ['review', ''],
-  ['model', 'models'],
-  ['compare', 'models'],
+  ['models', 'inventory'],
+  ['model', 'inventory'],
+  ['compare', 'inventory'],
   ['record', 'ledger'],
   ['event', 'ledger'],
   ['subject', 'ledger'],
 ]);
 const above = (name, [first = '']) =>
-  name === 'subject' && first.startsWith('model') ? 'models' : (PARENTS.get(name) ?? name);
+  name === 'subject' && /^(model|base|dataset|code)/.test(first) ? 'inventory' : (PARENTS.get(name) ?? name);
 
 const at = (id) => document.getElementById(id);
 

@@ -124,7 +124,7 @@ export async function comparePage(name, first = '', second = '') {
   const numbers = newest.map((row) => numberOf(row.subject));
   const header = pageHeader(a && b ? `Version ${second} compared with version ${first}` : 'Compare two versions', {
     breadcrumbs: [
-      ['Models', '#/models'],
+      ['Inventory', '#/inventory'],
       [name, `#/${model}`],
     ],
     actions: compareForm(model, numbers, first, second),

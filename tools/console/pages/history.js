@@ -1,8 +1,7 @@
 // The history of a model as a list of sentences, with a filter that is kept in the address:
 // #/model/scorer/history/kind=approvals/person=p7f3
-import { people } from '../api.js';
 import { documentOf, loadDocument, showDocument } from '../ui/documents.js';
-import { person } from '../ui/names.js';
+import { filterAddress, filterControls, filtered } from '../ui/filters.js';
 import { deferred, pagedList } from '../ui/paging.js';
 import { rowMark } from '../ui/records.js';
 import { DEPLOYMENT_TYPES, INCIDENT_TYPES, recordPage } from './registry.js';
@@ -14,7 +13,6 @@ import { moment } from '../ui/words.js';
 /** @typedef {Record<string, string>} Filter Its keys are kind, version, person, outcome and text. */
 
 const PAGE = 40;
-const TYPING_MS = 250;
 
 const KINDS = [
   ['versions', 'Versions and training', 'version.registered,run.started,run.completed,run.failed'],
@@ -126,62 +124,18 @@ function filteredList(model, filter) {
 }
 
 /** @param {string} model @param {Filter} filter */
-export const historyAddress = (model, filter) =>
-  [
-    `#/${model}/history`,
-    ...Object.entries(filter).flatMap(([key, value]) => (value ? `${key}=${encodeURIComponent(value)}` : [])),
-  ].join('/');
+export const historyAddress = (model, filter) => filterAddress(`#/${model}/history`, filter);
 
 /** @param {string} model @param {string[]} parts The decoded segments of the address after "history". */
 export function filteredHistory(model, parts) {
-  /** @param {string} key */
-  const given = (key) => parts.find((part) => part.startsWith(`${key}=`))?.slice(key.length + 1) ?? '';
-  /** @param {string} name @param {string} any @param {string[][]} choices */
-  const select = (name, any, choices) =>
-    h.select(
-      { name },
-      [['', any], ...choices].map(([value, text]) => h.option({ value, selected: value === given(name) }, text)),
-    );
-  const who = select('person', 'Anyone', given('person') ? [[given('person'), person(given('person'))]] : []);
-  people().then(
-    (ids) => who.append(...ids.filter((id) => id !== given('person')).map((id) => h.option({ value: id }, person(id)))),
-    () => {}, // the other filters still work
-  );
+  const { input, select, personSelect } = filterControls(parts);
   const form = h.form(
     { class: 'filters', role: 'search', 'aria-label': 'Filter the history' },
     h.label('Kind of event', select('kind', 'All kinds', KINDS)),
-    h.label('Version', h.input({ name: 'version', value: given('version'), placeholder: 'All versions' })),
-    h.label('Person', who),
+    h.label('Version', input('version', { placeholder: 'All versions' })),
+    h.label('Person', personSelect('person')),
     h.label('Outcome', select('outcome', 'Any outcome', OUTCOMES)),
-    h.label('Text', h.input({ name: 'text', type: 'search', value: given('text') })),
+    h.label('Text', input('text', { type: 'search' })),
   );
-  const read = () => {
-    /** @type {Filter} */
-    const filter = {};
-    new FormData(form).forEach((value, key) => (filter[key] = String(value).trim()));
-    return filter;
-  };
-  const results = h.div(filteredList(model, read()));
-  onFilter(form, () => {
-    history.replaceState(null, '', historyAddress(model, read()));
-    results.replaceChildren(filteredList(model, read()));
-  });
-  return [form, results];
-}
-
-/**
- * Calls `apply` when the reader submits the form or pauses after a change.
- * @param {HTMLFormElement} form @param {() => void} apply
- */
-export function onFilter(form, apply) {
-  let timer = 0;
-  /** @param {Event} event @param {number} delay */
-  const schedule = (event, delay) => {
-    event.preventDefault();
-    clearTimeout(timer);
-    const address = location.hash;
-    timer = setTimeout(() => location.hash === address && apply(), delay);
-  };
-  form.addEventListener('input', (event) => schedule(event, TYPING_MS));
-  form.addEventListener('submit', (event) => schedule(event, 0));
+  return [form, filtered(form, `#/${model}/history`, (filter) => filteredList(model, filter))];
 }

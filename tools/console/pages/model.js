@@ -1,18 +1,18 @@
 // The page of a model: its purpose and owner, and tabs for its versions, its incidents and its history.
 import { compareForm } from './compare.js';
 import { filteredHistory } from './history.js';
-import { lineage } from './lineage.js';
-import { servingList, tierText, titleOf } from './models.js';
+import { inputsCard } from './impact.js';
+import { inert } from '../ui/inert.js';
 import { personLink, subjectLink } from '../ui/names.js';
 import { deferred, once, pagedTable } from '../ui/paging.js';
 import { findPurpose, purposeView } from './purpose.js';
 import { rowMark } from '../ui/records.js';
 import * as registry from './registry.js';
-import { valueWord } from './sentences.js';
+import { valueWord, versionLink } from './sentences.js';
 import { openIncidents, setbackCards } from './setbacks.js';
-import { badge, card, fields, h, pageHeader, riskBadge, tabs } from '../ui/ui.js';
+import { badge, capitalised, card, fields, h, pageHeader, riskBadge, tabs } from '../ui/ui.js';
 import { versionPage } from './version.js';
-import { readStates, stateView } from './version-state.js';
+import { placeText, readStates, stateView, versionBadge } from './version-state.js';
 import { moment, word } from '../ui/words.js';
 
 /** @typedef {import('./registry.js').Row} Row */
@@ -26,7 +26,34 @@ import { moment, word } from '../ui/words.js';
  */
 
 const PAGE = 20;
-const DRAWN = 8; // versions in the lineage drawing
+const PLACES = 5; // under "Serving now"
+const DRAWN = 5; // versions in the lineage graph
+
+/** @param {Row} row A record with a risk tier. */
+const tierText = (row) => capitalised(word(row.payload.risk_tier));
+
+/** The display name of a model, or else its id. @param {Row} created */
+const titleOf = (created) => inert(created.payload.name ?? '') || created.subject.replace('model/', '');
+
+/**
+ * Where versions of a model are serving. The rows of `tally status` begin with those that may not run.
+ * @param {string} model @param {any[]} serving @param {import('./registry.js').Setbacks} setbacks
+ */
+function servingList(model, serving, setbacks) {
+  const places = serving.filter((row) => row.version && registry.modelOf(row.version) === model);
+  if (places.length === 0) return h.span({ class: 'quiet' }, 'No version is serving.');
+  /** @param {any} place */
+  const line = (place) =>
+    h.li(
+      h.div({ class: 'row' }, versionLink(place.version), versionBadge(place, place.version, setbacks, true)),
+      h.div({ class: 'note' }, `${placeText(place)} in ${place.environment}`),
+    );
+  return h.ul(
+    { class: 'places' },
+    places.slice(0, PLACES).map(line),
+    places.length > PLACES && h.li(h.a({ href: '#/live' }, `${places.length - PLACES} more`)),
+  );
+}
 
 /** @param {Context} context */
 function versionTable({ subject, environments, serving, setbacks }) {
@@ -51,15 +78,15 @@ function versionTable({ subject, environments, serving, setbacks }) {
 
 /** @param {Context} context */
 function versionsTab(context) {
-  const { subject, newest, serving } = context;
+  const { subject, newest } = context;
   const numbers = newest.map((row) => registry.numberOf(row.subject));
   const aside = numbers.length > 1 && compareForm(subject, numbers, numbers[1], numbers[0]);
   return [
     card({ title: 'Versions', id: 'versions', aside }, versionTable(context)),
     newest.length > 0 &&
-      card(
+      inputsCard(
         newest.length > DRAWN ? `Lineage of the newest ${DRAWN} versions` : 'Lineage',
-        deferred(async () => lineage(subject, newest.slice(0, DRAWN), await serving)),
+        newest.slice(0, DRAWN).map((row) => row.subject),
       ),
   ];
 }
@@ -74,7 +101,7 @@ function summary({ subject, newest, serving, setbacks }, { created, owner, tier,
     ['Archived', archived && [moment(archived.time), ` (${valueWord(archived.payload.cause)}) `, rowMark(archived)]],
     ['Successor', archived?.payload.successor && subjectLink(archived.payload.successor)],
   ]);
-  const live = deferred(async () => servingList(subject, await serving, async () => setbacks, 5));
+  const live = deferred(async () => servingList(subject, await serving, setbacks));
   return h.div({ class: 'with-sidebar model-summary' }, card('About', about), card('Serving now', live));
 }
 
@@ -90,7 +117,7 @@ export async function modelPage(name, tab = '', ...rest) {
     registry.readSetbacks(subject),
   ]);
   /** @type {[string, string][]} */
-  const breadcrumbs = [['Models', '#/models']];
+  const breadcrumbs = [['Inventory', '#/inventory']];
   if (!model) return [pageHeader(name, { breadcrumbs }), h.p('The ledger has no model with this name.')];
   const context = { subject, newest, environments, setbacks, serving };
   const count = setbacks.incidents.length + setbacks.rollbacks.length;

@@ -40,7 +40,7 @@ function header(review) {
   const name = model.replace('model/', '');
   return pageHeader(`${name} ${numberOf(version)} for ${environment}`, {
     breadcrumbs: [
-      ['Models', '#/models'],
+      ['Inventory', '#/inventory'],
       [name, subjectAddress(model)],
       [`Version ${numberOf(version)}`, subjectAddress(version)],
     ],
@@ -304,7 +304,7 @@ async function verify({ review, faults, misreported }, comparison, page, status)
 
 /** @param {string} model @param {string} number */
 const unknown = (model, number) => [
-  pageHeader('This version is not registered', { breadcrumbs: [['Models', '#/models']] }),
+  pageHeader('This version is not registered', { breadcrumbs: [['Inventory', '#/inventory']] }),
   h.p(
     'The ledger has no version ',
     h.b(h.bdi(inert(number))),

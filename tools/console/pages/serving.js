@@ -24,17 +24,21 @@ const WAYS = {
 };
 
 /**
- * Returns the output of `tally status`, with `rolledBack` set in each row whose artifact was ever rolled back. The
- * ledger does not warn about every rollback, but such a version must not have a plain green badge.
+ * Returns a function that sets `rolledBack` in each row whose artifact was rolled back within the first `size` records.
+ * The ledger does not warn about every rollback, but such a version must not have a plain green badge.
  */
+export async function readRollbacks() {
+  const records = (await every({ type: 'deployment.rolled_back' })).filter((row) => row.allowed);
+  return (/** @type {Row[]} */ rows, size = Infinity) => {
+    const roots = new Set(records.filter(({ index }) => index < size).map((row) => row.payload.from_root));
+    return rows.map((row) => ({ ...row, rolledBack: roots.has(row.manifest_root) }));
+  };
+}
+
+/** Returns the output of `tally status`, with `rolledBack` in each row. */
 export async function readServing() {
-  const [status, records] = await Promise.all([readStatus(), every({ type: 'deployment.rolled_back' })]);
-  const roots = new Set(records.filter((row) => row.allowed).map((row) => row.payload.from_root));
-  const serving = status.serving.map((/** @type {Row} */ row) => ({
-    ...row,
-    rolledBack: roots.has(row.manifest_root),
-  }));
-  return { ...status, serving };
+  const [status, marked] = await Promise.all([readStatus(), readRollbacks()]);
+  return { ...status, serving: marked(status.serving) };
 }
 
 /** @param {Row} row */

@@ -1,5 +1,6 @@
 // The top of the page of a subject that is not a model or a version: what it is, what was recorded against it, and
 // which serving versions it concerns.
+import { hasUsers } from './impact.js';
 import { personLink, subjectLink, subjectName } from '../ui/names.js';
 import { rowMark } from '../ui/records.js';
 import { servingCard } from './serving.js';
@@ -84,7 +85,6 @@ const inheritedCard = (inherited) =>
 const concerns = (row, subject) =>
   row.endpoint === subject ||
   `environment/${row.environment}` === subject ||
-  row.inputs.some((/** @type {any} */ input) => input?.subject === subject) ||
   [row.why, row.warning].some((text) => text.includes(`, about ${subject})`)) ||
   row.warnings.some((/** @type {any} */ one) => one.type === 'incident' && one.text.startsWith(`${subject} `));
 
@@ -98,7 +98,7 @@ export function subjectSummary(subject, history, serving, inherited) {
   const [kind] = subject.split('/');
   const rows = history.filter((row) => row.allowed && row.subject === subject);
   const registration = rows.find((row) => REGISTRATION.test(row.type));
-  const concerned = serving.filter((row) => concerns(row, subject));
+  const concerned = hasUsers(subject) ? [] : serving.filter((row) => concerns(row, subject));
   return [
     pageHeader(subjectName(subject), {
       subtitle: KINDS.get(kind) ?? capitalised(kind),

@@ -4,6 +4,7 @@ import { askJson, backwards, every } from '../api.js';
 import { Refused } from '../verify/bytes.js';
 import { h } from '../ui/dom.js';
 import { checkComplete, trustNow } from '../receipts.js';
+import { hasUsers, impactCards } from './impact.js';
 import { recordList } from '../ui/records.js';
 import { readServing } from './serving.js';
 import { subjectSummary } from './subject-summary.js';
@@ -62,16 +63,17 @@ const longHistory = (subject) => [
   recordList(backwards({ subject })),
 ];
 
+const isRegistered = (rows) => rows?.some((row) => row.allowed && row.type.endsWith('.registered')) ?? true;
+
 // The findings against other subjects that a registered data set inherits.
-async function readInherited(subject, rows) {
-  const registered = rows?.some((row) => row.allowed && row.type === 'dataset.registered') ?? true;
-  return subject.startsWith('dataset/') && registered ? (await askJson('inherited', { subject })).inherited : [];
-}
+const readInherited = async (subject, rows) =>
+  subject.startsWith('dataset/') && isRegistered(rows) ? (await askJson('inherited', { subject })).inherited : [];
 
 export async function subjectPage(subject) {
   const [rows, { serving }] = await Promise.all([readHistory(subject), readServing()]);
   return [
     subjectSummary(subject, rows ?? [], serving, await readInherited(subject, rows)),
+    hasUsers(subject) && isRegistered(rows) && impactCards(subject),
     card('History', rows ? [completeness(subject, rows), recordList([{ rows, from: 0 }])] : longHistory(subject)),
   ];
 }

@@ -5,6 +5,7 @@ import { compareForm } from './compare.js';
 import { documentOf, foldedDocument, reportsOf } from '../ui/documents.js';
 import { evaluationsOf, resultsOf } from './evaluations.js';
 import { historyAddress, historyList } from './history.js';
+import { impactCards } from './impact.js';
 import { me } from '../sign/identity.js';
 import { evaluationSection } from './metrics.js';
 import { personLink } from '../ui/names.js';
@@ -112,7 +113,7 @@ export async function versionPage(subject) {
   const name = model.replace('model/', '');
   /** @type {[string, string][]} */
   const breadcrumbs = [
-    ['Models', '#/models'],
+    ['Inventory', '#/inventory'],
     [name, `#/${model}`],
   ];
   const [version, environments, serving, setbacks, newest] = await Promise.all([
@@ -140,7 +141,10 @@ export async function versionPage(subject) {
     }),
     mustStop(states),
     withSidebar(
-      [stateCard(states), setbackCards(setbacks), evidenceCard(version), modelCard(version), historyCard(version)],
+      [
+        [stateCard(states), setbackCards(setbacks), evidenceCard(version), modelCard(version)],
+        [impactCards(subject), historyCard(version)],
+      ],
       [
         card({ title: 'Artifact', id: 'artifact' }, fields([['Registered by', registration(version)], ...facts])),
         other && card('Compare', compareForm(model, others.map(registry.numberOf), registry.numberOf(other), number)),

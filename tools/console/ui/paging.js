@@ -1,6 +1,6 @@
 // Lists that load a page at a time, and parts of a page that load when they come into view.
 import { whenSeen } from '../receipts.js';
-import { button, dataTable, h } from './ui.js';
+import { button, dataRow, dataTable, h } from './ui.js';
 
 /** @typedef {import('../pages/registry.js').Row} Row */
 /**
@@ -60,7 +60,7 @@ export function pagedList(list, append, { load, keep, size, more, empty }) {
 export function pagedTable(headings, cells, paging) {
   const table = dataTable(headings, []);
   /** @param {Row[]} rows */
-  const append = (rows) => table.tBodies[0].append(...Array.from(dataTable(headings, rows.map(cells)).tBodies[0].rows));
+  const append = (rows) => table.tBodies[0].append(...rows.map((row) => dataRow(headings, cells(row))));
   return pagedList(h.div({ class: 'wide-table' }, table), append, paging);
 }
 

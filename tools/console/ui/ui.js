@@ -102,6 +102,17 @@ export function card(heading, ...content) {
 export const withSidebar = (main, sidebar) => h.div({ class: 'with-sidebar' }, h.div(main), h.div(sidebar));
 
 /**
+ * A row of dataTable().
+ * @param {string[]} headings @param {Content[]} cells @param {Tone | false} [tone] Highlights the row.
+ */
+export const dataRow = (headings, [first, ...rest], tone = false) =>
+  h.tr(
+    { class: tone },
+    h.th({ scope: 'row' }, first),
+    rest.map((cell, i) => h.td({ 'data-label': headings[i + 1] }, cell)),
+  );
+
+/**
  * A table whose rows become labelled blocks on a phone. The first cell of a row is its header.
  * @param {string[]} headings
  * @param {Content[][]} rows
@@ -110,14 +121,7 @@ export const dataTable = (headings, rows) =>
   h.table(
     { class: 'stacked' },
     h.thead(h.tr(headings.map((text) => h.th({ scope: 'col' }, text)))),
-    h.tbody(
-      rows.map(([first, ...rest]) =>
-        h.tr(
-          h.th({ scope: 'row' }, first),
-          rest.map((cell, i) => h.td({ 'data-label': headings[i + 1] }, cell)),
-        ),
-      ),
-    ),
+    h.tbody(rows.map((cells) => dataRow(headings, cells))),
   );
 
 /**

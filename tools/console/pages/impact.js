@@ -1,0 +1,145 @@
+// The "Used by" list and the lineage graph of a base, data set, piece of code or version. Both come from
+// GET /v1/impact, which follows the same lineage as `tally check`.
+import { askRoute } from '../api.js';
+import { graphView } from '../ui/graph.js';
+import { cursorList, grouped, mirrored, sourceNote } from '../ui/mirrored.js';
+import { prose, subjectAddress, subjectLink } from '../ui/names.js';
+import { deferred, once } from '../ui/paging.js';
+import { readRollbacks } from './serving.js';
+import { stateBadge } from '../ui/state.js';
+import { capitalised, card, dataRow, dataTable, h } from '../ui/ui.js';
+
+/** @typedef {any} Json A part of a response of GET /v1/impact. */
+/** @typedef {import('../ui/graph.js').Graph} Graph */
+
+const PAGE = 20;
+const HEADINGS = ['Version', 'How it uses this', 'State'];
+const NOT_FOUND = 404;
+const CHECKPOINT_MS = 15000;
+const WAYS = new Map([
+  ['live', 'Live at'],
+  ['rollout', 'Rolling out to'],
+  ['observed', 'Observed at'],
+  ['alias', 'Target of the alias'],
+]);
+
+/** @param {string} subject */
+export const hasUsers = (subject) => /^(base|code|dataset)\/[^/]+$/.test(subject);
+
+/**
+ * Returns the query of a registered subject. The server's copy has a new registration after the next checkpoint, so
+ * a missing one is at first a reason to wait.
+ * @param {string} subject
+ */
+function impactQuery(subject) {
+  const patience = Date.now() + CHECKPOINT_MS;
+  return (/** @type {string} */ cursor = '') =>
+    askRoute('impact', { subject, limit: PAGE, cursor }).catch((error) => {
+      if (error.status !== NOT_FOUND || Date.now() > patience) throw error;
+      throw Object.assign(new Error("the server's copy of the log does not have this registration yet"), {
+        busy: true,
+      });
+    });
+}
+
+/** @param {{name: string, how: string}} place Its name is endpoint/NAME or model/NAME@ALIAS. */
+function placeView({ name, how }) {
+  const [subject, alias] = name.split('@');
+  const link = alias ? h.a({ href: subjectAddress(subject) }, alias) : subjectLink(subject);
+  return h.b(`${WAYS.get(how) ?? how} `, link);
+}
+
+/** @param {Json} item @param {Json} answer @returns {Json[]} */
+const placesOf = (item, answer) =>
+  item.serving.filter((/** @type {Json} */ { environment }) => environment === answer.environment);
+
+/** @param {Json} item */
+function answersView(item) {
+  if (item.answers.length === 0) return h.span({ class: 'quiet' }, 'Never approved, and not serving');
+  /** @param {Json} answer */
+  const view = (answer) => {
+    const places = placesOf(item, answer);
+    const context = { serving: places.length > 0, rolledBack: item.rolledBack };
+    return h.li(
+      { class: 'state' },
+      h.div(stateBadge(answer, context), ` in ${answer.environment}`),
+      places.map(placeView),
+      !answer.may_run && places.length > 0 && h.div({ class: 'note' }, prose(answer.why)),
+    );
+  };
+  return h.ul({ class: 'places' }, item.answers.map(view));
+}
+
+/** @param {Json} item */
+const cells = (item) => [
+  [subjectLink(item.version), h.div({ class: 'note' }, item.serving.length > 0 ? 'Serving' : 'Not serving')],
+  [
+    prose(`${capitalised(item.use)}.`),
+    item.link === 'by_others' && h.div({ class: 'note' }, 'Only somebody other than its makers states this.'),
+  ],
+  answersView(item),
+];
+
+/** @param {Json} item */
+const isRefused = (item) =>
+  item.answers.some((/** @type {Json} */ one) => !one.may_run && placesOf(item, one).length > 0);
+
+/** @param {Json} first @param {(cursor: string) => Promise<Json>} load */
+function usersView(first, load) {
+  const { total, serving_total: serving } = first;
+  if (total === 0) return [h.p('No registered version uses this.'), sourceNote(first)];
+  const users = total === 1 ? '1 version uses this' : `${grouped(total)} versions use this`;
+  const inUse = serving > 1 ? `${grouped(serving)} are` : `${serving || 'none'} is`;
+  const list = dataTable(HEADINGS, []);
+  const view = (/** @type {Json} */ item) => dataRow(HEADINGS, cells(item), isRefused(item) && 'danger');
+  return [
+    h.p({ class: 'total' }, `${users}, and ${inUse} serving.`),
+    cursorList(first, load, { list, body: list.tBodies[0], view, more: 'Show more versions' }),
+    sourceNote(first),
+  ];
+}
+
+/** @param {string} subject A registered base, data set, piece of code or version. */
+export function impactCards(subject) {
+  const query = once(() => impactQuery(subject));
+  async function load(cursor = '') {
+    const [page, marked] = await Promise.all([query()(cursor), readRollbacks()]);
+    return { ...page, items: marked(page.items) };
+  }
+  const lineage = card({ title: 'Lineage', id: 'lineage' });
+  lineage.hidden = true;
+  /** @param {Json} first */
+  const view = (first) => {
+    lineage.append(h.div(graphView(first.graph)), sourceNote(first));
+    lineage.hidden = false;
+    return usersView(first, load);
+  };
+  const users = deferred(async () => mirrored('What uses this, and its lineage,', load, view));
+  return [card({ title: 'Used by', id: 'used-by' }, users), lineage];
+}
+
+/** The part of several graphs that their subjects were built from. @param {Json[]} results @returns {Graph} */
+function inputsOf(results) {
+  /** @type {Graph[]} */
+  const graphs = results.map(({ graph }) => graph);
+  const all = graphs.flatMap(({ nodes }) => nodes);
+  const kept = ['subject', 'input'].flatMap((wanted) => all.filter(({ role }) => role === wanted));
+  const nodes = kept.filter((node) => kept.find(({ id }) => id === node.id) === node);
+  const ids = new Set(nodes.map(({ id }) => id));
+  const edges = graphs.flatMap((graph) => graph.edges).filter(({ from, to }) => ids.has(from) && ids.has(to));
+  const unique = new Map(edges.map((edge) => [`${edge.from} ${edge.how} ${edge.to}`, edge]));
+  return { nodes, edges: [...unique.values()], cut: graphs.some(({ cut }) => cut) };
+}
+
+/** A graph of what some versions were built from. @param {string} title @param {string[]} versions */
+export function inputsCard(title, versions) {
+  const graph = deferred(async () => {
+    const queries = versions.map((version) => impactQuery(version));
+    return mirrored(
+      'The lineage',
+      () => Promise.all(queries.map((query) => query())),
+      (results) => [graphView(inputsOf(results)), sourceNote(results[0])],
+    );
+  });
+  return card({ title, id: 'lineage' }, graph);
+}

@@ -1,0 +1,209 @@
+// One model of the inventory: what it is, what needs attention, and a row for each use of a version.
+import { longTable } from '../ui/dom.js';
+import { inert } from '../ui/inert.js';
+import { personLink, prose, rootLink, subjectAddress, subjectLink } from '../ui/names.js';
+import { versionLink } from './sentences.js';
+import { servedPlace } from './serving.js';
+import { stateBadge } from '../ui/state.js';
+import { badge, capitalised, card, dataRow, h, riskBadge } from '../ui/ui.js';
+import { counted } from '../ui/words.js';
+
+/** @typedef {any} Json A part of a response of GET /v1/inventory. */
+
+const HEADINGS = ['Version', 'State', 'Approval', 'Inputs and licences', 'Evaluations and monitoring'];
+const USES_SHOWN = 5;
+const LINES_SHOWN = 5;
+const DAY_MS = 86_400_000;
+const SOON_DAYS = 45;
+const NO_PURPOSE = new Map([
+  ['none', 'No purpose is stated.'],
+  ['erased', 'The purpose was erased.'],
+]);
+const INPUTS = new Map([
+  ['base', 'Base'],
+  ['dataset', 'Data'],
+]);
+
+/** @param {string} time */
+const day = (time) => h.time({ datetime: time, title: time }, time.slice(0, 10));
+/** @param {...unknown} content */
+const note = (...content) => h.div({ class: 'note' }, content);
+
+/** @param {unknown[]} lines */
+const folded = (lines) =>
+  lines.length <= LINES_SHOWN + 1
+    ? lines
+    : [
+        lines.slice(0, LINES_SHOWN),
+        h.details(h.summary(`${lines.length - LINES_SHOWN} more`), lines.slice(LINES_SHOWN)),
+      ];
+
+/** The days for which a yes still holds, if they are few; otherwise 0. @param {Json} use @param {number} now */
+function daysLeft({ may_run: yes, valid_until: end }, now) {
+  const days = yes && end ? Math.max(1, Math.ceil((Date.parse(end) - now) / DAY_MS)) : 0;
+  return days <= SOON_DAYS ? days : 0;
+}
+
+/** @param {string} text @param {number} days */
+const endBadge = (text, days) => badge('warning', `${text} within ${counted(days, 'day')}`, { icon: 'clock' });
+
+/** @param {Json} use */
+const versionCell = (use) => [
+  use.version ? versionLink(use.version) : rootLink(use.manifest_root),
+  use.serving
+    ? note(servedPlace(use), ` in ${use.environment}`, use.since && [' since ', day(use.since)])
+    : note(use.environment ? `For ${use.environment}, but not serving there` : 'Newest version'),
+];
+
+/** @param {Json} use @param {number} now */
+function stateCell(use, now) {
+  if (use.may_run === null) return h.span({ class: 'quiet' }, 'Not approved, and not serving');
+  const days = daysLeft(use, now);
+  const warnings = [...use.warnings, ...use.incidents.map(() => ({ type: 'incident' }))];
+  return h.div(
+    { class: 'state' },
+    stateBadge({ may_run: use.may_run, reason: use.reason, warnings }, use),
+    days > 0 && endBadge('Ends', days),
+    use.may_run && use.valid_until !== use.approval_expires && use.valid_until && note('until ', day(use.valid_until)),
+    use.differs && badge('danger', 'Not what was deployed'),
+    !use.may_run && note(prose(use.why)),
+  );
+}
+
+/** @param {Json} use @param {number} now */
+function approvalCell({ approved, approvers, recipe, approval_expires: end }, now) {
+  if (!approved) return h.span({ class: 'quiet' }, 'None');
+  const expired = end && Date.parse(end) <= now;
+  return [
+    approvers.map((/** @type {string} */ one) => h.div(personLink(one))),
+    recipe && h.div('Under the recipe ', subjectLink(recipe)),
+    approvers.length === 0 && !recipe && h.div('No approver is named'),
+    note('Given ', day(approved)),
+    expired ? h.div({ class: 'no' }, 'Expired ', day(end)) : note(end ? ['Expires ', day(end)] : 'No expiry'),
+  ];
+}
+
+/** @param {Json} input */
+const inputLine = ({ subject, kind, link, licences }) =>
+  h.div(
+    h.span({ class: 'quiet' }, `${INPUTS.get(kind) ?? capitalised(kind)} `),
+    subjectLink(subject),
+    ' ',
+    h.span(
+      { class: 'quiet licences' },
+      licences.length > 0 &&
+        h.bdi(`(${licences.map((/** @type {string} */ one) => inert(one) || 'no licence stated').join(', ')})`),
+      link === 'by_others' && ', as stated by others',
+    ),
+  );
+
+/** @param {string} text @param {string} result @param {Json} record */
+function resultLine(text, result, { index, time, missed_threshold: missed }) {
+  const adverse = missed || ['failed', 'breach'].includes(result);
+  const outcome = missed ? 'missed a threshold' : result === 'within' ? 'within limits' : result;
+  return h.div(
+    h.a({ class: 'plain', href: `#/record/${index}` }, h.bdi(inert(text))),
+    ': ',
+    h.span({ class: adverse && 'no', title: missed && inert(missed) }, outcome),
+    time && [' ', h.span({ class: 'quiet' }, day(time))],
+  );
+}
+
+/** @param {Json} use */
+function evidenceCell({ evaluations, monitoring, breaches, serving }) {
+  /** @type {Json[]} */
+  const earlier = breaches.filter((/** @type {Json} */ { index }) => index !== monitoring?.index);
+  const isGood = (/** @type {Json} */ one) => Number(one.result !== 'failed' && !one.missed_threshold);
+  /** @param {Json} one */
+  const evaluation = (one) => {
+    const twin = evaluations.some((/** @type {Json} */ other) => other !== one && other.category === one.category);
+    return resultLine(capitalised(one.category) + (twin ? ` (${one.suite})` : ''), one.result, one);
+  };
+  return [
+    folded([...evaluations].sort((a, b) => isGood(a) - isGood(b)).map(evaluation)),
+    evaluations.length === 0 && h.div({ class: 'quiet' }, 'No evaluation'),
+    monitoring && resultLine(`Monitoring of ${monitoring.kind}`, monitoring.outcome, monitoring),
+    earlier.map((one) => resultLine(`Monitoring of ${one.kind}`, 'breach', one)),
+    serving && !monitoring && earlier.length === 0 && h.div({ class: 'quiet' }, 'No monitoring report'),
+  ];
+}
+
+/** @param {Json} use */
+const mustStop = (use) => use.serving && !use.may_run;
+
+/** @param {Json[]} uses @param {number} omitted @param {number} now */
+function usesTable(uses, omitted, now) {
+  /** @param {Json} use */
+  const row = (use) => {
+    const inputs = [use.hosted && h.div('Hosted: ', h.bdi(inert(use.hosted))), folded(use.inputs.map(inputLine))];
+    const cells = [versionCell(use), stateCell(use, now), approvalCell(use, now), inputs, evidenceCell(use)];
+    return dataRow(HEADINGS, cells, mustStop(use) && 'danger');
+  };
+  const [table, more] = longTable(HEADINGS, uses, row, USES_SHOWN);
+  table.className = 'stacked';
+  return [table, more, omitted > 0 && h.p(`${counted(omitted, 'more row is', 'more rows are')} only in the CSV file.`)];
+}
+
+/** @param {Json} purpose */
+function purposeView({ state, text, truncated }) {
+  if (state !== 'present')
+    return h.p({ class: 'quiet' }, NO_PURPOSE.get(state) ?? 'The purpose is in a document that this console lacks.');
+  return h.p(h.bdi(inert(text)), truncated && ' \u2026');
+}
+
+/** @param {Json} incident */
+const incidentLine = ({ incident, about, severity, opened }) =>
+  h.li(
+    badge('warning', 'Open incident'),
+    [' ', subjectLink(incident), `, of ${severity} severity, `],
+    [about && ['about ', subjectLink(about), ', '], 'since ', day(opened)],
+  );
+
+/** @param {Json} item @param {number} now The time of the inventory, in milliseconds since 1970. */
+export function modelEntry(item, now) {
+  const id = item.model.replace('model/', '');
+  const title = inert(item.name ?? '') || id;
+  /** @type {Json[]} */
+  const uses = item.uses;
+  const days = uses.map((use) => daysLeft(use, now)).filter(Boolean);
+  const differs = uses.some((use) => use.differs);
+  const tone = item.refused_count > 0 || differs ? 'danger' : item.attention ? 'warning' : '';
+  const counts = [
+    counted(item.versions_count, 'version'),
+    item.older_approvals > 0 && `${counted(item.older_approvals, 'older approval')} not shown`,
+  ];
+  return h.section(
+    { class: `card entry ${tone && `flagged-${tone}`}`, 'data-model': id },
+    h.header(
+      h.div(
+        { class: 'row' },
+        h.h2(h.a({ href: subjectAddress(item.model) }, h.bdi(title))),
+        title !== id && h.span({ class: 'note' }, id),
+        item.tier && riskBadge(item.tier),
+        item.archived && badge('neutral', 'Archived'),
+      ),
+      h.div(
+        { class: 'row concerns' },
+        item.refused_count > 0 && badge('danger', 'Serving, but must not run', { variant: 'solid' }),
+        differs && badge('danger', 'Not what was deployed'),
+        days.length > 0 && endBadge('Permission to run ends', Math.min(...days)),
+        item.incidents.length > 0 && badge('warning', counted(item.incidents.length, 'open incident')),
+      ),
+    ),
+    h.div(
+      { class: 'about' },
+      purposeView(item.purpose),
+      h.div(h.span({ class: 'quiet' }, 'Owner '), personLink(item.owner), note(counts.filter(Boolean).join('; '))),
+    ),
+    item.incidents.length > 0 && h.ul({ class: 'places incidents' }, item.incidents.map(incidentLine)),
+    uses.length > 0 && usesTable(uses, item.uses_omitted, now),
+  );
+}
+
+/** The artifacts that serve although they are no version of a model. @param {Json} page */
+export const unregisteredEntry = ({ unregistered, unregistered_omitted: omitted, time }) =>
+  unregistered.length > 0 &&
+  card(
+    { title: 'Serving, but not registered as any model', tone: 'danger', id: 'unregistered' },
+    usesTable(unregistered, omitted, Date.parse(time)),
+  );
