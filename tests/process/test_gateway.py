@@ -98,6 +98,24 @@ def users_are_listed(full):
         full.ask(f"/v1/impact?{query}", status=status)
 
 
+def the_inventory_agrees_with_the_report(full):
+    rows = tally(f"report inventory --json --documents={STORE}").json()["rows"]
+    first = full.ask("/v1/inventory?limit=1").json()
+    tally("model create --key=alice --model=later --owner=alice --risk-tier=low")
+    rest = full.ask(f"/v1/inventory?cursor={first['next']}").json()
+    check(first["items"] + rest["items"] == rows and rest["next"] is None, "the pages differ from the report")
+    check(first["total"] == rest["total"] == len(rows) and first["time"] == rest["time"], rest)
+    check(rows[0]["uses"][0]["may_run"] and rows[0]["uses"][0]["endpoint"] == "endpoint/chat", rows[0])
+    created = full.ask("/v1/inventory?name=later").json()["items"][0]["created"]
+    check(full.ask(f"/v1/inventory?name=later&at={created}").json()["total"] == 0, "a later model is listed")
+    report = tally(f"report inventory --csv --documents={STORE} --serving=yes --at={created}").out
+    download = full.ask(f"/v1/inventory.csv?serving=yes&at={created}").body.decode()
+    check(download.splitlines() == report.splitlines() and "endpoint/chat" in download, download)
+    full.ask("/v1/inventory?environment=none", status=404)
+    for query in ("at=yesterday", "at=2026-01-01&on=2026-01-01", "tier=1", "serving=true", "cursor=1"):
+        full.ask(f"/v1/inventory?{query}", status=400)
+
+
 def access_is_enforced(address, gate):
     examples = {"{index}": "1", "{hash}": "0" * 64, "{name}": "register"}
     for pattern, operations in DESCRIPTION["paths"].items():
@@ -323,6 +341,7 @@ def main():
 
             reads_agree_with_the_commands(full())
             users_are_listed(full())
+            the_inventory_agrees_with_the_report(full())
             access_is_enforced(address, gate())
             tokens_are_reloaded(address)
             only_a_yes_succeeds(gate())

@@ -1,0 +1,333 @@
+/* Goal: the inventory has every model as it was at any moment, and agrees with `tally check`.
+ * Method: commands against a real ledger in memory, then the report on its export. */
+#include <check.h>
+#include <jansson.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "cli/count.h"
+#include "cli/out.h"
+#include "support/check_main.h"
+#include "support/command/cli_fleet.h"
+#include "support/command/cli_people.h"
+#include "support/command/cli_run.h"
+#include "support/command/cli_serving.h"
+#include "support/command/ledger_cluster.h"
+
+#define AS       cli_fleet_as
+#define REPORT   "report inventory --from-log=log --trust=trust --jobs=1 --state=mirror "
+#define EVALUATE "evaluate --version=a/1 --tests=report --category=quality "
+#define MONITOR  "monitor --endpoint=e --root=a1 --report=report --from=2023-11-01 "
+#define INCIDENT "incident open --severity=high --kind=harm "
+
+static json_t *report;
+
+static void teardown(void)
+{
+    json_decref(report);
+    report = NULL;
+    cli_people_close();
+}
+
+static void go_live(const char *version, uint32_t seed, const char *options)
+{
+    cli_fleet_register(version, seed, "--trained-on=d");
+    cli_fleet_approve(version);
+    cli_fleet_deploy(version, options);
+}
+
+/* Returns the number of rows. */
+static size_t ask(const char *options)
+{
+    ck_assert_msg(cli_run(REPORT "--json %s", options) == 0, "%s: %s", options, cli_run_err);
+    json_decref(report);
+    report = json_loads(cli_run_out, 0, NULL);
+    return json_array_size(json_object_get(report, "rows"));
+}
+
+/* `path` is below the rows, as in "0.uses.1.how". */
+static const json_t *at(const char *path)
+{
+    const json_t *value = json_object_get(report, "rows");
+
+    while (*path != '\0') {
+        const size_t size = strcspn(path, ".");
+
+        value = json_is_array(value) ? json_array_get(value, strtoul(path, NULL, 10))
+                                     : json_object_getn(value, path, size);
+        path += size + (path[size] == '.');
+    }
+    return value;
+}
+
+/* `want` is a string's text, the JSON of any other value, or "absent". */
+static void expect(const char *path, const char *want)
+{
+    const json_t *value = at(path);
+    char json[512] = "absent";
+
+    if (value != NULL)
+        json[json_dumpb(value, json, sizeof json - 1, JSON_ENCODE_ANY | JSON_COMPACT) %
+             sizeof json] = '\0';
+    const char *found = json_is_string(value) ? json_string_value(value) : json;
+
+    ck_assert_msg(strcmp(found, want) == 0, "%s is '%s', not '%s'", path, found, want);
+}
+
+/* Asks `tally check` about each use of the report, which must describe the ledger's present. */
+static void expect_agreement(size_t uses_count)
+{
+    static const char *const members[][2] = {{"may_run", "approved"},
+                                             {"reason", "reason"},
+                                             {"why", "why"},
+                                             {"warnings", "warnings"},
+                                             {"approvers", "approvers"},
+                                             {"valid_until", "valid_until"},
+                                             {"checked_version", "version"}};
+    const json_t *row, *use;
+    size_t i, k;
+
+    json_array_foreach(at(""), i, row)
+    {
+        json_array_foreach(json_object_get(row, "uses"), k, use)
+        {
+            const bool deployed = strcmp(out_text_in(use, "how"), "observed") != 0;
+
+            (void)cli_run("check --cluster=u --json --environment=%s %s%s --root=%s",
+                          out_text_in(use, "environment"), deployed ? "--model=" : "",
+                          deployed ? out_text_in(row, "model") : "",
+                          out_text_in(use, "manifest_root"));
+            json_t *answer = json_loads(cli_run_out, 0, NULL);
+
+            for (size_t m = 0; m < CLI_COUNT(members); m++)
+                ck_assert_msg(json_equal(json_object_get(use, members[m][0]),
+                                         json_object_get(answer, members[m][1])),
+                              "%s of use %zu.%zu differs from: %.900s%.200s", members[m][0], i,
+                              k, cli_run_out, cli_run_err);
+            json_decref(answer);
+            uses_count--;
+        }
+    }
+    ck_assert_uint_eq(uses_count, 0);
+}
+
+START_TEST(every_use_has_the_answer_of_a_check)
+{
+    go_live("a/1", 1, "");
+    go_live("c/1", 2, "--add");
+    for (uint32_t i = 0; i < 4; i++) {
+        const char *version = (const char *[]){"a/2", "a/3", "a/4", "a/5"}[i];
+
+        cli_fleet_register(version, 3 + i, "");
+        if (i < 3) cli_fleet_approve(version);
+    }
+    AS("everyone", 0, "observe --endpoint=e --method=files --root=a1 --replica=x");
+    AS("everyone", 0, "observe --endpoint=e --method=files --root=a5 --replica=y");
+    AS("everyone", 0, "observe --endpoint=e --method=files --root=report --replica=z");
+    AS("everyone", 0,
+       "alias set --model=c --alias=best --environment=production --version=c/1");
+    AS("everyone", 0, "revoke --version=c/1 --cause=safety --with=approver");
+    AS("everyone", 0, "retire --version=a/4 --cause=replaced");
+    AS("everyone", 0, INCIDENT "--incident=1 --about=base/b");
+    cli_fleet_export();
+    ck_assert_uint_eq(ask("--on=2023-11-14"), 3);
+    expect("0.status", "refused");
+    expect("0.versions_count", "5");
+    expect("0.refused_count", "1");
+    expect("0.older_approvals", "1");
+    expect("0.uses.0.version", "model/a/version/5");
+    expect("0.uses.0.how", "observed");
+    expect("0.uses.1.version", "model/a/version/1");
+    expect("0.uses.1.may_run", "true");
+    expect("0.uses.1.differs", "true");
+    expect("0.uses.2.version", "model/a/version/3");
+    expect("0.uses.2.how", "approved");
+    expect("1.uses.1.alias", "model/c@best");
+    expect("1.uses.1.reason", "revoked");
+    expect("2.model", "");
+    expect("2.uses.0.reason", "unknown");
+    expect_agreement(6);
+    ck_assert_int_eq(cli_run(REPORT "--on=2023-11-14 --model=c"), 0);
+    cli_must_print("model/c  SERVES BUT MAY NOT RUN\n");
+    cli_must_print("MAY NOT RUN this artifact is revoked");
+}
+END_TEST
+
+START_TEST(each_date_has_the_state_of_that_date)
+{
+    cli_fleet_wait(1); /* 15 November */
+    go_live("a/1", 1, "");
+    AS("evaluator", 0, EVALUATE "--suite=s --result=inconclusive");
+    AS("everyone", 0, MONITOR "--to=2023-11-14 --kind=drift --outcome=breach");
+    cli_fleet_wait(1);
+    AS("evaluator", 0, EVALUATE "--suite=s --result=passed");
+    AS("everyone", 0, MONITOR "--to=2023-11-15 --kind=quality --outcome=within");
+    AS("everyone", 0, "model update --model=a --owner=approver --risk-tier=high");
+    AS("author", 0, "model create --model=b --owner=author --risk-tier=medium");
+    AS("everyone", 0, INCIDENT "--incident=1 --about=dataset/d");
+    cli_fleet_wait(1);
+    AS("everyone", 0, "incident close --incident=1 --resolution=fixed --report=report");
+    cli_fleet_export();
+    ck_assert_uint_eq(ask("--on=2023-11-13"), 0);
+    ck_assert_uint_eq(ask("--on=2023-11-14"), 2);
+    expect("0.status", "empty");
+    ck_assert_uint_eq(ask("--on=2023-11-15"), 2);
+    expect("0.owner", "principal/author");
+    expect("0.uses.0.evaluations.0.result", "inconclusive");
+    expect("0.uses.0.monitoring.outcome", "breach");
+    expect("0.incidents", "[]");
+    ck_assert_uint_eq(ask("--on=2023-11-16"), 3);
+    expect("0.owner", "principal/approver");
+    expect("0.tier", "high");
+    expect("0.uses.0.evaluations.0.result", "passed");
+    expect("0.uses.0.evaluations.1", "absent");
+    expect("0.uses.0.monitoring.kind", "quality");
+    expect("0.uses.0.breaches.0.kind", "drift");
+    expect("0.uses.0.breaches.0.endpoint", "endpoint/e");
+    expect("0.incidents.0.about", "dataset/d");
+    expect("0.incidents.0.severity", "high");
+    expect("2.incidents", "[]");
+    ck_assert_uint_eq(ask("--on=2023-11-17 --incidents=open"), 0);
+    ck_assert_uint_eq(ask("--on=2024-01-01 --attention"), 0);
+    ck_assert_uint_eq(ask("--on=2024-02-22 --attention"), 1); /* the approval has 100 days */
+    expect("0.status", "serving");
+    ck_assert_uint_eq(ask("--on=2024-02-23 --serving=refused"), 1);
+    expect("0.uses.0.reason", "approval_expired");
+    expect("0.uses.0.approvers", "[\"principal/approver\"]");
+}
+END_TEST
+
+/* As in 'report live', a declaration takes effect with its record. */
+START_TEST(a_compromise_counts_once_it_is_declared)
+{
+    go_live("a/1", 1, "");
+    cli_fleet_wait(1);
+    AS("admin", 0,
+       "key revoke --principal=approver --public-key=approver.pub "
+       "--compromised-since=1");
+    cli_fleet_export();
+    ck_assert_uint_eq(ask("--on=2023-11-14 --serving=refused"), 0);
+    ck_assert_uint_eq(ask("--on=2023-11-15 --serving=refused"), 1);
+    expect("0.uses.0.reason", "key_compromised");
+    expect_agreement(1);
+}
+END_TEST
+
+START_TEST(lineage_follows_weights_and_not_names)
+{
+    cli_serving_write("corpus", 9);
+    AS("author", 0, "dataset register --dataset=licensed --licence=cc-by-4.0 corpus");
+    cli_fleet_register("a/1", 1, "--trained-on=licensed");
+    cli_fleet_register("c/1", 1, "");
+    AS("author", 0, "model create --model=h --owner=author --risk-tier=high");
+    AS("author", 0, "base register --base=gpt --hosted=openai:gpt-4o-2024-08-06");
+    AS("author", 0,
+       "register --model=h --version=1 --base=gpt "
+       "--hosted=openai:ft:gpt-4o-2024-08-06:acme::a1b2c3d4");
+    AS("everyone", 0, INCIDENT "--incident=1 --about=dataset/licensed");
+    cli_fleet_export();
+    ck_assert_uint_eq(ask(""), 3);
+    expect("1.status", "registered");
+    expect("1.uses.0.may_run", "null");
+    expect(
+        "1.uses.0.inputs.1",
+        "{\"subject\":\"dataset/"
+        "licensed\",\"kind\":\"dataset\",\"link\":\"by_maker\",\"licences\":[\"cc-by-4.0\"]}");
+    expect("1.incidents.0.incident", "incident/1");
+    expect("2.uses.0.hosted", "openai:ft:gpt-4o-2024-08-06:acme::a1b2c3d4");
+    expect("2.incidents", "[]");
+}
+END_TEST
+
+START_TEST(filters_select_models)
+{
+    static const struct {
+        const char *options, *model;
+    } cases[] = {{"--tier=high", "model/scorer"},
+                 {"--owner=approver", "model/scorer"},
+                 {"--name=CORE", "model/scorer"},
+                 {"--serving=yes", "model/a"},
+                 {"--incidents=open", "model/c"},
+                 {"--environment=production", "model/a"},
+                 {"--model=c", "model/c"},
+                 {"--serving=no --incidents=none", "model/scorer"},
+                 {"--environment=staging", "absent"},
+                 {"--tier=medium", "absent"}};
+
+    go_live("a/1", 1, "");
+    AS("author", 0, "model create --model=scorer --owner=approver --risk-tier=high");
+    AS("everyone", 0, INCIDENT "--incident=1 --about=model/c");
+    cli_fleet_export();
+    for (size_t i = 0; i < CLI_COUNT(cases); i++) {
+        ck_assert_uint_le(ask(cases[i].options), 1);
+        expect("0.model", cases[i].model);
+    }
+    ck_assert_int_eq(cli_run(REPORT "--tier=medium"), 0);
+    cli_must_print("only       tier=medium\n");
+    ck_assert_int_eq(cli_run(REPORT "--environment=prod"), TALLY_E_NOT_FOUND);
+    ck_assert_int_eq(cli_run(REPORT "--serving=true"), TALLY_E_INVALID);
+    cli_must_say("--serving=true is not valid; use yes, no or refused");
+}
+END_TEST
+
+START_TEST(texts_are_present_unavailable_or_erased)
+{
+    cli_run_write_text("old", "An earlier purpose.");
+    cli_run_write_text("purpose", "=HYPERLINK(\"x\")\nKreditprüfung\n");
+    AS("author", 0, "model create --model=b --name=@信用 --owner=approver --risk-tier=low");
+    AS("author", 0, "annotate --subject=model/a --kind=purpose --file=old --documents=store");
+    AS("author", 0,
+       "annotate --subject=model/a --kind=purpose --file=purpose --documents=store");
+    AS("author", 0, "annotate --subject=model/a --kind=note --file=report --documents=store");
+    AS("author", 0, "annotate --subject=model/c --kind=purpose --file=old --documents=store");
+    AS("admin", 0, "principal name --principal=author --name=-Zoë --documents=store");
+    AS("admin", 0, "principal name --principal=approver --name=Ada --documents=store");
+    cli_fleet_wait(1);
+    /* The store keeps its copies, like a backup. */
+    AS("admin", 0, "erase request --subject=principal/approver --ground=objection --due=30d");
+    AS("admin", 0,
+       "erase execute --subject=principal/approver --method=destroyed --documents=other");
+    AS("admin", 0,
+       "erase request --subject=model/c --commitments=old --ground=objection --due=30d");
+    AS("admin", 0, "erase execute --subject=model/c --method=destroyed --documents=other");
+    cli_fleet_export();
+    ck_assert_uint_eq(ask("--on=2023-11-14 --documents=store"), 3);
+    expect("0.purpose.text", "=HYPERLINK(\"x\")\nKreditprüfung");
+    expect("0.people.0.name", "-Zoë");
+    expect("1.purpose.state", "none");
+    expect("1.people.0",
+           "{\"principal\":\"principal/approver\",\"state\":\"erased\",\"name\":\"\"}");
+    expect("2.purpose.state", "erased");
+    expect("2.purpose.text", "");
+    ck_assert_uint_eq(ask("--documents=other"), 3);
+    expect("0.purpose.state", "unavailable");
+    expect("0.people.0.state", "unavailable");
+    ck_assert_int_eq(
+        cli_run(
+            "report inventory --from-log=log --jobs=1 --csv --documents=store --on=2023-11-14"),
+        0);
+    cli_must_print("\xef\xbb\xbf"
+                   "as_of_utc,model,name,");
+    cli_must_print("\r\n\"2023-11-15 "
+                   "00:00:00\",\"model/a\",\"a\",\"\",\"principal/"
+                   "author\",\"'-Zoë\",\"'=HYPERLINK(\"\"x\"\")\nKreditprüfung\",\"present\",");
+    cli_must_print("\"model/b\",\"'@信用\",\"\",\"principal/approver\",\"[erased]\",");
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("report_inventory");
+    TCase *all = tcase_create("all");
+
+    tcase_add_checked_fixture(all, cli_fleet_open, teardown);
+    tcase_add_test(all, every_use_has_the_answer_of_a_check);
+    tcase_add_test(all, each_date_has_the_state_of_that_date);
+    tcase_add_test(all, a_compromise_counts_once_it_is_declared);
+    tcase_add_test(all, lineage_follows_weights_and_not_names);
+    tcase_add_test(all, filters_select_models);
+    tcase_add_test(all, texts_are_present_unavailable_or_erased);
+    suite_add_tcase(suite, all);
+    return check_main(suite);
+}
