@@ -1,10 +1,11 @@
 """Fills the demo's ledger with the whole lives of model versions, by means of the program `grow`.
 
 Each version has a change request, a run, a registration, two evaluations, a note, a request for approval, a vote and a
-promotion. One version in ten is also deployed to a new endpoint and monitored. A model has ten versions, which are
-spread over the whole log."""
+promotion. One version in ten is also deployed to a new endpoint and monitored. The versions of a model are spread
+over the whole log. Further notes and monitoring reports can make the log longer."""
 
 import json
+import math
 import sys
 
 from demo_ledger import Ledger
@@ -14,7 +15,8 @@ from filling import FIRST, GROUP, NUMBER, ROOT, VERSION, Event, note
 
 ROLES = {role: role for role in ("author", "evaluator", "approver", "deployer")}
 OF_VERSION = 10.5  # records on average
-OF_MODEL = 10  # versions
+OF_MODEL = 10  # versions, by default
+EVENTS_MAX = 16  # of one call of grow
 STEP = 2560  # versions between two progress lines
 RUN, ENDPOINT = f"model/m{GROUP}/run/{NUMBER}", f"endpoint/e{NUMBER}"
 # The positions of the events that later ones name. See tests/support/program/grow.c.
@@ -107,17 +109,25 @@ def grow(ledger: Ledger, numbers: range, models: int, events: list[tuple[str, Ev
     good("grow", key, ledger_id, *cluster, numbers.start, len(numbers), f"--groups={models}", *words, timeout=3600)
 
 
-def fill(ledger: Ledger, versions: int) -> None:
+def pad(ledger: Ledger, numbers: range, models: int, event: tuple[str, Event], copies: int) -> None:
+    for done in range(0, copies, EVENTS_MAX):
+        grow(ledger, numbers, models, [event] * min(EVENTS_MAX, copies - done))
+
+
+def fill(ledger: Ledger, versions: int, models: int, records: int) -> None:
     """The ledger must have the principals in ROLES and the demo's history."""
     ledger.publish()
     rows = json.loads(ledger.tally("report changes", "--json"))["rows"]
     registrations = {row["subject"]: row["event_hash"] for row in reversed(rows)}
     policy = next(row["details"]["policy_digest"] for row in rows if row["event"] == "stage.transitioned")
-    models, life = versions // OF_MODEL, training(registrations) + approval(policy)
+    life = training(registrations) + approval(policy)
+    further = max(0, math.ceil(records / versions - OF_VERSION - 0.01))  # records for each version
     grow(ledger, range(models), models, [("author", model("m" + GROUP))])
     for first in range(0, versions, STEP):
         numbers = range(first, min(first + STEP, versions))
         deployed = len(numbers) // 10
         grow(ledger, numbers[:deployed], models, life + deployment())
         grow(ledger, numbers[deployed:], models, life)
+        pad(ledger, numbers, models, ("author", note(VERSION)), further - further // 2)
+        pad(ledger, numbers[:deployed], models, deployment()[-1], further // 2 * 10)
         print(f"{numbers.stop:,} of {versions:,} versions", file=sys.stderr, flush=True)
