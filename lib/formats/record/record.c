@@ -74,7 +74,8 @@ static size_t field_size(struct bytes value)
 }
 
 /* The bytes that assertions add to a record. Each also makes its Signer longer than 127 bytes,
- * and so adds a byte to that length. An RS256 signature counts as far as it is the longer one. */
+ * and so adds a byte to that length. An RS256 signature counts as far as it is the longer
+ * one. */
 static size_t assertions_size(const struct record *record)
 {
     size_t size = 0;
