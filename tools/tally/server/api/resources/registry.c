@@ -245,7 +245,14 @@ static const char *kind_of(const struct registration *version)
                                                          : NULL;
 }
 
-/* Finds the stage in one environment. Unless `list` is NULL, describes it there. */
+static bool filters_by_answer(const struct view *view)
+{
+    return view_filter(view, "stage") != NULL && (view_wants(view, "stage", stages[REFUSED]) ||
+                                                  view_wants(view, "stage", stages[APPROVED]));
+}
+
+/* Finds the stage in one environment, and describes it in `list`. If that is NULL, the result
+ * is only for the filters, and is REFUSED where they do not need the answer. */
 static enum tally_err find_stage(struct view *view, const char *version,
                                  const struct tally_hash *root, struct bytes environment,
                                  json_t *list, int *ret_stage)
@@ -261,7 +268,8 @@ static enum tally_err find_stage(struct view *view, const char *version,
     if (err == TALLY_OK && !hash_is_zero(&stage.request) && (list != NULL || !stage.approved))
         err = view_request_open(view, version, &stage.request, &open);
     if (err != TALLY_OK || !(open || stage.approved)) return err;
-    if (list != NULL || stage.approved) err = view_answer(view, question, &answer);
+    if (list != NULL || (stage.approved && filters_by_answer(view)))
+        err = view_answer(view, question, &answer);
     *ret_stage = !stage.approved ? REQUESTED : REFUSED + (answer.check.answer == TALLY_OK);
     if (err != TALLY_OK || list == NULL) return err;
     return resource_append(list,

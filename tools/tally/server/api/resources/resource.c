@@ -11,7 +11,7 @@
 
 /* A page ends early after so many reads of an entry. Finding the order of the items is not
  * counted, because every page needs it. */
-enum { PAGE_WORK_MAX = 150000 };
+enum { PAGE_WORK_MAX = 120000 };
 
 const struct route_error resource_list_errors[] = {
     {404, .text = "A filter names a subject that is not registered."}, LIST_ERROR, {0}};
