@@ -226,6 +226,15 @@ def pages_have_each_item_once(api: Api) -> None:
         check(len({page["size"] for page in pages[path]}) == 1 and pages[path][-1]["items"], path)
 
 
+def committed_records_are_seen(api: Api) -> None:
+    """A record is committed before a checkpoint covers it, and a list must not miss a revocation meanwhile."""
+    for path in ("models?limit=1", "inventory?limit=1", "impact?subject=dataset/loans") * 4:
+        name = f"m{next(numbers)}"
+        options = f"--key=alice --model={name} --owner=alice --risk-tier=low --ack=committed --json"
+        index = good("tally", "model", "create", *options.split()).json()["index"]
+        check(api.get(path)["size"] > index, f"{path} lacks a committed record")
+
+
 def compromises_are_shown(api: Api) -> None:
     since = api.get("people/dave")["index"] + 1
     by("bob+alice", f"key revoke --principal=alice --public-key=alice.pub --compromised-since={since}")
@@ -244,6 +253,7 @@ def main() -> None:
             filters_select(api, resource)
         mistakes_are_errors(api)
         pages_have_each_item_once(api)
+        committed_records_are_seen(api)
         compromises_are_shown(api)
 
 

@@ -1,5 +1,11 @@
 #include "server/api/api_mirror.h"
 
+#include <poll.h>
+
+#include "base/os/clock.h"
+#include "log/cluster.h"
+
+enum { CHECKPOINT_WAIT_MS = 5 * 1000, CHECKPOINT_POLL_MS = 50 };
 enum { WAIT_MS = 8 * 1000, INTERVAL_MS = 60 * 1000 }; /* each request also starts a round */
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; /* guards the two pointers */
@@ -38,6 +44,44 @@ enum tally_err api_mirror(struct api *api, struct mirror_reader **ret_reader,
 
     if (err == TALLY_OK) err = follower_catch_up(the_follower, WAIT_MS, diag);
     return err == TALLY_OK ? mirror_reader_open(the_mirror, ret_reader, diag) : err;
+}
+
+enum tally_err api_count_records(struct call *call, uint64_t *ret_records)
+{
+    const struct tally_status_result *status = NULL;
+    struct tally_client *client = NULL;
+    enum tally_err err = call_client(call, &client);
+
+    if (err == TALLY_OK) err = cluster_calls->status(client, &status, &call->diag);
+    if (err != TALLY_OK) return err;
+    *ret_records = status->records;
+    cluster_calls->free_result(status);
+    return TALLY_OK;
+}
+
+enum tally_err api_mirror_covering(struct call *call, uint64_t records,
+                                   struct mirror_reader **ret_reader)
+{
+    const uint64_t until_ms = clock_monotonic_ms() + CHECKPOINT_WAIT_MS;
+    enum tally_err err;
+
+    while ((err = api_mirror(call->api, ret_reader, &call->diag)) == TALLY_OK) {
+        if (mirror_reader_size(*ret_reader) >= records) break;
+        mirror_reader_close(*ret_reader);
+        *ret_reader = NULL;
+        if (clock_monotonic_ms() >= until_ms)
+            return call_fail(call, TALLY_E_BUSY, "no checkpoint covers the newest records");
+        (void)poll(NULL, 0, CHECKPOINT_POLL_MS);
+    }
+    return err;
+}
+
+enum tally_err api_mirror_current(struct call *call, struct mirror_reader **ret_reader)
+{
+    uint64_t records = 0;
+    const enum tally_err err = api_count_records(call, &records);
+
+    return err == TALLY_OK ? api_mirror_covering(call, records, ret_reader) : err;
 }
 
 void api_mirror_end(void)

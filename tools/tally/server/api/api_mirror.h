@@ -6,7 +6,7 @@
 #define API_API_MIRROR_H
 
 #include "log/mirror/follow.h"
-#include "server/api/api.h"
+#include "server/api/call.h"
 
 /* Makes requests read this mirror. Call it before they are served. */
 void api_mirror_share(struct mirror *mirror, struct follower *follower);
@@ -15,6 +15,15 @@ void api_mirror_share(struct mirror *mirror, struct follower *follower);
  * the progress in `diag`. */
 TALLY_NODISCARD enum tally_err api_mirror(struct api *api, struct mirror_reader **ret_reader,
                                           struct tally_diag *diag);
+/* Counts the committed records, with a linearizable read. Errors: those of the client. */
+TALLY_NODISCARD enum tally_err api_count_records(struct call *call, uint64_t *ret_records);
+/* Like api_mirror(), but waits a few seconds more for a checkpoint of so many records. */
+TALLY_NODISCARD enum tally_err api_mirror_covering(struct call *call, uint64_t records,
+                                                   struct mirror_reader **ret_reader);
+/* Opens a reader with every record that was committed before the call. Use it to describe the
+ * present, because the newest checkpoint can lack a revocation. Errors: those of both. */
+TALLY_NODISCARD enum tally_err api_mirror_current(struct call *call,
+                                                  struct mirror_reader **ret_reader);
 /* Stops the follower, and deletes a private folder. Call it just before the process exits. */
 void api_mirror_end(void);
 

@@ -1,11 +1,9 @@
 #include "server/api/erased.h"
 
 #include <jansson.h>
-#include <poll.h>
 #include <stdlib.h>
 
 #include "base/alloc.h"
-#include "base/os/clock.h"
 #include "cli/out.h"
 #include "client/documents/inventory.h"
 #include "client/workflow/history.h"
@@ -14,8 +12,6 @@
 #include "server/api/response.h"
 #include "server/api/routes.h"
 #include "server/api/uploads.h"
-
-enum { CHECKPOINT_WAIT_MS = 5 * 1000, CHECKPOINT_POLL_MS = 50 };
 
 /* The last erasure that a node has listed. */
 struct place {
@@ -115,25 +111,6 @@ static enum tally_err is_listed(struct call *call, const struct tally_hash *hash
 
 /* ---- the verified events that name them ---- */
 
-/* Opens a reader with at least so many records. The newest checkpoint can lack an erasure, or
- * an event that names the document again. */
-static enum tally_err open_current(struct call *call, uint64_t records,
-                                   struct mirror_reader **ret_reader)
-{
-    const uint64_t until_ms = clock_monotonic_ms() + CHECKPOINT_WAIT_MS;
-    enum tally_err err;
-
-    while ((err = api_mirror(call->api, ret_reader, &call->diag)) == TALLY_OK) {
-        if (mirror_reader_size(*ret_reader) >= records) break;
-        mirror_reader_close(*ret_reader);
-        *ret_reader = NULL;
-        if (clock_monotonic_ms() >= until_ms)
-            return call_fail(call, TALLY_E_BUSY, "no checkpoint covers the newest records");
-        (void)poll(NULL, 0, CHECKPOINT_POLL_MS);
-    }
-    return err;
-}
-
 /* An execution also needs its request, which may list no hashes. */
 static enum tally_err add_record(struct mirror_reader *reader, uint64_t index,
                                  struct inventory *inventory, struct tally_diag *diag)
@@ -172,7 +149,7 @@ static enum tally_err read_mirror(struct call *call, const struct tally_hash *ha
     struct inventory inventory = {.only = hash, .only_count = 1};
     struct mirror_reader *reader = NULL;
     struct mirror_matches found = {0};
-    enum tally_err err = open_current(call, *records, &reader);
+    enum tally_err err = api_mirror_covering(call, *records, &reader);
 
     if (err != TALLY_OK) return err;
     *records = mirror_reader_size(reader);
@@ -187,19 +164,6 @@ static enum tally_err read_mirror(struct call *call, const struct tally_hash *ha
     return err;
 }
 
-static enum tally_err count_records(struct call *call, uint64_t *ret_records)
-{
-    const struct tally_status_result *status = NULL;
-    struct tally_client *client = NULL;
-    enum tally_err err = call_client(call, &client);
-
-    if (err == TALLY_OK) err = cluster_calls->status(client, &status, &call->diag);
-    if (err != TALLY_OK) return err;
-    *ret_records = status->records;
-    cluster_calls->free_result(status);
-    return TALLY_OK;
-}
-
 /* A finding is used again until the log or the trust file changes. */
 static enum tally_err find_verified(struct call *call, const struct document_id *id,
                                     uint64_t last_index, bool *ret_erased)
@@ -211,7 +175,7 @@ static enum tally_err find_verified(struct call *call, const struct document_id 
     int forms[2] = {0};
     enum tally_err err = api_generation(call->api, &generation, &call->diag);
 
-    if (err == TALLY_OK) err = count_records(call, &records);
+    if (err == TALLY_OK) err = api_count_records(call, &records);
     if (err != TALLY_OK) return err;
     if (records <= last_index) records = last_index + 1;
     (void)pthread_mutex_lock(&erased->lock);

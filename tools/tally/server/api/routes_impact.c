@@ -149,7 +149,7 @@ static enum tally_err get_impact(struct call *call)
         return call_fail(call, TALLY_E_INVALID,
                          "the parameter 'subject' is not an input; use base/NAME, "
                          "dataset/NAME, code/NAME or model/NAME/version/VERSION");
-    enum tally_err err = api_mirror(call->api, &reader, &call->diag);
+    enum tally_err err = api_mirror_current(call, &reader);
 
     if (err == TALLY_OK) err = list_cursor_read(call, reader, &cursor);
     if (err == TALLY_OK) err = take_moment(call, reader, &cursor);

@@ -185,7 +185,7 @@ static enum tally_err open_state(struct request *request)
     struct call *call = request->call;
     struct report *report = &request->report;
     struct list_cursor *cursor = &request->cursor;
-    enum tally_err err = api_mirror(call->api, &report->reader, &call->diag);
+    enum tally_err err = api_mirror_current(call, &report->reader);
 
     if (err == TALLY_OK) err = list_cursor_read(call, report->reader, cursor);
     if (err == TALLY_OK) err = require_environment(request);

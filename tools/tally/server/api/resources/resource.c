@@ -45,7 +45,7 @@ static enum tally_err view_open(struct call *call, struct view *view)
     struct list_cursor now;
 
     *view = (struct view){.call = call, .filters = json_object()};
-    enum tally_err err = api_mirror(call->api, &view->reader, &call->diag);
+    enum tally_err err = api_mirror_current(call, &view->reader);
 
     if (err == TALLY_OK) err = list_cursor_begin(call, view->reader, &now);
     if (err == TALLY_OK)
