@@ -22,6 +22,7 @@ static bool same_batch(const struct record *first, const struct record *record,
 
         if (!hash_equal(&a->key_id, &b->key_id) || a->meaning != b->meaning ||
             memcmp(a->signature, b->signature, sizeof a->signature) != 0 ||
+            (a->assertion == NULL) != (b->assertion == NULL) ||
             b->batch_size != first->event.signers[0].batch_size || b->batch_index != position) {
             return false;
         }

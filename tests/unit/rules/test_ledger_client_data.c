@@ -133,13 +133,15 @@ static enum tally_err audit_with(const struct record *record)
     const struct replay_sink sink = {.signature = verify};
     struct ledger_replay *replay = NULL;
     enum tally_err err = replay_open(&sink, &replay);
-    struct replay_item item;
 
     for (uint64_t i = 0; i <= record->index && err == TALLY_OK; i++) {
+        struct replay_item *item = arena_alloc(run.fixture.arena, sizeof *item);
+
+        ck_assert_ptr_nonnull(item);
         err = replay_decode(i == record->index ? record_encode(record, run.fixture.arena)
                                                : leaf_at(i),
-                            i, run.fixture.arena, &item, NULL);
-        if (err == TALLY_OK) err = replay_push(replay, &item, NULL);
+                            i, run.fixture.arena, item, NULL);
+        if (err == TALLY_OK) err = replay_push(replay, item, NULL);
     }
     replay_close(replay);
     return err;
@@ -166,6 +168,32 @@ START_TEST(audits)
 }
 END_TEST
 
+/* An audit takes the signatures of a batch from its first record, and cannot encode a truncated
+ * record again. It must still notice an assertion that the batch did not have. */
+START_TEST(a_truncated_record_gains_no_assertion)
+{
+    struct fixture_spec spec = {
+        .type = EVENT_MODEL_CREATED, .who = FIXTURE_NOBODY, .subject = "model/a"};
+    struct bytes events[2];
+    struct record record;
+
+    open_at(_i, FIXTURE_AUTHOR);
+    events[0] = fixture_event(&run.fixture, &spec);
+    spec.padding = 5000;
+    events[1] = fixture_event(&run.fixture, &spec);
+    const struct bytes batch = fixture_batch(&run.fixture, FIXTURE_NOBODY, events, 2);
+    ledger_run_batches(&run, &batch, 1, false);
+    ck_assert_int_eq(
+        record_decode(leaf_at(run.result.first_record + 1), run.fixture.arena, &record, NULL),
+        TALLY_OK);
+    ck_assert(record.kind == RECORD_EVENT && record.event.cut);
+    ck_assert_int_eq(audit_with(&record), TALLY_OK);
+    record.event.signers[0].assertion = signer_of(events[1], BOTH_FORMS).assertion;
+    ck_assert_int_eq(audit_with(&record), TALLY_E_MISMATCH);
+    ledger_run_close(&run);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("ledger_client_data");
@@ -174,6 +202,8 @@ int main(void)
     tcase_add_loop_test(tc, nodes, LEVEL_TYPED_KEYS, LEVEL_AUTHENTICATORS + 1);
     tcase_add_test(tc, a_later_event_is_malformed_first);
     tcase_add_loop_test(tc, audits, 0, 4);
+    tcase_add_loop_test(tc, a_truncated_record_gains_no_assertion, LEVEL_TYPED_KEYS,
+                        LEVEL_AUTHENTICATORS + 1);
     suite_add_tcase(suite, tc);
     return check_main(suite);
 }
