@@ -73,7 +73,7 @@ def record_and_show(ledger, passkey, name, flags):
 
 def other_authenticators(ledger):
     """An RS256 passkey with the client data of Google Play Services is enrolled from its file, and signs."""
-    passkey = SoftPasskey("c.pem", "rs256")
+    passkey = SoftPasskey("c.pem", "rs256", f"https://{'a' * 56}.{'b' * 55}.example")  # the longest key
     enrol = "key", "enrol", "--principal=author", "--public-key=c.pub", "--key=keys/admin", ledger.trust
     usual = passkey.client_data
     passkey.client_data = lambda message: usual(message)[:-1] + b',"crossOrigin":true}'

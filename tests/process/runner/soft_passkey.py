@@ -53,7 +53,8 @@ class SoftPasskey:
         data, client = self.authenticator_data(), self.client_data(message)
         lines = {"key": self.key, "ledger": ledger_id, "credential": credential, "authenticator-data": data}
         lines |= {"client-data": client, "signature": self.sign(data + sha256(client))}
-        return f"tally-public v2\nname {principal}\n" + "".join(f"{name} {part.hex()}\n" for name, part in lines.items())
+        text = "".join(f"{name} {part.hex()}\n" for name, part in lines.items())
+        return f"tally-public v2\nname {principal}\n{text}"
 
     def batch_signer(self, message):
         """Returns the field of a Batch that signs this message. Not for ES256."""
