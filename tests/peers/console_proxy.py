@@ -184,6 +184,8 @@ def reverse_proxy(folder):
 
 
 def sign_in(browser, user):
+    # A script after the form adds the part after "#" to it.
+    browser.wait("document.forms.length && document.readyState === 'complete'")
     browser.click("form[action$='/oauth2/start'] button")  # on the proxy's own page
     browser.wait("document.querySelector('input[name=sub]')")
     browser.ask(f"const field = document.querySelector('input[name=sub]'); field.value = '{user}'; field.form.submit()")
@@ -207,6 +209,7 @@ def single_sign_on(folder):
         open(folder + "/console.log", "w") as log,
         peer(7700, "tally", "serve", f"--config={config}", log=log),
         peer(9400, "oidc-provider-mock", "-p", "9400", *("--user-claims=" + user for user in users)),
+        contextlib.chdir(folder),  # the configuration names its secrets by relative paths
         peer(4180, "oauth2-proxy", f"--config={folder}/oauth2.toml"),
         nginx(folder, server.partition("location")[0] + location + "}"),
     ):
@@ -221,7 +224,10 @@ def single_sign_on(folder):
         with visit(PUBLIC) as browser:
             sign_in(browser, "eve")
             browser.wait("document.body?.innerText.includes('Forbidden')")
-        for page in "#/enrol/carol", "#/review/" + "ab" * 32, "#/cosign/AQID-_":
+        with visit(good("tally", "key", "invite", "--principal=author", PUBLIC).out.strip()) as browser:
+            sign_in(browser, "carol")
+            browser.wait("document.querySelector('#create')?.dataset.principal === 'author'")
+        for page in "#/review/" + "ab" * 32, "#/cosign/AQID-_":
             with visit(PUBLIC + page) as browser:
                 sign_in(browser, "carol")
                 browser.wait("document.body.dataset.page")
