@@ -58,7 +58,8 @@ def main() -> int:
         header = f"--header=Authorization: Bearer {token('schemathesis', 'full')}"
         with serve("--tokens=tokens", *OPTIONS) as address:
             words = [program, "run", f"http://{address}/v1/openapi.json", header]
-            words += [f"--checks={','.join(CHECKS)}", "--max-redirects=0", *sys.argv[1:]]
+            words += [f"--checks={','.join(CHECKS)}", "--max-redirects=0"]
+            words += ["--exclude-tag=commands", *sys.argv[1:]]  # the paths with {name} reach the same code
             environment = {**os.environ, "NO_PROXY": "*", "SCHEMATHESIS_HOOKS": str(HOOKS)}
             return subprocess.run(words, env=environment, check=False).returncode
 

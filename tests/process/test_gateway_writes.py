@@ -19,7 +19,8 @@ import urllib.parse
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from runner.http_api import Client, token
+from runner.http_api import DESCRIPTION, Client, plain, token
+from schema_check import faults
 from support import SOURCE, Cluster, check, digest, good, run, until
 
 POLICY = """
@@ -275,6 +276,30 @@ def callers_sign_for_themselves(gateway, key, ledger_id):
     check(hashlib.sha256(salted).digest() in base64.b64decode(reasoned["event"]), reasoned)
 
 
+def each_command_has_its_own_request(gateway, key):
+    def request(path):
+        return plain(DESCRIPTION["paths"][path]["post"]["requestBody"]["content"]["application/json"]["schema"])
+
+    schemas = DESCRIPTION["components"]["schemas"]
+    for choice in schemas["Options"]["anyOf"]:
+        general = schemas[choice["$ref"].split("/")[-1]]
+        for route in "commands", "drafts", "dry-runs/commands", "dry-runs/drafts":
+            options = request(f"/v1/{route}/{general['x-tally-command']}")["properties"]["options"]["properties"]
+            check(list(options) == list(general["properties"]), choice)
+            check(all(isinstance(one.get("type"), str) for one in options.values()), options)
+    check(not {"oneOf", "anyOf"} & set(request("/v1/check")), "generators give the body of a check no type")
+    body = {"options": creation("typed"), "actor": "own", "signers": [{"public_key": public(key)}]}
+    for path in "/v1/drafts/model-create", "/v1/dry-runs/drafts/model-create":
+        check(not faults(request(path), body), path)
+        check(gateway.ask(path, body)["expected"]["verdict"] == "allow", path)
+        for wrong in {"risk-tier": "lo"}, {"onwer": "author"}:
+            misspelt = {**body, "options": creation("typed") | wrong}
+            check(faults(request(path), misspelt), wrong)
+            gateway.ask(path, misspelt, 400)
+        gateway.ask(path, {**body, "command": "model-update"}, 400)
+    gateway.ask("/v1/drafts/none", body, 404)
+
+
 def a_changed_trust_file_applies(gateway):
     trust = Path("gateway.trust")
     original = trust.read_text()
@@ -355,6 +380,7 @@ def main(cluster):
         documents_replace_files(gateway)
         used = denials_and_retries(gateway)
         callers_sign_for_themselves(gateway, key, cluster.status()["ledger_id"])
+        each_command_has_its_own_request(gateway, key)
         a_changed_trust_file_applies(gateway)
         kills_leave_one_record(gateway, cluster)
         gateway.command("model-create", creation("other"), 409, event_id=used)

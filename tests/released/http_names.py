@@ -35,12 +35,15 @@ GET = {
 def posts(services, facts, note):
     """The requests that have a body. None of them records a new event."""
     event = services.request("gateway", "/v1/drafts", facts["draft"]).json()["event"]
+    named = {name: value for name, value in facts["draft"].items() if name != "command"}
     for server in "gateway", "console":
         yield server, "/v1/check", {"environment": "production", "root": facts["root"]}
         yield server, "/v1/drafts", facts["draft"]
         yield server, "/v1/dry-runs", {"event": event}
         yield server, "/v1/batches", facts["batch"]
         yield server, "/v1/dry-runs/drafts", facts["draft"]
+        yield server, "/v1/drafts/model-create", named
+        yield server, "/v1/dry-runs/drafts/model-create", named
         yield server, "/v1/dry-runs/batches", facts["batch"]
     yield "gateway", "/v1/dry-runs/documents", b"a document"
     yield "gateway", "/v1/dry-runs/commands/model-create", facts["command"]
@@ -69,7 +72,8 @@ def check_complete(services, lines):
     wanted = [
         f"gateway {method.upper()} {path}"
         for path, methods in services.request("gateway", "/v1/openapi.json").json()["paths"].items()
-        for method in methods
+        for method, operation in methods.items()
+        if "commands" not in operation.get("tags", [])  # these are instances of the paths with {name}
     ]
     for source in pathlib.Path(SOURCE, "tools/tally").glob("**/console/*.c"):
         wanted += ["console GET " + path for path in re.findall(r'"(/api/[a-z-]+)"', source.read_text())]

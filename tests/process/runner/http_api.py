@@ -59,7 +59,7 @@ def plain(schema: Any) -> Any:
         return [plain(item) for item in schema]
     if "$ref" in schema:
         return plain(DESCRIPTION["components"]["schemas"][schema["$ref"].split("/")[-1]])
-    ignored = ("format", "examples", "contentEncoding")
+    ignored = ("format", "examples", "contentEncoding", "x-tally-command")
     result = {key: value for key, value in schema.items() if key not in ignored}
     if schema.get("type") == "null":
         return {"const": None}
@@ -92,9 +92,10 @@ def check_described(method: str, path: str, response: Response) -> None:
     parent = path.rsplit("/", 1)[0]
     for pattern, operations in DESCRIPTION["paths"].items():
         if method.lower() in operations and (pattern == path or pattern.startswith(parent + "/{")):
-            described = operations[method.lower()]["responses"][str(response.status)]
+            responses = operations[method.lower()]["responses"]
+            described = responses.get(str(response.status)) or responses["default"]
             if "$ref" in described:
-                described = DESCRIPTION["components"]["responses"][str(response.status)]
+                described = DESCRIPTION["components"]["responses"][described["$ref"].split("/")[-1]]
             schema = described["content"][kind].get("schema", {"allOf": []})
             for part in schema.get("allOf", [schema]):
                 found = faults(plain(part), response.json(), path)

@@ -5,6 +5,7 @@
 
 #include "base/alloc.h"
 #include "cli/count.h"
+#include "server/api/command_schemas.h"
 #include "server/api/response.h"
 #include "server/api/routes.h"
 
@@ -108,6 +109,40 @@ static json_t *describe_route(const struct route *route, json_t *schemas)
                      describe_responses(route, schemas));
 }
 
+/* The errors that are plain problems share one response, which keeps the description small. */
+static json_t *describe_command(const struct route *route, const struct workflow *row,
+                                const json_t *responses, json_t *schemas)
+{
+    json_t *request =
+        command_request_describe(row, route->request, route->per_command.noun, schemas);
+    char id[COMMAND_IDENTIFIER_SIZE];
+
+    return json_pack(
+        "{s:{s:s, s:s++, s:[s], s:s, s:{s:b, s:o}, s:{s:O, s:O*, s:{s:s}}}}", "post",
+        "operationId", command_identifier(route->per_command.verb, row, "", id), "summary",
+        route->summary, ": ", write_command_summary(row), "tags", "commands", "x-tally-access",
+        access_name(route->access), "requestBody", "required", true, "content",
+        content_of("application/json", request), "responses", "200",
+        json_object_get(responses, "200"), "422", json_object_get(responses, "422"), "default",
+        "$ref", "#/components/responses/Failure");
+}
+
+/* Adds a path for each command, which OpenAPI prefers to the path with the parameter. */
+static void add_commands(const struct route *route, json_t *paths, json_t *schemas)
+{
+    json_t *responses = describe_responses(route, schemas);
+    const struct workflow *row;
+    char name[WRITE_NAME_SIZE], path[2 * WRITE_NAME_SIZE];
+
+    for (size_t n = 0; (row = write_command_at(n)) != NULL; n++) {
+        (void)snprintf(path, sizeof path, "%.*s%s", (int)strcspn(route->path, "{"), route->path,
+                       write_command_name(row, name));
+        (void)json_object_set_new(paths, path,
+                                  describe_command(route, row, responses, schemas));
+    }
+    json_decref(responses);
+}
+
 json_t *openapi_describe(bool read_only)
 {
     json_t *paths = json_object(), *schemas = json_object(), *responses = json_object();
@@ -124,7 +159,11 @@ json_t *openapi_describe(bool read_only)
             (void)json_object_set_new(paths, route->path, json_object());
         (void)json_object_set_new(json_object_get(paths, route->path), method,
                                   describe_route(route, schemas));
+        if (route->per_command.verb != NULL) add_commands(route, paths, schemas);
     }
+    (void)json_object_set_new(
+        responses, "Failure",
+        describe_error(&(struct route_error){.text = "The request failed."}, schemas));
     for (size_t i = 0; i < CLI_COUNT(common_errors); i++) {
         (void)snprintf(status, sizeof status, "%u", common_errors[i].status);
         (void)json_object_set_new(responses, status,

@@ -32,7 +32,12 @@ struct route {
     const struct api_field *parameters;
     size_t parameters_count;
     const struct api_schema *request; /* of a JSON body, or NULL */
-    size_t request_max;               /* in bytes; 0 selects ROUTE_BODY_MAX */
+    /* If the parameter of the path is a command, the description also has an operation for each
+     * command. Its id begins with `verb`, and the name of its request ends with `noun`. */
+    struct {
+        const char *verb, *noun;
+    } per_command;
+    size_t request_max; /* in bytes; 0 selects ROUTE_BODY_MAX */
     /* For a body of raw bytes: sets its limit, or refuses it. */
     enum tally_err (*admit_content)(struct call *call, size_t *ret_size_max);
     const struct api_schema *response; /* of a JSON response, or NULL */
@@ -47,6 +52,7 @@ extern const struct route route_health, route_openapi, route_ledger, route_statu
     route_check, route_document, route_put_document, route_purge, route_upload, route_command,
     route_draft, route_dry_run, route_batch, route_upload_dry_run, route_command_dry_run,
     route_draft_dry_run, route_batch_dry_run;
+extern const struct route route_named_draft, route_named_draft_dry_run;
 extern const struct route route_impact, route_inventory, route_inventory_csv;
 
 /* Returns the n-th route, or NULL after the last one. */

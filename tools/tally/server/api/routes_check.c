@@ -158,10 +158,7 @@ static const struct api_schema question = {
     "and at least one of `root`, `version` and `hosted`.",
     API_FIELDS(question_fields),
     .keywords =
-        "{\"oneOf\": [{\"required\": [\"environment\"]}, {\"required\": [\"endpoint\"]}],"
-        " \"anyOf\": [{\"required\": [\"root\"]}, {\"required\": [\"version\"]},"
-        " {\"required\": [\"hosted\"]}],"
-        " \"examples\": [{\"environment\": \"production\", \"version\": \"assistant/1\"},"
+        "{\"examples\": [{\"environment\": \"production\", \"version\": \"assistant/1\"},"
         " {\"endpoint\": \"chat\", \"version\": \"scorer/1\", \"proof\": true}]}"};
 
 static const struct api_field result_fields[] = {

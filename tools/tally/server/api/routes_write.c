@@ -101,12 +101,13 @@ static json_t *describe_draft(const struct write_draft *draft)
 
 static enum tally_err post_draft(struct call *call)
 {
+    const char *member = call->route->parameters == NULL ? "command" : "name";
     struct write_request request;
     enum tally_err err = require_writer(call);
 
     if (err == TALLY_OK)
-        err = write_request_decode(call_text(call, "command"), call->body, call->arena,
-                                   &request, &call->diag);
+        err = write_request_decode(call_text(call, member), call->body, call->arena, &request,
+                                   &call->diag);
     if (err != TALLY_OK) return err;
     struct write_draft draft = draft_for(call);
 
@@ -355,6 +356,21 @@ const struct route route_draft = {
     .errors = draft_errors,
     .handle = post_draft,
 };
+const struct route route_named_draft = {
+    "POST",
+    "/v1/drafts/{name}",
+    "createNamedDraft",
+    "Build an unsigned event",
+    "This is `/v1/drafts` with the command in the path.",
+    .access = ACCESS_FULL,
+    .writes = true,
+    ROUTE_PARAMETERS(command_parameters),
+    .request = &named_draft_request_schema,
+    .per_command = {"draft", "Draft"},
+    .response = &draft_result_schema,
+    .errors = draft_errors,
+    .handle = post_draft,
+};
 const struct route route_dry_run = {
     "POST",
     "/v1/dry-runs",
@@ -393,6 +409,7 @@ const struct route route_command = {
     .writes = true,
     ROUTE_PARAMETERS(command_parameters),
     .request = &command_request_schema,
+    .per_command = {"record", "Command"},
     .response = &command_result_schema,
     .errors = record_errors,
     .handle = post_command,
@@ -407,6 +424,22 @@ const struct route route_draft_dry_run = {
     .writes = true,
     .dry_run = true,
     .request = &draft_request_schema,
+    .response = &draft_result_schema,
+    .errors = draft_errors,
+    .handle = post_draft,
+};
+const struct route route_named_draft_dry_run = {
+    "POST",
+    "/v1/dry-runs/drafts/{name}",
+    "evaluateNamedDraft",
+    "Build an unsigned event without storing its documents",
+    "This is `/v1/dry-runs/drafts` with the command in the path.",
+    .access = ACCESS_FULL,
+    .writes = true,
+    .dry_run = true,
+    ROUTE_PARAMETERS(command_parameters),
+    .request = &named_draft_request_schema,
+    .per_command = {"tryDraft", "Draft"},
     .response = &draft_result_schema,
     .errors = draft_errors,
     .handle = post_draft,
@@ -437,6 +470,7 @@ const struct route route_command_dry_run = {
     .dry_run = true,
     ROUTE_PARAMETERS(command_parameters),
     .request = &command_request_schema,
+    .per_command = {"try", "Command"},
     .response = &command_dry_run_schema,
     .errors = draft_errors,
     .handle = post_command_dry_run,

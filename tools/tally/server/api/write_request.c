@@ -69,6 +69,11 @@ const char *write_command_name(const struct workflow *row, char to[WRITE_NAME_SI
     return to;
 }
 
+const char *write_command_summary(const struct workflow *row)
+{
+    return row->summary != NULL ? row->summary : "register a version";
+}
+
 static const struct workflow *command_named(const char *name)
 {
     const struct workflow *row;

@@ -16,6 +16,8 @@ enum { WRITE_NAME_SIZE = 48 };
 const struct workflow *write_command_at(size_t n);
 /* Writes a command's name with a hyphen for the space, and returns `to`. */
 const char *write_command_name(const struct workflow *row, char to[WRITE_NAME_SIZE]);
+/* Returns what a command does, as in "register a version". */
+const char *write_command_summary(const struct workflow *row);
 
 struct write_request {
     const struct workflow *row;

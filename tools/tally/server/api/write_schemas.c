@@ -1,104 +1,8 @@
 #include "server/api/write_schemas.h"
 
-#include <ctype.h>
-#include <jansson.h>
-#include <stdio.h>
-#include <string.h>
-
-#include "base/text/text.h"
-#include "client/workflow/remote.h"
+#include "server/api/command_schemas.h"
 #include "server/api/read_schemas.h"
 #include "server/api/write_request.h"
-
-/* ---- options ------------------------------------------------------------------------- */
-
-static json_t *describe_value(const struct workflow *row, const struct workflow_option *option)
-{
-    const struct event_field *field = option->field;
-    const enum remote_form form = remote_form(row, option);
-
-    if (option->flag) return json_pack("{s:s}", "type", "boolean");
-    if (form == REMOTE_PLAIN)
-        return json_pack("{s:[s, s], s:i}", "type", "string", "integer", "minLength", 1);
-    const char *pattern = "^[0-9a-f]{64}$";
-
-    if (form == REMOTE_KEY)
-        pattern = "^[0-9a-f,]+$";
-    else if (field != NULL && event_field_is_list(event_payload(row->type), field))
-        pattern = "^([0-9a-f]{64}(,[0-9a-f]{64})*|none)$";
-    else if (field != NULL && workflow_is_none(row, field, "none"))
-        pattern = "^([0-9a-f]{64}|none)$";
-    return json_pack("{s:s, s:s}", "type", "string", "pattern", pattern);
-}
-
-static json_t *describe_option(const struct workflow *row, const struct workflow_option *option)
-{
-    const struct event_field *field = option->field;
-    const enum remote_form form = remote_form(row, option);
-    const char *what = field != NULL ? field->text : option->text;
-    char line[2 * WORKFLOW_WORDS_SIZE], words[WORKFLOW_WORDS_SIZE];
-    struct text text = text_begin(line, sizeof line);
-    json_t *schema = describe_value(row, option);
-
-    text_put(&text, "--%s%s%s.", option->name, what == NULL ? "" : ": ",
-             what == NULL ? "" : what);
-    if (field != NULL && field->form == FORM_ENUM)
-        text_put(&text, " Values: %s.", workflow_words(event_payload(row->type), field, words));
-    if (form == REMOTE_DOCUMENT) text_put(&text, " Give the SHA-256 of an uploaded document.");
-    if (form == REMOTE_REPORT) text_put(&text, " The gateway reads it if it was uploaded.");
-    (void)json_object_set_new(schema, "description", json_string(line));
-    return schema;
-}
-
-static json_t *describe_command(const struct workflow *row)
-{
-    json_t *properties = json_object(), *required = json_array();
-    char name[WRITE_NAME_SIZE];
-    struct workflow_option option;
-
-    for (size_t n = 0; workflow_option_at(row, n, &option); n++) {
-        if (remote_form(row, &option) == REMOTE_REFUSED) continue;
-        (void)json_object_set_new(properties, option.name, describe_option(row, &option));
-        if (option.required) (void)json_array_append_new(required, json_string(option.name));
-    }
-    return json_pack("{s:s, s:s, s:s+, s:o, s:o, s:b}", "type", "object", "x-tally-command",
-                     write_command_name(row, name), "description",
-                     "The options of the command to ",
-                     row->summary != NULL ? row->summary : "register a version", "properties",
-                     properties, "required", required, "additionalProperties", 0);
-}
-
-/* Writes "DatasetRegisterOptions" for the command "dataset register". */
-static const char *component_of(const struct workflow *row, char to[2 * WRITE_NAME_SIZE])
-{
-    struct text text = text_begin(to, (size_t)2 * WRITE_NAME_SIZE);
-
-    for (const char *c = row->name; *c != '\0'; c++)
-        if (*c != ' ')
-            text_put(&text, "%c",
-                     c == row->name || c[-1] == ' ' ? toupper((unsigned char)*c) : *c);
-    text_put(&text, "Options");
-    return to;
-}
-
-static json_t *describe_options(json_t *components)
-{
-    json_t *choices = json_array();
-    const struct workflow *row;
-    char name[2 * WRITE_NAME_SIZE];
-
-    for (size_t n = 0; (row = write_command_at(n)) != NULL; n++) {
-        (void)json_object_set_new(components, component_of(row, name), describe_command(row));
-        (void)json_array_append_new(choices, schema_reference(name));
-    }
-    return json_pack("{s:o}", "anyOf", choices);
-}
-
-static const struct api_schema options_schema = {
-    "Options",
-    "The options of the command, which must match the schema with that x-tally-command. No "
-    "option names a file.",
-    .build = describe_options};
 
 /* ---- requests ------------------------------------------------------------------------ */
 
@@ -177,6 +81,7 @@ static const struct api_field signer_fields[] = {
 static const struct api_schema signer_schema = {
     "DraftSigner", "A key that must sign the event.", API_FIELDS(signer_fields)};
 
+/* If the path names the command, the body has all of these members but the first. */
 static const struct api_field draft_fields[] = {
     {"command", API_TEXT, .text = "The command, with a hyphen for a space.",
      .example = "model-create"},
@@ -189,6 +94,10 @@ static const struct api_field draft_fields[] = {
 };
 const struct api_schema draft_request_schema = {
     "DraftRequest", "An event for the gateway to build.", API_FIELDS(draft_fields)};
+const struct api_schema named_draft_request_schema = {
+    "NamedDraftRequest", "An event for the gateway to build. The path names the command.",
+    .fields = draft_fields + 1,
+    .fields_count = sizeof draft_fields / sizeof draft_fields[0] - 1};
 
 static const struct api_field dry_run_fields[] = {
     {"event", API_BASE64, .text = "The encoded event."},
