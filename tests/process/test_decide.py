@@ -103,9 +103,12 @@ def the_whole_day(person, device):
     person.click("[data-action=approve]")
     person.step("who", "no trust file yet", "officer", "validator")
     person.click("[data-principal=officer] button")
-    person.step("confirm", "You, officer, approve scorer 1 for production.", root, "MEANING_APPROVE")
+    person.step("confirm", "You, officer, approve scorer 1 for production.")
     person.sees(".effects", "no-effects", "changes nothing for any serving artifact")
     person.sees("dialog", "lifetime", "The policy requires the approval to expire after 200 days, counted from")
+    check(person.browser.ask("!document.querySelector('dialog .every-field').open"), "the fields are not folded")
+    person.browser.ask("document.querySelector('dialog .every-field').open = true")  # not a click that a decision needs
+    person.sees("dialog .decoded", "fields", root, "MEANING_APPROVE")
     signed_hash = person.browser.ask("document.querySelector('.statement > .note code').textContent")
     check(person.count("prompts") == 0, "a prompt came before the event was shown")
     person.click("#sign")

@@ -123,12 +123,15 @@ export function statement(pending, owners, { signer, comment, notes, expected })
     notes,
     comment ? [h.h3('Comment'), h.blockquote({ dir: 'auto' }, comment)] : null,
     envelope.required_signers.length > 1 && [h.h3('Signatures'), signerList(pending, owners)],
-    h.h3('Every field of the event'),
-    h.dl(
-      { class: 'decoded' },
-      rowsOf({ type: typeOf({ chosen }), subject: envelope.subject }),
-      rowsOf(payload),
-      rowsOf(Object.fromEntries(Object.entries(envelope).filter(([name]) => name !== 'subject'))),
+    h.details(
+      { class: 'every-field', open: !(chosen in MEANINGS) }, // only the fields explain any other event
+      h.summary('Every field of the event'),
+      h.dl(
+        { class: 'decoded' },
+        rowsOf({ type: typeOf({ chosen }), subject: envelope.subject }),
+        rowsOf(payload),
+        rowsOf(Object.fromEntries(Object.entries(envelope).filter(([name]) => name !== 'subject'))),
+      ),
     ),
     h.p({ class: 'note' }, 'The hash of these fields, which a signature covers, is ', h.code(hex(pending.hash)), '.'),
   );
