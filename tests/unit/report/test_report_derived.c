@@ -67,7 +67,7 @@ static void expect_first(size_t row, const char *column, const char *want)
 }
 
 /* c/1 has the weights of a/1, and does not name its data. Only c/1 serves. */
-START_TEST(derived_follows_weights_and_lists_serving_versions_first)
+START_TEST(derived_follows_weights_and_shows_what_serves)
 {
     cli_fleet_register("a/1", 1, "--trained-on=d");
     cli_fleet_register("a/2", 2, "");
@@ -78,12 +78,12 @@ START_TEST(derived_follows_weights_and_lists_serving_versions_first)
     AS("everyone", 0, "dataset quarantine --dataset=d --cause=privacy");
     cli_fleet_export();
     ck_assert_uint_eq(ask("derived --dataset=d"), 2);
-    expect(0, "subject", "model/c/version/1");
-    expect(0, "use", "it has weights that were built from dataset/d");
-    expect(0, "link", "by_maker");
-    expect_first(0, "serving", "production:endpoint/e");
-    expect_first(0, "answers", "production:data_quarantined");
-    expect(1, "use", "it was trained on dataset/d");
+    expect(1, "subject", "model/c/version/1");
+    expect(1, "use", "it has weights that were built from dataset/d");
+    expect(1, "link", "by_maker");
+    expect_first(1, "serving", "production:endpoint/e");
+    expect_first(1, "answers", "production:data_quarantined");
+    expect(0, "use", "it was trained on dataset/d");
     ck_assert_uint_eq(ask("derived --dataset=d --on=2023-11-14"), 2);
     expect(1, "subject", "model/c/version/1");
     expect_first(1, "serving", NULL);
@@ -147,7 +147,7 @@ int main(void)
 
     tcase_add_checked_fixture(all, cli_fleet_open, teardown);
     tcase_add_test(all, derived_follows_merges);
-    tcase_add_test(all, derived_follows_weights_and_lists_serving_versions_first);
+    tcase_add_test(all, derived_follows_weights_and_shows_what_serves);
     tcase_add_test(all, data_that_are_named_later_count);
     suite_add_tcase(suite, all);
     tcase_add_checked_fixture(older, open_older, teardown);

@@ -13,8 +13,7 @@ enum { SUBJECTS, THROUGH, RAN_CODE };
 
 struct derived {
     struct impact impact;
-    const struct impact_user *group; /* whose rows are being added, newest first */
-    uint32_t left;                   /* of those */
+    uint32_t serving_end, others_end; /* in impact.users, of those that have no row yet */
 };
 
 static bool is_about_code(const struct report *report)
@@ -135,13 +134,25 @@ static int add_cells(json_t *row, const json_t *view)
     return status;
 }
 
+/* Returns the user that the record registered, or NULL. Records come in the order of the log. */
+static const struct impact_user *take_user(struct derived *derived, uint64_t index)
+{
+    const struct impact *impact = &derived->impact;
+
+    if (derived->serving_end > 0 && impact->users[derived->serving_end - 1].index == index)
+        return &impact->users[--derived->serving_end];
+    if (derived->others_end > impact->serving_count &&
+        impact->users[derived->others_end - 1].index == index)
+        return &impact->users[--derived->others_end];
+    return NULL;
+}
+
 static enum tally_err add_row(struct report *report, const struct replay_item *item)
 {
     struct derived *derived = report->state;
+    const struct impact_user *user = take_user(derived, item->record.index);
 
-    if (derived->left == 0 || derived->group[derived->left - 1].index != item->record.index)
-        return TALLY_OK;
-    const struct impact_user *user = &derived->group[--derived->left];
+    if (user == NULL) return TALLY_OK;
     const uint64_t time_ms = report->of_moment ? report_moment(report) : report_now(report);
     json_t *row = report_event(report, item), *view = NULL;
     bool failed = false;
@@ -160,7 +171,7 @@ static enum tally_err add_row(struct report *report, const struct replay_item *i
     return err;
 }
 
-/* The serving versions come first. Each group is in the order of the log. */
+/* The rows are in the order of the log, on which readers of the released report rely. */
 static enum tally_err derived_state(struct report *report, struct ledger_replay *replay)
 {
     enum tally_err err = open_impact(report);
@@ -168,12 +179,9 @@ static enum tally_err derived_state(struct report *report, struct ledger_replay 
 
     (void)replay;
     if (err != TALLY_OK || derived->impact.count == 0) return err;
-    derived->group = derived->impact.users;
-    derived->left = derived->impact.serving_count;
-    err = report_each_kept(report, add_row);
-    derived->group += derived->impact.serving_count;
-    derived->left = derived->impact.count - derived->impact.serving_count;
-    return err == TALLY_OK ? report_each_kept(report, add_row) : err;
+    derived->serving_end = derived->impact.serving_count;
+    derived->others_end = derived->impact.count;
+    return report_each_kept(report, add_row);
 }
 
 static const char *const derived_columns[] = {REPORT_EVENT_COLUMNS,

@@ -402,8 +402,8 @@ REPORT(
     "list every version that uses a base, a data set, code or a version",
     "Lists every version whose answer a finding against the input can change, by the lineage "
     "that 'tally check' uses. That includes weights and data under other names. Each row tells "
-    "how the version uses the input, where it is serving, and its answers. The serving "
-    "versions come first. --at and --on describe a past state. The interval applies only to "
+    "how the version uses the input, where it is serving, and its answers. --at and --on "
+    "describe a past state. The interval applies only to "
     "the time at which the version was registered." INTERVAL,
     " --base=base/llama-3");
 REPORT(command_report_access, "access", interval_options,
