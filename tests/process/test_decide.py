@@ -32,6 +32,16 @@ LIFETIME = """
   - {id: 2901, require: lifetime, events: [stage.transitioned], environments: [production],
      clauses: [{valid_for: 200d}]}
 """
+# Some password managers add their prompt to the page. This one notes what can be used at the next prompt.
+PASSWORD_MANAGER = """navigator.credentials.get = (options) => {
+    delete navigator.credentials.get;
+    const takesFocus = (element) => (element.focus(), document.activeElement === element);
+    const own = document.body.appendChild(document.createElement('button'));
+    window.usable = { manager: takesFocus(own), page: takesFocus(document.querySelector('nav a')),
+        event: document.querySelector('dialog .statement').checkVisibility() };
+    own.remove();
+    return navigator.credentials.get(options);
+}, null"""
 
 
 def tally(line, *more, status=0):
@@ -111,8 +121,11 @@ def the_whole_day(person, device):
     person.sees("dialog .decoded", "fields", root, "MEANING_APPROVE")
     signed_hash = person.browser.ask("document.querySelector('.statement > .note code').textContent")
     check(person.count("prompts") == 0, "a prompt came before the event was shown")
+    person.browser.ask(PASSWORD_MANAGER)
     person.click("#sign")
     person.step("allowed", "The policy needs nothing more for production")
+    usable = person.browser.ask("({...usable, modal: document.querySelector('dialog').matches(':modal')})")
+    check(usable == {"manager": True, "page": False, "event": True, "modal": True}, f"during the prompt: {usable}")
     effort = person.count("clicks"), person.count("prompts"), device.prompts() - answered
     check(effort == (3, 1, 1), f"clicks, prompts and signatures from the link to the approval: {effort}")
 

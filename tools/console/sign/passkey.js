@@ -1,5 +1,6 @@
 // Creates passkeys and signs with them, through the browser's WebAuthn API. It converts between WebAuthn's encodings and
 // those of docs/reference/formats.md. Every error that it throws has a message for the user.
+import { withoutModality } from '../ui/modal.js';
 import { encode, equal, hex, join, number, sha256 } from '../verify/bytes.js';
 import { parseJson, parsePrefix } from '../verify/client_data.js';
 import { P256_ORDER, passkeyFault, passkeyOrigin } from '../verify/pubkey.js';
@@ -30,8 +31,8 @@ export function unavailable() {
 const REASONS = new Map([
   [
     'NotAllowedError',
-    'The passkey prompt was cancelled or timed out, or this device has no suitable passkey with a PIN, fingerprint ' +
-      'or face check. Nothing was signed.',
+    'The passkey prompt was cancelled or timed out, this page lost the focus, or this device has no suitable ' +
+      'passkey with a PIN, fingerprint or face check. Nothing was signed.',
   ],
   ['InvalidStateError', 'This device already holds one of your passkeys. Use another device or a security key.'],
   ['ConstraintError', 'This device cannot verify who you are. Set up a PIN or a fingerprint on it, and try again.'],
@@ -47,7 +48,7 @@ async function prompt(call) {
   const reason = unavailable();
   if (reason !== null) throw new Error(reason);
   try {
-    return /** @type {PublicKeyCredential} */ (await call());
+    return /** @type {PublicKeyCredential} */ (await withoutModality(call));
   } catch (error) {
     const { name, message } = /** @type {Error} */ (error);
     throw new Error(REASONS.get(name) ?? `The passkey could not be used: ${message}`, { cause: error });

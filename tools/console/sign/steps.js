@@ -1,6 +1,7 @@
 // A modal dialog that leads through the steps of one decision. Only one is open at a time, so a double click starts
 // one decision. Each step replaces the dialog's content, and its buttons work once.
 import { Refused } from '../verify/bytes.js';
+import { whenClosed } from '../ui/modal.js';
 import { button, callout, dialog, h } from '../ui/ui.js';
 
 /** @typedef {{text: string, id: string, kind?: Parameters<typeof button>[2], valid?: () => boolean}} Choice */
@@ -69,7 +70,7 @@ export class Steps {
   ask(name, content, choices, close = 'Cancel') {
     return new Promise((resolve, reject) => {
       if (!this.#element.open) throw new Closed();
-      this.#element.addEventListener('close', () => reject(new Closed()));
+      whenClosed(this.#element, () => reject(new Closed()));
       // The second click of a double click must not answer a step that the first one has opened.
       const answer = (/** @type {MouseEvent} */ event, /** @type {string} */ id) => event.detail < 2 && resolve(id);
       const buttons = choices.map(({ text, id, kind = 'primary', valid = () => true }) => {

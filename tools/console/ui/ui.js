@@ -1,6 +1,7 @@
 // The shared components of the console's pages; style.css has their styles. Content is anything that dom.js accepts
 // as a child: text, an element, a list of these, or false for nothing. Text is never parsed as markup.
 import { h as untypedH, svg as untypedSvg } from './dom.js';
+import { whenClosed } from './modal.js';
 
 /** @typedef {'danger' | 'warning' | 'success' | 'neutral' | 'info'} Tone */
 /** @typedef {unknown} Content */
@@ -171,7 +172,7 @@ export function dialog(title, content, buttons) {
   );
   const close = () => element.close();
   addEventListener('hashchange', close);
-  element.addEventListener('close', () => {
+  whenClosed(element, () => {
     removeEventListener('hashchange', close);
     element.remove();
   });
