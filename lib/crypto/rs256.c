@@ -1,12 +1,12 @@
-/* The RSA calls are deprecated in OpenSSL 3, which keeps them. EVP_PKEY_verify() and
- * RSA_verify() return 0 both for an invalid signature and for a failed allocation, and replicas
- * must tell the two apart. This file therefore compares the encoded messages itself, as RFC
- * 8017 section 8.2.2 describes. It parses no padding. */
+/* The RSA calls are deprecated in OpenSSL 3, which keeps them. RSA_verify() returns 0 both for
+ * an invalid signature and for a failed allocation, and replicas must tell the two apart. Unlike
+ * EVP_PKEY_verify(), it leaves the cause as the last entry of the error queue. */
 #define OPENSSL_SUPPRESS_DEPRECATED
 #include "crypto/rs256.h"
 
 #include <openssl/bn.h>
 #include <openssl/err.h>
+#include <openssl/obj_mac.h>
 #include <openssl/rsa.h>
 #include <string.h>
 
@@ -32,36 +32,39 @@ static RSA *key_of(const uint8_t modulus[RS256_BYTES])
     return NULL;
 }
 
-/* Writes the only encoding of the message that is valid. Returns false without memory. */
-static bool encode(struct bytes message, uint8_t ret_encoded[RS256_BYTES])
+/* Did RSA_verify() compute the encoded message, and reject it? It adds no error after the
+ * marker if that message consists only of padding. */
+static bool is_rejection(unsigned long last, unsigned long marker)
 {
-    /* The DigestInfo of SHA-256, up to the digest (RFC 8017 section 9.2). */
-    static const uint8_t start[] = {0x30, 0x31, 0x30, 0x0d, 0x06, 0x09, 0x60, 0x86, 0x48, 0x01,
-                                    0x65, 0x03, 0x04, 0x02, 0x01, 0x05, 0x00, 0x04, 0x20};
-    uint8_t info[sizeof start + TALLY_HASH_BYTES];
-    struct tally_hash digest;
-
-    hash_sha256(message.data, message.size, &digest);
-    memcpy(info, start, sizeof start);
-    memcpy(info + sizeof start, digest.bytes, TALLY_HASH_BYTES);
-    return RSA_padding_add_PKCS1_type_1(ret_encoded, RS256_BYTES, info, sizeof info) == 1;
+    return last == marker || (ERR_GET_LIB(last) == ERR_LIB_RSA &&
+                              (ERR_GET_REASON(last) == RSA_R_BAD_SIGNATURE ||
+                               ERR_GET_REASON(last) == RSA_R_PADDING_CHECK_FAILED));
 }
 
 enum tally_err rs256_verify(const uint8_t modulus[RS256_BYTES], struct bytes message,
                             struct bytes signature)
 {
-    uint8_t wanted[RS256_BYTES], found[RS256_BYTES];
+    enum tally_err err = TALLY_E_NO_MEMORY;
+    struct tally_hash digest;
 
     if (!rs256_modulus_valid(modulus) || signature.size != RS256_BYTES ||
         memcmp(signature.data, modulus, RS256_BYTES) >= 0)
         return TALLY_E_SIGNATURE;
+    hash_sha256(message.data, message.size, &digest);
     RSA *key = key_of(modulus);
-    const bool computed = key != NULL && encode(message, wanted) &&
-                          RSA_public_decrypt(RS256_BYTES, signature.data, found, key,
-                                             RSA_NO_PADDING) == RS256_BYTES;
 
+    /* The marker is 0 if this thread's error queue could not be allocated. */
+    ERR_raise(ERR_LIB_USER, 1);
+    const unsigned long marker = ERR_peek_last_error();
+
+    if (key != NULL && marker != 0) {
+        if (RSA_verify(NID_sha256, digest.bytes, sizeof digest.bytes, signature.data,
+                       RS256_BYTES, key) == 1)
+            err = TALLY_OK;
+        else if (is_rejection(ERR_peek_last_error(), marker))
+            err = TALLY_E_SIGNATURE;
+    }
     RSA_free(key);
     ERR_clear_error();
-    if (!computed) return TALLY_E_NO_MEMORY;
-    return memcmp(wanted, found, RS256_BYTES) == 0 ? TALLY_OK : TALLY_E_SIGNATURE;
+    return err;
 }

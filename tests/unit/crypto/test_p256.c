@@ -9,6 +9,7 @@
 
 #include "crypto/keys/public_file.h"
 #include "support/check_main.h"
+#include "support/faulty_libcrypto.h"
 
 struct vector {
     char line[2048];
@@ -16,31 +17,6 @@ struct vector {
     struct bytes key, message;
     enum tally_err verdict;
 };
-
-/* libcrypto's allocation number `fail_at` fails, and with `fail_rest` all later ones too. */
-static long allocations, fail_at = -1;
-static bool fail_rest;
-
-static bool allocation_fails(void)
-{
-    const long number = allocations++;
-
-    return fail_at >= 0 && (number == fail_at || (fail_rest && number > fail_at));
-}
-
-static void *faulty_malloc(size_t size, const char *file, int line)
-{
-    (void)file;
-    (void)line;
-    return allocation_fails() ? NULL : malloc(size);
-}
-
-static void *faulty_realloc(void *old, size_t size, const char *file, int line)
-{
-    (void)file;
-    (void)line;
-    return allocation_fails() ? NULL : realloc(old, size);
-}
 
 static struct bytes from_hex(const char *hex, uint8_t *to, size_t capacity)
 {
@@ -237,9 +213,7 @@ END_TEST
 
 int main(void)
 {
-    if (CRYPTO_set_mem_functions(faulty_malloc, faulty_realloc, NULL) != 1 ||
-        sign_init() != TALLY_OK)
-        return EXIT_FAILURE;
+    if (!faulty_libcrypto_install() || sign_init() != TALLY_OK) return EXIT_FAILURE;
     Suite *suite = suite_create("p256");
     TCase *tc = tcase_create("all");
 
