@@ -31,6 +31,34 @@ def the_description_is_current():
     check(tally("gateway --openapi").json() == DESCRIPTION, hint)
 
 
+def every_schema_has_a_type():
+    def visit(schema, path):
+        check({"type", "$ref", "anyOf", "oneOf", "allOf"} & set(schema), f"{path} has no type")
+        check(schema.get("type") != "array" or "items" in schema, f"the items of {path} have no type")
+        if schema.get("type") == "object" and "properties" not in schema and not schema.get("additionalProperties"):
+            free.add(path)
+        for name, member in schema.get("properties", {}).items():
+            visit(member, f"{path}.{name}")
+        parts = [schema.get("items"), schema.get("additionalProperties")]
+        for part in parts + schema.get("anyOf", []) + schema.get("oneOf", []) + schema.get("allOf", []):
+            if isinstance(part, dict):
+                visit(part, path)
+
+    def search(value, path):
+        for key, part in value.items() if isinstance(value, dict) else enumerate(value):
+            if isinstance(part, (dict, list)):
+                (visit if key == "schema" else search)(part, f"{path} {key}")
+
+    free = set()
+    for name, schema in DESCRIPTION["components"]["schemas"].items():
+        visit(schema, name)
+    search([DESCRIPTION["paths"], DESCRIPTION["components"]["responses"]], "")
+    exceptions = {"NewerPolicy.rules", "Comment.comment", "Diff.inputs", "Diff.training", "Pending.names"}
+    exceptions |= {"ApprovalRequest.facts", "ApprovalRequest.active", "RecordedEvent.signers"}
+    exceptions |= {"Record.state", "Record.config", "Record.term", "Record.tick", "Record.void"}
+    check(free == exceptions, f"describe the members of these objects, or update the exceptions: {free ^ exceptions}")
+
+
 def unsafe_options_are_refused():
     Path("open").touch()
     Path("open").chmod(0o666)
@@ -327,6 +355,7 @@ def revocations_and_outages_are_no(gate, node):
 
 def main():
     the_description_is_current()
+    every_schema_has_a_type()
     with sandbox() as node:
         secrets = token("full", "full"), token("gate", "gate")
         unsafe_options_are_refused()

@@ -66,7 +66,7 @@ static json_t *enum_schema(const ProtobufCEnumDescriptor *values)
     for (unsigned i = 1; i < values->n_values; i++) { /* 0 is UNSPECIFIED: absent */
         (void)json_array_append_new(names, json_string(values->values[i].name));
     }
-    return json_pack("{s:o}", "enum", names);
+    return json_pack("{s:s, s:o}", "type", "string", "enum", names);
 }
 
 static json_t *number_schema(const struct event_field *row,
