@@ -10,6 +10,7 @@ import hashlib
 import http.client
 import json
 import os
+import re
 import secrets
 import shutil
 import subprocess
@@ -300,6 +301,45 @@ def each_command_has_its_own_request(gateway, key):
     gateway.ask("/v1/drafts/none", body, 404)
 
 
+def errors_name_members(gateway, key):
+    client = Client(gateway.address, gateway.secret)
+
+    def said(command, options):
+        body = {"options": options, "actor": "own", "signers": [{"public_key": public_key}]}
+        if "artifact" in schemas[command.title().replace("-", "") + "Draft"]["properties"]:
+            body["artifact"] = {"manifest_root": digest("members")}
+        client.send("POST", path := f"/v1/dry-runs/drafts/{command}", body)
+        answer = client.receive("POST", path).json()
+        return " ".join([answer.get("detail", ""), *answer.get("notes", [])])
+
+    schemas, public_key, flags = DESCRIPTION["components"]["schemas"], public(key), set()
+    known = {"version": "m/1", "subject": "model/m", "expires": "1d", "due": "1d", "review-due": "1d"}
+    for schema in (one for name, one in schemas.items() if name.endswith("Arguments")):
+        command, members = schema["x-tally-command"], schema["properties"]
+        valid = {
+            name: known.get(name) or one.get("enum", [digest("x") if "pattern" in one else one.get("minimum", "m")])[0]
+            for name, one in members.items()
+            if name in schema["required"]
+        }
+        for options in {}, valid, *({**valid, name: value} for name in members for value in ("?", True)):
+            text = said(command, options)
+            if re.search("--[a-z]", re.sub("'tally [^']*'|run: tally .*|--commit ", "", text)):
+                flags.add(f"{command}: {text}")
+            if not options and valid:
+                check(any(f"'{name}' is missing" in text for name in valid), f"{command}: {text}")
+    check(not flags, f"{len(flags)} messages name flags: {sorted(flags)[:20]}")
+    evaluation = {"version": "m/1", "category": "quality"}
+    for command, options, says in (
+        ("model-create", creation("x") | {"risk-tier": "--low %s"}, "'risk-tier' = --low %s: the value must be"),
+        ("model-create", creation("x") | {"--owner": "x"}, "'--owner': no such option"),
+        ("evaluate", evaluation, "'suite', 'tests' and 'result' (or 'metrics') are missing"),
+        ("evaluate", evaluation | {"attach": "yes"}, "'attach' must be true or false"),
+    ):
+        check(says in (text := said(command, options)), text)
+    text = run("tally", "model", "create", "--model=x", "--owner=author", "--risk-tier=lo", "--key=keys/author").text
+    check("--risk-tier=lo: the value must be" in text, text)
+
+
 def a_changed_trust_file_applies(gateway):
     trust = Path("gateway.trust")
     original = trust.read_text()
@@ -381,6 +421,7 @@ def main(cluster):
         used = denials_and_retries(gateway)
         callers_sign_for_themselves(gateway, key, cluster.status()["ledger_id"])
         each_command_has_its_own_request(gateway, key)
+        errors_name_members(gateway, key)
         a_changed_trust_file_applies(gateway)
         kills_leave_one_record(gateway, cluster)
         gateway.command("model-create", creation("other"), 409, event_id=used)

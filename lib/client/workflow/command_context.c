@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "base/text/decimal.h"
+#include "client/workflow/option_words.h"
 
 enum { LINE_SIZE = 1024 };
 
@@ -47,7 +48,7 @@ enum tally_err context_failf(const struct command_context *context, enum tally_e
     va_list arguments;
 
     va_start(arguments, format);
-    (void)vsnprintf(line, sizeof line, format, arguments);
+    (void)vsnprintf(line, sizeof line, OPTION_WORDS(context, format), arguments);
     va_end(arguments);
     context->say(context->context, err, line);
     return err;
@@ -59,7 +60,7 @@ void context_note(const struct command_context *context, const char *format, ...
     va_list arguments;
 
     va_start(arguments, format);
-    (void)vsnprintf(line, sizeof line, format, arguments);
+    (void)vsnprintf(line, sizeof line, OPTION_WORDS(context, format), arguments);
     va_end(arguments);
     context->say(context->context, TALLY_OK, line);
 }

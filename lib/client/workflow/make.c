@@ -82,6 +82,9 @@ static enum tally_err check_option(const struct command_context *context,
     for (const struct tally_option *other = context->options; other < given; other++)
         if (other->value != NULL && strcmp(other->name, given->name) == 0)
             return context_failf(context, TALLY_E_INVALID, "--%s is given twice", given->name);
+    if (context->remote != NULL && option.flag != (given->value[0] == '\0'))
+        return context_failf(context, TALLY_E_INVALID, "--%s must be %s", given->name,
+                             option.flag ? "true or false" : "a string or an integer");
     if (option.flag != (given->value[0] == '\0'))
         return context_failf(context, TALLY_E_INVALID, "--%s %s value", given->name,
                              option.flag ? "takes no" : "needs a");

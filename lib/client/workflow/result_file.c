@@ -9,6 +9,7 @@
 #include "client/workflow/find/test_digest.h"
 #include "client/workflow/measured_run.h"
 #include "client/workflow/metrics.h"
+#include "client/workflow/option_words.h"
 #include "client/workflow/result_values.h"
 #include "formats/event/level.h"
 
@@ -156,6 +157,7 @@ static enum tally_err missing(const struct report *report, const char *options, 
     const struct command_context *context = report->run->context;
     const char *verb = several ? "are" : "is", *pronoun = several ? "them" : "it";
 
+    options = OPTION_WORDS(context, options);
     if (report->file.path == NULL)
         return context_failf(context, TALLY_E_INVALID,
                              "%s %s missing; give %s, or give a result file with --report",

@@ -6,6 +6,7 @@
 
 #include "base/text/text.h"
 #include "client/workflow/metrics.h"
+#include "client/workflow/option_words.h"
 #include "client/workflow/result_suite.h"
 #include "formats/event/event_types.h"
 #include "formats/event/level.h"
@@ -49,10 +50,12 @@ static enum tally_err refuse_incomplete(const struct result_values *values, cons
     return context_failf(
         values->context, TALLY_E_INVALID,
         "%s is not a complete result: %s; repeat the whole run, or record this one with %s%s",
-        values->path, why, values->remedy,
+        values->path, why, OPTION_WORDS(values->context, values->remedy),
         result_values_of_tool(values)
             ? ""
-            : ". If the run is complete, type its values with --metrics and --attach");
+            : OPTION_WORDS(
+                  values->context,
+                  ". If the run is complete, type its values with --metrics and --attach"));
 }
 
 enum tally_err result_values_read(struct result_values *values)
@@ -77,7 +80,9 @@ enum tally_err result_values_read(struct result_values *values)
         return refuse_incomplete(values, results->incomplete);
     return context_failf(
         values->context, err, "cannot read results from %s: %s%s", values->path, results->why,
-        unreadable ? "; --attach records the file without reading values from it" : "");
+        unreadable ? OPTION_WORDS(values->context,
+                                  "; --attach records the file without reading values from it")
+                   : "");
 }
 
 void result_values_close(struct result_values *values)
@@ -170,7 +175,8 @@ static enum tally_err leave_out(const struct result_values *values,
         return context_failf(values->context, TALLY_E_INVALID,
                              "%s: %s is %s, and only finite numbers can pass; correct the "
                              "measurement, or record the other metrics with %s",
-                             values->path, label, written, values->remedy);
+                             values->path, label, written,
+                             OPTION_WORDS(values->context, values->remedy));
     context_note(values->context, "%s: %s is %s, and is left out", values->path, label,
                  written);
     return TALLY_OK;

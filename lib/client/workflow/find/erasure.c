@@ -5,6 +5,7 @@
 #include "client/workflow/find/find.h"
 #include "client/workflow/names.h"
 #include "client/workflow/notes.h"
+#include "client/workflow/option_words.h"
 #include "client/workflow/out_values.h"
 #include "client/workflow/register/contents.h"
 #include "client/workflow/register/model_card.h"
@@ -125,7 +126,8 @@ static enum tally_err set_documents(struct workflow_run *run, const struct event
         else
             context_note(run->context, "the request does not cover the event's %s, %s%s",
                          named.items[i].role, out_hex(id->hash.bytes, hex),
-                         with_plain ? "; --commitments selects it" : "");
+                         with_plain ? OPTION_WORDS(run->context, "; --commitments selects it")
+                                    : "");
     }
     const enum tally_err err = workflow_store_failure(run);
     return err == TALLY_OK ? find_set_hashes(run, "commitments", hashes, count) : err;

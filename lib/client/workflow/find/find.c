@@ -9,6 +9,7 @@
 #include "base/text/duration.h"
 #include "client/workflow/history.h"
 #include "client/workflow/metrics.h"
+#include "client/workflow/option_words.h"
 #include "client/workflow/out_values.h"
 #include "crypto/hash.h"
 #include "crypto/pubkey.h"
@@ -75,7 +76,8 @@ enum tally_err find_choose(struct workflow_run *run, const struct find_choice *c
     char hex[OUT_HEX_SIZE], time[OUT_TIME_SIZE];
 
     if (choice->count == 0) {
-        (void)context_failf(run->context, TALLY_E_NOT_FOUND, "%s: %s", run->subject, nothing);
+        (void)context_failf(run->context, TALLY_E_NOT_FOUND, "%s: %s", run->subject,
+                            OPTION_WORDS(run->context, nothing));
         return TALLY_E_NOT_FOUND;
     }
     *ret_item = choice->items[0];
@@ -169,7 +171,7 @@ enum tally_err find_require_level(struct workflow_run *run, uint32_t level, cons
         run->context, TALLY_E_LEVEL,
         "%s needs feature level %u, but the ledger is at level %u; an admin can "
         "raise the level with 'tally cluster upgrade'",
-        option, level, now);
+        OPTION_WORDS(run->context, option), level, now);
 }
 
 static int compare_texts(const void *a, const void *b)

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "client/workflow/find/find.h"
+#include "client/workflow/option_words.h"
 #include "client/workflow/out_values.h"
 #include "formats/event/level.h"
 
@@ -12,8 +13,9 @@ enum tally_err take_observed(struct workflow_run *run)
     const bool stopped = workflow_has(run, "stopped"), named = workflow_has(run, "replica");
 
     if (!workflow_has(run, "manifest_root") && !(stopped && named))
-        return context_failf(run->context, TALLY_E_INVALID, "--root is missing%s",
-                             stopped ? "; give it, --replica or both" : "");
+        return context_failf(
+            run->context, TALLY_E_INVALID, "--root is missing%s",
+            stopped ? OPTION_WORDS(run->context, "; give it, --replica or both") : "");
     if (stopped && (workflow_has(run, "mode") || workflow_has(run, "claimed_version")))
         return context_failf(run->context, TALLY_E_INVALID,
                              "--stopped cannot be used with --add or --claimed-version");

@@ -14,6 +14,7 @@
 #include "base/os/disk.h"
 #include "base/text/inert.h"
 #include "base/text/text.h"
+#include "client/workflow/option_words.h"
 #include "client/workflow/register/contents.h"
 #include "client/workflow/register/model_card.h"
 #include "client/workflow/remote.h"
@@ -59,7 +60,8 @@ static void tell(const struct taking *taking, const struct names *names, const c
     if (names->count > NAMES_SHOWN)
         (void)snprintf(more, sizeof more, " and %zu more", names->count - NAMES_SHOWN);
     if (names->count > 0)
-        context_note(taking->run->context, "%s: %s%s%s", before, names->text, more, after);
+        context_note(taking->run->context, "%s: %s%s%s", before, names->text, more,
+                     OPTION_WORDS(taking->run->context, after));
 }
 
 /* A retry must be identical, and a pending event of an earlier release has fewer documents. */

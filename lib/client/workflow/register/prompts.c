@@ -7,6 +7,7 @@
 #include "artifact/formats/pickle.h"
 #include "client/workflow/find/find.h"
 #include "client/workflow/history.h"
+#include "client/workflow/option_words.h"
 #include "client/workflow/out_values.h"
 #include "client/workflow/register/workflow_folder.h"
 #include "formats/event/level.h"
@@ -72,11 +73,12 @@ enum tally_err prompts_find(struct workflow_run *run, struct prompts_weights *re
         return context_failf(context, TALLY_E_MALFORMED,
                              "the node did not return the registration of %s", subject);
     if (event_is_hosted(event) || event_is_prompts(event))
-        return context_failf(context, TALLY_E_INVALID,
-                             "--prompts-for: %s has no weights of its own; %s", subject,
-                             event_is_hosted(event)
-                                 ? "register the folder with --hosted instead"
-                                 : "name the version or the base that it runs on");
+        return context_failf(
+            context, TALLY_E_INVALID, "--prompts-for: %s has no weights of its own; %s",
+            subject,
+            event_is_hosted(event)
+                ? OPTION_WORDS(context, "register the folder with --hosted instead")
+                : "name the version or the base that it runs on");
     *ret_weights = (struct prompts_weights){
         .base = is_base ? event->subject : event->version_registered.base,
         .kind = is_base ? KIND_FULL : (enum kind)event->version_registered.kind,

@@ -10,6 +10,7 @@
 #include "base/text/text.h"
 #include "client/workflow/find/find.h"
 #include "client/workflow/history.h"
+#include "client/workflow/option_words.h"
 #include "client/workflow/out_values.h"
 #include "client/workflow/register/adapter_text.h"
 #include "client/workflow/register/contents_take.h"
@@ -200,8 +201,9 @@ static enum tally_err choose_kind(struct workflow_run *run, const struct kind_vi
                      : shown == KIND_MERGE   ? view->merged
                                              : view->whole,
                      *ret_kind == KIND_FULL
-                         ? "; if an adapter or another version was merged into "
-                           "it, give --merges=MODEL/VERSION"
+                         ? OPTION_WORDS(context,
+                                        "; if an adapter or another version was merged into "
+                                        "it, give --merges=MODEL/VERSION")
                          : "");
     else if (shown == KIND_UNKNOWN)
         context_note(context, "no file indicates the kind, so the version is registered as an "
@@ -371,7 +373,7 @@ enum tally_err register_subject(struct workflow_run *run)
 static enum tally_err make_hosted(struct workflow_run *run, const char *base)
 {
     const struct adapter adapter = {.config = adapter_nothing()};
-    const struct kind_view view = {.whole = "--hosted"};
+    const struct kind_view view = {.whole = OPTION_WORDS(run->context, "--hosted")};
     enum kind kind = implied_kind(run->context, &view);
     enum tally_err err = register_hosted(run, "adapter");
 
