@@ -1,6 +1,6 @@
 /* The RSA calls are deprecated in OpenSSL 3, which keeps them. RSA_verify() returns 0 both for
- * an invalid signature and for a failed allocation, and replicas must tell the two apart. Unlike
- * EVP_PKEY_verify(), it leaves the cause as the last entry of the error queue. */
+ * an invalid signature and for a failed allocation, and replicas must tell the two apart.
+ * Unlike EVP_PKEY_verify(), it leaves the cause as the last entry of the error queue. */
 #define OPENSSL_SUPPRESS_DEPRECATED
 #include "crypto/rs256.h"
 

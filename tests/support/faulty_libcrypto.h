@@ -1,5 +1,5 @@
-/* faulty_libcrypto - An allocator for libcrypto that fails on request. Include it in one file of
- * a test program, and use it from one thread. */
+/* faulty_libcrypto - An allocator for libcrypto that fails on request. Include it in one file
+ * of a test program, and use it from one thread. */
 #ifndef SUPPORT_FAULTY_LIBCRYPTO_H
 #define SUPPORT_FAULTY_LIBCRYPTO_H
 

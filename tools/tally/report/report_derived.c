@@ -134,7 +134,7 @@ static int add_cells(json_t *row, const json_t *view)
     return status;
 }
 
-/* Returns the user that the record registered, or NULL. Records come in the order of the log. */
+/* Returns the user that the record registered, or NULL. Records come in log order. */
 static const struct impact_user *take_user(struct derived *derived, uint64_t index)
 {
     const struct impact *impact = &derived->impact;
