@@ -235,6 +235,16 @@ def committed_records_are_seen(api: Api) -> None:
         check(api.get(path)["size"] > index, f"{path} lacks a committed record")
 
 
+def mismatches_are_shown(api: Api) -> None:
+    """An observed artifact that is not deployed gets the warning of `tally status`."""
+    root = api.get("versions/scorer/open")["manifest_root"]
+    for endpoint in "scoring", "trial":  # nothing was ever deployed at the second
+        by("carol", f"observe --endpoint={endpoint} --method=files --root={root}")
+        served = api.get(f"endpoints/{endpoint}")["serving"]
+        warned = [one["how"] for one in served if "not_deployed" in str(one["answer"]["warnings"])]
+        check(warned == (["observed"] if endpoint == "scoring" else []), served)
+
+
 def compromises_are_shown(api: Api) -> None:
     since = api.get("people/dave")["index"] + 1
     by("bob+alice", f"key revoke --principal=alice --public-key=alice.pub --compromised-since={since}")
@@ -254,6 +264,7 @@ def main() -> None:
         mistakes_are_errors(api)
         pages_have_each_item_once(api)
         committed_records_are_seen(api)
+        mismatches_are_shown(api)
         compromises_are_shown(api)
 
 

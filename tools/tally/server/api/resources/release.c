@@ -1,6 +1,7 @@
 /* /v1/requests and /v1/endpoints. */
 #include <jansson.h>
 
+#include "governance/eligibility/mismatch.h"
 #include "governance/rules/release/requests.h"
 #include "ledger/answers/check.h"
 #include "ledger/answers/request_row.h"
@@ -235,10 +236,29 @@ enum { IDLE, SERVING, REFUSED };
 static const char *const endpoint_states[] = {"idle", "serving", "refused", NULL};
 static const char *const ways[] = {"live", "rollout", "observed", NULL};
 
+/* Adds the warning of `tally status` about an observed artifact that is not deployed. */
+static enum tally_err warn_of_mismatch(struct view *view, const char *subject,
+                                       const struct endpoint *endpoint,
+                                       const struct served *served, struct tally_answer *answer)
+{
+    const struct mirror_query query = {MIRROR_SUBJECT, .text = subject,
+                                       .type = EVENT_DEPLOYMENT_STARTED, .allowed = true,
+                                       .limit = 1};
+    struct mirror_matches started = {.count = 0};
+
+    if (!mismatch_is(endpoint, true, served)) return TALLY_OK;
+    const enum tally_err err =
+        mirror_find(view->reader, &query, view->entries.arena, &started, &view->call->diag);
+
+    if (err != TALLY_OK || started.count == 0) return err;
+    return mismatch_warn(subject, served, view->entries.arena, answer);
+}
+
 /* Appends one artifact, and updates the endpoint's state and whether it matches the filters. */
-static enum tally_err put_served(struct view *view, const char *environment,
-                                 const struct endpoint *endpoint, const struct served *served,
-                                 json_t *list, int *state, bool *wanted)
+static enum tally_err put_served(struct view *view, const char *subject,
+                                 const char *environment, const struct endpoint *endpoint,
+                                 const struct served *served, json_t *list, int *state,
+                                 bool *wanted)
 {
     struct eligibility_question question = {.root = served->manifest_root,
                                             .environment = text_bytes(environment)};
@@ -246,6 +266,7 @@ static enum tally_err put_served(struct view *view, const char *environment,
     enum tally_err err = check_model_of(&view->entries, endpoint, served, &question.model);
 
     if (err == TALLY_OK) err = view_answer(view, question, &answer);
+    if (err == TALLY_OK) err = warn_of_mismatch(view, subject, endpoint, served, &answer);
     if (err != TALLY_OK) return err;
     const char *version = served->version[0] != '\0' ? served->version : answer.check.version;
 
@@ -276,8 +297,8 @@ static enum tally_err describe_endpoint(struct view *view, const struct item *it
 
     err = endpoint_get(&view->entries, item->subject, &endpoint);
     for (uint32_t i = 0; i < endpoint.count && err == TALLY_OK; i++)
-        err =
-            put_served(view, environment, &endpoint, &endpoint.items[i], list, &state, &wanted);
+        err = put_served(view, item->subject, environment, &endpoint, &endpoint.items[i], list,
+                         &state, &wanted);
     if (wanted && view_wants(view, "state", endpoint_states[state]))
         err = view_accept(view,
                           json_pack("{s:s, s:s, s:O}", "environment", environment, "state",
