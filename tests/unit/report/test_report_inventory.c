@@ -316,6 +316,47 @@ START_TEST(texts_are_present_unavailable_or_erased)
 }
 END_TEST
 
+START_TEST(an_incident_about_an_unknown_model_adds_no_row)
+{
+    AS("everyone", 0, INCIDENT "--incident=1 --about=model/ghost");
+    cli_fleet_export();
+    ck_assert_uint_eq(ask(""), 2);
+}
+END_TEST
+
+START_TEST(a_model_is_approved_only_if_a_version_may_run)
+{
+    cli_fleet_register("a/1", 1, "");
+    cli_fleet_approve("a/1");
+    cli_fleet_wait(1);
+    AS("everyone", 0, "quarantine --version=a/1 --cause=safety");
+    cli_fleet_export();
+    (void)ask("--on=2023-11-14");
+    expect("0.status", "approved");
+    (void)ask("--on=2023-11-15");
+    expect("0.status", "ineligible");
+}
+END_TEST
+
+START_TEST(a_compromised_key_states_no_purpose)
+{
+    cli_run_write_text("own", "Scores;=1+1\n \"@x; y");
+    cli_run_write_text("forged", "Anything");
+    AS("author", 0, "annotate --subject=model/a --kind=purpose --file=own --documents=store");
+    AS("approver", 0,
+       "annotate --subject=model/a --kind=purpose --file=forged --documents=store");
+    cli_fleet_wait(1);
+    AS("admin", 0,
+       "key revoke --principal=approver --public-key=approver.pub --compromised-since=1");
+    cli_fleet_export();
+    (void)ask("--on=2023-11-14 --documents=store");
+    expect("0.purpose.text", "Anything");
+    ck_assert_int_eq(cli_run(REPORT "--on=2023-11-15 --documents=store --csv"), 0);
+    /* Many spreadsheets split a line at semicolons, and then ignore these quotation marks. */
+    cli_must_print(",\"Scores;'=1+1\n' \"\"@x; y\",");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("report_inventory");
@@ -328,6 +369,9 @@ int main(void)
     tcase_add_test(all, lineage_follows_weights_and_not_names);
     tcase_add_test(all, filters_select_models);
     tcase_add_test(all, texts_are_present_unavailable_or_erased);
+    tcase_add_test(all, an_incident_about_an_unknown_model_adds_no_row);
+    tcase_add_test(all, a_model_is_approved_only_if_a_version_may_run);
+    tcase_add_test(all, a_compromised_key_states_no_purpose);
     suite_add_tcase(suite, all);
     return check_main(suite);
 }

@@ -55,6 +55,8 @@ const versionCell = (use) => [
     : note(use.environment ? `For ${use.environment}, but not serving there` : 'Newest version'),
 ];
 
+const DIFFERS = 'Endpoint serves an undeployed artifact';
+
 /** @param {Json} use @param {number} now */
 function stateCell(use, now) {
   if (use.may_run === null) return h.span({ class: 'quiet' }, 'Not approved, and not serving');
@@ -65,7 +67,7 @@ function stateCell(use, now) {
     stateBadge({ may_run: use.may_run, reason: use.reason, warnings }, use),
     days > 0 && endBadge('Ends', days),
     use.may_run && use.valid_until !== use.approval_expires && use.valid_until && note('until ', day(use.valid_until)),
-    use.differs && badge('danger', 'Not what was deployed'),
+    use.differs && badge('danger', use.how === 'observed' ? 'Not what was deployed' : DIFFERS),
     !use.may_run && note(prose(use.why)),
   );
 }
@@ -185,7 +187,7 @@ export function modelEntry(item, now) {
       h.div(
         { class: 'row concerns' },
         item.refused_count > 0 && badge('danger', 'Serving, but must not run', { variant: 'solid' }),
-        differs && badge('danger', 'Not what was deployed'),
+        differs && badge('danger', DIFFERS),
         days.length > 0 && endBadge('Permission to run ends', Math.min(...days)),
         item.incidents.length > 0 && badge('warning', counted(item.incidents.length, 'open incident')),
       ),

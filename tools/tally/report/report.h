@@ -192,7 +192,5 @@ struct audit_result;
  * reported: TALLY_E_IO, TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err report_print(struct report *report, const struct source *source,
                                             const struct audit_result *result);
-/* Write a quoted CSV field, escaped so that a spreadsheet does not evaluate it as a formula. */
-void report_csv_field(FILE *out, const char *text);
 
 #endif

@@ -8,6 +8,7 @@
 #include "log/audit/audit.h"
 #include "log/recoveries.h"
 #include "query/document_view.h"
+#include "report/cell.h"
 #include "report/report.h"
 
 enum { REASON_SIZE = 256, BRIEF_SIZE = LIMIT_SUBJECT_SIZE, TEXT_LINES_MAX = 10 };
@@ -82,35 +83,7 @@ static char *cell_text(const json_t *value, bool brief)
     return text;
 }
 
-/* Does a control character begin here? U+0080 to U+009F are two bytes in UTF-8. */
-static bool is_control(const char *text)
-{
-    const unsigned char first = (unsigned char)text[0], second = (unsigned char)text[1];
-
-    return first < 0x20 || first == 0x7f || (first == 0xc2 && second >= 0x80 && second < 0xa0);
-}
-
 /* ---- CSV: RFC 4180 ---- */
-
-/* Spreadsheets evaluate a field as a formula if it starts with one of these characters, even
- * after spaces. */
-static bool is_formula(const char *text)
-{
-    const char *first = text + strspn(text, " ");
-
-    return *first != '\0' && (is_control(first) || strchr("=+-@", *first) != NULL);
-}
-
-void report_csv_field(FILE *out, const char *text)
-{
-    (void)fputc('"', out);
-    if (is_formula(text)) (void)fputc('\'', out);
-    for (const char *c = text; *c != '\0'; c++) {
-        if (*c == '"') (void)fputc('"', out);
-        (void)fputc(*c, out);
-    }
-    (void)fputc('"', out);
-}
 
 enum { COLUMNS_MAX = 32 };
 
@@ -227,7 +200,7 @@ static enum tally_err print_json_row(const struct report *report, const json_t *
 static void put_clean(FILE *out, const char *text)
 {
     for (const char *c = text; *c != '\0'; c++) {
-        const bool control = is_control(c);
+        const bool control = report_is_control(c);
 
         (void)fputc(control ? '?' : *c, out);
         if (control && (unsigned char)*c == 0xc2) c++;

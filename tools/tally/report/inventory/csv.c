@@ -5,6 +5,7 @@
 
 #include "cli/count.h"
 #include "cli/out.h"
+#include "report/cell.h"
 #include "report/inventory/model_inventory.h"
 
 struct row {

@@ -225,11 +225,18 @@ static void put_facts(struct survey *survey, const struct model_uses *model, jso
     json_decref(payload);
 }
 
-static const char *status_of(const struct model_uses *model, uint32_t refused)
+static const char *status_of(struct survey *survey, struct model_uses *model, uint32_t refused)
 {
+    struct eligibility eligibility;
+
     if (model->serving_count > 0) return refused > 0 ? "refused" : "serving";
     if (model->uses.count == 0) return "empty";
-    return model->uses.items[0].environment[0] != '\0' ? "approved" : "registered";
+    if (model->uses.items[0].environment[0] == '\0') return "registered";
+    for (uint32_t i = 0; i < model->uses.count; i++)
+        if (use_answer(survey, &model->uses.items[i], &eligibility) &&
+            eligibility.answer.check.answer == TALLY_OK)
+            return "approved";
+    return "ineligible";
 }
 
 static json_t *item_json(struct survey *survey, struct model_uses *model, uint32_t uses_max)
@@ -240,16 +247,17 @@ static json_t *item_json(struct survey *survey, struct model_uses *model, uint32
     incidents_of_model(survey, model, incidents);
     const uint32_t refused = count_refused(survey, model, UINT32_MAX);
     const bool attention = json_object_size(incidents) > 0 || has_urgent_use(survey, model);
+    const char *status = status_of(survey, model, refused);
     json_t *uses = uses_json(survey, model, uses_max);
     const json_int_t omitted = (json_int_t)(model->uses.count - json_array_size(uses));
     json_t *item = json_pack(
         "{s:s, s:s, s:s, s:b, s:s, s:s, s:n, s:b, s:n, s:I, s:I, s:I, s:I, s:I, s:o, s:o}",
-        "model", model->model, "name", "", "status", status_of(model, refused), "attention",
-        attention, "owner", "", "tier", "", "created", "archived", false, "purpose",
-        "versions_count", (json_int_t)model->versions_count, "serving_count",
-        (json_int_t)model->serving_count, "refused_count", (json_int_t)refused,
-        "older_approvals", (json_int_t)model->older_approvals, "uses_omitted", omitted, "uses",
-        uses, "incidents", values_of(survey, incidents));
+        "model", model->model, "name", "", "status", status, "attention", attention, "owner",
+        "", "tier", "", "created", "archived", false, "purpose", "versions_count",
+        (json_int_t)model->versions_count, "serving_count", (json_int_t)model->serving_count,
+        "refused_count", (json_int_t)refused, "older_approvals",
+        (json_int_t)model->older_approvals, "uses_omitted", omitted, "uses", uses, "incidents",
+        values_of(survey, incidents));
 
     if (model->model[0] != '\0') {
         put_facts(survey, model, item);
@@ -272,7 +280,19 @@ static void add_item(struct survey *survey, struct model_uses *model,
         json_decref(item);
 }
 
-/* Every model has a tier, and therefore a setting. So do some runs. */
+static bool is_model(struct survey *survey, const char *path)
+{
+    struct subject_state state;
+    bool found = false;
+
+    return strchr(path + strlen("model/"), '/') == NULL &&
+           survey_ok(survey, subject_state_find(survey_entries(survey), path, strlen(path),
+                                                &found, &state)) &&
+           found && state.registered;
+}
+
+/* Every model has a tier, and therefore a setting. So do some runs, and any name that an
+ * incident is about. */
 static void add_models(struct survey *survey, struct model_page *page)
 {
     const struct names paths = survey_keys(survey, 'N', "model/");
@@ -283,8 +303,7 @@ static void add_models(struct survey *survey, struct model_page *page)
 
         if (!survey_ok(survey, report_continues(survey->report))) return;
         arena_reset(survey->of_model, 0);
-        if (strchr(model.model + strlen("model/"), '/') != NULL || !matches(survey, &model))
-            continue;
+        if (!is_model(survey, model.model) || !matches(survey, &model)) continue;
         page->total++;
         if (i < page->first || page->next != 0) continue;
         if (page->limit == 0 || taken++ < page->limit)

@@ -94,6 +94,24 @@ static bool states_purpose(struct survey *survey, const struct replay_item *note
     return states;
 }
 
+/* The state has no authorisation chain for a note. As for a name, every key of its actor is
+ * suspect from the start of a compromise until its declaration. */
+static bool is_compromised(struct survey *survey, const struct replay_item *note)
+{
+    const struct mirror_matches revoked = survey_find(
+        survey, (struct mirror_query){MIRROR_SUBJECT, .text = note->event.actor,
+                                      .type = EVENT_KEY_REVOKED, .from = note->record.index});
+
+    for (size_t i = 0; i < revoked.count; i++) {
+        const struct replay_item *item = survey_record(survey, revoked.items[i].index);
+
+        if (item != NULL && item->event.key_revoked.compromised &&
+            item->event.key_revoked.compromised_since <= note->record.index)
+            return true;
+    }
+    return false;
+}
+
 /* No index has the kinds of notes, so they are read from the newest on. */
 json_t *texts_purpose(struct survey *survey, const char *model, bool bounded)
 {
@@ -112,7 +130,8 @@ json_t *texts_purpose(struct survey *survey, const char *model, bool bounded)
         const struct replay_item *note =
             survey_record(survey, notes.items[notes.count - 1 - seen].index);
 
-        if (states_purpose(survey, note)) return purpose_of_note(survey, note);
+        if (states_purpose(survey, note) && !is_compromised(survey, note))
+            return purpose_of_note(survey, note);
     }
     return purpose_json("none", "", 0, false, NULL);
 }

@@ -89,7 +89,9 @@ SCHEMA(person_schema, "InventoryPerson", "The name of a principal.",
        TEXT("principal", "The principal."), STATE, TEXT("name", "The name, if it is present."));
 SCHEMA(model_schema, "InventoryModel", "A row of `tally report inventory --json`.",
        TEXT("model", "Its subject."), TEXT("name", "Its display name."),
-       TEXT("status", "This is refused, serving, approved, registered or empty."),
+       TEXT("status",
+            "This is refused, serving, approved, ineligible, registered or empty. A model is "
+            "ineligible if it has approvals, but nothing serves and none of its uses may run."),
        FLAG("attention", "The filter `attention` selects it."), TEXT("owner", "Its owner."),
        TEXT("tier", "Its risk tier."), TIME("created", "The time of its creation."),
        FLAG("archived", "It is archived."), PART("purpose", &purpose_schema, "Its purpose."),
