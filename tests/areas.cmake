@@ -98,7 +98,7 @@ tally_area(gateway
   TESTS unit/gateway/ fuzz/gateway_write "process/test_(curl_example|followers|gateway.*|http.*|passkey_api|serve.*)"
   PROGRAMS http_peer)
 tally_area(console
-  TESTS "unit/test_(cli_console|console_link)" "process/test_(console.*|decide|passkeys|verifier|witnessed_console)"
+  TESTS "unit/test_(cli_console|console_link)" "process/test_(console.*|decide|officer_week|passkeys|verifier|witnessed_console)"
   PROGRAMS parity chain_vectors client_data_forms)
 tally_area(notify
   TESTS unit/delivery/ unit/notify/ process/test_notify)

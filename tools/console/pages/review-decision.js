@@ -3,6 +3,7 @@ import { voteButtons, withdrawButton } from '../sign/actions.js';
 import { copyButton } from '../ui/dom.js';
 import { decodedName, inert } from '../ui/inert.js';
 import { personLink } from '../ui/names.js';
+import { promoteButton } from '../sign/promotion.js';
 import { rowMark } from '../ui/records.js';
 import { stateBadge } from '../ui/state.js';
 import { badge, capitalised, card, h, icon } from '../ui/ui.js';
@@ -141,7 +142,10 @@ function undecided(review, verifyPage) {
   return [
     approvals(review),
     requirements(open),
-    review.state === 'ready' && commandFor('How to promote the version', 'promote', review),
+    review.state === 'ready' && [
+      h.p(promoteButton(open, verifyPage)),
+      commandFor('How to promote the version with a key file', 'promote', review),
+    ],
     h.div(
       { class: 'decision-buttons' },
       open.not_for_you && !voted && h.p({ class: 'note' }, phrase(open.not_for_you), '.'),

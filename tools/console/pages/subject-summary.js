@@ -1,6 +1,8 @@
 // The top of the page of a subject that is not a model or a version: what it is, what was recorded against it, and
 // which serving versions it concerns.
+import { withdrawDataButton } from '../sign/consent.js';
 import { hasUsers } from './impact.js';
+import { closeIncidentButton, openIncidentButton } from '../sign/incidents.js';
 import { personLink, subjectLink, subjectName } from '../ui/names.js';
 import { rowMark } from '../ui/records.js';
 import { servingCard } from './serving.js';
@@ -81,6 +83,16 @@ const inheritedCard = (inherited) =>
     fields(inherited.map(({ subject, reason }) => [INHERITED.get(reason) ?? reason, subjectLink(subject)])),
   );
 
+/** @param {string} subject @param {Row[]} rows */
+function decisions(subject, rows) {
+  const [kind] = subject.split('/');
+  if (kind === 'incident') return !rows.some((row) => row.type === 'incident.closed') && closeIncidentButton(subject);
+  return [
+    ['base', 'dataset', 'endpoint'].includes(kind) && openIncidentButton(subject),
+    kind === 'dataset' && withdrawDataButton(subject),
+  ];
+}
+
 /** @param {any} row A row of `tally status`. @param {string} subject */
 const concerns = (row, subject) =>
   row.endpoint === subject ||
@@ -103,9 +115,11 @@ export function subjectSummary(subject, history, serving, inherited) {
     pageHeader(subjectName(subject), {
       subtitle: KINDS.get(kind) ?? capitalised(kind),
       badges: badges(rows),
-      actions:
+      actions: [
         kind === 'principal' &&
-        h.a({ class: 'button', href: `#/search/${encodeURIComponent(subject)}` }, 'Find their actions'),
+          h.a({ class: 'button', href: `#/search/${encodeURIComponent(subject)}` }, 'Find their actions'),
+        registration && decisions(subject, rows),
+      ],
     }),
     inherited.length > 0 && inheritedCard(inherited),
     registration && card('Details', details(registration, rows)),

@@ -1,16 +1,19 @@
 // The page of one version: its state in each environment, its evidence, and its complete history.
 import { statusButtons, withdrawButton } from '../sign/actions.js';
 import { askJson } from '../api.js';
+import { assessButton, releaseButton } from '../sign/assessments.js';
 import { compareForm } from './compare.js';
 import { documentOf, foldedDocument, reportsOf } from '../ui/documents.js';
 import { evaluationsOf, resultsOf } from './evaluations.js';
 import { historyAddress, historyList } from './history.js';
 import { impactCards } from './impact.js';
 import { me } from '../sign/identity.js';
+import { openIncidentButton } from '../sign/incidents.js';
 import { evaluationSection } from './metrics.js';
 import { personLink } from '../ui/names.js';
 import { packButton } from './pack.js';
 import { deferred } from '../ui/paging.js';
+import { requestButton } from '../sign/promotion.js';
 import { rowMark } from '../ui/records.js';
 import * as registry from './registry.js';
 import { valueWord } from './sentences.js';
@@ -47,9 +50,18 @@ const withdrawal = ({ request, version, environment }) =>
     return requests.map((/** @type {any} */ one) => withdrawButton(one));
   });
 
+/** The button that asks for an approval or its renewal, unless a request is open. @param {State} state */
+function requesting({ answer, request, version, environment }) {
+  if ((request && !request.stuck) || ['revoked', 'retired', 'quarantined'].includes(answer.reason)) return null;
+  return h.p(requestButton(version, environment, answer.approved || answer.reason === 'approval_expired'));
+}
+
 /** @param {State[]} states */
 function stateCard(states) {
-  const rows = states.map((state) => [state.environment, [stateView(state, { detailed: true }), withdrawal(state)]]);
+  const rows = states.map((state) => [
+    state.environment,
+    [stateView(state, { detailed: true }), withdrawal(state), requesting(state)],
+  ]);
   return card(
     { title: 'State', id: 'states', aside: h.span({ class: 'note' }, 'As reported by the ledger') },
     rows.length > 0
@@ -77,7 +89,7 @@ function evidenceCard({ rows, subject }) {
     );
   });
   return card(
-    { title: 'Evidence', id: 'evidence' },
+    { title: 'Evidence', id: 'evidence', aside: assessButton(subject) },
     evaluations.map((one) =>
       evaluationSection(one, { own: `Version ${registry.numberOf(subject)}` }, reportsOf(one.row)),
     ),
@@ -137,7 +149,14 @@ export async function versionPage(subject) {
   return [
     pageHeader(title, {
       breadcrumbs,
-      actions: [packButton(subject), !has('revoked') && statusButtons(subject, { quarantined: has('quarantined') })],
+      actions: [
+        packButton(subject),
+        openIncidentButton(subject),
+        !has('revoked') && [
+          releaseButton(subject, version.rows),
+          statusButtons(subject, { quarantined: has('quarantined') }),
+        ],
+      ],
     }),
     mustStop(states),
     withSidebar(

@@ -12,8 +12,8 @@ import { chooseSigner } from './signer.js';
 import { commandLine, confirmAndSign, finish, foreseenDenial, requireUnexpired } from './signing.js';
 import { runSteps } from './steps.js';
 import { isReadOnly } from './submit.js';
-import { button, callout, capitalised, h } from '../ui/ui.js';
-import { moment, policyText, said, shortfalls } from '../ui/words.js';
+import { callout, capitalised, h } from '../ui/ui.js';
+import { moment, policyText, said, shortfalls, word } from '../ui/words.js';
 
 /** @typedef {import('./encoder.js').Message} Message */
 /** @typedef {import('./steps.js').Steps} Steps */
@@ -94,26 +94,49 @@ export function commentBox(id, text = '') {
  * @param {string} id
  * @param {[value: string, text: string][]} options
  */
-const selection = (id, options) =>
+export const selection = (id, options) =>
   h.select(
     { id, required: true },
     h.option({ value: '' }, 'Choose\u2026'),
     options.map(([value, text]) => h.option({ value }, text)),
   );
 
-/** @param {string} name An enum of event.proto. */
-const causes = (name) =>
+/**
+ * @param {string} id
+ * @param {string} name An enum of event.proto.
+ */
+export const enumSelection = (id, name, text = word) =>
   selection(
-    'cause',
-    [...schemaNow().get(name).rows.values()].slice(1).map((value) => [value, causeWord(value)]),
+    id,
+    [...schemaNow().get(name).rows.values()].slice(1).map((value) => [value, text(value)]),
   );
+
+/** @param {string} name An enum of event.proto. */
+const causes = (name) => enumSelection('cause', name, causeWord);
+
+/** A value of an enum as a command takes it. @param {string} value */
+export const optionWord = (value) => word(value).replaceAll(' ', '-');
+
+/** A version as a command takes it. @param {string} subject */
+export const versionOption = (subject) => `--version=${subjectName(subject).replace(' ', '/')}`;
+
+export const incidentBox = (required = false) =>
+  h.input({ id: 'incident', required, pattern: '[a-z0-9._\\-]{1,64}', title: 'Up to 64 of a-z, 0-9, ".", "_" and "-"' });
+
+/**
+ * @param {string} action
+ * @param {string} text
+ * @param {() => unknown} onclick
+ */
+export const actionButton = (action, text, onclick, kind = '') =>
+  h.button({ type: 'button', class: kind, 'data-action': action, onclick }, `${text}\u2026`);
 
 /**
  * Shows controls until their values are valid.
  * @param {Steps} steps
  * @param {unknown[]} controls
  */
-async function fillIn(steps, ...controls) {
+export async function fillIn(steps, ...controls) {
   const form = h.form({ onsubmit: (/** @type {Event} */ event) => event.preventDefault() }, controls);
   await steps.ask('form', form, [{ text: 'Continue', id: 'continue', valid: () => form.reportValidity() }]);
   steps.wait('Your browser is verifying the records.');
@@ -121,19 +144,30 @@ async function fillIn(steps, ...controls) {
 
 /**
  * Lists the keys with which another person can co-sign. The event names the key, so the first signer must choose it.
- * @param {LedgerKey[]} keys
+ * `read` returns the verified key, if one is chosen.
+ * @param {string} actor
+ * @param {boolean} required
  */
-function secondSigners(keys) {
+export async function secondSigner(actor, required = false) {
+  const keys = (await ledgerKeys()).filter((key) => !key.revoked && key.principal !== actor);
   /** @type {[string, string][]} */
   const options = keys.map((key) => {
     const origin = passkeyOrigin(key.publicKey);
     const kind = origin === null ? 'key file' : origin === location.origin ? 'passkey' : `passkey for ${origin}`;
     return [hex(key.keyId), `${person(key.principal)}, ${kind} ${hex(key.keyId).slice(0, 8)}`];
   });
-  return selection(
+  const chosen = selection(
     'second-signer',
     options.sort((a, b) => a[1].localeCompare(b[1])),
   );
+  chosen.required = required;
+  if (!required) chosen.options[0].text = 'Nobody';
+  async function read() {
+    const second = keys.find((key) => hex(key.keyId) === chosen.value);
+    if (second) await proveKey(second);
+    return second;
+  }
+  return { control: labelled(required ? 'Second signer' : 'Second signer, if the policy requires one', chosen), read };
 }
 
 // ---- votes ----
@@ -255,12 +289,11 @@ export function voteButtons(request, verifyPage) {
 function report(command, subject) {
   const revokes = command === 'revoke';
   const [cause, comment] = [causes(revokes ? 'EndCause' : 'QuarantineCause'), commentBox('reason')];
-  const incident = h.input({ id: 'incident', pattern: '[a-z0-9._\\-]+', title: 'An id of a-z, 0-9, ".", "_" and "-"' });
-  const options = `--version=${subjectName(subject).replace(' ', '/')} --cause=CAUSE${revokes ? ' --with=SECOND.pub' : ''}`;
+  const incident = incidentBox();
+  const options = `${versionOption(subject)} --cause=CAUSE${revokes ? ' --with=SECOND.pub' : ''}`;
   const title = `${revokes ? 'Revoke' : 'Quarantine'} ${subjectName(subject)}`;
   return decide(title, commandOf(command, options), async (steps, actor) => {
-    const keys = revokes ? (await ledgerKeys()).filter((key) => !key.revoked && key.principal !== actor) : [];
-    const chosen = secondSigners(keys);
+    const signer = revokes ? await secondSigner(actor, true) : undefined;
     await fillIn(
       steps,
       h.p(
@@ -269,12 +302,11 @@ function report(command, subject) {
           : 'A quarantine takes effect as soon as you sign, and lasts until an approver releases it.',
       ),
       labelled('Cause', cause),
-      revokes && labelled('Second signer', chosen),
+      signer?.control,
       labelled('Incident id (optional)', incident),
       labelled('Comment (optional)', comment),
     );
-    const second = keys.find((key) => hex(key.keyId) === chosen.value);
-    if (second) await proveKey(second);
+    const second = await signer?.read();
     return { intent: await finding(command, subject, cause.value, incident.value), comment: comment.value, second };
   });
 }
@@ -286,14 +318,10 @@ function report(command, subject) {
  */
 export function statusButtons(subject, { quarantined = false } = {}) {
   /** @type {(command: 'quarantine' | 'revoke', text: string) => Element} */
-  const action = (command, text) => {
-    const element = button(text, () => report(command, subject), 'danger');
-    element.dataset.action = command;
-    return element;
-  };
+  const action = (command, text) => actionButton(command, text, () => report(command, subject), 'danger');
   return h.div(
     { class: 'row' },
-    !quarantined && action('quarantine', 'Quarantine\u2026'),
-    action('revoke', 'Revoke\u2026'),
+    !quarantined && action('quarantine', 'Quarantine'),
+    action('revoke', 'Revoke'),
   );
 }

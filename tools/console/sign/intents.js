@@ -1,5 +1,6 @@
 // The decisions that a person can make in the browser. Each builds its event from proven records. The console's draft
 // of the same event contributes only the expected decision and the salt of the comment, and is never signed.
+// The exception is an intent with `adopt`.
 import { encode, equal, fromBase64, hex, refuse, unhex } from '../verify/bytes.js';
 import { buildEvent, commitmentOf, newEventId, openEvent } from './pending.js';
 import { contradicted, provenEvent, provenRequest, provenVersion } from './proven.js';
@@ -17,6 +18,8 @@ import { word } from '../ui/words.js';
  * @property {Message} fields The subject, the payload and any other field that the decision determines.
  * @property {string} meaning The meaning of the actor's signature, which the type of the event fixes.
  * @property {number} [expires] When the request that it answers expires, in milliseconds since 1970.
+ * @property {'comment' | 'reason'} [textKind] The option and the commitment of the person's text; by default a comment.
+ * @property {(draft: Message) => Promise<Message>} [adopt] Verifies and returns the fields that only a node can find.
  */
 
 const COMMENT_SIZE_MAX = 65536;
@@ -135,9 +138,11 @@ export async function prepare(intent, keys, comment) {
     throw new Error(`the comment is longer than the limit of ${COMMENT_SIZE_MAX} bytes; shorten it`);
   const [types, { ledger }, now] = [schemaNow(), trustNow(), Date.now()];
   const id = newEventId(now);
+  const [{ subject }, kind] = [intent.fields, intent.textKind ?? 'comment'];
+  const subjectOption = subject.startsWith('model/') ? 'version' : subject.split('/')[0];
   const { status, body } = await post('drafts', {
     command: intent.command,
-    options: { version: intent.fields.subject, ...intent.options, comment: comment || undefined },
+    options: { [subjectOption]: subject, ...intent.options, [kind]: comment || undefined },
     actor: keys[0].principal,
     signers: keys.map((key) => ({ public_key: hex(key.publicKey) })),
     event_id: hex(id),
@@ -146,17 +151,18 @@ export async function prepare(intent, keys, comment) {
   const salt = unhex(body.salts?.[0]?.salt ?? '', 32);
   if (comment && !salt) refuse('MALFORMED', 'the comment has no valid salt');
   const attached = comment && salt ? { salt, content: encode(comment) } : undefined;
+  const draft = await openEvent(types, ledger, fromBase64(body.event) ?? new Uint8Array());
   const fields = {
     ...intent.fields,
+    ...(await intent.adopt?.(draft.event)),
     event_id: id,
     actor: `principal/${keys[0].principal}`,
     required_signers: keys.map((key, i) => ({
       key_id: key.keyId,
       meaning: i === 0 ? intent.meaning : 'MEANING_APPROVE',
     })),
-    commitments: attached ? [{ kind: 'comment', hash: await commitmentOf(attached) }] : [],
+    commitments: attached ? [{ kind, hash: await commitmentOf(attached) }] : [],
   };
-  const draft = await openEvent(types, ledger, fromBase64(body.event) ?? new Uint8Array());
   const same = await buildEvent(types, ledger, { ...fields, claimed_time_ms: draft.event.claimed_time_ms });
   if (!equal(same.bytes, draft.bytes))
     refuse('MISMATCH', "the console's draft is not the event that your browser built from the signed records");

@@ -21,7 +21,7 @@ export const contradicted = (what) => refuse('MISMATCH', `the ledger's signed re
  * @param {string} hash
  * @param {string} subject
  * @param {string} [payload] The required payload, such as "approval_requested".
- * @returns {Promise<{event: Message, record: Message, eventHash: Bytes}>}
+ * @returns {Promise<{event: Message, record: Message, eventHash: Bytes, index: number}>}
  */
 export async function provenEvent(hash, subject, payload) {
   const found = await receiptOf({ event: hash });

@@ -6,7 +6,7 @@ import { causeWord } from './intents.js';
 import { person, subjectName } from '../ui/names.js';
 import { typeOf } from '../ui/proof.js';
 import { badge, h } from '../ui/ui.js';
-import { word } from '../ui/words.js';
+import { counted, word } from '../ui/words.js';
 
 /** @typedef {import('./encoder.js').Message} Message */
 /** @typedef {import('./pending.js').Pending} Pending */
@@ -15,6 +15,9 @@ import { word } from '../ui/words.js';
 /** The cause as a noun. @param {string} cause */
 const grounds = (cause) => `on grounds of ${cause === 'END_CAUSE_REPLACED' ? 'replacement' : causeWord(cause)}`;
 
+/** @param {number | bigint} ms */
+const timeText = (ms) => (ms < 8e15 ? `${new Date(Number(ms)).toISOString().replace('T', ' ').replace(/\.\d+Z$/, '')} UTC` : `${ms} ms`);
+
 /** @type {Record<string, (name: string, payload: Message, event: Message) => string>} */
 const ACTS = {
   approval_commented: (name, { file }, { refs = [] }) =>
@@ -22,9 +25,23 @@ const ACTS = {
     (file ? `, concerning the file ${file}` : ''),
   approval_granted: (name, { environment }) => `approve ${name} for ${environment}`,
   approval_rejected: (name, { cause = '' }) => `reject the request for ${name} ${grounds(cause)}`,
+  approval_requested: (name, { environment }) => `request approval of ${name} for ${environment}`,
   approval_withdrawn: (name) => `withdraw an approval or a request for ${name}`,
+  dataset_consent_withdrawn: (name, { scope, records_count: count, effective_ms: from = 0 }) =>
+    `record that consent is withdrawn for ${scope === 'CONSENT_SCOPE_ALL' ? 'all' : 'part'} of the data set ${name}` +
+    `${count ? ` (${counted(count, 'data record')})` : ''}, with effect from ${timeText(from)}`,
+  incident_closed: (name, { resolution = '' }) => `close the incident ${name} with the resolution "${word(resolution)}"`,
+  incident_opened: (name, { severity = '', kind = '', about }) =>
+    `open the incident ${name}${about ? ` about ${about}` : ''}, of the kind "${word(kind)}" and with ${word(severity)} severity`,
   key_enrolled: (name) => `enrol a new key for ${name}`,
+  principal_suspended: (name, { cause = '' }) => `suspend ${name} ${grounds(cause)}`,
+  recipe_approved: (name) => `approve the recipe ${name}`,
+  risk_assessed: (name, { tier = '', substantial_modification: answer }) =>
+    `assess ${name} as ${word(tier)} risk, and as ${answer === 'ANSWER_YES' ? 'a' : 'no'} substantial modification of its base`,
+  stage_transitioned: (name, { environment, recipe }) =>
+    `promote ${name} for ${environment}${recipe ? ` under the recipe ${recipe}` : ''}`,
   version_quarantined: (name, { cause = '' }) => `quarantine ${name} ${grounds(cause)}`,
+  version_released: (name) => `release ${name} from a quarantine`,
   version_revoked: (name, { cause = '' }) => `revoke ${name} permanently ${grounds(cause)}`,
 };
 
@@ -34,7 +51,19 @@ const MEANINGS = {
   approval_granted:
     'Your approval applies only to the files that are registered for this version. You can withdraw it until the version is promoted.',
   approval_rejected: 'A rejection closes the request. The requester can make a new one.',
+  approval_requested:
+    'A request approves nothing, and does not change an approval that is in force. The version needs the approvals that the policy requires, and then a promotion.',
   approval_withdrawn: 'The withdrawn event no longer counts, but stays in the history.',
+  dataset_consent_withdrawn:
+    "From that time on, no run can start on the data, and no version that was trained on it can be approved. Artifacts that have already served may run until the policy's grace period ends.",
+  incident_closed: 'Closing an incident does not end a quarantine or a revocation.',
+  incident_opened: 'An incident does not stop a version. To stop one, quarantine it.',
+  principal_suspended: 'They cannot act until they are reinstated, and their votes on open requests lapse permanently.',
+  recipe_approved:
+    "Once the recipe has the approvals that the policy requires, its service can get every matching version approved, and no person reviews that version.",
+  risk_assessed: "The policy can use the tier to decide what the version's approval requires.",
+  stage_transitioned: 'The version becomes approved for this environment, in place of any earlier approval of it there. This does not deploy it.',
+  version_released: 'This ends one quarantine. Any other finding against the artifact stays in force.',
   version_quarantined: 'The artifact may not run, under any name, until an approver releases it.',
   version_revoked: 'The artifact may not run again, under any name, and the version cannot be restored.',
 };
