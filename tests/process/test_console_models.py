@@ -18,6 +18,7 @@ from support import SOURCE, check
 
 sys.path.insert(0, SOURCE + "/cluster")
 from demo_ledger import Ledger
+from demo_ledger.ledger import policy
 
 ROLES = {"admin": "admin", "admin2": "admin", "author": "author", "tester": "evaluator", "officer": "approver"}
 HTML = "<img src=x onerror=alert(1)><b>{}</b>"
@@ -224,6 +225,52 @@ def versions(pages):
     pages.open("model/missing", "no model with this name")
 
 
+def people_and_recipes(pages, ledger):
+    events, clause = "[recipe.proposed, recipe.approved, recipe.withdrawn]", "{actor_role: [approver, author]}"
+    rule = f"  - {{id: 9900, permit: recipes, events: {events}, clauses: [{clause}]}}\n"
+    file = ledger.write("recipes.yaml", policy() + rule)
+    ledger.record("admin admin2", "policy publish", policy="demo", file=file)
+    grant = {"role": "author", "scope": "model/scorer", "expires": "30d"}
+    ledger.record("admin admin2", "role grant", principal="tester", **grant)
+    ledger.record("admin admin2", "principal register", principal="trainer", kind="service")
+    ledger.record("author", "code register", ledger.write("code/x", "code").parent, code="train")
+    limits = [{"name": "auc", "at_least": 0.8, "max_drop": -0.01}, {"name": "rate", "group": "a=<b>", "at_most": 0}]
+    terms = {"models": ["scorer-*"], "environment": "production", "service": "trainer", "expires": "30d"}
+    terms |= {"bases": ["small"], "code": ["train"], "data": ["old"]}
+    terms["named_data"] = {"names": ["{model}.*"], "registered_by": ["trainer"]}
+    terms["suites"] = [{"category": "quality", "suite": "holdout", "tests": "p", "metrics": limits}]
+    file = ledger.write("recipe.yaml", json.dumps(terms))
+    ledger.record("author", "recipe propose", recipe="nightly", file=file)
+    ledger.publish()
+    sentences = (
+        "trainer can get versions approved for production",
+        "up to the risk tier low",
+        "begins with scorer-",
+        "begins with {model}.",
+        "choose its own training data",
+        "auc must be at least 0.8.",
+        "auc must be at least 0.01 above the value of the version in use.",
+        "rate of the group a=<b> must be at most 0.",
+    )
+    pages.open("subject/recipe%2Fnightly", *sentences, "Nobody has approved")
+    pages.browser.shows("small", "train", "old", within="#terms")
+    check(pages.texts("#terms .mark.proven") and pages.texts(".page-header .badge") == ["Proposed"], "the proposal")
+    ledger.record("officer", "recipe approve", recipe="nightly")
+    ledger.publish()
+    pages.open("subject/principal%2Ftester", "Active", "ed25519", "unverified")
+    roles = {row.split("Held")[0][:20] for row in pages.texts("#roles tbody tr")}
+    check(roles == {"evaluatorAll subject", "authormodel/scorer20"}, f"roles: {roles}")
+    pages.open("subject/recipe%2Fnightly", "1 approval recorded")
+    ledger.record("admin", "principal suspend", principal="tester", cause="investigation")
+    ledger.record("author", "recipe withdraw", recipe="nightly")
+    ledger.publish()
+    pages.open("subject/principal%2Ftester", "cannot use its roles", "Held, but not usable")
+    check(not pages.texts("#standing .badge.success"), "a suspended person has a green badge")
+    pages.open("subject/principal%2Ftrainer", "Service", "It has no role.")
+    pages.open("subject/recipe%2Fnightly", "approves no further versions", "Withdrawn by")
+    check([NAME in text for text in pages.texts("#approvals li")] == [True], "the approver is not named")
+
+
 def history(pages):
     def listed(filters):
         pages.open("model/scorer/history/" + filters)
@@ -313,6 +360,7 @@ def main():
                 browser.wait("document.querySelector('main .mark.proven')")
                 for part in inventory, used_by, versions, history, comparison, data_sets, version_page:
                     part(Pages(browser))
+                people_and_recipes(Pages(browser), ledger)
                 expected = "api/version", "2026-02-30", "status of 503"  # version 99, a bad date, a slow first start
                 complaints = [text for text in browser.complaints if not any(part in text for part in expected)]
                 check(not complaints, f"the pages complain: {complaints}")

@@ -2,7 +2,7 @@
 import { voteButtons, withdrawButton } from '../sign/actions.js';
 import { copyButton } from '../ui/dom.js';
 import { decodedName, inert } from '../ui/inert.js';
-import { personLink } from '../ui/names.js';
+import { personLink, subjectLink } from '../ui/names.js';
 import { promoteButton } from '../sign/promotion.js';
 import { rowMark } from '../ui/records.js';
 import { stateBadge } from '../ui/state.js';
@@ -98,7 +98,7 @@ function requirements(open) {
 function outcome({ state, asked, ended, why, environment }) {
   const by = ended && [personLink(ended.actor), ' on ', moment(ended.time)];
   const mark = ended && [' ', rowMark(ended)];
-  const recipe = ended?.payload.recipe && ` under the recipe ${ended.payload.recipe}`;
+  const recipe = ended?.payload.recipe && [' under the recipe ', subjectLink(`recipe/${ended.payload.recipe}`)];
   if (state === 'approved')
     return [`This version was approved for ${environment}`, recipe, ', and promoted by ', by, '.', mark];
   if (state === 'rejected')

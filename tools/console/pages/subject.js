@@ -5,6 +5,8 @@ import { Refused } from '../verify/bytes.js';
 import { h } from '../ui/dom.js';
 import { checkComplete, trustNow } from '../receipts.js';
 import { hasUsers, impactCards } from './impact.js';
+import { personSummary } from './person.js';
+import { recipeSummary } from './recipe.js';
 import { recordList } from '../ui/records.js';
 import { readServing } from './serving.js';
 import { subjectSummary } from './subject-summary.js';
@@ -69,10 +71,18 @@ const isRegistered = (rows) => rows?.some((row) => row.allowed && row.type.endsW
 const readInherited = async (subject, rows) =>
   subject.startsWith('dataset/') && isRegistered(rows) ? (await askJson('inherited', { subject })).inherited : [];
 
+// People and recipes have their own summaries. A person keeps the general cards, but not the general header.
+async function summary(subject, rows, serving, inherited) {
+  const own = rows.filter((row) => row.allowed && row.subject === subject);
+  if (own.some((row) => row.type === 'recipe.proposed')) return recipeSummary(subject, own);
+  const [header, ...cards] = subjectSummary(subject, rows, serving, inherited);
+  return [/^principal\/[^/]+$/.test(subject) ? personSummary(subject, own) : header, cards];
+}
+
 export async function subjectPage(subject) {
   const [rows, { serving }] = await Promise.all([readHistory(subject), readServing()]);
   return [
-    subjectSummary(subject, rows ?? [], serving, await readInherited(subject, rows)),
+    await summary(subject, rows ?? [], serving, await readInherited(subject, rows)),
     hasUsers(subject) && isRegistered(rows) && impactCards(subject),
     card('History', rows ? [completeness(subject, rows), recordList([{ rows, from: 0 }])] : longHistory(subject)),
   ];
