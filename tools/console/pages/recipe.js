@@ -35,7 +35,7 @@ function limitView({ name, group, kind, limit = {} }) {
   const change = (/** @type {string} */ worse, /** @type {string} */ better) => [
     metric,
     value.startsWith('-') ? ` must be at least ${value.slice(1)} ${better}` : ` must be at most ${value} ${worse}`,
-    ' the value of the version in use.',
+    ' the value of the version in use. If none is in use, any value meets this limit.',
   ];
   const sentences = new Map([
     ['AT_LEAST', [metric, ` must be at least ${value}.`]],

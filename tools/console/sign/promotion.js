@@ -94,6 +94,7 @@ async function approvalRequest(subject, environment, reason) {
     const { evidence = [], policy_digest } = draft.approval_requested ?? {};
     const results = await Promise.all(evidence.map(provenResult));
     notes.replaceChildren(h.p(`The request lists ${counted(results.length, 'result')} for the approvers.`), h.ul(results));
+    notes.append(h.p('If a usable request is already open, this changes nothing: its results, votes and expiry stay.'));
     const stages = { from_stage: 'registered', to_stage: 'approved' };
     return { approval_requested: { environment, manifest_root: root, ...stages, evidence, policy_digest } };
   }

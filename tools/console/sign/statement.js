@@ -55,17 +55,28 @@ const MEANINGS = {
     'A request approves nothing, and does not change an approval that is in force. The version needs the approvals that the policy requires, and then a promotion.',
   approval_withdrawn: 'The withdrawn event no longer counts, but stays in the history.',
   dataset_consent_withdrawn:
-    "From that time on, no run can start on the data, and no version that was trained on it can be approved. Artifacts that have already served may run until the policy's grace period ends.",
-  incident_closed: 'Closing an incident does not end a quarantine or a revocation.',
-  incident_opened: 'An incident does not stop a version. To stop one, quarantine it.',
+    "From that time, even if only a part is withdrawn, no run can start on the data set, and no version that was " +
+    "trained on it can be approved. Within the authority of this decision, artifacts stop then, except where they " +
+    "have already served: there, the policy's grace period runs from that time.",
+  incident_closed:
+    "Closing an incident lifts any block that it causes, but does not end a quarantine or a revocation.",
+  incident_opened:
+    "An incident does not stop a running version; a quarantine does. While it is open, it can block automatic " +
+    "approvals and whatever the policy specifies.",
   principal_suspended: 'They cannot act until they are reinstated, and their votes on open requests lapse permanently.',
   recipe_approved:
     "Once the recipe has the approvals that the policy requires, its service can get every matching version approved, and no person reviews that version.",
   risk_assessed: "The policy can use the tier to decide what the version's approval requires.",
   stage_transitioned: 'The version becomes approved for this environment, in place of any earlier approval of it there. This does not deploy it.',
-  version_released: 'This ends one quarantine. Any other finding against the artifact stays in force.',
-  version_quarantined: 'The artifact may not run, under any name, until an approver releases it.',
-  version_revoked: 'The artifact may not run again, under any name, and the version cannot be restored.',
+  version_released:
+    "This ends one quarantine where the authority of this decision reaches. It can remain for the same weights " +
+    "under another model. Other findings stay in force.",
+  version_quarantined:
+    "Until they are released, these weights get no new approval. Versions that use them stop where the " +
+    "authority of this decision covers them or their declared inputs.",
+  version_revoked:
+    "The version cannot be restored, and these weights get no new approval. Other versions that use them stop " +
+    "where the authority of this decision covers them or their declared inputs.",
 };
 
 /**
