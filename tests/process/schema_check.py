@@ -57,4 +57,6 @@ def faults(schema, value, at="event"):
                 found += faults(properties[name], one, at + "." + name)
             elif schema.get("additionalProperties") is False:
                 wrong("has no field %s" % name)
+            elif "additionalProperties" in schema:
+                found += faults(schema["additionalProperties"], one, at + "." + name)
     return found

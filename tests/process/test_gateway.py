@@ -35,7 +35,8 @@ def every_schema_has_a_type():
     def visit(schema, path):
         check({"type", "$ref", "anyOf", "oneOf", "allOf"} & set(schema), f"{path} has no type")
         check(schema.get("type") != "array" or "items" in schema, f"the items of {path} have no type")
-        if schema.get("type") == "object" and "properties" not in schema and not schema.get("additionalProperties"):
+        others = schema.get("additionalProperties", True)
+        if schema.get("type") == "object" and not schema.get("properties") and others in (True, {}):
             free.add(path)
         for name, member in schema.get("properties", {}).items():
             visit(member, f"{path}.{name}")
@@ -53,10 +54,7 @@ def every_schema_has_a_type():
     for name, schema in DESCRIPTION["components"]["schemas"].items():
         visit(schema, name)
     search([DESCRIPTION["paths"], DESCRIPTION["components"]["responses"]], "")
-    exceptions = {"NewerPolicy.rules", "Comment.comment", "Diff.inputs", "Diff.training", "Pending.names"}
-    exceptions |= {"ApprovalRequest.facts", "ApprovalRequest.active", "RecordedEvent.signers"}
-    exceptions |= {"Record.state", "Record.config", "Record.term", "Record.tick", "Record.void"}
-    check(free == exceptions, f"describe the members of these objects, or update the exceptions: {free ^ exceptions}")
+    check(not free, f"describe the members of these objects: {free}")
 
 
 def unsafe_options_are_refused():

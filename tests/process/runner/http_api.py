@@ -54,7 +54,7 @@ def serve(*options: str, command: str = "gateway") -> Iterator[str]:
 
 
 def plain(schema: Any) -> Any:
-    """Resolve the references of a schema, and drop the keywords that do not validate."""
+    """Resolve the references of a schema, drop the keywords that do not validate, and forbid undescribed members."""
     if isinstance(schema, list):
         return [plain(item) for item in schema]
     if "$ref" in schema:
@@ -66,6 +66,7 @@ def plain(schema: Any) -> Any:
     result.update({key: plain(schema[key]) for key in ("items", "anyOf") if key in schema})
     if "properties" in schema:
         result["properties"] = {key: plain(one) for key, one in schema["properties"].items()}
+        result.setdefault("additionalProperties", False)
     return result
 
 
@@ -97,8 +98,10 @@ def check_described(method: str, path: str, response: Response) -> None:
             if "$ref" in described:
                 described = DESCRIPTION["components"]["responses"][described["$ref"].split("/")[-1]]
             schema = described["content"][kind].get("schema", {"allOf": []})
-            for part in schema.get("allOf", [schema]):
-                found = faults(plain(part), response.json(), path)
+            parts = plain(schema.get("allOf", [schema]))
+            members = {name: {} for part in parts for name in part.get("properties", {})}
+            for part in parts:
+                found = faults(part | {"properties": members | part.get("properties", {})}, response.json(), path)
                 check(not found, f"the response contradicts the description: {found}")
 
 

@@ -1,19 +1,7 @@
 #include "server/api/read_schemas.h"
 
-#include <jansson.h>
-
-#include "base/alloc.h"
-#include "formats/event/json/event_describe.h"
-
-#define TEXT(name, ...)     {name, API_TEXT, .text = __VA_ARGS__}
-#define HASH(name, ...)     {name, API_HASH, .text = __VA_ARGS__}
-#define TIME(name, ...)     {name, API_TIME, .text = __VA_ARGS__}
-#define FLAG(name, ...)     {name, API_FLAG, .text = __VA_ARGS__}
-#define NUMBER(name, ...)   {name, API_NUMBER, .text = __VA_ARGS__}
-#define PART(name, of, ...) {name, API_OBJECT, .schema = (of), .text = __VA_ARGS__}
-#define LIST(name, of, ...)                                                                    \
-    {name, API_OBJECT, .list = true, .schema = (of), .text = __VA_ARGS__}
-#define MAYBE .optional = true
+#include "server/api/dossier_schemas.h"
+#include "server/api/schema_rows.h"
 
 /* ---- answers ---- */
 
@@ -121,10 +109,15 @@ static const struct api_schema due = {
     "Task", "An emergency to review, an erasure or a recipe to approve.",
     API_FIELDS(due_fields)};
 
+SCHEMA(newer_rule, "NewerRule", "A rule that differs in the newer edition.",
+       NUMBER("id", "Its number."), TEXT("rule", "Its name."),
+       TEXT("change", "This is new, changed or gone."),
+       TEXT("asks", "Its clauses, for people.", .list = true));
+
 static const struct api_field newer_fields[] = {
     TEXT("policy", "The name of the built-in policy."),
     NUMBER("version", "The version that is in force."),
-    LIST("rules", NULL, "The rules that differ."),
+    LIST("rules", &newer_rule, "The rules that differ."),
 };
 static const struct api_schema newer = {"NewerPolicy", "A newer edition of the policy.",
                                         API_FIELDS(newer_fields)};
@@ -232,10 +225,30 @@ static const struct api_field comment_fields[] = {
     TEXT("file", "The path of the file that it is about.", MAYBE),
     HASH("answers", "For an answer, the hash of its question.", MAYBE),
     FLAG("answered", "For a question, whether another person has answered it.", MAYBE),
-    PART("comment", NULL, "The text, if the server has a document store.", MAYBE),
+    PART("comment", &document_view_schema, "The text, if the server has a document store.",
+         MAYBE),
 };
 static const struct api_schema comment = {"Comment", "A question or an answer about a request.",
                                           API_FIELDS(comment_fields)};
+
+SCHEMA(other_comment, "OtherComment", "A comment on the version, outside the discussion.",
+       HASH("event", "The hash of its event."), TEXT("type", "The type of that event."),
+       TEXT("by", "The writer."), TIME("time", "The time of its record."),
+       PART("comment", &document_view_schema, "The text."));
+SCHEMA(change, "RequestChange", "The change request that an approval request names.",
+       TEXT("subject", "Its subject."), TEXT("model", "The model that it is about.", MAYBE),
+       TEXT("kind", "The kind of change.", MAYBE), TEXT("by", "The requester."),
+       TIME("time", "The time of its record."),
+       PART("rationale", &document_view_schema, "Its rationale.", MAYBE));
+SCHEMA(metric, "RequestMetric", "A metric, with the policy's threshold for it.",
+       TEXT("category", "The category of the evaluation."),
+       TEXT("suite", "The name of the suite."), TEXT("name", "The name of the metric."),
+       TEXT("group", "The measured group.", MAYBE),
+       TEXT("value", "The value, as a decimal number.", MAYBE),
+       TEXT("value_in_use", "The value of the version in use.", MAYBE),
+       TEXT("threshold", "The threshold, for people.", MAYBE),
+       TEXT("limit", "The number that the value is compared with.", MAYBE),
+       TEXT("outcome", "The result of that comparison.", MAYBE));
 
 static const struct api_field request_fields[] = {
     HASH("request", "The hash of the request's event."),
@@ -259,9 +272,18 @@ static const struct api_field request_fields[] = {
     LIST("discussion", &comment, "The questions and answers, oldest first.", MAYBE),
     NUMBER("unanswered", "The number of questions without an answer.", MAYBE),
     FLAG("to_answer", "A question waits for the principal's answer.", MAYBE),
-    PART("facts", NULL, "The artifact, its inputs and its results.", MAYBE),
-    PART("active", NULL, "The version in use, and the differences from it.", MAYBE),
+    PART("facts", &facts_schema, "The artifact, its inputs and its results.", MAYBE),
+    PART("active", &version_in_use_schema, "The version in use, and the differences from it.",
+         MAYBE),
     PART("diff", &diff_schema, "How the version differs from the one in use.", MAYBE),
+    LIST("metrics", &metric, "The metrics and their thresholds.", MAYBE),
+    NUMBER("metrics_omitted", "The number of metrics that are not listed.", MAYBE),
+    TEXT("version_in_use", "The version that relative thresholds compare with.", MAYBE),
+    PART("reason", &document_view_schema, "The requester's reason.", MAYBE),
+    LIST("documents", &document_view_schema, "The request's other documents.", MAYBE),
+    PART("model_card", &document_view_schema, "The version's model card.", MAYBE),
+    LIST("comments", &other_comment, "The other comments on the version.", MAYBE),
+    PART("change", &change, "The change request that caused it.", MAYBE),
     TEXT("why", "Why a stuck request cannot be completed.", MAYBE),
     FLAG("again", "A new request could replace the stuck one.", MAYBE),
 };
@@ -273,13 +295,13 @@ static const struct api_field pending_fields[] = {
     LIST("stuck", &request, "The requests that can no longer be completed."),
     LIST("others", &due, "The other tasks."),
     NUMBER("hidden", "The number of requests that do not wait for the principal."),
-    PART("names", NULL, "People's names by principal, if the server has a document store.",
-         MAYBE),
+    {"names", API_TEXTS,
+     .text = "People's names by principal, if the server has a document store.", MAYBE},
 };
 const struct api_schema pending_schema = {"Pending", "The output of `tally pending --json`.",
                                           API_FIELDS(pending_fields)};
 
-/* ---- subjects and records ---- */
+/* ---- subjects and rules ---- */
 
 static const struct api_field subject_fields[] = {
     TEXT("subject", "The subject."),
@@ -292,78 +314,12 @@ static const struct api_field subject_fields[] = {
 const struct api_schema subject_schema = {
     "Subject", "The output of `tally get --subject --json`.", API_FIELDS(subject_fields)};
 
-/* Merges the schemas of `tally schema`. Each payload becomes a component. */
-static json_t *build_event(json_t *components)
-{
-    json_t *properties = json_object();
-    struct arena *arena = NULL;
-
-    ALLOCATED(arena_open(0, &arena) == TALLY_OK);
-    for (size_t i = 0; i < EVENT_TYPES_COUNT; i++) {
-        char name[EVENT_PAYLOAD_NAME_SIZE];
-        struct bytes text;
-
-        ALLOCATED(event_schema(event_types[i]->type, arena, &text) == TALLY_OK);
-        json_t *schema = json_loadb((const char *)text.data, text.size, 0, NULL);
-        json_t *own = json_object_get(schema, "properties");
-        json_t *payload = json_object_get(own, event_payload_name(event_types[i]->type, name));
-
-        (void)json_object_set(payload, "description", json_object_get(schema, "description"));
-        (void)json_object_set(components, name, payload);
-        (void)json_object_set_new(own, name, schema_reference(name));
-        (void)json_object_del(json_object_get(own, "artifacts"), "contains");
-        (void)json_object_del(json_object_get(own, "refs"), "contains");
-        (void)json_object_update_missing(properties, own);
-        json_decref(schema);
-    }
-    arena_close(arena);
-    (void)json_object_set_new(properties, "subject", json_pack("{s:s}", "type", "string"));
-    return json_pack("{s:s, s:o}", "type", "object", "properties", properties);
-}
-static const struct api_schema event = {
-    "Event", "An event. It has one payload, unless it was denied and truncated.",
-    .build = build_event};
-
-static const struct api_field decision_fields[] = {
-    TEXT("verdict", "Whether the event was allowed."),
-    NUMBER("failed_rules", "The numbers of the rules that denied it.", .list = true, MAYBE),
-    NUMBER("policy_version", "The version of the policy that decided.", MAYBE),
-    HASH("policy_digest", "The digest of that policy.", MAYBE),
-};
-static const struct api_schema decision = {"Decision", "The ledger's decision about an event.",
-                                           API_FIELDS(decision_fields)};
-
-static const struct api_field recorded_fields[] = {
-    PART("event", &event, "The event."),
-    HASH("event_hash", "The hash of the event."),
-    TEXT("type", "The type of the event, such as version.registered.", MAYBE),
-    LIST("signers", NULL, "The keys that signed it, with their meanings.", MAYBE),
-    PART("decision", &decision, "The decision."),
-    TEXT("failed_rule_names", "The names of the rules that denied it.", .list = true, MAYBE),
-};
-static const struct api_schema recorded = {"RecordedEvent", "An event with its decision.",
-                                           API_FIELDS(recorded_fields)};
-
-static const struct api_field record_fields[] = {
-    NUMBER("index", "The position in the log."),
-    NUMBER("time_ms", "The ledger time, in milliseconds since 1970."),
-    HASH("leaf_hash", "The hash of the record in the Merkle tree."),
-    PART("event", &recorded, "The body of an event record.", MAYBE),
-    PART("state", NULL, "The body of the record that ends a checkpoint.", MAYBE),
-    PART("config", NULL, "The body of a change of configuration.", MAYBE),
-    PART("term", NULL, "The body of the record that begins a leader's term.", MAYBE),
-    PART("tick", NULL, "The body of a record that only advances the time.", MAYBE),
-    PART("void", NULL, "The body of a record that replaces an invalid block.", MAYBE),
-};
-const struct api_schema record_schema = {
-    "Record", "The output of `tally get --index --json`. It has exactly one body.",
-    API_FIELDS(record_fields)};
-
 static const struct api_field rule_fields[] = {
     NUMBER("id", "The number of the rule."),
     TEXT("name", "The name of the rule."),
     TEXT("text", "Why the rule failed."),
     TEXT("remedy", "What to do about it.", MAYBE),
+    TEXT("details", "Why no delegation covers the event.", .list = true, MAYBE),
 };
 const struct api_schema rule_schema = {"FailedRule", "A rule that denied an event.",
                                        API_FIELDS(rule_fields)};

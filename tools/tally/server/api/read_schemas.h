@@ -5,7 +5,7 @@
 #include "server/api/schema.h"
 
 extern const struct api_schema answer_schema, brief_answer_schema, live_schema, status_schema,
-    pending_schema, diff_schema, subject_schema, record_schema, rule_schema, effects_schema,
+    pending_schema, diff_schema, subject_schema, rule_schema, effects_schema,
     environment_answer_schema;
 
 #endif

@@ -143,6 +143,8 @@ static const struct api_field fields[] = {
     {"remedy", API_TEXT, .text = "What to do, unless `detail` says it.", .optional = true},
     {"failed_rules", API_OBJECT, .text = "The rules that denied an event.", .optional = true,
      .list = true, .schema = &rule_schema},
+    {"notes", API_TEXT, .text = "A command's notes and warnings for people.", .optional = true,
+     .list = true},
 };
 const struct api_schema problem_schema = {"Problem", "An error, in the format of RFC 9457.",
                                           API_FIELDS(fields)};

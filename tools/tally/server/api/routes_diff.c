@@ -1,18 +1,10 @@
 /* The route that compares two versions, with the schema of query/diff.h. */
 #include "query/diff.h"
+#include "server/api/dossier_schemas.h"
 #include "server/api/read_schemas.h"
 #include "server/api/reads.h"
 #include "server/api/routes.h"
-
-#define TEXT(name, ...)     {name, API_TEXT, .text = __VA_ARGS__}
-#define HASH(name, ...)     {name, API_HASH, .text = __VA_ARGS__}
-#define NUMBER(name, ...)   {name, API_NUMBER, .text = __VA_ARGS__}
-#define PART(name, of, ...) {name, API_OBJECT, .schema = (of), .text = __VA_ARGS__}
-#define LIST(name, of, ...) PART(name, of, __VA_ARGS__, .list = true)
-#define MAYBE               .optional = true
-#define SCHEMA(id, name, text, ...)                                                            \
-    static const struct api_field id##_fields[] = {__VA_ARGS__};                               \
-    static const struct api_schema id = {name, text, API_FIELDS(id##_fields)}
+#include "server/api/schema_rows.h"
 
 #define CHANGE TEXT("change", "This is added, changed or removed.")
 #define UNKNOWN                                                                                \
@@ -91,8 +83,8 @@ static const struct api_field diff_fields[] = {
     PART("weights", &weights, "The weights."),
     PART("hosted", &hosted, "The identifiers, if either version is hosted.", MAYBE),
     PART("runs_on", &runs_on, "The sources, if either version consists of prompts.", MAYBE),
-    PART("inputs", NULL, "The bases, data sets and sources.", MAYBE),
-    PART("training", NULL, "The training runs.", MAYBE),
+    PART("inputs", &diff_inputs_schema, "The bases, data sets and sources.", MAYBE),
+    PART("training", &diff_training_schema, "The training runs.", MAYBE),
 };
 const struct api_schema diff_schema = {"Diff", "The output of `tally diff --json`.",
                                        API_FIELDS(diff_fields)};

@@ -9,6 +9,7 @@
 #include "server/api/page.h"
 #include "server/api/read_schemas.h"
 #include "server/api/reads.h"
+#include "server/api/record_schemas.h"
 #include "server/api/routes.h"
 
 enum { PAGE_DEFAULT = 100, PAGE_MAX = 500, WAIT_S_MAX = 25 };

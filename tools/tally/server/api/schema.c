@@ -22,7 +22,8 @@ static enum tally_err refuse(const struct api_field *field, struct tally_diag *d
                                         [API_HASH] = "64 lower-case hexadecimal digits",
                                         [API_TIME] = "a time",
                                         [API_BASE64] = "base64 with padding",
-                                        [API_OBJECT] = "an object"};
+                                        [API_OBJECT] = "an object",
+                                        [API_TEXTS] = "an object"};
     const char *each = field->list ? "each item of " : "";
     char words[200];
     struct text list = text_begin(words, sizeof words);
@@ -57,6 +58,7 @@ static bool has_type(const struct api_field *field, const json_t *value)
     case API_BASE64:
         return size > 0 && base64_decode(text, size, NULL);
     case API_OBJECT:
+    case API_TEXTS:
         return json_is_object(value);
     case API_TEXT:
     case API_TIME:
@@ -221,8 +223,10 @@ static json_t *describe_value(const struct api_field *field, bool request, json_
         return json_pack("{s:s, s:s, s:s}", "type", "string", "contentEncoding", "base64",
                          "pattern", "^[A-Za-z0-9+/]+={0,2}$");
     case API_OBJECT:
-        return field->schema == NULL ? json_pack("{s:s}", "type", "object")
-                                     : schema_describe(field->schema, request, components);
+        return schema_describe(field->schema, request, components);
+    case API_TEXTS:
+        return json_pack("{s:s, s:{s:s}}", "type", "object", "additionalProperties", "type",
+                         "string");
     case API_TEXT:
         break;
     }

@@ -21,7 +21,8 @@ enum api_type {
     API_HASH,   /* 64 lower-case hex digits */
     API_TIME,   /* RFC 3339, in UTC; only in responses */
     API_BASE64, /* canonical base64 with padding */
-    API_OBJECT, /* described by `schema`, or any object if that is NULL */
+    API_OBJECT, /* described by `schema` */
+    API_TEXTS,  /* an object that maps names to strings; only in responses */
 };
 
 struct api_field {

@@ -1,0 +1,146 @@
+#include "server/api/dossier_schemas.h"
+
+#include "server/api/record_schemas.h"
+#include "server/api/schema_rows.h"
+
+#define ACT_FIELDS                                                                             \
+    TEXT("by", "The actor of its event."), TIME("time", "The time of its record."),            \
+        HASH("event", "The hash of its event.")
+#define CAUSE TEXT("cause", "The cause that its event states.", MAYBE)
+
+SHARED_SCHEMA(document_view_schema, "DocumentView", "A document that an event names.",
+              TEXT("role", "What it is to the event, such as reason or report."),
+              HASH("hash", "Its digest or its commitment."),
+              TEXT("state", "This is present, missing, damaged, unreadable or erased."),
+              NUMBER("size", "Its size in bytes, if it is present.", MAYBE),
+              TEXT("text", "The text of a reason, comment, purpose, rationale or model card.",
+                   MAYBE),
+              FLAG("truncated", "The text was cut at 64 KiB.", MAYBE),
+              FLAG("proven", "For a model card, whether it is a file of the artifact.", MAYBE),
+              FLAG("template", "The model card is an unfilled template.", MAYBE));
+
+/* ---- inputs ---- */
+
+SCHEMA(inheritance, "Inheritance", "Why a version has an input that it does not name.",
+       TEXT("how", "This is source (an input of the version `from`), derived (the data set "
+                   "`from` is derived from it) or attributed (by the ledger, to the weights)."),
+       TEXT("from", "The subject through which it is inherited.", MAYBE));
+
+#define INPUT_FIELDS                                                                           \
+    TEXT("subject", "Its subject."), TEXT("state", "Its state, such as quarantined.", MAYBE),  \
+        PART("inherited", &inheritance, "Present unless the version names it.", MAYBE)
+
+SCHEMA(input, "FactInput", "A base model, a data set or a source of a version.", INPUT_FIELDS);
+SCHEMA(licence, "FactLicence", "The licence of an input.",
+       TEXT("input", "The subject of the input."),
+       TEXT("licence", "The licence, if one is recorded.", MAYBE),
+       TEXT("stated_by", "The subject whose record states it.", MAYBE));
+
+/* ---- results ---- */
+
+SCHEMA(act, "FactDecision", "A rejection or a retraction.", ACT_FIELDS, CAUSE);
+SCHEMA(result, "FactResult", "An evaluation, an attestation or a risk assessment.", ACT_FIELDS,
+       TEXT("kind", "The category of an evaluation, the kind of an attestation, or risk.",
+            MAYBE),
+       TEXT("suite", "The name of the suite.", MAYBE),
+       HASH("suite_digest", "The digest of an evaluation's tests.", MAYBE),
+       TEXT("result", "The recorded verdict, or the assessed tier.", MAYBE),
+       {"metrics", API_TEXTS, .text = "The overall values as decimal numbers, by metric."},
+       NUMBER("samples", "The number of samples.", MAYBE),
+       TEXT("measured_model", "The model that the result file names.", MAYBE),
+       TEXT("version", "The version that it was recorded for, if that is another one.", MAYBE),
+       TEXT("artifact", "How the measured artifact relates to this one.", MAYBE),
+       TEXT("note", "The node's remark, for people.", MAYBE),
+       TEXT("outcome", "How the policy judges an evaluation.", MAYBE),
+       FLAG("counts", "It counts towards a requirement of the policy.", MAYBE),
+       FLAG("blocks", "It prevents the approval.", MAYBE),
+       TEXT("missed", "In a suite's history, why the run is a miss.", MAYBE),
+       PART("retracted", &act, "In a suite's history, its retraction.", MAYBE),
+       LIST("documents", &document_view_schema, "The documents that it names.", MAYBE));
+SCHEMA(suite, "FactSuite", "The runs of one suite on an artifact and on its weights.",
+       TEXT("kind", "The category of the evaluations."),
+       TEXT("suite", "The name of the suite."),
+       NUMBER("misses", "The number of runs that are misses."),
+       TEXT("last_miss", "Why the newest of those is a miss.", MAYBE),
+       FLAG("passed_after_misses", "The suite was passed after a miss."),
+       NUMBER("omitted", "The number of older runs that are not listed."),
+       LIST("runs", &result, "The runs, oldest first."));
+
+#define RESULTS_FIELDS(...)                                                                    \
+    LIST("results", &result, "One result for each kind and suite.", __VA_ARGS__),              \
+        LIST("other_results", &result, "The results that those do not include.", __VA_ARGS__)
+
+/* ---- a version ---- */
+
+SCHEMA(setback, "FactSetback", "An earlier decision against the same weights.", ACT_FIELDS,
+       TEXT("type", "This is rejected, request_withdrawn, approval_withdrawn, quarantined or "
+                    "revoked."),
+       CAUSE, TEXT("environment", "The environment of the request or the approval.", MAYBE),
+       TEXT("version", "The version that it concerns, if that is another one.", MAYBE));
+SCHEMA(relative, "FactRelative", "Another version with the same weights.",
+       TEXT("version", "Its subject."), HASH("manifest_root", "Its manifest root."));
+
+SHARED_SCHEMA(facts_schema, "Facts", "The unverified facts about a version, for an approver.",
+              TEXT("version", "Its subject."), TEXT("registered_by", "Who registered it."),
+              TIME("registered", "When it was registered."),
+              HASH("event", "The hash of its registration."),
+              HASH("manifest_root", "Its manifest root."),
+              TEXT("kind", "Its kind, such as adapter.", MAYBE),
+              TEXT("hosted", "The identifier of a hosted model.", MAYBE),
+              FLAG("pickle", "The artifact contains a pickle.", MAYBE),
+              PART("config", &adapter_config_schema, "Its configuration.", MAYBE),
+              TEXT("authors", "The principals who count as its authors.", .list = true),
+              PART("base", &input, "The base model that it names.", MAYBE),
+              LIST("data", &input, "Its data sets, including inherited ones."),
+              LIST("sources", &input, "The versions that it is made from, and their bases."),
+              TEXT("inputs_incomplete", "Why it may have inputs that are not listed.", MAYBE),
+              LIST("licences", &licence, "The licences of its inputs.", MAYBE),
+              RESULTS_FIELDS(.optional = false),
+              NUMBER("results_omitted", "The number of results that are not listed.", MAYBE),
+              LIST("runs", &suite, "The history of each suite."),
+              LIST("rejections", &act, "The rejections of this version."),
+              LIST("setbacks", &setback, "The decisions against its weights, oldest first."),
+              LIST("same_weights", &relative, "The others that `runs` and `setbacks` cover."),
+              TEXT("limits", "Which lists may be incomplete, and why.", .list = true, MAYBE));
+SHARED_SCHEMA(version_in_use_schema, "VersionInUse",
+              "The version of the same model that is in use in the environment.",
+              TEXT("version", "Its subject."),
+              TEXT("endpoint", "The endpoint at which it is live.", MAYBE),
+              RESULTS_FIELDS(MAYBE),
+              TEXT("changes", "The differences from it, for people.", .list = true));
+
+/* ---- two versions ---- */
+
+#define STATE_FIELDS                                                                           \
+    TEXT("state", "This is same, different or unknown."),                                      \
+        TEXT("reason", "Why the comparison is impossible or incomplete.", MAYBE)
+
+SCHEMA(changed_input, "DiffInput", "An input of either version.", INPUT_FIELDS,
+       TEXT("kind", "This is base, data or source."),
+       TEXT("change", "This is added, removed, kept or unknown."),
+       TEXT("reason", "Why the new version may still depend on it.", MAYBE),
+       PART("was_inherited", &inheritance, "How the old version had a kept input.", MAYBE));
+SHARED_SCHEMA(diff_inputs_schema, "DiffInputs", "How the inputs differ.", STATE_FIELDS,
+              LIST("items", &changed_input, "The inputs of both versions."));
+
+SCHEMA(run, "DiffTrainingRun", "The training run of a version.",
+       TEXT("subject", "Its subject."), TEXT("by", "Who started it."),
+       TIME("time", "When its start was recorded."));
+SCHEMA(setting, "DiffSetting", "A hyper-parameter that differs.", TEXT("key", "Its path."),
+       TEXT("from", "The old value.", MAYBE), TEXT("to", "The new value.", MAYBE));
+SCHEMA(part, "DiffTrainingPart", "One aspect of two training runs.",
+       TEXT("what",
+            "This is method, code, hyper_parameters, seed, image, accelerator or merge."),
+       STATE_FIELDS, TEXT("from", "The old value.", MAYBE), TEXT("to", "The new value.", MAYBE),
+       LIST("keys", &setting, "The hyper-parameters that differ.", MAYBE),
+       NUMBER("keys_omitted", "The number of those that are not listed.", MAYBE));
+SCHEMA(reproduction, "DiffReproduction",
+       "Another person's run with the same inputs and output.", TEXT("run", "Its subject."),
+       TEXT("by", "Who completed it."), TIME("time", "When its completion was recorded."));
+SHARED_SCHEMA(diff_training_schema, "DiffTraining", "How the training runs differ.",
+              STATE_FIELDS, PART("from", &run, "The old version's run.", MAYBE),
+              PART("to", &run, "The new version's run.", MAYBE),
+              LIST("parts", &part, "The aspects that are compared."),
+              TEXT("missing", "What is lacking to repeat the new run.", .list = true),
+              LIST("reproduced", &reproduction, "The runs that reproduce the new one."),
+              TEXT("limits", "Why that list may be incomplete.", .list = true, MAYBE));

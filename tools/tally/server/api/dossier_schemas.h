@@ -1,0 +1,10 @@
+/* dossier_schemas - The schemas of the JSON of query/dossier.h and query/document_view.h. */
+#ifndef API_DOSSIER_SCHEMAS_H
+#define API_DOSSIER_SCHEMAS_H
+
+#include "server/api/schema.h"
+
+extern const struct api_schema document_view_schema, facts_schema, version_in_use_schema,
+    diff_inputs_schema, diff_training_schema;
+
+#endif
