@@ -107,6 +107,31 @@ def withdraw_the_data(person):
     check(answer()["reason"] == "data_withdrawn", answer())
 
 
+def approve_a_recipe(person):
+    record("policy publish --key=alice --with=bob --policy=pipeline --delay=0s")
+    record("principal register --key=alice --with=bob --principal=trainer --kind=service")
+    record("principal update --key=alice --with=bob --principal=trainer --responsible=alice")
+    Path("train").mkdir()
+    Path("train/train.py").write_text("pass\n", encoding="utf-8")
+    record("code register --key=alice --code=train train")
+    suite = {"category": "quality", "suite": "holdout", "tests": "report.txt"}
+    terms = {"models": ["scorer-*"], "environment": "production", "service": "trainer", "expires": "30d"}
+    terms |= {"bases": ["tiny-llama"], "code": ["train"], "data": ["loans"]}
+    terms["suites"] = [suite | {"metrics": [{"name": "auc", "at_least": 0.8}]}]
+    Path("recipe.yaml").write_text(json.dumps(terms), encoding="utf-8")
+    record("recipe propose --key=alice --recipe=nightly --file=recipe.yaml")
+    decide(person, "subject/recipe%2Fnightly", "approve-recipe", "approve the recipe nightly", "must be at least 0.8")
+    newest("recipe.approved")
+
+
+def suspend_a_person(person):
+    record("principal register --key=alice --with=bob --principal=leaver --kind=human")
+    record("role grant --key=alice --with=bob --principal=officer --role=admin")
+    text = "suspend leaver on grounds of departure"
+    decide(person, "subject/principal%2Fleaver", "suspend", text, cause="departure", second_signer="bob")
+    check(newest("principal.suspended")["cause"] == "SUSPENSION_CAUSE_DEPARTURE", "another cause")
+
+
 def export_the_inventory(person):
     person.visit("inventory", "#download")
     person.browser.ask("[...document.querySelectorAll('button')].find((b) => b.textContent === 'Download CSV').click()")
@@ -141,7 +166,9 @@ def main():
         assess_approve_and_promote(person)
         handle_an_incident(person)
         renew(person)
+        approve_a_recipe(person)
         withdraw_the_data(person)
+        suspend_a_person(person)
         export_the_inventory(person)
         thrown = [text for text in browser.complaints if "Failed to load resource" not in text]
         check(not thrown, f"the browser complains: {thrown}")

@@ -1,5 +1,7 @@
 // The top of the page of a person, service or robot: its state, roles and keys, from GET /v1/people/{name}.
+import { actionButton } from '../sign/actions.js';
 import { askRoute } from '../api.js';
+import { suspend } from '../sign/authority.js';
 import { mirrored } from '../ui/mirrored.js';
 import { person, personLink, subjectLink } from '../ui/names.js';
 import { badge, capitalised, card, dataTable, fields, h, pageHeader } from '../ui/ui.js';
@@ -88,7 +90,10 @@ function standingQuery(subject, newest) {
 export function personSummary(subject, rows) {
   const last = rows.find(({ type }) => type === 'principal.suspended' || type === 'principal.reinstated');
   const suspended = last?.type === 'principal.suspended';
-  const actions = [h.a({ class: 'button', href: `#/search/${encodeURIComponent(subject)}` }, 'Find their actions')];
+  const actions = [
+    h.a({ class: 'button', href: `#/search/${encodeURIComponent(subject)}` }, 'Find their actions'),
+    !suspended && actionButton('suspend', 'Suspend', () => suspend(subject), 'danger'),
+  ];
   return [
     pageHeader(person(subject), { subtitle: 'Principal', badges: suspended && badge('danger', 'Suspended'), actions }),
     card(

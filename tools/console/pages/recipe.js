@@ -1,5 +1,7 @@
 // The top of the page of a recipe: what it permits, who has approved it, and whether it has ended. The sentences follow
 // "Recipes" in docs/reference/rules.md.
+import { actionButton } from '../sign/actions.js';
+import { approveRecipe } from '../sign/authority.js';
 import { hex } from '../verify/bytes.js';
 import { personLink, rootLink, subjectLink, subjectName } from '../ui/names.js';
 import { provenEvent } from '../sign/proven.js';
@@ -125,8 +127,8 @@ export async function recipeSummary(subject, rows) {
   const approvals = all.filter((row) => all.find(({ actor }) => actor === row.actor) === row); // each person's newest
   const ended = withdrawal ? 'Withdrawn' : Number(terms.expires_ms) <= Date.now() && 'Expired';
   const state = ended || (approvals.length > 0 ? `${counted(approvals.length, 'approval')} recorded` : 'Proposed');
-  /** @type {unknown[]} */
-  const actions = [];
+  const approve = () => approveRecipe(subject, proposal.hash, termsView);
+  const actions = !ended && actionButton('approve-recipe', 'Approve the recipe', approve, 'primary');
   return [
     pageHeader(subjectName(subject), { subtitle: 'Recipe', badges: badge(ended ? 'neutral' : 'info', state), actions }),
     ended &&
