@@ -12,8 +12,8 @@ import { hash, moment } from '../ui/words.js';
 
 const CHECKPOINT_MS = 15000;
 const STATES = new Map([
-  ['suspended', 'It cannot use its roles until it is reinstated.'],
-  ['compromised', 'Its registration depends on a compromised key, so it cannot use its roles.'],
+  ['suspended', 'The roles cannot be used until the principal is reinstated.'],
+  ['compromised', 'The registration depends on a compromised key, so the roles cannot be used.'],
 ]);
 
 /** @param {number} index */
@@ -27,7 +27,7 @@ function roleState({ state }, active) {
 
 /** @param {Json} item */
 function rolesView({ roles, state }) {
-  if (roles.length === 0) return h.p('It has no role.');
+  if (roles.length === 0) return h.p('This principal has no role.');
   const cells = (/** @type {Json} */ role) => [
     role.role,
     role.scope ? h.code(role.scope) : 'All subjects',
@@ -40,7 +40,7 @@ function rolesView({ roles, state }) {
 
 /** @param {Json} item */
 function keysView({ keys }) {
-  if (keys.length === 0) return h.p('It has no key.');
+  if (keys.length === 0) return h.p('This principal has no key.');
   const cells = (/** @type {Json} */ key) => [
     [hash(key.id), key.compromised && [' ', badge('danger', 'Compromised')]],
     key.type,

@@ -14,6 +14,18 @@ import { submit } from './submit.js';
 import { callout, capitalised, h } from '../ui/ui.js';
 import { moment, policyText, said } from '../ui/words.js';
 
+/** The button that signs any other event is red. */
+const STOPS_NOTHING = new Set([
+  'approval_commented',
+  'approval_granted',
+  'approval_requested',
+  'incident_closed',
+  'recipe_approved',
+  'risk_assessed',
+  'stage_transitioned',
+  'version_released',
+]);
+
 /** @typedef {import('./encoder.js').Message} Message */
 /** @typedef {import('./pending.js').Pending} Pending */
 /** @typedef {import('./statement.js').Owners} Owners */
@@ -108,8 +120,7 @@ export async function confirmAndSign(steps, pending, owners, key, { expires, oth
   if (!required || owners.get(hex(key.keyId))?.principal !== key.principal)
     return contradicted(`the passkey that the console reports for ${key.principal}`);
   const shown = statement(pending, owners, { ...details, signer: key.principal });
-  const isHarmless = ['approval_granted', 'approval_commented'].includes(pending.event.chosen);
-  const kind = isHarmless && !details.expected.effects?.refused ? 'primary' : 'primary danger';
+  const kind = STOPS_NOTHING.has(pending.event.chosen) && !details.expected.effects?.refused ? 'primary' : 'primary danger';
   /** @type {import('./steps.js').Choice[]} */
   const choices = [{ text: 'Sign with passkey', id: 'sign', kind }];
   if (others) choices.unshift({ text: 'Not you?', id: 'other-person', kind: '' });
