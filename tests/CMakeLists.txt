@@ -87,7 +87,8 @@ function(tally_test name label timeout)
 endfunction()
 
 if(EXISTS ${PROJECT_SOURCE_DIR}/tools/dev/check)
-  tally_test(gate gate 1800 ${PROJECT_SOURCE_DIR}/tools/dev/check ${CMAKE_BINARY_DIR})
+  # With an empty cache, the analysis needs half an hour of processor time, and it yields to the process tests.
+  tally_test(gate gate 3600 ${PROJECT_SOURCE_DIR}/tools/dev/check ${CMAKE_BINARY_DIR})
   set_tests_properties(gate PROPERTIES COST 4900 RESOURCE_LOCK processors)
 endif()
 tally_test(gate/layers gate 60 ${CMAKE_CURRENT_SOURCE_DIR}/gate/test_layers.py)
