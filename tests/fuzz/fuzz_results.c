@@ -39,7 +39,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     /* The size chooses the selectors, so that a sample stays an ordinary file. */
     static const char *const selectors[] = {NULL, NULL, ".", "metrics,x=0/value", "auc,x=f1"};
     const char *select = selectors[size % (sizeof selectors / sizeof *selectors)];
-    enum tally_err err = results_read_selected(path, select, arena, &results);
+    enum tally_err err = results_read_selected(path, select, "--select", arena, &results);
 
     if (err == TALLY_OK && results.format != RESULTS_OTHER)
         err = results_narrow(&results, 0, select, arena);

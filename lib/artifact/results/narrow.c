@@ -48,8 +48,8 @@ static void fail_unknown(struct reader *reader, const struct results_task *task,
         }
         text_put(&text, "%s'%s'", i == 0 ? "" : ", ", name);
     }
-    reader_fail(reader, TALLY_E_INVALID, "--select names '%.*s', but the metrics are %s",
-                (int)strcspn(at, ","), at, names);
+    reader_fail(reader, TALLY_E_INVALID, "%s names '%.*s', but the metrics are %s",
+                reader->results->select_name, (int)strcspn(at, ","), at, names);
 }
 
 /* Adds what the selector at `at` names to `kept`, and returns the text after the selector. */

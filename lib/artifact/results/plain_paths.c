@@ -124,8 +124,9 @@ void paths_select(struct reader *reader, struct elements document, bool is_array
         if (reader->err == TALLY_OK && task->metrics_count == before)
             paths_fail(reader, document, is_array,
                        reader_text(reader,
-                                   "--select names '%.*s', which is neither a number nor an "
+                                   "%s names '%.*s', which is neither a number nor an "
                                    "object of numbers in it",
+                                   reader->results->select_name,
                                    size > PATH_SIZE_MAX ? PATH_SIZE_MAX : size, selector));
         if (*at == '\0') return;
     }
@@ -195,6 +196,7 @@ void paths_fail(struct reader *reader, struct elements document, bool is_array,
 {
     char paths[LIST_SIZE];
     struct listing listing = {.reader = reader, .text = text_begin(paths, sizeof paths)};
+    const char *option = reader->results->select_name;
 
     list_items(&listing, document, is_array, "");
     if (listing.first == NULL) {
@@ -202,10 +204,11 @@ void paths_fail(struct reader *reader, struct elements document, bool is_array,
         list_items(&listing, document, is_array, "");
     }
     if (listing.first == NULL)
-        reader_fail(reader, TALLY_E_INVALID, "%s; name the metrics with --select", cause);
+        reader_fail(reader, TALLY_E_INVALID, "%s; name the metrics with %s", cause, option);
     else
         reader_fail(reader, TALLY_E_INVALID,
-                    "%s; name the metrics, as in --select='%s' (a path may name a whole "
+                    "%s; name the metrics, as in %s%s'%s' (a path may name a whole "
                     "object, and NAME=PATH renames it). It has %s%s",
-                    cause, listing.first, paths, listing.more ? " and more" : "");
+                    cause, option, option[0] == '-' ? "=" : " = ", listing.first, paths,
+                    listing.more ? " and more" : "");
 }

@@ -143,10 +143,11 @@ static bool read_file(struct reader *reader, int fd, uint64_t size)
 
 enum tally_err results_read(const char *path, struct arena *arena, struct results *ret_results)
 {
-    return results_read_selected(path, NULL, arena, ret_results);
+    return results_read_selected(path, NULL, "--select", arena, ret_results);
 }
 
-enum tally_err results_read_selected(const char *path, const char *select, struct arena *arena,
+enum tally_err results_read_selected(const char *path, const char *select,
+                                     const char *select_name, struct arena *arena,
                                      struct results *ret_results)
 {
     struct reader reader = {
@@ -156,7 +157,8 @@ enum tally_err results_read_selected(const char *path, const char *select, struc
     bool meant = dot != NULL && reader_word_in(".csv .tsv .json .eval", dot);
     struct stat info;
 
-    *ret_results = (struct results){.tool = "", .model = "", .adapter = ""};
+    *ret_results =
+        (struct results){.tool = "", .model = "", .adapter = "", .select_name = select_name};
     if (fd < 0 || fstat(fd, &info) != 0)
         reader_fail(&reader, errno == ENOENT ? TALLY_E_NOT_FOUND : TALLY_E_IO, "%s",
                     strerror(errno));

@@ -79,6 +79,7 @@ struct results {
     struct results_task *tasks;
     uint32_t tasks_count;          /* at least 1, unless the format is RESULTS_OTHER */
     struct tally_hash file_digest; /* of the bytes that were parsed; zero for an archive */
+    const char *select_name;       /* how messages name the option --select */
     bool is_selected;              /* the parser has applied the selectors */
     const char *incomplete; /* why plain JSON shows an incomplete run, also after an error */
     /* Remarks on how the file was read, in printable ASCII and without the path. */
@@ -96,8 +97,10 @@ struct results {
 TALLY_NODISCARD enum tally_err results_read(const char *path, struct arena *arena,
                                             struct results *ret_results);
 /* Like results_read(), with the value of --select, which may be NULL. It names the values to
- * take from JSON of an unknown format. Call results_narrow() for the other formats. */
+ * take from JSON of an unknown format. Call results_narrow() for the other formats.
+ * Messages call the option `select_name`, which must outlive the results. */
 TALLY_NODISCARD enum tally_err results_read_selected(const char *path, const char *select,
+                                                     const char *select_name,
                                                      struct arena *arena,
                                                      struct results *ret_results);
 /* Keep those metrics of one task, with all their groups, that `select` names. Does nothing if

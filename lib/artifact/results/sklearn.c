@@ -176,7 +176,8 @@ static void read_by_label(struct report *report, struct elements document)
             row->cells[F1] = element_text(reader, item);
         else if (item.kind != JSON_KIND_OBJECT)
             fail_layout(reader, item.key,
-                        "is not part of one, and can be read only with --select");
+                        reader_text(reader, "is not part of one, and can be read only with %s",
+                                    reader->results->select_name));
         for (uint32_t n = 0; n < members.count; n++)
             if (field_of(members.items[n].key) < 0)
                 fail_layout(reader, members.items[n].key, "is not part of one");

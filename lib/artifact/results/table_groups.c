@@ -117,7 +117,10 @@ void table_check_summary(const struct layout *layout, uint32_t row)
                         "%s is labelled '%s', which may be a sum of the other rows; remove "
                         "it%s",
                         table_row_name(layout, row), cell,
-                        is_name ? ", or name the metrics with --select ('.' is all rows)" : "");
+                        is_name ? reader_text(reader,
+                                              ", or name the metrics with %s ('.' is all rows)",
+                                              reader->results->select_name)
+                                : "");
         else if (is_name && (is_mean(word) || reader_word_in("average durchschnitt", word)))
             reader_note(reader,
                         "%s is read as the metric '%s'; remove it if it summarises the other "

@@ -63,8 +63,9 @@ enum tally_err result_values_read(struct result_values *values)
     if (arena_open(RESULTS_MEMORY_MAX, &values->arena) != TALLY_OK)
         return context_fail(values->context, TALLY_E_NO_MEMORY, NULL);
     struct results *results = &values->results;
-    const enum tally_err err =
-        results_read_selected(values->path, values->select, values->arena, results);
+    const char *select_name = values->context->remote == NULL ? "--select" : "'select'";
+    const enum tally_err err = results_read_selected(values->path, values->select, select_name,
+                                                     values->arena, results);
 
     if (err == TALLY_OK) return err;
     const bool unreadable = values->may_attach && values->select == NULL &&

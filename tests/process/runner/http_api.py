@@ -4,6 +4,7 @@ import contextlib
 import http.client
 import json
 import os
+import re
 import secrets
 import ssl
 import subprocess
@@ -17,6 +18,11 @@ from schema_check import faults
 from support import SOURCE, check, good
 
 DESCRIPTION = json.loads(Path(SOURCE, "docs/reference/openapi.json").read_text(encoding="utf-8"))
+
+# Flags are right in a suggested command, and in advice about the server's own options.
+RIGHT_FLAGS = re.compile(
+    r"'tally [^']*'|run: tally .*|(start (it|the server) with|or raise|access to its) --.*|which --commit records"
+)
 
 
 @contextlib.contextmanager
@@ -105,12 +111,30 @@ def check_described(method: str, path: str, response: Response) -> None:
                 check(not found, f"the response contradicts the description: {found}")
 
 
+def advice(value: Any, name: str = "") -> Iterator[str]:
+    """Yield the texts of a response that explain an error or give advice."""
+    if isinstance(value, str) and name in ("detail", "details", "remedy", "why", "notes", "remarks"):
+        yield value
+    for key, part in value.items() if isinstance(value, dict) else ():
+        yield from advice(part, key)
+    for part in value if isinstance(value, list) else ():
+        yield from advice(part, name)
+
+
+def check_names_no_flag(path: str, sent: bytes, response: Response) -> None:
+    """Fail if a response names a command-line flag that the request does not contain."""
+    for text in advice(response.json()):
+        for flag in re.findall(r"(?<![\w-])--[a-z][a-z-]*", RIGHT_FLAGS.sub("", text)):
+            check(flag in path or flag.encode() in sent, f"{path} names a flag: {text}")
+
+
 class Client:
     """One connection of one caller."""
 
     def __init__(self, address: str, bearer: str = "", tls: ssl.SSLContext | None = None) -> None:
         """Prepare the connection, which is opened by the first request."""
         self.headers = {"Authorization": f"Bearer {bearer}"} if bearer else {}
+        self.sent = b""
         self.connection = (
             http.client.HTTPSConnection(address, timeout=60, context=tls)
             if tls
@@ -123,6 +147,7 @@ class Client:
         given = {name.replace("_", "-"): value for name, value in headers.items()}
         data = body if body is None or isinstance(body, bytes) else json.dumps(body).encode()
         usual = {"Content-Type": f"application/{kind}", **self.headers}
+        self.sent = data or b""
         self.connection.request(method, path, data, {**usual, **given})
 
     def receive(self, method: str, path: str) -> Response:
@@ -130,6 +155,9 @@ class Client:
         reply = self.connection.getresponse()
         response = Response(reply.status, reply.headers, reply.read())
         check_described(method, path, response)
+        kind = response.headers.get_content_type()
+        if response.body and (kind == "application/problem+json" or (method, kind) == ("POST", "application/json")):
+            check_names_no_flag(path, self.sent, response)
         return response
 
     def ask(self, path: str, body: Any = None, status: int = 200, **headers: str) -> Response:

@@ -5,6 +5,7 @@
 #include "client/gate/gate.h"
 #include "log/cluster.h"
 #include "query/answer.h"
+#include "server/api/member_words.h"
 #include "server/api/read_schemas.h"
 #include "server/api/reads.h"
 #include "server/api/routes.h"
@@ -100,9 +101,10 @@ static enum tally_err respond(struct call *call, const struct tally_gate_result 
     const struct tally_answer *answer = found->answer;
     const struct tally_bytes proof = found->proof;
     const enum tally_err verdict = answer->check.answer;
-    json_t *result = json_pack("{s:b, s:b, s:s, s:o, s:s*}", "allowed", verdict == TALLY_OK,
-                               "verified", found->verified, "reason", answer->reason, "answer",
-                               answer_json(found, NULL), "remedy", answer_remedy(answer));
+    json_t *result =
+        json_pack("{s:b, s:b, s:s, s:o, s:o*}", "allowed", verdict == TALLY_OK, "verified",
+                  found->verified, "reason", answer->reason, "answer", answer_json(found, NULL),
+                  "remedy", member_words_remedy(answer_remedy(answer)));
 
     if (result == NULL ||
         (found->question->check.proof && proof.size > 0 &&

@@ -6,6 +6,7 @@
 #include "crypto/hash.h"
 #include "log/cluster.h"
 #include "query/denial.h"
+#include "server/api/member_words.h"
 #include "server/api/response.h"
 #include "server/api/routes.h"
 #include "server/api/write_draft.h"
@@ -52,15 +53,16 @@ static enum tally_err refuse(struct call *call, enum tally_err err,
 
 static json_t *failed_rules(const struct write_draft *draft)
 {
-    return denial_json(draft->cluster.client, draft->arena, &draft->event,
-                       &draft->dry_run->outcome);
+    return member_words_rules(denial_json(draft->cluster.client, draft->arena, &draft->event,
+                                          &draft->dry_run->outcome));
 }
 
-static const char *why_of(const struct write_draft *draft)
+static json_t *why_of(const struct write_draft *draft)
 {
     const char *why = draft->dry_run == NULL ? NULL : draft->dry_run->why;
 
-    return why != NULL && why[0] != '\0' && bytes_utf8(why, strlen(why)) ? why : NULL;
+    if (why == NULL || why[0] == '\0') return NULL;
+    return draft->dry_run->outcome.allowed ? json_string(why) : member_words_denial(why);
 }
 
 /* ---- drafts -------------------------------------------------------------------------- */
@@ -70,17 +72,19 @@ static json_t *remarks_of(const struct write_draft *draft)
     json_t *list = json_array();
 
     for (size_t i = 0; i < draft->dry_run->remarks_count; i++)
-        (void)json_array_append_new(list, json_string(draft->dry_run->remarks[i]));
+        (void)json_array_append_new(list, member_words_remark(draft->dry_run->remarks[i]));
     return list;
 }
 
 /* `follows`: the event is not the first of its batch. */
 static json_t *describe_expected(const struct write_draft *draft, bool follows)
 {
-    return json_pack("{s:s, s:o, s:b, s:s, s:o, s:o}", "verdict",
+    json_t *why = why_of(draft);
+
+    return json_pack("{s:s, s:o, s:b, s:o, s:o, s:o}", "verdict",
                      draft->dry_run->outcome.allowed ? "allow" : "deny", "failed_rules",
                      failed_rules(draft), "precondition", draft->dry_run->slip, "why",
-                     why_of(draft) == NULL ? "" : why_of(draft), "effects",
+                     why == NULL ? json_string("") : why, "effects",
                      write_effects_expected(draft->dry_run, follows), "remarks",
                      remarks_of(draft));
 }
@@ -294,7 +298,7 @@ static enum tally_err post_command(struct call *call)
 
     sidecar_state_announce(state);
     const enum tally_err found = find_event(call, &request, &draft, &entry);
-    json_t *members = json_pack("{s:O, s:s*}", "notes", draft.notes, "why", why_of(&draft));
+    json_t *members = json_pack("{s:O, s:o*}", "notes", draft.notes, "why", why_of(&draft));
 
     if (found == TALLY_E_DENIED && draft.dry_run != NULL) {
         (void)json_object_set_new(members, "failed_rules", failed_rules(&draft));

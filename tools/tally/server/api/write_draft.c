@@ -10,6 +10,7 @@
 #include "client/workflow/workflow_documents.h"
 #include "formats/event/draft.h"
 #include "server/api/erased.h"
+#include "server/api/member_words.h"
 #include "server/api/uploads.h"
 
 static void say(void *context, enum tally_err err, const char *text)
@@ -88,8 +89,13 @@ enum tally_err write_draft_ask(struct write_draft *draft)
     const enum tally_err err = (draft->skip_effects ? calls->ask : calls->effects)(
         draft->cluster.client, event.data, event.size, &draft->dry_run, draft->diag);
 
-    for (size_t i = 0; err == TALLY_OK && i < draft->dry_run->remarks_count; i++)
-        say(draft, TALLY_OK, draft->dry_run->remarks[i]);
+    for (size_t i = 0; err == TALLY_OK && i < draft->dry_run->remarks_count; i++) {
+        json_t *remark = member_words_remark(draft->dry_run->remarks[i]);
+
+        say(draft, TALLY_OK,
+            remark == NULL ? draft->dry_run->remarks[i] : json_string_value(remark));
+        json_decref(remark);
+    }
     return err;
 }
 

@@ -12,6 +12,7 @@
 #include "query/denial.h"
 #include "server/api/erased.h"
 #include "server/api/errands.h"
+#include "server/api/member_words.h"
 #include "server/api/routes.h"
 #include "server/api/uploads.h"
 #include "server/api/write_effects.h"
@@ -148,7 +149,7 @@ static json_t *failed_rules(struct call *call, const struct event *event,
                                      NULL) == TALLY_OK)
         outcome.policy_version = receipt->policy_version;
     tally_receipt_free(receipt);
-    return denial_json(client, call->arena, event, &outcome);
+    return member_words_rules(denial_json(client, call->arena, event, &outcome));
 }
 
 static void add_outcome(struct sending *sending, uint32_t n)
