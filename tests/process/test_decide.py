@@ -382,14 +382,12 @@ def ask_and_answer(person):
     check("asked a question about a request" in page and "replied to a question" in page, "the evidence page")
 
 
-def start_finding(person, action, version, second=None):
+def start_finding(person, action, version):
     person.visit(f"subject/model%2Fscorer%2Fversion%2F{version}", f"[data-action={action}]")
     person.click(f"[data-action={action}]")
     person.step("form")
     person.select("#cause", "safety")
     person.type("#reason", MARKUP)
-    if second:
-        person.select("#second-signer", second)
     person.click("#continue")
 
 
@@ -405,9 +403,12 @@ def reason_of(folder):
 
 
 def quarantine_and_revoke(person):
-    start_finding(person, "revoke", 1, "alice")  # who is no approver
-    person.step("foreseen", "The ledger would deny this", "undone_by_two")
+    role = "--key=alice --with=bob --principal=officer --role=approver"
+    tally(f"role revoke {role}")
+    start_finding(person, "revoke", 1)
+    person.step("foreseen", "The ledger would deny this", "Nobody can sign this with you", "ask an administrator")
     check(person.count("prompts") == 0, "a foreseen denial caused a prompt")
+    tally(f"role grant {role}")
 
     start_finding(person, "quarantine", 1)
     person.step("confirm", "You, officer, quarantine scorer 1 on grounds of safety.")
@@ -415,14 +416,29 @@ def quarantine_and_revoke(person):
     person.step("allowed")
     check(reason_of("v1") == "quarantined", "the quarantine has no effect")
 
-    start_finding(person, "revoke", 1, "validator")
+    start_finding(person, "revoke", 1)
+    person.step("second-signer")
+    options = person.browser.ask("[...document.getElementById('second-signer').options].map((one) => one.text)")
+    offered = [text.split(",")[0] for text in options[1:]]
+    check(offered == ["Bob (bob)", "Carol (carol)", "validator"], f"not the other approvers: {options}")
+    person.select("#second-signer", "validator")
+    person.click("#continue")
     person.step("confirm", "You, officer, revoke scorer 1 permanently")
     person.click("#sign")
-    person.step("pass-on", "still needs the signature of validator")
+    person.step("pass-on", "still needs the signature of validator", "It is on their overview")
     person.save("[data-action=save-comment]", "comment.txt")
     person.save("[data-action=save-salt]", "comment.txt.salt")
     link = person.browser.ask("document.getElementById('cosign-link').value")
     check(events("version.revoked", 1) == [], "one signature was enough to revoke")
+    person.visit("", "#unsigned")
+    check(not person.browser.ask("document.getElementById('to-sign')"), "the first signer is asked to sign")
+    person.browser.ask("localStorage.clear()")
+    person.visit("", "#who option[value=validator]")
+    person.select("#who", "validator")
+    person.browser.ask("document.getElementById('who').dispatchEvent(new Event('change'))")
+    person.wait("#to-sign")
+    person.sees("#to-sign", "overview", "Waiting for your signature", "officer proposes to revoke scorer 1")
+    check(person.browser.ask("document.querySelector('#to-sign .button').href") == link, "the overview's link differs")
     person.browser.ask("localStorage.clear()")
     person.load(link, "#accept-trust")
     person.click("#accept-trust button")
@@ -436,6 +452,8 @@ def quarantine_and_revoke(person):
     check(tally("documents get --documents=other-store", commitment).out == MARKUP, "the saved comment differs")
     person.visit(link.split("#/")[1], ".statement")
     person.sees("main", "recorded", "This event is already recorded")
+    person.visit("", "h1")
+    check(not person.browser.ask("document.querySelector('#to-sign, #unsigned')"), "a recorded event still waits")
 
 
 def files_pass_between_the_page_and_the_command_line(person):

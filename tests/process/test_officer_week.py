@@ -37,7 +37,7 @@ def answer():
     return run("tally", "check", "--environment=production", "--json", "adapter").json()
 
 
-def decide(person, page, action, *texts, **form):
+def decide(person, page, action, *texts, second_signer=None, **form):
     """Press a button, fill in its form if it has one, read the statement and sign."""
     person.visit(page, f"[data-action={action}]")
     person.click(f"[data-action={action}]")
@@ -51,12 +51,16 @@ def decide(person, page, action, *texts, **form):
             else:
                 person.select("#" + name.replace("_", "-"), value)
         person.click("#continue")
+    if second_signer:
+        person.step("second-signer")
+        person.select("#second-signer", second_signer)
+        person.click("#continue")
     person.step("confirm", *texts)
     person.click("#sign")
-    if "second_signer" in form:
+    if second_signer:
         person.step("pass-on")
         person.save("[data-action=save-pending]", "second.pending")
-        good("tally", "sign", "--key=" + form["second_signer"], "second.pending")
+        good("tally", "sign", "--key=" + second_signer, "second.pending")
         person.open_file("second.pending")
         person.click("[data-action=submit]")
     person.step("allowed")
@@ -128,7 +132,7 @@ def suspend_a_person(person):
     record("principal register --key=alice --with=bob --principal=leaver --kind=human")
     record("role grant --key=alice --with=bob --principal=officer --role=admin")
     text = "suspend leaver on grounds of departure"
-    decide(person, "subject/principal%2Fleaver", "suspend", text, cause="departure", second_signer="bob")
+    decide(person, "subject/principal%2Fleaver", "suspend", text, cause="departure")
     check(newest("principal.suspended")["cause"] == "SUSPENSION_CAUSE_DEPARTURE", "another cause")
 
 

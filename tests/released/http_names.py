@@ -2,16 +2,17 @@
 
 Each route gets one valid request. Its line has the status and the media type of the response."""
 
+import base64
 import hashlib
 import http
 import pathlib
 import re
 
-from support import SOURCE, check, until
+from support import SOURCE, check, run, until
 
 API = """/v1/health /v1/ledger /v1/openapi.json /v1/status?environment=production /v1/live?environment=production
     /v1/pending /v1/subjects?name=model/fine /v1/records?from=1&limit=2 /v1/records/{index} /v1/receipts/{index}
-    /v1/inventory /v1/inventory.csv
+    /v1/inventory /v1/inventory.csv /v1/signature-requests
     /v1/documents/{hash} /v1/diff?from=fine/1&to=fine/1 /v1/impact?subject=dataset/sound-data"""
 GET = {
     "node": "/livez /readyz /metrics",
@@ -36,7 +37,13 @@ def posts(services, facts, note):
     """The requests that have a body. None of them records a new event."""
     event = services.request("gateway", "/v1/drafts", facts["draft"]).json()["event"]
     named = {name: value for name, value in facts["draft"].items() if name != "command"}
+    create = "model create --key=keys/author --with=keys/steward.pub --model=unsigned --owner=author --risk-tier=low"
+    run("tally", *create.split(), "--out=unsigned")
+    file = pathlib.Path("unsigned.pending")
+    unsigned = {"pending": base64.b64encode(file.read_bytes()).decode()}
+    file.unlink()
     for server in "gateway", "console":
+        yield server, "/v1/signature-requests", unsigned
         yield server, "/v1/check", {"environment": "production", "root": facts["root"]}
         yield server, "/v1/drafts", facts["draft"]
         yield server, "/v1/dry-runs", {"event": event}

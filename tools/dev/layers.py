@@ -10,7 +10,8 @@ LIB = {"base", "crypto", "merkle", "state_tree", "note", "artifact", "event", "r
        "config", "policy", "state", "authority", "eligibility", "proof", "rules"}
 NODE = {"fastpath", "raft", "store", "ledger", "net", "core", "run"}
 LOG = {"log", "source", "audit", "export", "mirror"}
-SERVER = {"runtime", "supervisor", "http", "delivery", "api", "serve", "console", "notify", "tiles", "witness"}
+SERVER = {"runtime", "supervisor", "http", "delivery", "api", "serve", "console", "notify", "tiles", "witness",
+          "signatures"}
 TOOL = LOG | SERVER | {"cli", "explain", "query", "submit", "report", "evidence", "command"}
 
 # Folder -> the folders it may include, all of which stand above it. A file directly in a top-level folder belongs
@@ -65,12 +66,13 @@ MAY = {
     "tools/tally/server/http": {"crypto", "wire"},
     "tools/tally/server/runtime": {"cli", "http"},
     "tools/tally/server/delivery": LIB | {"cli", "runtime"},
-    "tools/tally/server/api": LIB | {"cli", "log", "mirror", "query", "report", "ledger", "runtime", "http"},
+    "tools/tally/server/signatures": LIB | {"cli"},
+    "tools/tally/server/api": LIB | {"signatures", "cli", "log", "mirror", "query", "report", "ledger", "runtime", "http"},
     "tools/tally/server/console": LIB | {"mirror", "cli", "log", "explain", "query", "report", "evidence", "http", "api"},
-    "tools/tally/server/notify": LIB | {"cli", "source", "mirror", "query", "report", "runtime", "delivery", "ledger"},
+    "tools/tally/server/notify": LIB | {"signatures", "cli", "source", "mirror", "query", "report", "runtime", "delivery", "ledger"},
     "tools/tally/server/tiles": LIB | LOG | {"cli", "runtime", "http", "ledger"},
     "tools/tally/server/witness": LIB | LOG | {"cli", "report", "runtime", "http", "delivery", "notify", "tiles", "ledger"},
-    "tools/tally/server/serve": LIB | LOG | {"cli", "runtime", "http", "delivery", "api", "console", "notify", "tiles"},
+    "tools/tally/server/serve": LIB | LOG | {"signatures", "cli", "runtime", "http", "delivery", "api", "console", "notify", "tiles"},
     "tools/tally/command": LIB | TOOL,
     "tools/signers": {"crypto"},
     "tools/tally": {"cli", "crypto"},

@@ -1,6 +1,9 @@
 // Collects what needs attention in a ledger, for the overview. The queries run in parallel and use only the ledger's
 // state and indexes. A query that fails is listed in `failures`, and the result is then never all clear.
-import { askJson, every } from '../api.js';
+import { askJson, askRoute, every } from '../api.js';
+import { fromBase64, unhex } from '../verify/bytes.js';
+import { unverifiedEvent } from '../sign/pending.js';
+import { schemaNow } from '../receipts.js';
 
 /**
  * @typedef {object} Deadline
@@ -77,17 +80,28 @@ function openIncidents(rows) {
 /** @param {string} subject */
 const allowedRecords = async (subject) => (await every({ subject })).filter((row) => row.allowed);
 
+/** Returns the events that wait for a signature, each with its file, its decoded event and any comment. */
+async function signatureRequests() {
+  const { items } = await askRoute('signature-requests');
+  return items.map((/** @type {Json} */ { pending, comment, waiting_for: waiting, expires }) => {
+    const file = fromBase64(pending) ?? new Uint8Array();
+    const attached = comment && { salt: unhex(comment.salt, 32), content: fromBase64(comment.content) };
+    return { file, event: unverifiedEvent(schemaNow(), file), comment: attached, waiting, expires };
+  });
+}
+
 /** @param {string} principal The reader's id, or "". */
 export async function readAttention(principal) {
   /** @type {{what: string, message: string}[]} */
   const failures = [];
   const attempt = (/** @type {string} */ what, /** @type {Promise<Json>} */ query) =>
     query.catch((error) => void failures.push({ what, message: error.message }));
-  const [status, due, inbox, incidents] = await Promise.all([
+  const [status, due, inbox, incidents, unsigned = []] = await Promise.all([
     attempt('what is serving, and whether it may run', readStatus()),
     attempt('the deadlines', askJson('deadlines')),
     attempt('the open requests', askJson('inbox', { principal })),
     attempt('the incidents', allowedRecords('incident')),
+    attempt('the events that wait for a signature', signatureRequests()),
   ]);
   /** @type {Json[]} */
   const serving = status?.serving ?? [];
@@ -105,5 +119,5 @@ export async function readAttention(principal) {
   };
   const recovery = status?.unacknowledged_recovery;
   const allClear = !recovery && Object.values(concerns).every((list) => list.length === 0);
-  return { ...concerns, now, horizonDays: due?.horizon_days, serving, inbox, recovery, allClear };
+  return { ...concerns, now, horizonDays: due?.horizon_days, serving, inbox, unsigned, recovery, allClear };
 }

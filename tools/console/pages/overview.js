@@ -8,6 +8,8 @@ import { person, personLink, prose, subjectAddress, subjectLink, subjectName } f
 import { mark } from '../receipts.js';
 import { rowMark } from '../ui/records.js';
 import { lazy, servedName, servedPlace, servingRecord, warningsOf } from './serving.js';
+import { cosignAddress } from '../sign/signing.js';
+import { actOf } from '../sign/statement.js';
 import { reasonLabel, stateBadge } from '../ui/state.js';
 import { badge, button, callout, capitalised, card, fields, h, pageHeader, riskBadge } from '../ui/ui.js';
 import { ago, counted, moment, shortfalls, word } from '../ui/words.js';
@@ -225,6 +227,27 @@ function requestSections(requests) {
   ];
 }
 
+/** @param {Json} entry @param {boolean} mine */
+function unsignedItem({ file, event, comment, waiting, expires }, mine) {
+  const [href, title] = [cosignAddress(file, comment), `${person(event.actor)} proposes to ${actOf(event)}`];
+  const names = [...new Set(waiting)].map(person).join(' and ');
+  return item(
+    h.h3(h.a({ href }, title)),
+    h.p({ class: 'quiet' }, `It has no effect without the signature of ${names}. It is listed at the latest until `, moment(expires), '.'),
+    h.a({ href, class: mine ? 'button primary' : 'button', 'aria-label': `Review: ${title}` }, 'Review'),
+  );
+}
+
+/** @param {Json[]} entries The events that wait for a signature. */
+function unsignedSections(entries) {
+  const mine = entries.filter((entry) => entry.waiting.includes(`principal/${me()}`));
+  const others = entries.filter((entry) => !mine.includes(entry));
+  return [
+    section({ id: 'to-sign', title: 'Waiting for your signature', tone: 'info' }, mine, (one) => unsignedItem(one, true)),
+    section({ id: 'unsigned', title: 'Waiting for a signature' }, others, (one) => unsignedItem(one, false)),
+  ];
+}
+
 // ---- incidents and warnings ----
 
 /**
@@ -341,6 +364,7 @@ export async function overviewPage() {
     section({ id: 'deadlines', tone: 'warning', title: 'Expires or is due soon' }, found.deadlines, (one) =>
       deadlineItem(one, now),
     ),
+    unsignedSections(found.unsigned),
     inbox && requestSections(inbox.requests),
     section({ id: 'incidents', title: 'Open incidents' }, found.incidents, (one) => incidentItem(one, serving)),
     section({ id: 'warned', title: 'Serving with warnings' }, found.warned, warnedItem),

@@ -1,12 +1,12 @@
 // The controls with which a person decides: approve, reject, withdraw, quarantine and revoke. Pages place them. Each
 // opens a dialog that builds the event, shows it, and signs it with a passkey; afterwards the page is built again.
 import { hex } from '../verify/bytes.js';
+import { acceptedKeys, keyOption } from './cosigners.js';
 import { hasDocuments } from '../ui/documents.js';
 import { me } from './identity.js';
 import { approval, causeWord, finding, prepare, rejection, withdrawal } from './intents.js';
 import { person, subjectName } from '../ui/names.js';
-import { ledgerKeys, proveKey, provenSigners } from './proven.js';
-import { passkeyOrigin } from '../verify/pubkey.js';
+import { proveKey, provenSigners } from './proven.js';
 import { schemaNow } from '../receipts.js';
 import { chooseSigner } from './signer.js';
 import { commandLine, confirmAndSign, finish, foreseenDenial, requireUnexpired } from './signing.js';
@@ -17,8 +17,13 @@ import { moment, policyText, said, shortfalls, word } from '../ui/words.js';
 
 /** @typedef {import('./encoder.js').Message} Message */
 /** @typedef {import('./steps.js').Steps} Steps */
-/** @typedef {import('./proven.js').LedgerKey} LedgerKey */
-/** @typedef {{intent: import('./intents.js').Intent, comment: string, second?: LedgerKey, notes?: unknown}} Decision */
+/**
+ * @typedef {object} Decision
+ * @property {import('./intents.js').Intent} intent
+ * @property {string} comment
+ * @property {'always' | 'if needed'} [cosigned] When the dialog asks for a second signer. The default is never.
+ * @property {unknown} [notes]
+ */
 /**
  * Verifies the evidence that a page shows, and throws if it cannot. The page may have been built without a trust file.
  * @typedef {() => Promise<{outdated: boolean}>} VerifyPage
@@ -53,14 +58,19 @@ export const decide = (title, command, ask) =>
       ]);
     for (let again = false; ; again = true) {
       const key = await chooseSigner(steps, fallback, again);
-      const { intent, comment, second, notes } = await ask(steps, key.principal);
+      const { intent, comment, cosigned, notes } = await ask(steps, key.principal);
       await requireUnexpired(steps, intent.expires);
-      const { pending, expected } = await prepare(intent, second ? [key, second] : [key], comment.trim());
-      if (expected.verdict !== 'allow') {
+      const alone = await prepare(intent, [key], comment.trim());
+      const needsSecond = cosigned === 'always' || (cosigned === 'if needed' && alone.expected.verdict !== 'allow');
+      const second = needsSecond ? await secondSigner(steps, alone.pending.event) : undefined;
+      const { pending, expected } = second ? await prepare(intent, [key, second], comment.trim()) : alone;
+      const [denied, unaided] = [expected.verdict !== 'allow', needsSecond && !second];
+      if (denied || unaided) {
         const content = h.div(
           { role: 'alert' },
           h.p(`You would sign as ${person(key.principal)}.`),
-          foreseenDenial(expected),
+          denied && foreseenDenial(expected),
+          unaided && nobodyCanSign(),
         );
         await steps.ask('foreseen', content, [{ text: 'Not you?', id: 'other-person', kind: '' }], 'Close');
         continue;
@@ -143,32 +153,35 @@ export async function fillIn(steps, ...controls) {
 }
 
 /**
- * Lists the keys with which another person can co-sign. The event names the key, so the first signer must choose it.
- * `read` returns the verified key, if one is chosen.
- * @param {string} actor
- * @param {boolean} required
+ * Asks for the second signer, among those whom the ledger would accept. The event names the key, so the first signer
+ * must choose it. Returns the verified key, or undefined if there is nobody.
+ * @param {Steps} steps
+ * @param {Message} event It requires only its actor's signature.
  */
-export async function secondSigner(actor, required = false) {
-  const keys = (await ledgerKeys()).filter((key) => !key.revoked && key.principal !== actor);
-  /** @type {[string, string][]} */
-  const options = keys.map((key) => {
-    const origin = passkeyOrigin(key.publicKey);
-    const kind = origin === null ? 'key file' : origin === location.origin ? 'passkey' : `passkey for ${origin}`;
-    return [hex(key.keyId), `${person(key.principal)}, ${kind} ${hex(key.keyId).slice(0, 8)}`];
-  });
-  const chosen = selection(
-    'second-signer',
-    options.sort((a, b) => a[1].localeCompare(b[1])),
-  );
-  chosen.required = required;
-  if (!required) chosen.options[0].text = 'Nobody';
-  async function read() {
-    const second = keys.find((key) => hex(key.keyId) === chosen.value);
-    if (second) await proveKey(second);
-    return second;
-  }
-  return { control: labelled(required ? 'Second signer' : 'Second signer, if the policy requires one', chosen), read };
+async function secondSigner(steps, event) {
+  steps.wait('The ledger is checking who may sign with you.');
+  const keys = await acceptedKeys(event);
+  if (keys.length === 0) return undefined;
+  const options = keys.map(keyOption).sort((a, b) => a[1].localeCompare(b[1]));
+  const chosen = selection('second-signer', options);
+  const text = h.p('This decision needs a second signature. The ledger would accept these people:');
+  const choices = [{ text: 'Continue', id: 'continue', valid: () => chosen.reportValidity() }];
+  await steps.ask('second-signer', [text, labelled('Second signer', chosen)], choices);
+  steps.wait('Your browser is verifying the records.');
+  const second = keys.find((key) => hex(key.keyId) === chosen.value);
+  if (second) await proveKey(second);
+  return second;
 }
+
+const nobodyCanSign = () =>
+  callout(
+    'warning',
+    'Nobody can sign this with you',
+    h.p(
+      'The ledger would not accept this decision with any other person as the second signer. ',
+      'If the policy requires one, ask an administrator to give a colleague a key and the required role.',
+    ),
+  );
 
 // ---- votes ----
 
@@ -292,8 +305,7 @@ function report(command, subject) {
   const incident = incidentBox();
   const options = `${versionOption(subject)} --cause=CAUSE${revokes ? ' --with=SECOND.pub' : ''}`;
   const title = `${revokes ? 'Revoke' : 'Quarantine'} ${subjectName(subject)}`;
-  return decide(title, commandOf(command, options), async (steps, actor) => {
-    const signer = revokes ? await secondSigner(actor, true) : undefined;
+  return decide(title, commandOf(command, options), async (steps) => {
     await fillIn(
       steps,
       h.p(
@@ -302,12 +314,11 @@ function report(command, subject) {
           : 'A quarantine takes effect as soon as you sign, and lasts until an approver releases it.',
       ),
       labelled('Cause', cause),
-      signer?.control,
       labelled('Incident id (optional)', incident),
       labelled('Comment (optional)', comment),
     );
-    const second = await signer?.read();
-    return { intent: await finding(command, subject, cause.value, incident.value), comment: comment.value, second };
+    const intent = await finding(command, subject, cause.value, incident.value);
+    return { intent, comment: comment.value, cosigned: revokes ? 'always' : undefined };
   });
 }
 

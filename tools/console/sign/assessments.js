@@ -1,5 +1,5 @@
 // The judgements of a version that rest on a report: its risk assessment, and its release from a quarantine.
-import { actionButton, commandOf, commentBox, decide, enumSelection, fillIn, labelled, optionWord, secondSigner, selection, versionOption } from './actions.js';
+import { actionButton, commandOf, commentBox, decide, enumSelection, fillIn, labelled, optionWord, selection, versionOption } from './actions.js';
 import { hex } from '../verify/bytes.js';
 import { causeWord } from './intents.js';
 import { person, subjectName } from '../ui/names.js';
@@ -48,9 +48,8 @@ function release(subject, quarantines) {
   );
   if (quarantines.length === 1) chosen.value = quarantines[0].hash;
   const command = commandOf('release', `${versionOption(subject)} --report=FILE`);
-  return decide(`Release ${subjectName(subject)}`, command, async (steps, actor) => {
-    const signer = await secondSigner(actor);
-    const controls = [labelled('Quarantine', chosen), report.control, signer.control];
+  return decide(`Release ${subjectName(subject)}`, command, async (steps) => {
+    const controls = [labelled('Quarantine', chosen), report.control];
     await fillIn(steps, controls, labelled('Comment (optional)', comment));
     const [{ root }, { event, eventHash, index }, { digest, option, note }] = await Promise.all([
       provenVersion(subject),
@@ -64,7 +63,7 @@ function release(subject, quarantines) {
       meaning: 'MEANING_AUTHOR',
     };
     const which = h.p(`The quarantine is ${quarantineText(index, event.actor, event.version_quarantined.cause)}.`);
-    return { intent, comment: comment.value, notes: [which, note], second: await signer.read() };
+    return { intent, comment: comment.value, notes: [which, note], cosigned: 'if needed' };
   });
 }
 

@@ -1,5 +1,5 @@
 // The two decisions about authority that a passkey can sign: approving a recipe, and suspending a person.
-import { commandOf, decide, enumSelection, fillIn, incidentBox, labelled, secondSigner } from './actions.js';
+import { commandOf, decide, enumSelection, fillIn, incidentBox, labelled } from './actions.js';
 import { hex } from '../verify/bytes.js';
 import { causeWord } from './intents.js';
 import { subjectName } from '../ui/names.js';
@@ -34,15 +34,13 @@ export function approveRecipe(subject, proposal, termsView) {
 export function suspend(subject) {
   const incident = incidentBox();
   const command = commandOf('principal suspend', `--principal=${subject.replace('principal/', '')} --cause=CAUSE`);
-  return decide(`Suspend ${subjectName(subject)}`, command, async (steps, actor) => {
-    const signer = await secondSigner(actor);
+  return decide(`Suspend ${subjectName(subject)}`, command, async (steps) => {
     const cause = enumSelection('cause', 'SuspensionCause', causeWord);
     await fillIn(
       steps,
       h.p('A passkey can suspend a person, but cannot reinstate them.'),
       labelled('Cause', cause),
       labelled('Incident id (optional)', incident),
-      signer.control,
     );
     const payload = { cause: cause.value, incident: incident.value && `incident/${incident.value}` };
     const intent = {
@@ -52,6 +50,6 @@ export function suspend(subject) {
       meaning: 'MEANING_AUTHOR',
     };
     const notes = h.p('The id of this principal is ', h.code(subject), '.');
-    return { intent, comment: '', notes, second: await signer.read() };
+    return { intent, comment: '', notes, cosigned: 'if needed' };
   });
 }

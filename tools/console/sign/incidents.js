@@ -1,5 +1,5 @@
 // Opening and closing an incident.
-import { actionButton, commandOf, commentBox, decide, enumSelection, fillIn, incidentBox, labelled, optionWord, secondSigner } from './actions.js';
+import { actionButton, commandOf, commentBox, decide, enumSelection, fillIn, incidentBox, labelled, optionWord } from './actions.js';
 import { subjectName } from '../ui/names.js';
 import { reportField } from './report.js';
 
@@ -30,10 +30,9 @@ function open(about) {
 function close(subject) {
   const [report, comment] = [reportField(), commentBox('reason')];
   const command = commandOf('incident close', `--incident=${subjectName(subject)} --resolution=WORD --report=FILE`);
-  return decide(`Close the incident ${subjectName(subject)}`, command, async (steps, actor) => {
-    const signer = await secondSigner(actor);
+  return decide(`Close the incident ${subjectName(subject)}`, command, async (steps) => {
     const resolution = enumSelection('resolution', 'IncidentResolution');
-    const controls = [labelled('Resolution', resolution), report.control, signer.control];
+    const controls = [labelled('Resolution', resolution), report.control];
     await fillIn(steps, controls, labelled('Comment (optional)', comment));
     const { digest, option, note } = await report.read();
     const intent = {
@@ -42,7 +41,7 @@ function close(subject) {
       fields: { subject, incident_closed: { resolution: resolution.value, report_digest: digest } },
       meaning: 'MEANING_AUTHOR',
     };
-    return { intent, comment: comment.value, notes: note, second: await signer.read() };
+    return { intent, comment: comment.value, notes: note, cosigned: 'if needed' };
   });
 }
 

@@ -136,6 +136,18 @@ export async function readPending(types, ledger, file) {
 }
 
 /**
+ * Decodes the event of a .pending file for a list, without verifying anything.
+ * @param {Types} types
+ * @param {Bytes} file
+ * @returns {Message}
+ */
+export function unverifiedEvent(types, file) {
+  /** @type {Message} */
+  const { events } = readMessage(types, 'Batch', file.subarray(MAGIC.length));
+  return readMessage(types, 'Event', events[0]);
+}
+
+/**
  * @param {Types} types
  * @param {Pending} pending
  * @returns {Bytes}

@@ -10,7 +10,7 @@ import { schemaNow } from '../receipts.js';
 import { rememberSigner } from './signer.js';
 import { actOf, statement } from './statement.js';
 import { sentenceOf } from './steps.js';
-import { submit } from './submit.js';
+import { requestSignatures, submit } from './submit.js';
 import { callout, capitalised, h } from '../ui/ui.js';
 import { moment, policyText, said } from '../ui/words.js';
 
@@ -229,7 +229,8 @@ async function send(steps, pending) {
  * @param {Pending} pending
  * @param {Owners} owners
  */
-function passOn(pending, owners) {
+async function passOn(pending, owners) {
+  const { status, body } = await requestSignatures(pending);
   const names = missingSigners(pending).map(({ key_id: id }) => owners.get(hex(id))?.principal);
   const link = new URL(cosignAddress(writePending(schemaNow(), pending), pending.comment), location.href).href;
   return [
@@ -238,8 +239,13 @@ function passOn(pending, owners) {
       'Nothing is recorded yet',
       h.p(
         `The event still needs the signature of ${names.map((id) => (id ? person(id) : 'an unknown key')).join(' and ')}. `,
-        'Send them the link or the file before you leave this page, because the console does not store either.',
       ),
+      status === 200
+        ? h.p('It is on their overview now, at the latest until ', moment(body.expires), ' UTC. You can also send them the link or the file.')
+        : h.p(
+            h.b('Send them the link or the file before you leave this page. '),
+            `The console could not put the event on their overview: ${body.detail}.`,
+          ),
     ),
     h.div(
       { class: 'row pass-on' },
@@ -261,8 +267,10 @@ export async function finish(steps, pending, owners, key) {
   steps.changed = true;
   try {
     if (missingSigners(pending).length === 0) return await send(steps, pending);
+    steps.wait('The console is passing the event on.');
+    const content = await passOn(pending, owners);
     steps.insist();
-    return await steps.end('pass-on', passOn(pending, owners));
+    return await steps.end('pass-on', content);
   } finally {
     if (key) rememberSigner(key);
   }

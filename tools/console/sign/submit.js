@@ -1,7 +1,7 @@
 // Sends a signed event through the console, and learns its outcome from a receipt that the browser verifies.
 import { equal, hex, refuse, toBase64 } from '../verify/bytes.js';
-import { signaturesOf } from './pending.js';
-import { checkFresh, lacksCosignatures, receiptOf } from '../receipts.js';
+import { signaturesOf, writePending } from './pending.js';
+import { checkFresh, lacksCosignatures, receiptOf, schemaNow } from '../receipts.js';
 
 /** @typedef {import('./encoder.js').Message} Message */
 /** @typedef {import('./pending.js').Pending} Pending */
@@ -44,6 +44,16 @@ export const isReadOnly = () =>
     .then(async (response) => !(await response.json()).paths['/v1/batches'])
     .catch(() => false);
 
+/** @param {Pending} pending */
+const documentOf = ({ comment }) => comment && { salt: hex(comment.salt), content: toBase64(comment.content) };
+
+/**
+ * Asks the console to keep an event for its missing signers. Returns the response, as post() does.
+ * @param {Pending} pending
+ */
+export const requestSignatures = (pending) =>
+  post('signature-requests', { pending: toBase64(writePending(schemaNow(), pending)), comment: documentOf(pending) });
+
 /**
  * Verifies that a receipt holds exactly this event.
  * @param {Pending} pending
@@ -76,7 +86,7 @@ export async function submit(pending) {
       authenticator_data: signer.authenticator_data && toBase64(signer.authenticator_data),
       client_data: signer.client_data && toBase64(signer.client_data),
     })),
-    documents: pending.comment && [{ salt: hex(pending.comment.salt), content: toBase64(pending.comment.content) }],
+    documents: pending.comment && [documentOf(pending)],
     skip_effects: true, // the signer has seen them
   });
   const outcome = body.outcomes?.[0];

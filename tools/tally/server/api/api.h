@@ -41,8 +41,9 @@ struct api {
     struct uploads *uploads;           /* must be set if there is a store */
     struct key_callers *key_callers;   /* NULL: enrolled keys give no access to documents */
     struct erased *erased;
-    struct http_server *server; /* must be set before requests are served */
-    struct writer *writer;      /* the state of the routes that record events, or NULL */
+    struct signature_requests *signature_requests; /* borrowed; must be set */
+    struct http_server *server;                    /* must be set before requests are served */
+    struct writer *writer; /* the state of the routes that record events, or NULL */
 
     /* Private. */
     struct documents store;

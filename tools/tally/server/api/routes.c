@@ -34,6 +34,8 @@ static const struct route *const routes[] = {
     &route_named_draft,
     &route_named_draft_dry_run,
     &route_batch_dry_run,
+    &route_signature_requests,
+    &route_request_signatures,
     &route_health,
     &route_openapi,
     &route_impact,

@@ -53,6 +53,7 @@ extern const struct route route_health, route_openapi, route_ledger, route_statu
     route_draft, route_dry_run, route_batch, route_upload_dry_run, route_command_dry_run,
     route_draft_dry_run, route_batch_dry_run;
 extern const struct route route_named_draft, route_named_draft_dry_run;
+extern const struct route route_signature_requests, route_request_signatures;
 extern const struct route route_impact, route_inventory, route_inventory_csv;
 
 /* Returns the n-th route, or NULL after the last one. */

@@ -14,13 +14,6 @@
 #include "server/api/write_schemas.h"
 #include "server/api/writer.h"
 
-static enum tally_err require_writer(struct call *call)
-{
-    if (call->api->writer != NULL) return writer_begin(call);
-    return call_fail(call, TALLY_E_NOT_FOUND,
-                     "this gateway records no events; start it with --trust=FILE");
-}
-
 static struct write_draft draft_for(struct call *call)
 {
     return (struct write_draft){.store = call->api->documents,
@@ -107,7 +100,7 @@ static enum tally_err post_draft(struct call *call)
 {
     const char *member = call->route->parameters == NULL ? "command" : "name";
     struct write_request request;
-    enum tally_err err = require_writer(call);
+    enum tally_err err = writer_require(call);
 
     if (err == TALLY_OK)
         err = write_request_decode(call_text(call, member), call->body, call->arena, &request,
@@ -147,7 +140,7 @@ static json_t *expect(struct call *call, const struct event *event, bool follows
 static enum tally_err post_dry_run(struct call *call)
 {
     struct event event;
-    enum tally_err err = require_writer(call);
+    enum tally_err err = writer_require(call);
 
     if (err == TALLY_OK)
         err = write_request_event(call->body, call->arena, &event, &call->diag);
@@ -180,7 +173,7 @@ static enum tally_err evaluate_batch(struct call *call, struct bytes encoded)
 static enum tally_err post_batch(struct call *call)
 {
     struct bytes batch = {0};
-    enum tally_err err = require_writer(call);
+    enum tally_err err = writer_require(call);
 
     if (err == TALLY_OK)
         err = write_request_batch(call->body, call->arena, &batch, &call->diag);

@@ -101,6 +101,7 @@ const struct api_schema named_draft_request_schema = {
 
 static const struct api_field dry_run_fields[] = {
     {"event", API_BASE64, .text = "The encoded event."},
+    SKIP_EFFECTS,
 };
 const struct api_schema dry_run_request_schema = {"DryRunRequest", "An event to evaluate.",
                                                   API_FIELDS(dry_run_fields)};
@@ -122,7 +123,7 @@ static const struct api_field attached_fields[] = {
     {"salt", API_HASH, .text = "The salt of the commitment."},
     {"content", API_BASE64, .text = "The content of the document."},
 };
-static const struct api_schema attached_schema = {
+const struct api_schema attached_schema = {
     "BatchDocument", "A document that an event commits to.", API_FIELDS(attached_fields)};
 
 static const struct api_field batch_fields[] = {

@@ -396,6 +396,13 @@ enum tally_err writer_begin(struct call *call)
                      "nothing is recorded while the trust file is unusable: %s", diag.text);
 }
 
+enum tally_err writer_require(struct call *call)
+{
+    if (call->api->writer != NULL) return writer_begin(call);
+    return call_fail(call, TALLY_E_NOT_FOUND,
+                     "this gateway records no events; start it with --trust=FILE");
+}
+
 enum tally_err writer_open(struct api *api, const struct tally_signer *signer,
                            const char *folder, struct tally_diag *diag)
 {

@@ -37,6 +37,8 @@ void writer_close(struct writer *writer);
 /* Applies changed files, and sets call->ledger_id. A call must begin with this function.
  * Errors: TALLY_E_IO (the trust file is unusable now, so no receipt could be verified). */
 TALLY_NODISCARD enum tally_err writer_begin(struct call *call);
+/* The same, but returns TALLY_E_NOT_FOUND if the server has no writer. */
+TALLY_NODISCARD enum tally_err writer_require(struct call *call);
 
 /* These functions return TALLY_OK once they have taken over the call, or else an error.
  *

@@ -6,7 +6,9 @@
 
 #include "base/os/clock.h"
 #include "server/notify/resume.h"
+#include "server/notify/signatures.h"
 #include "server/notify/unknown_names.h"
+#include "server/signatures/signature_requests.h"
 
 enum {
     SCAN_EVERY_MS = 1000,
@@ -236,15 +238,47 @@ static enum tally_err on_deadline(void *context, const struct notify_topic *topi
     return of_feed(follow, err);
 }
 
+static enum tally_err announce_request(struct follow *follow, const json_t *entry)
+{
+    struct notify_topic topic;
+    json_t *message = notify_signature_request(&follow->log, entry, follow->now_ms, &topic);
+    enum tally_err err = message == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+
+    for (size_t i = 0; i < follow->feeds_count && err == TALLY_OK; i++) {
+        struct feed *feed = &follow->options.feeds[i];
+
+        if (feed->next <= follow->replayed.size && notify_wants(feed->target, &topic) &&
+            notify_wants_request(feed->target, json_object_get(entry, "waiting_for")))
+            err = feed_announce(feed, message, false, follow->now_ms, diag_of(follow));
+    }
+    json_decref(message);
+    return of_feed(follow, err);
+}
+
+/* An unreadable folder must not delay the other messages. The API reports it to its callers. */
+static enum tally_err announce_requests(struct follow *follow)
+{
+    json_t *entries = NULL;
+    enum tally_err err = TALLY_OK;
+
+    if (signature_requests_list(follow->options.signature_requests, &entries, NULL) != TALLY_OK)
+        return TALLY_OK;
+    for (size_t i = 0; i < json_array_size(entries) && err == TALLY_OK; i++)
+        err = announce_request(follow, json_array_get(entries, i));
+    json_decref(entries);
+    return err;
+}
+
 static enum tally_err scan(struct follow *follow)
 {
     const uint64_t begin_ms = clock_monotonic_ms();
 
     if (begin_ms < follow->scan_ms) return TALLY_OK;
     follow->now_ms = clock_wall_ms();
-    const enum tally_err err =
+    enum tally_err err =
         deadlines_scan(&follow->deadlines, &follow->log, follow->now_ms, on_deadline, follow);
 
+    if (err == TALLY_OK) err = announce_requests(follow);
     follow->scan_ms = begin_ms + SCAN_EVERY_MS + SCAN_SHARE * (clock_monotonic_ms() - begin_ms);
     return err;
 }

@@ -17,6 +17,7 @@ struct follow_options {
     const struct notify_settings *settings;
     struct feed *feeds; /* one for each target */
     struct mirror *mirror;
+    struct signature_requests *signature_requests;
     const atomic_bool *stop;
 };
 

@@ -28,6 +28,7 @@ struct notifier {
     struct tally_hash ledger_id;
     struct mirror *mirror;
     struct follower *follower;
+    struct signature_requests *signature_requests;
     struct follow *follow; /* NULL until the mirror has been current while it holds the lock */
     int lock;              /* -1: it does not send */
     bool waiting;          /* it was reported that another process holds the lock */
@@ -159,9 +160,9 @@ static bool may_use_clock(const struct notifier *notifier)
 static enum tally_err send_round(struct notifier *notifier, bool *ret_ok,
                                  struct tally_diag *diag)
 {
-    const struct follow_options options = {notifier->output, &notifier->settings,
-                                           notifier->feeds, notifier->mirror,
-                                           runtime_stopping()};
+    const struct follow_options options = {
+        notifier->output, &notifier->settings,          notifier->feeds,
+        notifier->mirror, notifier->signature_requests, runtime_stopping()};
     const bool begins = notifier->follow == NULL;
     enum tally_err err = TALLY_OK;
 
@@ -272,8 +273,9 @@ enum tally_err notifier_open(struct output *output, const struct notifier_option
 }
 
 void notifier_start(struct notifier *notifier, struct mirror *mirror, struct follower *follower,
-                    const char *console)
+                    struct signature_requests *signature_requests, const char *console)
 {
+    notifier->signature_requests = signature_requests;
     notifier->mirror = mirror;
     notifier->follower = follower;
     if (notifier->settings.console.text == NULL && console != NULL) {

@@ -8,6 +8,7 @@
 
 #include "log/mirror/follow.h"
 #include "server/notify/settings.h"
+#include "server/signatures/signature_requests.h"
 
 enum { NOTIFIER_INTERVAL_MS = 30 * 1000 }; /* enough for a follower: it begins rounds itself */
 
@@ -29,10 +30,10 @@ struct notifier;
 TALLY_NODISCARD enum tally_err notifier_open(struct output *output,
                                              const struct notifier_options *options,
                                              struct notifier **ret_notifier);
-/* Follows the mirror on a thread of the runtime, until that stops. `console` is copied,
- * and is the default of that setting; or NULL. */
+/* Follows the mirror on a thread of the runtime, until that stops, and announces the
+ * signature requests. `console` is copied, and is the default of that setting; or NULL. */
 void notifier_start(struct notifier *notifier, struct mirror *mirror, struct follower *follower,
-                    const char *console);
+                    struct signature_requests *signature_requests, const char *console);
 /* Waits until the attempts to deliver have ended, with `shared` for a few seconds at most. Call
  * it once the runtime and the follower have stopped, and then end the process. */
 void notifier_stop(struct notifier *notifier);

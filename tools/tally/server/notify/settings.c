@@ -13,8 +13,8 @@
 enum { FILTERS_MAX = 256, DAY_MS = 24 * 60 * 60 * 1000 };
 
 const char *const notify_type_names[NOTIFY_TYPES] = {
-    "request",  "finding",  "failure",    "breach",   "mismatch", "denial",
-    "deadline", "recovery", "ineligible", "question", "answer",   "record"};
+    "request",  "finding",    "failure",  "breach", "mismatch",  "denial", "deadline",
+    "recovery", "ineligible", "question", "answer", "signature", "record"};
 
 static const char *const starts[] = {"now", "beginning", NULL};
 

@@ -23,6 +23,7 @@ enum notify_type {
     NOTIFY_INELIGIBLE,
     NOTIFY_QUESTION,
     NOTIFY_ANSWER,
+    NOTIFY_SIGNATURE,
     NOTIFY_RECORD, /* an event of none of the other types */
     NOTIFY_TYPES,
 };

@@ -55,6 +55,7 @@ struct keys {
     struct config_location location;
     struct config_texts cluster;
     struct config_text trust, ca, reader_certificate, reader_key, timeout, state;
+    struct config_text signature_requests;
     struct config_text listen, public_url, monitoring, log_token, log_ca;
     struct config_number access_log, connections, read_only;
     struct tls_keys tls;
@@ -120,6 +121,7 @@ static const struct config_field keys_fields[] = {
     {TEXT(keys, log_ca, CONFIG_PATH)},
     {TEXT(keys, timeout, CONFIG_TEXT)},
     {TEXT(keys, state, CONFIG_PATH), .required = true},
+    {TEXT(keys, signature_requests, CONFIG_PATH)},
     {TEXT(keys, listen, CONFIG_TEXT)},
     {KEY(keys, tls, CONFIG_MAP), .table = &tls_keys_table},
     {TEXT(keys, public_url, CONFIG_TEXT)},
@@ -301,6 +303,8 @@ static void take(struct server_config *config)
                                                             API_TIMEOUT_S * 1000)},
         .console = number_or(&keys->console.enabled, true),
         .gateway = number_or(&keys->api.enabled, true),
+        .signature_requests =
+            folder_or(config, keys->signature_requests.text, "signature-requests"),
         .read_only = keys->read_only.value != 0};
     if (number_or(&keys->documents.enabled, true)) {
         settings->api.documents = folder_or(config, keys->documents.folder.text, "documents");
@@ -382,6 +386,7 @@ static void check_paths(struct config *file, const struct keys *keys)
                                                &keys->access.tokens,
                                                &keys->access.proxy_secret,
                                                &keys->documents.folder,
+                                               &keys->signature_requests,
                                                &keys->tiles.witness_ca};
 
     for (size_t i = 0; i < CLI_COUNT(paths); i++) check_path(file, paths[i]);

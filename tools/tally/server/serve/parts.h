@@ -20,6 +20,7 @@ struct server {
     struct user_key key;             /* of a sidecar */
     struct mirror *mirror;           /* NULL unless the settings have its directory */
     struct follower *follower;       /* of that mirror */
+    struct signature_requests *signature_requests;
     struct tile_server *tiles;
     struct notifier *notifier;
 };

@@ -14,6 +14,7 @@
 #include "server/http/site.h"
 #include "server/runtime/metrics.h"
 #include "server/serve/dispatch.h"
+#include "server/signatures/signature_requests.h"
 #include "server/tiles/follow.h"
 
 static enum tally_err printed(const struct server *server, enum tally_err err,
@@ -127,6 +128,7 @@ static enum tally_err open_api(struct server *server)
     enum tally_err err = is_console_alone(settings) ? TALLY_OK : api_check(api);
 
     if (err == TALLY_OK) err = api_open_documents(api);
+    api->signature_requests = server->signature_requests;
     api->uploads = uploads_open(settings->upload_quota, settings->upload_size);
     if (api->documents != NULL && settings->key_access) api->key_callers = key_callers_open();
     if (err == TALLY_OK && !settings->read_only && settings->api.cluster.trust_file != NULL)
@@ -175,6 +177,7 @@ static enum tally_err open_parts(struct server *server)
     const struct server_settings *settings = server->settings;
     enum tally_err err = TALLY_OK;
 
+    server->signature_requests = signature_requests_open(settings->signature_requests);
     if (settings->console || settings->gateway || settings->api.documents != NULL)
         err = open_api(server);
     if (err == TALLY_OK && settings->notifier != NULL)
@@ -190,6 +193,7 @@ static void close_parts(struct server *server)
     mirror_close(server->mirror);
     if (server->api != NULL) writer_close(server->api->writer);
     api_close(server->api);
+    signature_requests_close(server->signature_requests);
     keyfile_user_wipe(&server->key);
     console_readers_close(server->readers);
     callers_close(&server->callers);
@@ -272,7 +276,7 @@ enum tally_err server_run(struct output *output, const struct server_settings *s
     if (listener != NULL) announce(&server, http_server_url(listener), url);
     if (server.notifier != NULL)
         notifier_start(server.notifier, server.mirror, server.follower,
-                       console_url(&server, url));
+                       server.signature_requests, console_url(&server, url));
     err = runtime_run();
     follower_stop(server.follower);
     notifier_stop(server.notifier);

@@ -57,6 +57,7 @@ struct server_settings {
     size_t upload_size;    /* in bytes */
     bool key_access;       /* an enrolled key gives access to the documents */
     const char *sidecar_key, *sidecar_state; /* both or neither */
+    const char *signature_requests;          /* their folder; NULL: they are kept in memory */
 };
 
 #endif

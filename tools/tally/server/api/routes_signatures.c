@@ -1,0 +1,305 @@
+/* The routes that keep and list events that wait for a further signature. */
+#include <jansson.h>
+#include <string.h>
+
+#include "base/alloc.h"
+#include "base/os/clock.h"
+#include "base/text/base64.h"
+#include "cli/out.h"
+#include "cli/pending.h"
+#include "crypto/hash.h"
+#include "query/denial.h"
+#include "server/api/routes.h"
+#include "server/api/write_request.h"
+#include "server/api/write_schemas.h"
+#include "server/api/writer.h"
+#include "server/signatures/signature_requests.h"
+
+enum { HOUR_MS = 3600 * 1000, LIFETIME_MS = SIGNATURE_REQUEST_DAYS * 24 * HOUR_MS };
+
+static size_t decoded_size(const char *text)
+{
+    return base64_decoded_size(text, strlen(text));
+}
+
+/* Decodes the member `pending` of a body or an entry, and verifies its signatures. */
+static enum tally_err open_file(struct call *call, const json_t *object,
+                                struct pending *ret_pending)
+{
+    const char *text = out_text_in(object, "pending");
+    uint8_t *file = arena_alloc(call->arena, decoded_size(text) + 1);
+
+    if (file == NULL) return TALLY_E_NO_MEMORY;
+    if (!base64_decode(text, strlen(text), file))
+        return call_fail(call, TALLY_E_MALFORMED, "'pending' is not base64");
+    return pending_parse(bytes_of(file, decoded_size(text)), call->arena, ret_pending,
+                         &call->diag);
+}
+
+/* Asks whether the missing signatures would get the event recorded now. Errors:
+ * TALLY_E_CONFLICT (it is recorded), TALLY_E_DENIED, and those of tally_client_ask(). If
+ * `ret_rules` is not NULL, it receives the failed rules of a denial. */
+static enum tally_err check_prospect(struct call *call, const struct event *event,
+                                     json_t **ret_rules)
+{
+    const struct tally_ask_result *result = NULL;
+    struct tally_client *client = NULL;
+    enum tally_err err = call_client(call, &client);
+
+    if (err == TALLY_OK)
+        err = tally_client_ask(client, event->bytes.data, event->bytes.size, &result,
+                               &call->diag);
+    if (err != TALLY_OK) return err;
+    if (result->outcome.repeated)
+        err = call_fail(call, TALLY_E_CONFLICT,
+                        "the event is already recorded, and needs no further signature");
+    else if (!result->outcome.allowed)
+        err = call_fail(call, TALLY_E_DENIED,
+                        "the ledger would deny the event even with all of its signatures; see "
+                        "'failed_rules'");
+    if (err == TALLY_E_DENIED && ret_rules != NULL)
+        *ret_rules = denial_json(client, call->arena, event, &result->outcome);
+    tally_client_result_free(result);
+    return err;
+}
+
+/* Is this error a verdict about the event, and not a failure to reach the nodes? */
+static bool is_final(enum tally_err err)
+{
+    return err == TALLY_E_DENIED || err == TALLY_E_CONFLICT || err == TALLY_E_UNKNOWN_KEY ||
+           err == TALLY_E_WRONG_LEDGER || err == TALLY_E_MALFORMED ||
+           err == TALLY_E_SIGNATURE || err == TALLY_E_SIGNERS;
+}
+
+/* Deletes the entries that no longer wait, and returns a new array of the others. */
+static enum tally_err sweep(struct call *call, json_t **ret_entries)
+{
+    struct signature_requests *store = call->api->signature_requests;
+    enum tally_err err = signature_requests_list(store, ret_entries, &call->diag);
+
+    for (size_t i = json_array_size(*ret_entries); i-- > 0 && err == TALLY_OK;) {
+        const json_t *entry = json_array_get(*ret_entries, i);
+        struct pending pending;
+
+        err = open_file(call, entry, &pending);
+        if (err == TALLY_OK) err = check_prospect(call, &pending.event, NULL);
+        if (!is_final(err)) continue;
+        signature_requests_remove(store, entry);
+        (void)json_array_remove(*ret_entries, i);
+        err = TALLY_OK;
+    }
+    return err;
+}
+
+static bool lists(const json_t *entry, const char *member, const char *principal)
+{
+    const json_t *list = json_object_get(entry, member);
+
+    for (size_t i = 0; i < json_array_size(list); i++)
+        if (strcmp(json_string_value(json_array_get(list, i)), principal) == 0) return true;
+    return false;
+}
+
+static enum tally_err get_requests(struct call *call)
+{
+    json_t *entries = NULL;
+    const enum tally_err err = sweep(call, &entries);
+
+    if (err == TALLY_OK) return call_json(call, json_pack("{s:o}", "items", entries));
+    json_decref(entries);
+    return err;
+}
+
+/* ---- a new entry ---------------------------------------------------------------------- */
+
+/* The expiry follows from the signed bytes, so sending a file again cannot postpone it. */
+static enum tally_err check_time(struct call *call, const struct event *event)
+{
+    const uint64_t now_ms = clock_wall_ms();
+
+    if (event->claimed_time_ms > now_ms - LIFETIME_MS &&
+        event->claimed_time_ms <= now_ms + HOUR_MS)
+        return TALLY_OK;
+    return call_fail(call, TALLY_E_INVALID,
+                     "the event's claimed time is not within the last %d days; check the "
+                     "signer's clock, and sign a new event",
+                     SIGNATURE_REQUEST_DAYS);
+}
+
+static enum tally_err check_comment(struct call *call, const struct event *event)
+{
+    const json_t *comment = json_object_get(call->body, "comment");
+    struct document document;
+
+    if (comment == NULL) return TALLY_OK;
+    if (call->api->documents == NULL)
+        return call_fail(call, TALLY_E_INVALID,
+                         "the request has a 'comment', but the server has no store; start it "
+                         "with --documents=DIR");
+    const enum tally_err err =
+        write_request_document(comment, call->arena, &document, &call->diag);
+
+    if (err != TALLY_OK) return err;
+    for (uint32_t i = 0; i < event->commitments_count; i++)
+        if (hash_equal(&event->commitments[i].hash, &document.id.hash)) return TALLY_OK;
+    return call_fail(call, TALLY_E_INVALID,
+                     "the event does not commit to 'comment'; check the salt and the content");
+}
+
+static enum tally_err check_request(struct call *call, struct pending *ret_pending)
+{
+    const size_t size =
+        decoded_size(call_text(call, "pending")) +
+        decoded_size(out_text_in(json_object_get(call->body, "comment"), "content"));
+
+    if (size > SIGNATURE_REQUEST_SIZE_MAX)
+        return call_fail(call, TALLY_E_TOO_LARGE,
+                         "the event and its comment have %zu bytes, but the server keeps at "
+                         "most %d; send them to the signer as files",
+                         size, SIGNATURE_REQUEST_SIZE_MAX);
+    enum tally_err err = open_file(call, call->body, ret_pending);
+
+    if (err == TALLY_OK) err = check_time(call, &ret_pending->event);
+    return err == TALLY_OK ? check_comment(call, &ret_pending->event) : err;
+}
+
+/* Adds the owner of a key to a list of the entry. A key that the event itself enrols has no
+ * owner yet. */
+static enum tally_err add_owner(struct call *call, const struct tally_hash *key_id,
+                                json_t *entry, const char *member)
+{
+    const struct tally_key_result *key = NULL;
+    struct tally_client *client = NULL;
+    enum tally_err err = call_client(call, &client);
+
+    if (err == TALLY_OK) err = tally_client_key(client, key_id->bytes, &key, &call->diag);
+    if (err != TALLY_OK) return err == TALLY_E_UNKNOWN_KEY ? TALLY_OK : err;
+    ALLOCATED(json_array_append_new(json_object_get(entry, member),
+                                    json_string(key->principal)) == 0);
+    tally_client_result_free(key);
+    return TALLY_OK;
+}
+
+/* Only the actor's own signature shows that the actor asks for the others. */
+static enum tally_err add_signers(struct call *call, const struct pending *pending,
+                                  json_t *entry)
+{
+    struct event_signer missing[LIMIT_EVENT_SIGNERS];
+    const uint32_t missing_count = pending_missing(pending, missing);
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < pending->signers_count && err == TALLY_OK; i++)
+        err = add_owner(call, &pending->signers[i].key_id, entry, "signed_by");
+    for (uint32_t i = 0; i < missing_count && err == TALLY_OK; i++)
+        err = add_owner(call, &missing[i].key_id, entry, "waiting_for");
+    if (err != TALLY_OK) return err;
+    if (!lists(entry, "signed_by", pending->event.actor))
+        return call_fail(call, TALLY_E_SIGNERS,
+                         "the event's actor has not signed it; add that signature first");
+    if (json_array_size(json_object_get(entry, "waiting_for")) > 0) return TALLY_OK;
+    return call_fail(call, TALLY_E_SIGNERS,
+                     "the event waits for no enrolled key; record it once it has all of its "
+                     "signatures");
+}
+
+static json_t *new_entry(const struct call *call, const struct event *event)
+{
+    const struct event_type_info *info = event_type_info(event->type);
+    const uint64_t expires_ms = event->claimed_time_ms + LIFETIME_MS;
+    json_t *entry = json_pack("{s:o, s:s, s:s, s:s, s:[], s:[], s:o, s:o, s:O, s:O*}",
+                              "event_hash", out_json_hex(event->hash.bytes, TALLY_HASH_BYTES),
+                              "type", info == NULL ? "" : info->name, "subject", event->subject,
+                              "actor", event->actor, "signed_by", "waiting_for", "expires_ms",
+                              out_json_number(expires_ms), "expires", out_json_time(expires_ms),
+                              "pending", json_object_get(call->body, "pending"), "comment",
+                              json_object_get(call->body, "comment"));
+
+    ALLOCATED(entry != NULL);
+    return entry;
+}
+
+static enum tally_err post_request(struct call *call)
+{
+    json_t *rules = NULL, *others = NULL;
+    struct pending pending = {0};
+    enum tally_err err = writer_require(call);
+
+    if (err == TALLY_OK) err = check_request(call, &pending);
+    if (err != TALLY_OK) return err;
+    json_t *entry = new_entry(call, &pending.event);
+
+    err = add_signers(call, &pending, entry);
+    if (err == TALLY_OK) err = check_prospect(call, &pending.event, &rules);
+    if (err == TALLY_OK) err = sweep(call, &others); /* so that they do not count */
+    json_decref(others);
+    if (err == TALLY_OK)
+        err = signature_requests_put(call->api->signature_requests, entry, &call->diag);
+    if (err == TALLY_OK) return call_json(call, entry);
+    json_decref(entry);
+    return call_problem(call, 0, err,
+                        rules == NULL ? NULL : json_pack("{s:o}", "failed_rules", rules));
+}
+
+/* ---- routes --------------------------------------------------------------------------- */
+
+/* A request has only the last two members. */
+static const struct api_field entry_fields[] = {
+    {"event_hash", API_HASH, .text = "The hash of the event."},
+    {"type", API_TEXT, .text = "The type of the event.", .example = "version.revoked"},
+    {"subject", API_TEXT, .text = "The subject of the event."},
+    {"actor", API_TEXT, .text = "The principal that asks for the signatures."},
+    {"signed_by", API_TEXT, .text = "The principals that have signed.", .list = true},
+    {"waiting_for", API_TEXT, .text = "The principals that have not signed.", .list = true},
+    {"expires_ms", API_NUMBER,
+     .text = "When the server forgets the event, in milliseconds since 1970."},
+    {"expires", API_TIME, .text = "The same time as text."},
+    {"pending", API_BASE64,
+     .text = "The .pending file, with the event and the signatures that it has."},
+    {"comment", API_OBJECT, .text = "The comment that the event commits to.", .optional = true,
+     .schema = &attached_schema},
+};
+static const struct api_schema entry_schema = {
+    "SignatureRequest",
+    "An event that waits for a signature. Decode `pending` and check it before you sign.",
+    API_FIELDS(entry_fields)};
+static const struct api_schema new_entry_schema = {
+    "NewSignatureRequest", "An event that its actor has signed, and that needs other signers.",
+    .fields = entry_fields + CLI_COUNT(entry_fields) - 2, .fields_count = 2};
+
+static const struct api_field list_fields[] = {
+    {"items", API_OBJECT, .text = "The events, oldest first.", .list = true,
+     .schema = &entry_schema},
+};
+static const struct api_schema list_schema = {
+    "SignatureRequestList", "The events that wait for a signature.", API_FIELDS(list_fields)};
+
+static const struct route_error post_errors[] = {
+    {404, .text = "The route is off."},
+    {409, .text = "The event is already recorded, or its id was used for another event."},
+    {422, .text = "The rules would deny the event even with all of its signatures."},
+    {0},
+};
+
+const struct route route_signature_requests = {
+    "GET",
+    "/v1/signature-requests",
+    "listSignatureRequests",
+    "List the events that wait for a signature",
+    "The list has only events that the ledger would allow now if they had their signatures.",
+    .access = ACCESS_FULL,
+    .response = &list_schema,
+    .handle = get_requests,
+};
+const struct route route_request_signatures = {
+    "POST",
+    "/v1/signature-requests",
+    "requestSignatures",
+    "Keep a partly signed event for its other signers",
+    "The event appears on their overviews in the console. Nothing is recorded.",
+    .access = ACCESS_FULL,
+    .writes = true,
+    .request = &new_entry_schema,
+    .response = &entry_schema,
+    .errors = post_errors,
+    .handle = post_request,
+};

@@ -1,0 +1,216 @@
+#include "server/signatures/signature_requests.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <jansson.h>
+#include <pthread.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/alloc.h"
+#include "base/os/clock.h"
+#include "base/os/disk.h"
+#include "base/os/file.h"
+#include "base/os/state_folder.h"
+#include "cli/out.h"
+
+enum { FILE_SIZE_MAX = 2 * SIGNATURE_REQUEST_SIZE_MAX };
+
+struct signature_requests {
+    const char *folder;
+    pthread_mutex_t lock;
+    json_t *memory; /* event hash -> entry; empty if there is a folder */
+};
+
+struct signature_requests *signature_requests_open(const char *folder)
+{
+    struct signature_requests *store = alloc_or_stop(sizeof *store);
+
+    *store = (struct signature_requests){folder, PTHREAD_MUTEX_INITIALIZER, json_object()};
+    ALLOCATED(store->memory != NULL);
+    return store;
+}
+
+void signature_requests_close(struct signature_requests *store)
+{
+    if (store != NULL) json_decref(store->memory);
+    free(store);
+}
+
+/* ---- single entries; the caller holds the lock ---- */
+
+static const char *hash_of(const json_t *entry)
+{
+    return out_text_in(entry, "event_hash");
+}
+
+static uint64_t expiry_of(const json_t *entry)
+{
+    return (uint64_t)json_integer_value(json_object_get(entry, "expires_ms"));
+}
+
+static const char *path_of(const struct signature_requests *store, const json_t *entry,
+                           char to[DISK_PATH_MAX])
+{
+    (void)snprintf(to, DISK_PATH_MAX, "%s/%s.json", store->folder, hash_of(entry));
+    return to;
+}
+
+/* Returns NULL unless the file is the entry that its name says. */
+static json_t *read_entry(const struct signature_requests *store, const char *name)
+{
+    char path[DISK_PATH_MAX], expected[DISK_PATH_MAX];
+    uint8_t *data = NULL;
+    size_t size = 0;
+
+    (void)snprintf(path, sizeof path, "%s/%s", store->folder, name);
+    if (file_read(path, FILE_SIZE_MAX, &data, &size, NULL) != TALLY_OK) return NULL;
+    json_t *entry = json_loadb((const char *)data, size, 0, NULL);
+
+    free(data);
+    if (entry != NULL && strcmp(path_of(store, entry, expected), path) == 0) return entry;
+    json_decref(entry);
+    return NULL;
+}
+
+static enum tally_err write_entry(struct signature_requests *store, const json_t *entry,
+                                  struct tally_diag *diag)
+{
+    char path[DISK_PATH_MAX];
+
+    if (store->folder == NULL) {
+        ALLOCATED(json_object_set_new(store->memory, hash_of(entry), json_deep_copy(entry)) ==
+                  0);
+        return TALLY_OK;
+    }
+    char *text = json_dumps(entry, JSON_COMPACT);
+
+    ALLOCATED(text != NULL);
+    enum tally_err err = state_folder_create(store->folder, diag);
+
+    if (err == TALLY_OK)
+        err = file_write(path_of(store, entry, path), bytes_of(text, strlen(text)), 0600, diag);
+    free(text);
+    return err;
+}
+
+static void remove_entry(struct signature_requests *store, const json_t *entry)
+{
+    char path[DISK_PATH_MAX];
+
+    if (store->folder == NULL)
+        (void)json_object_del(store->memory, hash_of(entry));
+    else
+        (void)remove(path_of(store, entry, path));
+}
+
+/* ---- all entries; the caller holds the lock ---- */
+
+/* Takes ownership of `entry`, which may be NULL. */
+static void insert_in_order(json_t *entries, json_t *entry)
+{
+    size_t at = json_array_size(entries);
+
+    if (entry == NULL) return;
+    while (at > 0 && expiry_of(json_array_get(entries, at - 1)) > expiry_of(entry)) at--;
+    ALLOCATED(json_array_insert_new(entries, at, entry) == 0);
+}
+
+static enum tally_err load(struct signature_requests *store, json_t **ret_entries,
+                           struct tally_diag *diag)
+{
+    DIR *folder = store->folder == NULL ? NULL : opendir(store->folder);
+    const char *hash;
+    json_t *entry;
+
+    if (folder == NULL && store->folder != NULL && errno != ENOENT) {
+        tally_diag_set(diag, "cannot read the folder '%s': %s", store->folder, strerror(errno));
+        return TALLY_E_IO;
+    }
+    json_t *entries = *ret_entries = json_array();
+
+    ALLOCATED(entries != NULL);
+    json_object_foreach(store->memory, hash, entry)
+    {
+        insert_in_order(entries, json_deep_copy(entry));
+    }
+    for (const struct dirent *file; folder != NULL && (file = readdir(folder)) != NULL;)
+        if (file->d_name[0] != '.') insert_in_order(entries, read_entry(store, file->d_name));
+    if (folder != NULL) (void)closedir(folder);
+    while ((entry = json_array_get(entries, 0)) != NULL &&
+           expiry_of(entry) <= clock_wall_ms()) {
+        remove_entry(store, entry);
+        (void)json_array_remove(entries, 0);
+    }
+    return TALLY_OK;
+}
+
+/* Anybody who has seen an entry can send it again, and must not be able to reduce it. */
+static void merge(json_t *entry, json_t *stored)
+{
+    const bool adds = json_array_size(json_object_get(entry, "signed_by")) >
+                      json_array_size(json_object_get(stored, "signed_by"));
+
+    ALLOCATED((adds ? json_object_update_missing : json_object_update)(entry, stored) == 0);
+}
+
+static enum tally_err admit(const json_t *entries, json_t *entry, struct tally_diag *diag)
+{
+    const char *actor = out_text_in(entry, "actor");
+    size_t own = 0;
+
+    for (size_t i = 0; i < json_array_size(entries); i++) {
+        json_t *stored = json_array_get(entries, i);
+
+        own += strcmp(out_text_in(stored, "actor"), actor) == 0;
+        if (strcmp(hash_of(stored), hash_of(entry)) != 0) continue;
+        merge(entry, stored);
+        return TALLY_OK;
+    }
+    if (own >= SIGNATURE_REQUESTS_PER_ACTOR)
+        tally_diag_set(diag,
+                       "%zu events of %s wait for a signature, which is the limit; send this "
+                       "one to its signer as a file",
+                       own, actor);
+    else if (json_array_size(entries) >= SIGNATURE_REQUESTS_MAX)
+        tally_diag_set(diag,
+                       "%zu events wait for a signature, which is the server's limit; send "
+                       "this one to its signer as a file",
+                       json_array_size(entries));
+    else
+        return TALLY_OK;
+    return TALLY_E_BUSY;
+}
+
+/* ---- the store ---- */
+
+enum tally_err signature_requests_list(struct signature_requests *store, json_t **ret_entries,
+                                       struct tally_diag *diag)
+{
+    (void)pthread_mutex_lock(&store->lock);
+    const enum tally_err err = load(store, ret_entries, diag);
+    (void)pthread_mutex_unlock(&store->lock);
+    return err;
+}
+
+enum tally_err signature_requests_put(struct signature_requests *store, json_t *entry,
+                                      struct tally_diag *diag)
+{
+    json_t *entries = NULL;
+
+    (void)pthread_mutex_lock(&store->lock);
+    enum tally_err err = load(store, &entries, diag);
+
+    if (err == TALLY_OK) err = admit(entries, entry, diag);
+    if (err == TALLY_OK) err = write_entry(store, entry, diag);
+    (void)pthread_mutex_unlock(&store->lock);
+    json_decref(entries);
+    return err;
+}
+
+void signature_requests_remove(struct signature_requests *store, const json_t *entry)
+{
+    (void)pthread_mutex_lock(&store->lock);
+    remove_entry(store, entry);
+    (void)pthread_mutex_unlock(&store->lock);
+}

@@ -1,0 +1,41 @@
+/* signature_requests - A bounded store of events that wait for a further signature.
+ *
+ * An entry is a SignatureRequest object of the HTTP API, whose routes verify it before they
+ * store it. It is kept in memory, or as the file EVENT_HASH.json in a folder. Files are
+ * replaced atomically, so replicas can share the folder; they may then exceed a limit by one
+ * entry each. Thread-safe. */
+#ifndef SIGNATURES_SIGNATURE_REQUESTS_H
+#define SIGNATURES_SIGNATURE_REQUESTS_H
+
+#include <tally/err.h>
+
+enum {
+    SIGNATURE_REQUESTS_MAX = 128,
+    SIGNATURE_REQUESTS_PER_ACTOR = 16,
+    SIGNATURE_REQUEST_SIZE_MAX = 32 * 1024, /* bytes of a .pending file and its comment */
+    SIGNATURE_REQUEST_DAYS = 14,
+};
+
+struct json_t;
+struct signature_requests;
+
+/* `folder` is borrowed, and is created for the first entry. NULL selects memory. The process
+ * stops if memory runs out. */
+struct signature_requests *signature_requests_open(const char *folder);
+void signature_requests_close(struct signature_requests *store); /* NULL is accepted */
+
+/* Returns a new array of the entries, the first to expire first. Expired entries are deleted,
+ * and damaged files are ignored. Errors: TALLY_E_IO. */
+TALLY_NODISCARD enum tally_err signature_requests_list(struct signature_requests *store,
+                                                       struct json_t **ret_entries,
+                                                       struct tally_diag *diag);
+/* Stores a copy of `entry`. If the store has the event already, `entry` first receives the
+ * stored comment, and the stored signatures unless it has more itself. Errors: TALLY_E_BUSY (a
+ * limit is reached), TALLY_E_IO. */
+TALLY_NODISCARD enum tally_err signature_requests_put(struct signature_requests *store,
+                                                      struct json_t *entry,
+                                                      struct tally_diag *diag);
+/* Deletes the entry of the same event, if that is possible. */
+void signature_requests_remove(struct signature_requests *store, const struct json_t *entry);
+
+#endif
