@@ -9,6 +9,7 @@
 #include "cli/pending.h"
 #include "crypto/hash.h"
 #include "query/denial.h"
+#include "server/api/member_words.h"
 #include "server/api/routes.h"
 #include "server/api/write_request.h"
 #include "server/api/write_schemas.h"
@@ -58,7 +59,8 @@ static enum tally_err check_prospect(struct call *call, const struct event *even
                         "the ledger would deny the event even with all of its signatures; see "
                         "'failed_rules'");
     if (err == TALLY_E_DENIED && ret_rules != NULL)
-        *ret_rules = denial_json(client, call->arena, event, &result->outcome);
+        *ret_rules =
+            member_words_rules(denial_json(client, call->arena, event, &result->outcome));
     tally_client_result_free(result);
     return err;
 }
