@@ -266,6 +266,8 @@ START_TEST(filters_select_models)
     ck_assert_int_eq(cli_run(REPORT "--tier=medium"), 0);
     cli_must_print("only       tier=medium\n");
     ck_assert_int_eq(cli_run(REPORT "--environment=prod"), TALLY_E_NOT_FOUND);
+    ck_assert_int_eq(cli_run(REPORT "--owner=aprover"), TALLY_E_NOT_FOUND);
+    cli_must_say("principal/aprover");
     ck_assert_int_eq(cli_run(REPORT "--serving=true"), TALLY_E_INVALID);
     cli_must_say("--serving=true is not valid; use yes, no or refused");
 }

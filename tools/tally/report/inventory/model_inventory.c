@@ -280,15 +280,29 @@ static void add_item(struct survey *survey, struct model_uses *model,
         json_decref(item);
 }
 
-static bool is_model(struct survey *survey, const char *path)
+static bool is_registered(struct survey *survey, const char *path)
 {
     struct subject_state state;
     bool found = false;
 
-    return strchr(path + strlen("model/"), '/') == NULL &&
-           survey_ok(survey, subject_state_find(survey_entries(survey), path, strlen(path),
+    return survey_ok(survey, subject_state_find(survey_entries(survey), path, strlen(path),
                                                 &found, &state)) &&
            found && state.registered;
+}
+
+static bool is_model(struct survey *survey, const char *path)
+{
+    return strchr(path + strlen("model/"), '/') == NULL && is_registered(survey, path);
+}
+
+/* A mistyped owner must not look like a person who owns nothing. */
+static void require_owner(struct survey *survey, const char *owner)
+{
+    if (is_registered(survey, owner) || survey->err != TALLY_OK) return;
+    tally_diag_set(&survey->report->refusal,
+                   "the owner %s is not a registered principal at the inventory's moment",
+                   owner);
+    survey->err = TALLY_E_NOT_FOUND;
 }
 
 /* Every model has a tier, and therefore a setting. So do some runs, and any name that an
@@ -335,6 +349,7 @@ enum tally_err model_inventory_read(struct report *report, const struct document
         uses_read_serving(&survey);
         incidents_read_open(&survey);
         add_models(&survey, page);
+        if (page->total == 0 && filter->owner != NULL) require_owner(&survey, filter->owner);
     }
     json_decref(survey.incidents);
     json_decref(survey.incidents_of);
