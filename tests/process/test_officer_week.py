@@ -55,13 +55,14 @@ def decide(person, page, action, *texts, second_signer=None, **form):
         person.step("second-signer")
         person.select("#second-signer", second_signer)
         person.click("#continue")
-    person.step("confirm", *texts)
+    person.step("confirm", *texts, *(["cannot withdraw your signature"] if second_signer else []))
     person.click("#sign")
     if second_signer:
         person.step("pass-on")
         person.save("[data-action=save-pending]", "second.pending")
         good("tally", "sign", "--key=" + second_signer, "second.pending")
         person.open_file("second.pending")
+        person.browser.shows(*texts, within="main")  # the second signer reads the same
         person.click("[data-action=submit]")
     person.step("allowed")
 
@@ -87,7 +88,7 @@ def handle_an_incident(person):
     check(newest("incident.opened")["kind"] == "INCIDENT_KIND_PRIVACY", "the incident has another kind")
     person.visit(DATA, "[data-action=open-incident]")
     person.sees("main", "used-by", "Used by", "scorer 1")
-    decide(person, VERSION, "quarantine", "quarantine scorer 1", cause="safety", incident="2026-17")
+    decide(person, VERSION, "quarantine", "as part of the incident 2026-17", cause="safety", incident="2026-17")
     check(answer()["reason"] == "quarantined", answer())
     texts = "release scorer 1", "by officer on grounds of safety"
     decide(person, VERSION, "release", *texts, report="report.txt", second_signer="bob")

@@ -1,14 +1,17 @@
 // The co-signing page. It reads an event that needs several signatures from a .pending file, or from a link that holds
 // the same bytes in its fragment, which a browser sends to no server.
+import { quarantineNote } from '../sign/assessments.js';
+import { termsNote } from '../sign/authority.js';
 import { equal, fromBase64, hex, refuse, toBase64 } from '../verify/bytes.js';
 import { loadDocument } from '../ui/documents.js';
 import { keyCode } from './enrol.js';
 import { passkeysOf } from '../sign/identity.js';
 import { person, subjectLink } from '../ui/names.js';
 import { commitmentOf, FILE_SIZE_MAX, missingSigners, readPending, writePending } from '../sign/pending.js';
-import { provenSigners, provenVersion } from '../sign/proven.js';
+import { provenEvent, provenSigners, provenVersion } from '../sign/proven.js';
 import { keyId } from '../verify/pubkey.js';
 import { receiptOf, schemaNow, trustNow } from '../receipts.js';
+import { termsView } from './recipe.js';
 import { acceptTrust, trustOffer } from '../sign/signer.js';
 import { commandLine, confirmAndSign, cosignAddress, finish, foreseenDenial } from '../sign/signing.js';
 import { statement } from '../sign/statement.js';
@@ -67,6 +70,20 @@ async function commentOf({ event, comment }) {
   const { state, text } = await loadDocument({ row, role: 'comment', hash: hex(commitment.hash), salted: true });
   if (state === 'altered') refuse('MISMATCH', 'the console returned another comment than the first signer wrote');
   return text;
+}
+
+/**
+ * Shows the verified content of an earlier event that this one names only by its hash.
+ * @param {Message} event
+ */
+async function referenceNote({ subject, version_released: release, recipe_approved: approval }) {
+  if (release)
+    return [
+      quarantineNote(await provenEvent(hex(release.quarantine), subject, 'version_quarantined')),
+      h.p('The report has the SHA-256 ', h.code(hex(release.report_digest)), '. Ask the first signer for the file.'),
+    ];
+  const proposal = approval && (await provenEvent(hex(approval.proposal), subject, 'recipe_proposed'));
+  return proposal && termsNote(termsView(proposal.event.recipe_proposed));
 }
 
 /**
@@ -162,13 +179,15 @@ async function eventView(text, attached) {
     const bytes = bytesOf(attached);
     pending.comment = { salt: bytes.subarray(0, 32), content: bytes.subarray(32) };
   }
-  const [owners, comment, { obstacle, expected = {} }] = await Promise.all([
+  const [owners, comment, reference, { obstacle, expected = {} }] = await Promise.all([
     provenSigners(pending.event),
     commentOf(pending),
+    referenceNote(pending.event),
     prospectOf(pending),
   ]);
   const unseen = (pending.event.commitments?.length ?? 0) > (comment === undefined ? 0 : 1);
   const notes = [
+    reference,
     unseen &&
       callout(
         'info',

@@ -59,7 +59,7 @@ const DIFFERS = 'Endpoint serves an undeployed artifact';
 
 /** @param {Json} use @param {number} now */
 function stateCell(use, now) {
-  if (use.may_run === null) return h.span({ class: 'quiet' }, 'Not approved, and not serving');
+  if (use.may_run === null) return h.span({ class: 'quiet' }, 'Not approved, and not serving. Its page shows any findings.');
   const days = daysLeft(use, now);
   const warnings = [...use.warnings, ...use.incidents.map(() => ({ type: 'incident' }))];
   return h.div(

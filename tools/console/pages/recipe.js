@@ -74,7 +74,7 @@ const dataView = ({ data_roots: roots = [], datasets = [], registrars = [], serv
 ];
 
 /** @param {Terms} terms */
-const termsView = (terms) => [
+export const termsView = (terms) => [
   h.p(
     ['With this recipe, ', personLink(terms.service), ' can get versions approved for '],
     [subjectLink(`environment/${terms.environment}`), ' without a review of each version, until '],

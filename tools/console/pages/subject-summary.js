@@ -56,7 +56,7 @@ function details(row, rows) {
   const severity = rows.find((one) => one.payload.severity)?.payload.severity;
   return fields([
     ['Name', name],
-    ['Kind', kind && capitalised(word(kind))],
+    ['Kind', kind && row.type !== 'principal.registered' && capitalised(word(kind))],
     ['Severity', severity && capitalised(word(severity))],
     ['About', about && subjectLink(about)],
     ['Environment', environment && subjectLink(`environment/${environment}`)],

@@ -37,6 +37,13 @@ function assess(subject) {
 const quarantineText = (index, actor, cause) => `record ${index}, by ${person(actor)} on grounds of ${causeWord(cause)}`;
 
 /**
+ * Names the quarantine that a release ends.
+ * @param {Awaited<ReturnType<typeof provenEvent>>} quarantine
+ */
+export const quarantineNote = ({ index, event }) =>
+  h.p(`The quarantine is ${quarantineText(index, event.actor, event.version_quarantined.cause)}.`);
+
+/**
  * @param {string} subject
  * @param {Row[]} quarantines Those that are in force.
  */
@@ -51,19 +58,19 @@ function release(subject, quarantines) {
   return decide(`Release ${subjectName(subject)}`, command, async (steps) => {
     const controls = [labelled('Quarantine', chosen), report.control];
     await fillIn(steps, controls, labelled('Comment (optional)', comment));
-    const [{ root }, { event, eventHash, index }, { digest, option, note }] = await Promise.all([
+    const [{ root }, quarantine, { digest, option, note }] = await Promise.all([
       provenVersion(subject),
       provenEvent(chosen.value, subject, 'version_quarantined'),
       report.read(),
     ]);
+    const { eventHash } = quarantine;
     const intent = {
       command: 'release',
       options: { quarantine: hex(eventHash), report: option },
       fields: { subject, version_released: { manifest_root: root, quarantine: eventHash, report_digest: digest } },
       meaning: 'MEANING_AUTHOR',
     };
-    const which = h.p(`The quarantine is ${quarantineText(index, event.actor, event.version_quarantined.cause)}.`);
-    return { intent, comment: comment.value, notes: [which, note], cosigned: 'if needed' };
+    return { intent, comment: comment.value, notes: [quarantineNote(quarantine), note], cosigned: 'if needed' };
   });
 }
 

@@ -9,6 +9,16 @@ import { h } from '../ui/ui.js';
 /** @typedef {import('./encoder.js').Message} Message */
 
 /**
+ * The terms without links, which would leave the dialog.
+ * @param {unknown} terms
+ */
+export function termsNote(terms) {
+  const note = h.div(terms);
+  for (const link of note.querySelectorAll('a')) link.removeAttribute('href');
+  return note;
+}
+
+/**
  * @param {string} subject A recipe.
  * @param {string} proposal The hash of its proposal.
  * @param {(terms: Message) => unknown} termsView Shows the verified terms in the dialog.
@@ -23,10 +33,7 @@ export function approveRecipe(subject, proposal, termsView) {
       fields: { subject, recipe_approved: { proposal: eventHash } },
       meaning: 'MEANING_APPROVE',
     };
-    // A link would leave the dialog.
-    const notes = h.div(termsView(event.recipe_proposed));
-    for (const link of notes.querySelectorAll('a')) link.removeAttribute('href');
-    return { intent, comment: '', notes };
+    return { intent, comment: '', notes: termsNote(termsView(event.recipe_proposed)) };
   });
 }
 

@@ -84,7 +84,7 @@ function content(effects) {
     );
   const { complete, total, items } = effects;
   if (complete && total === 0)
-    return h.p('The node reports that this changes nothing for any serving artifact. It did not examine the others.');
+    return h.p('The node reports that this changes nothing for any serving artifact. It did not examine artifacts that are not serving.');
   const folded = items.slice(OPEN_MAX);
   return callout(
     ...headline(effects),

@@ -4,6 +4,7 @@ import { hex } from '../verify/bytes.js';
 import { effectsView } from './effects.js';
 import { causeWord } from './intents.js';
 import { person, subjectName } from '../ui/names.js';
+import { missingSigners } from './pending.js';
 import { typeOf } from '../ui/proof.js';
 import { badge, h } from '../ui/ui.js';
 import { counted, word } from '../ui/words.js';
@@ -12,8 +13,10 @@ import { counted, word } from '../ui/words.js';
 /** @typedef {import('./pending.js').Pending} Pending */
 /** @typedef {Map<string, {principal: string}>} Owners The result of provenSigners(). */
 
-/** The cause as a noun. @param {string} cause */
-const grounds = (cause) => `on grounds of ${cause === 'END_CAUSE_REPLACED' ? 'replacement' : causeWord(cause)}`;
+/** The cause as a noun, and the incident if the payload names one. @param {Message} payload */
+const grounds = ({ cause = '', incident }) =>
+  `on grounds of ${cause === 'END_CAUSE_REPLACED' ? 'replacement' : causeWord(cause)}` +
+  (incident ? `, as part of the incident ${subjectName(incident)}` : '');
 
 /** @param {number | bigint} ms */
 const timeText = (ms) => (ms < 8e15 ? `${new Date(Number(ms)).toISOString().replace('T', ' ').replace(/\.\d+Z$/, '')} UTC` : `${ms} ms`);
@@ -24,7 +27,7 @@ const ACTS = {
     `${refs.some((/** @type {Message} */ ref) => ref.rel === 'REL_CAUSED_BY') ? 'reply to' : 'ask'} a question about ${name}` +
     (file ? `, concerning the file ${file}` : ''),
   approval_granted: (name, { environment }) => `approve ${name} for ${environment}`,
-  approval_rejected: (name, { cause = '' }) => `reject the request for ${name} ${grounds(cause)}`,
+  approval_rejected: (name, payload) => `reject the request for ${name} ${grounds(payload)}`,
   approval_requested: (name, { environment }) => `request approval of ${name} for ${environment}`,
   approval_withdrawn: (name) => `withdraw an approval or a request for ${name}`,
   dataset_consent_withdrawn: (name, { scope, records_count: count, effective_ms: from = 0 }) =>
@@ -34,15 +37,15 @@ const ACTS = {
   incident_opened: (name, { severity = '', kind = '', about }) =>
     `open the incident ${name}${about ? ` about ${about}` : ''}, of the kind "${word(kind)}" and with ${word(severity)} severity`,
   key_enrolled: (name) => `enrol a new key for ${name}`,
-  principal_suspended: (name, { cause = '' }) => `suspend ${name} ${grounds(cause)}`,
+  principal_suspended: (name, payload) => `suspend ${name} ${grounds(payload)}`,
   recipe_approved: (name) => `approve the recipe ${name}`,
   risk_assessed: (name, { tier = '', substantial_modification: answer }) =>
     `assess ${name} as ${word(tier)} risk, and as ${answer === 'ANSWER_YES' ? 'a' : 'no'} substantial modification of its base`,
   stage_transitioned: (name, { environment, recipe }) =>
     `promote ${name} for ${environment}${recipe ? ` under the recipe ${recipe}` : ''}`,
-  version_quarantined: (name, { cause = '' }) => `quarantine ${name} ${grounds(cause)}`,
+  version_quarantined: (name, payload) => `quarantine ${name} ${grounds(payload)}`,
   version_released: (name) => `release ${name} from a quarantine`,
-  version_revoked: (name, { cause = '' }) => `revoke ${name} permanently ${grounds(cause)}`,
+  version_revoked: (name, payload) => `revoke ${name} permanently ${grounds(payload)}`,
 };
 
 /** @type {Record<string, string>} */
@@ -63,7 +66,7 @@ const MEANINGS = {
   incident_opened:
     "An incident does not stop a running version; a quarantine does. While it is open, it can block automatic " +
     "approvals and whatever the policy specifies.",
-  principal_suspended: 'They cannot act until they are reinstated, and their votes on open requests lapse permanently.',
+  principal_suspended: 'They cannot act until they are reinstated, and their votes on open requests and their approvals of recipes lapse permanently.',
   recipe_approved:
     "Once the recipe has the approvals that the policy requires, its service can get every matching version approved, and no person reviews that version.",
   risk_assessed: "The policy can use the tier to decide what the version's approval requires.",
@@ -75,7 +78,7 @@ const MEANINGS = {
     "Until they are released, these weights get no new approval. Versions that use them stop where the " +
     "authority of this decision covers them or their declared inputs.",
   version_revoked:
-    "The version cannot be restored, and these weights get no new approval. Other versions that use them stop " +
+    "This version may never run again, and these weights get no new approval. Other versions that use them stop " +
     "where the authority of this decision covers them or their declared inputs.",
 };
 
@@ -148,7 +151,9 @@ const signerList = ({ event, signatures }, owners) =>
  */
 export function statement(pending, owners, { signer, comment, notes, expected }) {
   const { chosen, [pending.event.chosen]: payload, ...envelope } = pending.event;
-  const [actor, act] = [person(envelope.actor), actOf(pending.event)];
+  const actor = person(envelope.actor);
+  const act = actOf(pending.event) + (envelope.on_behalf_of ? `, on behalf of ${person(envelope.on_behalf_of)}` : '');
+  const othersFollow = signer !== undefined && missingSigners(pending).length > 1;
   const sentence =
     signer === undefined
       ? `${actor} proposes to ${act}.`
@@ -159,6 +164,7 @@ export function statement(pending, owners, { signer, comment, notes, expected })
     { class: 'statement' },
     h.p({ class: 'sentence' }, sentence),
     MEANINGS[chosen] && h.p(MEANINGS[chosen]),
+    othersFollow && h.p('The other signers can complete this decision later, and you cannot withdraw your signature.'),
     expected && effectsView(expected),
     notes,
     comment ? [h.h3('Comment'), h.blockquote({ dir: 'auto' }, comment)] : null,
