@@ -81,7 +81,7 @@ static enum tally_err sweep(struct call *call, json_t **ret_entries)
 
     for (size_t i = json_array_size(*ret_entries); i-- > 0 && err == TALLY_OK;) {
         const json_t *entry = json_array_get(*ret_entries, i);
-        struct pending pending;
+        struct pending pending = {0};
 
         err = open_file(call, entry, &pending);
         if (err == TALLY_OK) err = check_prospect(call, &pending.event, NULL);
@@ -97,8 +97,11 @@ static bool lists(const json_t *entry, const char *member, const char *principal
 {
     const json_t *list = json_object_get(entry, member);
 
-    for (size_t i = 0; i < json_array_size(list); i++)
-        if (strcmp(json_string_value(json_array_get(list, i)), principal) == 0) return true;
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        const char *item = json_string_value(json_array_get(list, i));
+
+        if (item != NULL && principal != NULL && strcmp(item, principal) == 0) return true;
+    }
     return false;
 }
 
