@@ -116,7 +116,7 @@ function(tally_tier tier timeout)
   endforeach()
 endfunction()
 
-tally_tier(unit 300)
+tally_tier(unit 900) # they yield to the process tests, and can then take ten times as long as alone
 if(TALLY_OTHER_BUILDS)
   set_property(TEST threads/test_mirror APPEND PROPERTY ENVIRONMENT CK_RUN_CASE=threads)
 endif()
