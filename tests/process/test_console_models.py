@@ -362,7 +362,8 @@ def main():
                 for part in inventory, used_by, versions, history, comparison, data_sets, version_page:
                     part(Pages(browser))
                 people_and_recipes(Pages(browser), ledger)
-                expected = "api/version", "2026-02-30", "status of 503"  # version 99, a bad date, a slow first start
+                # Version 99, a bad date, an unknown owner, and a slow first start.
+                expected = "api/version", "2026-02-30", "owner=nobody", "status of 503"
                 complaints = [text for text in browser.complaints if not any(part in text for part in expected)]
                 check(not complaints, f"the pages complain: {complaints}")
         finally:
