@@ -113,6 +113,43 @@ START_TEST(approved)
 }
 END_TEST
 
+/* A later check asks about the same artifact without its files. */
+START_TEST(saved_roots)
+{
+    static const char later[] = "check --environment=production --roots=roots";
+    char text[1024];
+
+    ask(TALLY_E_NOT_APPROVED, CHECK " --save-roots=roots");
+    ck_assert_int_ne(access("roots", F_OK), 0);
+    approve();
+    ask(TALLY_E_IO, CHECK " --save-roots=absent/roots");
+    ask(TALLY_E_INVALID, CHECK " --roots=roots");
+    ask(TALLY_E_INVALID, "check --environment=production --version=m/2 --save-roots=roots");
+    ck_assert_int_eq(mkdir("adapter/__pycache__", 0755), 0);
+    cli_run_write_text("adapter/__pycache__/a.pyc", "code");
+    ask(TALLY_E_WARNING, CHECK " --save-roots=roots");
+    ck_assert_int_ne(access("roots", F_OK), 0);
+    ask(0, CHECK " --copy=live --save-roots=roots --report-roots=report");
+    ask(TALLY_E_MALFORMED, "check --environment=production --roots=report");
+    ask(0, later);
+    cli_must_print("yes        approved as model/m/version/2\n");
+    cli_as("everyone", 0, "quarantine --version=m/2 --cause=safety");
+    ask(TALLY_E_BLOCKED, later);
+
+    FILE *file = fopen("roots", "re");
+
+    ck_assert_ptr_nonnull(file);
+    const size_t size = fread(text, 1, sizeof text, file);
+
+    ck_assert_int_eq(fclose(file), 0);
+    ck_assert_uint_gt(size, 0);
+    for (size_t cut = 0; cut < size; cut++) { /* every incomplete file is refused */
+        cli_run_write("roots", bytes_of(text, cut), 0644);
+        ask(TALLY_E_MALFORMED, later);
+    }
+}
+END_TEST
+
 /* What servers load is what was checked, and nothing before a yes. */
 START_TEST(copied)
 {
@@ -337,6 +374,7 @@ static Suite *make_suite(void)
     tcase_add_test(all, overrides);
     tcase_add_test(all, approved);
     tcase_add_test(all, copied);
+    tcase_add_test(all, saved_roots);
     tcase_add_test(all, as_another_model);
     tcase_add_loop_test(all, after, 0, CLI_COUNT(rows));
     tcase_add_test(all, failed_in_one_suite);

@@ -6,13 +6,21 @@
 #include "base/limits.h"
 #include "base/os/disk.h"
 #include "base/text/duration.h"
+#include "client/gate/folder.h"
 #include "client/gate/gate.h"
 #include "client/workflow/register/folder.h"
 #include "client/workflow/register/prompts.h"
 #include "client/workflow/register/same_weights.h"
+#include "command/everyday/roots_file.h"
 #include "log/cluster.h"
 #include "query/answer.h"
 #include "submit/receipt_file.h"
+
+/* The value of an option that 'tally exec' does not have, or NULL. */
+static const char *own_option(const struct cli *cli, const char *name)
+{
+    return cli_has(cli, name) ? cli_text(cli, name) : NULL;
+}
 
 /* ---- asking ---- */
 
@@ -195,6 +203,36 @@ static enum tally_err renew(struct check *check)
     return check_write_proof(check->cli, result);
 }
 
+/* Saved roots stand for the files in later checks, so they must cover what a loader uses. */
+static enum tally_err require_covered(struct cli *cli, const char *copy_option,
+                                      const struct question_artifact *artifact)
+{
+    const struct tally_gate_files files =
+        question_files(artifact, cli_text(cli, copy_option) != NULL);
+    const char *file = gate_folder_unchecked_file(&(struct gate_folder){.files = &files});
+
+    if (file == NULL) return TALLY_OK;
+    return cli_failf(cli, TALLY_E_WARNING,
+                     "%s/%s is not part of the artifact, but a loader may use it; remove it, "
+                     "or load a copy of the checked files",
+                     artifact->directory, file);
+}
+
+static enum tally_err save_roots(const struct check *check)
+{
+    struct cli *cli = check->cli;
+    const char *path = own_option(cli, "save-roots"), *report = own_option(cli, "report-roots");
+
+    if (path == NULL) return TALLY_OK;
+    enum tally_err err = require_covered(cli, "copy", &check->question.artifact);
+
+    if (err == TALLY_OK) err = require_covered(cli, "copy-base", &check->question.base);
+    if (err == TALLY_OK) err = roots_file_write(cli, path, check->result->question, true);
+    if (err == TALLY_OK && report != NULL)
+        err = roots_file_write(cli, report, check->result->question, false);
+    return err;
+}
+
 /* A yes is printed last, so that its reader finds the proof and the complete copies. */
 static enum tally_err tell(struct check *check, bool watches)
 {
@@ -209,6 +247,8 @@ static enum tally_err tell(struct check *check, bool watches)
         if (err == TALLY_OK && watches &&
             (cli_flag(check->cli, "copy") || cli_flag(check->cli, "copy-base")))
             err = renew(check);
+        if (err == TALLY_OK && check->result->answer->check.answer == TALLY_OK)
+            err = save_roots(check);
     }
     return err == TALLY_OK ? print(check) : err;
 }
@@ -218,11 +258,22 @@ static enum tally_err tell(struct check *check, bool watches)
 static enum tally_err check_options(struct cli *cli, const char *directory)
 {
     const char *base = cli_text(cli, "base");
+    const bool has_roots = own_option(cli, "roots") != NULL;
 
     if ((cli_text(cli, "environment") == NULL) == (cli_text(cli, "endpoint") == NULL))
         return cli_failf(cli, TALLY_E_INVALID,
                          "give exactly one of --environment and --endpoint");
-    if (directory == NULL && cli_text(cli, "root") == NULL &&
+    if (own_option(cli, "save-roots") != NULL &&
+        (directory == NULL || cli_text(cli, "hosted") != NULL))
+        return cli_failf(cli, TALLY_E_INVALID, "--save-roots requires DIR, and no --hosted");
+    if (own_option(cli, "report-roots") != NULL && own_option(cli, "save-roots") == NULL)
+        return cli_failf(cli, TALLY_E_INVALID, "--report-roots requires --save-roots");
+    if (has_roots && (directory != NULL || base != NULL || cli_text(cli, "root") != NULL ||
+                      cli_text(cli, "hosted") != NULL))
+        return cli_failf(cli, TALLY_E_INVALID,
+                         "--roots identifies the artifact and its base; omit DIR, --root, "
+                         "--base and --hosted");
+    if (directory == NULL && !has_roots && cli_text(cli, "root") == NULL &&
         cli_text(cli, "version") == NULL && cli_text(cli, "hosted") == NULL)
         return cli_failf(cli, TALLY_E_INVALID,
                          "no artifact was given; identify it with DIR, --root or --version, or "
@@ -295,7 +346,9 @@ enum tally_err check_run(struct cli *cli, const char *directory, bool watches,
     /* A name may be a directory that is missing, so the options that servers use refuse it. A
      * cache must also work while no node can look up the name. */
     const bool accept_name = !watches && !cli_flag(cli, "quiet") && !cli_flag(cli, "strict") &&
-                             cli_text(cli, "cache") == NULL && cli_text(cli, "copy") == NULL;
+                             cli_text(cli, "cache") == NULL && cli_text(cli, "copy") == NULL &&
+                             own_option(cli, "save-roots") == NULL;
+    const char *roots = own_option(cli, "roots");
     struct check *check = ret_check;
     enum tally_err err = check_options(cli, directory);
 
@@ -304,6 +357,8 @@ enum tally_err check_run(struct cli *cli, const char *directory, bool watches,
     if (err == TALLY_OK) err = read_cache_options(check, watches);
     if (err == TALLY_OK) err = read_trust(check, watches);
     if (err == TALLY_OK) err = question_read(cli, directory, accept_name, &check->question);
+    if (err == TALLY_OK && roots != NULL)
+        err = roots_file_read(cli, roots, check->arena, &check->question);
     check->question.asked.check.proof = cli_text(cli, "out") != NULL;
     if (err == TALLY_OK) err = options_open_cluster(cli, true, &check->client);
     if (err == TALLY_OK) err = question_find_base(cli, check->client, &check->question);

@@ -31,6 +31,20 @@ static enum tally_err run(struct cli *cli)
 
 static const struct cli_option options[] = {
     CHECK_OPTIONS,
+    {.name = "save-roots",
+     .type = CLI_TEXT,
+     .argument = "FILE",
+     .text = "if the answer is yes, write the roots of DIR and --base for a later --roots; "
+             "exits with 30 if a loader could use files that they do not cover"},
+    {.name = "report-roots",
+     .type = CLI_TEXT,
+     .argument = "FILE",
+     .text = "with --save-roots, also write the roots without the weight digests, which may "
+             "not fit into a container's termination message"},
+    {.name = "roots",
+     .type = CLI_TEXT,
+     .argument = "FILE",
+     .text = "check the artifact and the base that --save-roots wrote, without reading them"},
     {.name = "watch",
      .type = CLI_FLAG,
      .text = "keep running while the answer is yes, and exit with the status of the first no"},
@@ -62,7 +76,7 @@ const struct cli_command command_check = {
         "the timeout, the command verifies the cached status proof again, answers from it and "
         "reports its age. A cached yes cannot show a later revocation, so --max-age limits its "
         "age. A no replaces every older yes for the same artifact and environment. The option "
-        "requires DIR, --root or --hosted.\n\n"
+        "requires DIR, --root, --roots or --hosted.\n\n"
         "With --hosted, the artifact is a model at a provider together with the prompts and "
         "settings in DIR. Without DIR, only a version that has no files matches, unless "
         "--any-prompt is given.\n\n"
