@@ -1,0 +1,111 @@
+{{- $exempt := dict }}
+{{- range $name, $settings := .Values.namespaces }}
+{{- $_ := set $exempt $name ($settings.exempt | default list) }}
+{{- end }}
+# What a new Pod must have. Each rule after the second applies only to a Pod that names its volume.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata: {name: {{ .Release.Name }}}
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    namespaceSelector: {{- include "tally-gate.namespaces" . | nindent 6 }}
+    resourceRules: [{apiGroups: [""], apiVersions: [v1], operations: [CREATE], resources: [pods]}]
+  variables:
+    {{- include "tally-gate.variables" . | nindent 4 }}
+    - {name: exempt, expression: {{ printf "dyn(%s)" (toJson $exempt) | quote }}}
+    - {name: gated, expression: "'tally/volume' in variables.notes"}
+    - {name: own, expression: "[variables.gate, variables.watcher]"}
+    - name: earlier
+      expression: variables.inits.filter(c, !(c.name in ['tally-gate', 'tally-watcher']))
+    - name: isLast
+      expression: >-
+        variables.inits.map(c, c.name) == variables.earlier.map(c, c.name) + ['tally-gate', 'tally-watcher']
+    - name: hasOwnVolumes
+      expression: >-
+        variables.ownVolumes.all(own, variables.volumes.all(v, v.name != own.name || dyn(v) == dyn(own)))
+    - name: hasPlugin
+      expression: >-
+        variables.hasOwnVolumes && variables.pod.containers.exists(c,
+          (c.?command.orValue([]) + c.?args.orValue([])).filter(a, a.matches('^--worker.extension.cls')) ==
+            ['--worker-extension-cls=tally_ledger.vllm.Required'] &&
+          [['TALLY_ENVIRONMENT', variables.environment], ['TALLY_CLUSTER', '{{ .Values.cluster }}'],
+           ['TALLY_TRUST', '/tally/trust/ledger.trust'], ['TALLY_REQUIRE_APPROVED_MODEL', '1']].all(wanted,
+            c.?env.orValue([]).filter(e, e.name == wanted[0]).map(e, e.?value.orValue('')) == [wanted[1]]) &&
+          dyn(c.?volumeMounts.orValue([]).filter(m, m.mountPath.startsWith('/tally/trust'))) ==
+            dyn(variables.mounts.filter(m, m.name == 'tally-trust')))
+    # The fields in which the two containers differ from the required ones. Other admission plugins add credentials to
+    # every container, and older API servers drop restartPolicyRules.
+    - name: differences
+      expression: >-
+        variables.own.map(own, variables.inits.filter(c, c.name == own.name).map(c,
+          (own.filter(k, !(k in c) && !(k in ['resources', 'restartPolicyRules'])) +
+           c.filter(k, !(
+             k in ['resources', 'resizePolicy', 'imagePullPolicy'] ||
+             (k == 'image' && c.image == '{{ .Values.previousImage | default .Values.image }}') ||
+             (k == 'env' && c.env.all(e, e.name.matches('^(AWS|AZURE)_'))) ||
+             (k == 'volumeMounts' && own.volumeMounts ==
+               c.volumeMounts.filter(m, !m.mountPath.matches('^/var/run/secrets(/[a-z][a-z.-]*)+$'))) ||
+             (k in own && c[k] == own[k])))).map(k, own.name + '.' + k).join(', ')).join(', '))
+          .filter(text, text != '')
+  validations:
+    - expression: request.namespace in variables.exempt
+      messageExpression: >-
+        'the namespace ' + request.namespace + ' has the label tally/environment, but no trust file; add it to the value
+        "namespaces" of the Helm release {{ .Release.Name }}'
+    - expression: >-
+        variables.gated || variables.hasPlugin ||
+        variables.pod.?serviceAccountName.orValue('default') in variables.exempt[?request.namespace].orValue([])
+      message: >-
+        models in this namespace must be checked; name the model's volume in the Pod's annotation tally/volume, use
+        Tally's vLLM plugin, or use an exempt service account
+    - expression: >-
+        !variables.gated || variables.inputs.all(i,
+          variables.serverMounts.exists(list, list.exists(m, m.name == i.volume)))
+      message: a container must mount each volume that the annotations tally/volume and tally/base name
+    - expression: >-
+        !variables.gated || variables.inputs.all(i, variables.volumes.exists(v,
+          v.name == i.volume && (has(v.emptyDir) ||
+            (i.source == '' && v.?image.?reference.orValue('').contains('@sha256:')))))
+      message: >-
+        others could change the model after its check, so it must be in an emptyDir or in an image volume that is named
+        by digest; otherwise let the server mount an emptyDir, and name the source in the annotation tally/copy-from or
+        tally/base-copy-from
+    - expression: "!variables.gated || variables.isLast"
+      message: >-
+        the last two init containers must be tally-gate and tally-watcher; if the cluster does not add them, include the
+        template tally-gate.containers
+    - expression: "!variables.gated || size(variables.differences) == 0"
+      messageExpression: >-
+        'these fields differ from those that the Helm release {{ .Release.Name }} requires: ' +
+        variables.differences.join(', ')
+    - expression: "!variables.gated || variables.hasOwnVolumes"
+      message: the volumes tally-state, tally-trust and tally-reader must be those of the template tally-gate.volumes
+    - expression: >-
+        !variables.gated || (variables.earlier + variables.pod.containers).all(c,
+          c.?volumeMounts.orValue([]).all(m, m.name != 'tally-state'))
+      message: only the gate and the watcher may mount the volume tally-state
+    - expression: >-
+        !variables.gated || variables.earlier.all(c, !has(c.restartPolicy) ||
+          c.?volumeMounts.orValue([]).all(m, variables.inputs.all(i, m.name != i.volume)))
+      message: a sidecar starts before the gate and outlives it, so it may not mount the model or the base
+    - expression: >-
+        !variables.gated || variables.inputs.all(i, variables.serverMounts.all(list, list.all(m, m.name != i.volume ||
+          (m.?readOnly.orValue(false) && !has(m.subPathExpr) && m.?subPath.orValue('') == i.subPath))))
+      message: containers must mount the model and the base with readOnly, and all with the same subPath
+    - expression: >-
+        !variables.gated || variables.copied.all(i,
+          variables.serverMounts.all(list, list.all(m, m.name != i.source.split('/')[0])))
+      message: containers must mount the checked copy, and not the volume from which it was made
+    - expression: >-
+        !variables.gated || variables.pod.containers.all(c, c.?volumeMounts.orValue([]).all(m,
+          variables.inputs.all(i, m.name != i.volume) || c.volumeMounts.all(other,
+            other == m || !(other.mountPath + '/').startsWith(m.mountPath + (m.mountPath.endsWith('/') ? '' : '/')))))
+      message: a mount inside the folder of the model or the base would add files that were not checked
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata: {name: {{ .Release.Name }}}
+spec:
+  policyName: {{ .Release.Name }}
+  validationActions: {{ include "tally-gate.actions" . }}

@@ -1,0 +1,43 @@
+# docs/reference/kubernetes.md describes these values.
+
+# The image of the gate and the watcher, as NAME@sha256:DIGEST.
+image: ""
+# During an upgrade, the former image, for workloads whose templates still name it.
+previousImage: ""
+
+# The nodes' client addresses, separated by commas.
+cluster: ""
+# The text of the trust file: --set-file trust=ledger.trust.
+trust: ""
+# If the ledger restricts reading, the name of a Secret in each namespace with the file reader.pem.
+readerSecret: ""
+# How long a Pod stays ready while no node confirms the yes.
+maxAge: 1h
+
+# "deny" refuses a Pod that breaks the rules. "warn" admits it with a warning, for a rollout.
+mode: deny
+# Whether to add the gate and the watcher to Pods, where the cluster has MutatingAdmissionPolicy.
+mutate: true
+# The resources of each of the two containers.
+resources:
+  requests: {cpu: 10m, memory: 32Mi}
+
+# Each namespace that has, or will get, the label tally/environment.
+#   serving:
+#     endpoint: serving      # where the observer records what runs; omit it to record nothing
+#     exempt: [monitoring]   # service accounts whose Pods need no gate
+namespaces: {}
+
+observer:
+  # The target "observer" of the Containerfile.
+  image: ""
+  # The name of a Secret in the release's namespace with the file observer.key. Only endpoints need it.
+  keySecret: ""
+  # The observer's name at its endpoints. Clusters that share an endpoint need different names.
+  replica: kubernetes
+  schedule: "* * * * *"
+  imagePullSecrets: []
+  nodeSelector: {}
+  tolerations: []
+  resources:
+    requests: {cpu: 50m, memory: 64Mi}
