@@ -1,5 +1,6 @@
-# Three members and the server on Kubernetes: docs/operations/install.md, "Kubernetes". Each node creates its key on its
+# Three members and the server on Kubernetes: docs/operations/kubernetes.md. Each node creates its key on its
 # own volume and waits for the genesis. Set the image and the storage; the other settings can stay as they are.
+# The chart in charts/tally creates the same objects by default, and tests/kubernetes/test_ledger_chart.py compares them.
 apiVersion: v1
 kind: Namespace
 metadata:
@@ -75,11 +76,11 @@ spec:
         # Each mount would let the group read the node's secret key; then the node refuses it.
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
-      topologySpreadConstraints:
-        - maxSkew: 1
-          topologyKey: kubernetes.io/hostname
-          whenUnsatisfiable: DoNotSchedule
-          labelSelector: {matchLabels: {app: tally}}
+      # Each node needs a machine of its own. Remove this only for a trial on one machine.
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - {labelSelector: {matchLabels: {app: tally}}, topologyKey: kubernetes.io/hostname}
       initContainers:
         # A volume that was lost gives a new key, which is no member's: the node waits, and speaks for nobody.
         - name: init
@@ -95,6 +96,7 @@ spec:
                 sleep 5
                 tallyd init --config="/etc/tally/$NODE.yaml"
               done
+          workingDir: /var/lib/tally
           securityContext: &rights
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -113,7 +115,7 @@ spec:
             - {name: clients, containerPort: 7500}
             - {name: watch, containerPort: 7600}
           # Nothing listens while a node applies its log again: it has an hour for that.
-          startupProbe: {httpGet: {path: /livez, port: watch}, periodSeconds: 10, failureThreshold: 360}
+          startupProbe: {httpGet: {path: /livez, port: watch}, periodSeconds: 2, failureThreshold: 1800}
           livenessProbe: {httpGet: {path: /livez, port: watch}, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6}
           readinessProbe: {httpGet: {path: /readyz, port: watch}, periodSeconds: 5, timeoutSeconds: 5}
           resources:
@@ -196,12 +198,8 @@ spec:
             - name: snapshot
               image: tally
               command: [tally, snapshot, save]
-              args:
-                - --cluster=tls+tcp://node-0.nodes.tally:7500,tls+tcp://node-1.nodes.tally:7500,tls+tcp://node-2.nodes.tally:7500
-                - --trust=/trust/ledger.trust
-                - --server-config=/etc/tally-server/server.yaml
-                - --strict
-                - /snapshot/ledger
+              # The server's configuration names the nodes, the trust file and the reader certificate.
+              args: [--server-config=/etc/tally-server/server.yaml, --strict, /snapshot/ledger]
               resources:
                 requests: {cpu: 100m, memory: 256Mi}
               securityContext:
@@ -210,12 +208,10 @@ spec:
                 capabilities: {drop: [ALL]}
               volumeMounts:
                 - {name: snapshot, mountPath: /snapshot}
-                - {name: trust, mountPath: /trust}
                 - {name: config, mountPath: /etc/tally-server}
                 - {name: state, mountPath: /var/lib/tally-server, readOnly: true}
           volumes:
             - {name: snapshot, persistentVolumeClaim: {claimName: snapshot}}
-            - {name: trust, configMap: {name: trust}}
             - {name: config, secret: {secretName: server, defaultMode: 0440}}
             - {name: state, persistentVolumeClaim: {claimName: server}}
 ---
