@@ -123,7 +123,8 @@ def plugin_pods(release):
         "volumeMounts": [mount("tally-trust", "/tally/trust", readOnly=True)],
     }
     admitted(dry_run(document), "a Pod with the plugin")
-    for path, value in ("args", None), ("env/0/value", "staging"), ("env/1", None), ("env/3", None), ("volumeMounts", []):
+    changes = {"args": None, "env/0/value": "staging", "env/1": None, "env/3": None, "volumeMounts": []}
+    for path, value in changes.items():
         denied(dry_run(changed(document, f"/spec/containers/0/{path}", value)), "must be checked", path)
 
 
