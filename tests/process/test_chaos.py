@@ -6,4 +6,4 @@ import subprocess
 import sys
 
 RUNNER = os.path.join(os.path.dirname(os.path.abspath(__file__)), "chaos")
-sys.exit(subprocess.run([RUNNER, "--minutes=0", "--clients=2", "--seed=20"], check=False).returncode)
+sys.exit(subprocess.run([RUNNER, "--minutes=0", "--clients=2", "--seed=20", "--appends-only"], check=False).returncode)

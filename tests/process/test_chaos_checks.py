@@ -122,6 +122,24 @@ ROWS = {
 }
 
 
+def answers_and_watches():
+    """A version is approved from 10 to 20 and revoked from 30 to 40; what is said of it is judged by its time."""
+    approve, revoke = (history.Operation(0, 1, "", "v", at, kind) for at, kind in ((10, "approve"), (30, "revoke")))
+    approve.outcome, approve.ended = history.ACKNOWLEDGED, 20
+    for outcome, right in ((history.ACKNOWLEDGED, {5: "no", 15: "no yes", 25: "yes", 35: "yes revoked", 45: "revoked"}),
+                           (history.UNKNOWN, {25: "yes", 45: "yes revoked"}), (history.FAILED, {45: "yes"})):
+        revoke.outcome, revoke.ended = outcome, 40
+        for at, expected in right.items():
+            found = " ".join(answer for answer in ("no", "yes", "revoked", "retired") if not history.check_answers(
+                [approve, revoke], [history.Check(1, "v", "any", at, at + 1, answer)]))
+            if found != expected:
+                yield "revocation %s, a check at %d may answer: %s, not %s" % (outcome, at, found, expected)
+        late = [bool(history.check_watches([approve, revoke], [history.Watch("v", ended)]))
+                for ended in (41, 41 + history.WATCH_LIMIT_S, None)]
+        if late != [False, outcome == history.ACKNOWLEDGED, outcome == history.ACKNOWLEDGED]:
+            yield "revocation %s, late watchers: %s" % (outcome, late)
+
+
 def main():
     wrong = {key: found for key, found in history.check(*honest()).items() if found}
     failures = ["the honest history: %s" % wrong] if wrong else []
@@ -131,6 +149,7 @@ def main():
         found = {key for key, sentences in history.check(*changed).items() if sentences}
         if found != expected:
             failures.append("%s: found %s, not %s" % (row.__doc__, sorted(found), sorted(expected)))
+    failures += answers_and_watches()
     known = history.tree_roots([hashlib.sha256(b"\x00").digest()], [1])[1]  # RFC 6962: the empty leaf
     if known != "6e340b9cffb37a989ca544e6bb780a2c78901d3fb33738768511a30617afa01d":
         failures.append("the root over one empty leaf is %s" % known)

@@ -3,17 +3,22 @@
 A ledger is a list of records as `tally log --json` prints them. Every check returns lists of sentences:
 empty lists mean that the promise held."""
 import bisect
+import dataclasses
 import hashlib
+import json
 import threading
 
 ACKNOWLEDGED, UNKNOWN, FAILED = "acknowledged", "unknown", "failed"
+WATCH_LIMIT_S = 90  # from a revocation to the no of a watcher; faults may keep all nodes away meanwhile
 
 
 class Operation:
     """One event that a client wanted recorded: from the first send to the last answer."""
-    __slots__ = ("client", "sequence", "event_id", "subject", "started", "ended", "outcome", "index", "sends")
+    __slots__ = ("client", "sequence", "event_id", "subject", "started", "ended", "outcome", "index", "sends",
+                 "kind", "event_hash")
 
-    def __init__(self, client, sequence, event_id, subject, started):
+    def __init__(self, client, sequence, event_id, subject, started, kind="append"):
+        self.kind, self.event_hash = kind, None
         self.client, self.sequence, self.event_id, self.subject = client, sequence, event_id, subject
         self.started, self.ended, self.outcome, self.index, self.sends = started, None, UNKNOWN, None, 0
 
@@ -21,7 +26,40 @@ class Operation:
         return "event %s (client %d, number %d, %s)" % (self.event_id, self.client, self.sequence, self.subject)
 
     def row(self):
-        return {key: getattr(self, key) for key in self.__slots__}
+        return row_of(self, self.kind, self.outcome, index=self.index, event_id=self.event_id, sends=self.sends)
+
+
+@dataclasses.dataclass
+class Check:
+    """One check of a version. `answer` is None if the client got none."""
+    client: int
+    subject: str
+    via: str
+    started: float
+    ended: float
+    answer: str | None
+
+    def row(self):
+        return row_of(self, "check", ACKNOWLEDGED if self.answer else UNKNOWN, via=self.via, answer=self.answer)
+
+
+@dataclasses.dataclass
+class Watch:
+    """A watch that opened, and the time of its no. Its answers are also checks of the history."""
+    subject: str
+    ended: float | None = None
+
+
+def row_of(operation, kind, outcome, **more):
+    """A line of the exported history, whose format is in docs/internals/testing.md."""
+    return {"client": operation.client, "kind": kind, "subject": operation.subject,
+            "call_ns": int(operation.started * 1e9),
+            "return_ns": None if outcome == UNKNOWN else int(operation.ended * 1e9), "outcome": outcome, **more}
+
+
+def answer_of(reason):
+    """The history's name for an answer with this reason. No reason but these is ever right in a chaos run."""
+    return {"": "yes", "unknown": "no", "not_approved": "no"}.get(reason, reason)
 
 
 class History:
@@ -30,6 +68,7 @@ class History:
     def __init__(self):
         self.lock = threading.Lock()
         self.operations, self.roots, self.problems = [], {}, []
+        self.checks, self.watches = [], []
         self.acknowledged_at = []  # times in order
 
     def begin(self, operation):
@@ -40,6 +79,15 @@ class History:
         with self.lock:
             operation.outcome, operation.index, operation.ended = ACKNOWLEDGED, index, ended
             bisect.insort(self.acknowledged_at, ended)
+
+    def checked(self, check):
+        with self.lock:
+            self.checks.append(check)
+
+    def export(self, path):
+        with self.lock, open(path, "w", encoding="utf-8") as file:
+            for operation in sorted(self.operations + self.checks, key=lambda o: o.started):
+                file.write(json.dumps(operation.row()) + "\n")
 
     def root(self, size, root, where):
         """A checkpoint was seen."""
@@ -160,6 +208,37 @@ def check_ledgers(ledgers):
         wrong.append("%s (%d records) and %s (%d records) differ from record %d on" % (
             names[0], len(one), name, len(other), at))
     return wrong
+
+
+def check_answers(operations, checks):
+    """Each answer was true at some time during its check. Porcupine also compares the checks with each other."""
+    writes, wrong = {}, []
+    for operation in operations:
+        if operation.kind != "append" and operation.outcome != FAILED:
+            writes.setdefault(operation.subject, []).append(operation)
+    for one in checks:
+        mine = writes.get(one.subject, [])
+        sent = {o.kind for o in mine if o.started <= one.ended}
+        done = {o.kind for o in mine if o.outcome == ACKNOWLEDGED and o.ended < one.started}
+        right = {None: True, "no": not done, "yes": "approve" in sent and "revoke" not in done,
+                 "revoked": "revoke" in sent}
+        if not right.get(one.answer):
+            wrong.append("a check of %s (%s) answered %s; sent by then: %s; acknowledged before it: %s" % (
+                one.subject, one.via, one.answer, sorted(sent), sorted(done)))
+    return wrong
+
+
+def revocations(operations):
+    """When each version's revocation was acknowledged."""
+    return {o.subject: o.ended for o in operations if o.kind == "revoke" and o.outcome == ACKNOWLEDGED}
+
+
+def check_watches(operations, watches):
+    """Each watch of a revoked version ended in time."""
+    revoked = revocations(operations)
+    return ["a watcher of %s did not end within %d s of the revocation" % (watch.subject, WATCH_LIMIT_S)
+            for watch in watches if watch.subject in revoked
+            and (watch.ended is None or watch.ended - revoked[watch.subject] > WATCH_LIMIT_S)]
 
 
 def check(operations, roots, ledgers):

@@ -3,6 +3,7 @@
 The process that made a World is itself in the clients' namespace. Nodes are started by the main thread
 only: they end when it does."""
 import bisect
+import collections
 import concurrent.futures
 import ctypes
 import json
@@ -21,6 +22,7 @@ import support
 from runner import chaos_history
 
 NOT_ABLE = 77
+INSIST_S = 90
 # What no node may say, whatever happens to it: signed contradictions, forgeries, defects.
 NEVER = re.compile(r" (halted|second_leader|two_blocks_one_place|root_divergent|block_refused|void_recorded|"
                    r"cosignature_refused|apply_failed|checkpoint_failed|blocks_malformed|log_lost)\b|Sanitizer|Assertion")
@@ -67,18 +69,22 @@ class Weather:
 class World:
     """A cluster of `nodes` members n1, n2, ... in `folder`; `close` ends all of it."""
 
-    def __init__(self, folder, nodes, seed, profile="lan"):
+    def __init__(self, folder, nodes, seed, profile="lan", policy=""):
         self.dir, self.count = folder, nodes
         self.names = ["n%d" % n for n in range(1, nodes + 1)]
         self.history = chaos_history.History()
         self.processes, self.down, self.starts = {}, set(), 0
-        self.commands = []  # of the admin, that were begun
+        self.commands = []  # processes of the admin and of watchers
         self.leader_killed = []  # when
         self.clients_place, self.guest_place = nodes + 1, nodes + 2
         self.guests = []  # members that came and went: their names
         self.weather = Weather(nodes + 2, seed)
+        if policy:
+            with open(self.path("chaos-policy.yaml"), "w", encoding="utf-8") as file:
+                file.write(policy)
         support.good(os.path.join(support.SOURCE, "cluster/local"), "make", "--dir=" + folder, "--nodes=%d" % nodes,
-                     "--net=198.18.0", "--profile=" + profile, "--certificates")
+                     "--net=198.18.0", "--profile=" + profile, "--certificates",
+                     *(["--policy=" + self.path("chaos-policy.yaml")] if policy else []))
         with open("/proc/%d/ns/net" % self.weather.holders[self.clients_place - 1], "rb") as space:
             if ctypes.CDLL(None, use_errno=True).setns(space.fileno(), 0) != 0:
                 raise NotAble("setns: " + os.strerror(ctypes.get_errno()))
@@ -257,30 +263,49 @@ class World:
 
 def checkpoint_of(path):
     """Size and root in a .tlog-proof file: the note after the first empty line."""
-    import base64
     with open(path, encoding="utf-8") as file:
-        lines = file.read().split("\n\n", 1)[1].splitlines()
+        return checkpoint_in(file.read().split("\n\n", 1)[1])
+
+
+def checkpoint_in(note):
+    """Size and root in a signed note."""
+    import base64
+    lines = note.splitlines()
     return int(lines[1]), base64.b64decode(lines[2]).hex()
 
 
 class Clients:
-    """Threads that append through `tally`, one event after the other, until `stop`; and one that
-    collects roots. Every event and every answer is in the history."""
+    """Threads that append through `tally`, one event after the other, from `start` to `stop`; and one
+    that collects roots. Every event and every answer is in the history."""
 
     def __init__(self, world, count, seed, timeout=4):
         self.world, self.history, self.timeout = world, world.history, timeout
         self.ended = threading.Event()
-        self.threads = [threading.Thread(target=self.guard, args=(self.client, n, random.Random("%d/%d" % (seed, n))))
-                        for n in range(count)]
-        self.threads.append(threading.Thread(target=self.guard, args=(self.roots, random.Random(seed))))
+        self.threads, self.sequences = [], collections.Counter()
+        for n in range(count):
+            self.add_thread(self.client, n, random.Random("%d/%d" % (seed, n)))
+        self.add_thread(self.roots, random.Random(seed))
         self.ledger_id = world.ledger_id()
+
+    def add_thread(self, call, *arguments):
+        self.threads.append(threading.Thread(target=self.guard, args=(call, *arguments)))
+
+    def start(self):
         for thread in self.threads:
             thread.start()
 
     def stop(self):
         self.ended.set()
         for thread in self.threads:
-            thread.join()
+            if thread.is_alive():
+                thread.join()
+
+    def recovered(self):
+        """Called after each round of faults, once the cluster publishes again."""
+
+    def finish(self):
+        """Called after the last round."""
+        self.stop()
 
     def guard(self, call, *arguments):
         try:
@@ -293,36 +318,42 @@ class Clients:
             self.world.root(draw.choice(self.world.names))
 
     def client(self, number, draw):
-        sequence = 0
         while not self.ended.is_set():
-            sequence += 1
-            self.one(number, sequence, draw)
+            self.turn(number, draw)
 
-    def one(self, number, sequence, draw):
-        """One event: send it until its outcome is known, or give it up sometimes."""
+    def turn(self, number, draw):
+        name = "c%d-%d" % (number, self.sequences[number] + 1)
+        self.record(number, draw, "model/" + name, {
+            "model_created": {"name": name, "owner": "principal/author", "risk_tier": "RISK_TIER_LOW"}})
+
+    def record(self, number, draw, subject, event, kind="append", signers=("author",), insist=False):
+        """One event: send it until its outcome is known, or give it up sometimes. With `insist`, go on for
+        INSIST_S, also after a refusal by a busy node. Returns its Operation."""
+        self.sequences[number] += 1
         now = int(time.time() * 1000)
         event_id = "%012x7%03x8%015x" % (now, draw.getrandbits(12), draw.getrandbits(60))
-        subject = "model/c%d-%d" % (number, sequence)
         path = self.world.path("client-%d" % number)
         with open(path + ".json", "w", encoding="utf-8") as file:
             json.dump({"subject": subject, "event_id": event_id, "claimed_time_ms": now, "ledger_id": self.ledger_id,
-                       "model_created": {"name": subject[6:], "owner": "principal/author",
-                                         "risk_tier": "RISK_TIER_LOW"}}, file)
+                       **event}, file)
         proof = draw.random() < 0.25
-        words = ["append", "--key=" + self.world.path("keys", "author"), "--json", "--timeout=%d" % self.timeout]
+        words = ["append", "--key=" + self.world.path("keys", signers[0]), "--json", "--timeout=%d" % self.timeout]
+        words += ["--with=" + self.world.path("keys", other) for other in signers[1:]]
         words += ["--out=" + path, "--trust=" + self.world.path("ledger.trust")] if proof else ["--ack=committed"]
-        operation = chaos_history.Operation(number, sequence, event_id, subject, time.monotonic())
+        operation = chaos_history.Operation(number, self.sequences[number], event_id, subject, time.monotonic(), kind)
         self.history.begin(operation)
-        while not self.send(operation, words + [path + ".json"]):
-            if self.ended.is_set() or draw.random() < 0.2:
+        while not self.send(operation, words + [path + ".json"], insist):
+            give_up = time.monotonic() - operation.started > INSIST_S if insist else draw.random() < 0.2
+            if self.ended.is_set() or give_up:
                 break
         if proof and operation.outcome == chaos_history.ACKNOWLEDGED:
             self.history.root(*checkpoint_of(path), "the receipt of " + operation.name())
         for name in (path, path + ".pending"):
             if os.path.exists(name):
                 os.unlink(name)
+        return operation
 
-    def send(self, operation, words):
+    def send(self, operation, words, insist):
         """True: the outcome is known."""
         urls = list(self.world.urls.values())
         random.Random(operation.sequence).shuffle(urls)
@@ -330,9 +361,10 @@ class Clients:
         result = self.world.tally(*words, urls=",".join(urls))
         ended = time.monotonic()
         if result.status == 0:
+            operation.event_hash = result.json()["event_hash"]
             self.history.acknowledge(operation, result.json()["index"], ended)
             return True
-        if result.status == 9 and operation.sends == 1:  # busy: taken by nobody
+        if result.status == 9 and operation.sends == 1 and not insist:  # busy: taken by nobody
             operation.outcome, operation.ended = chaos_history.FAILED, ended
             return True
         # The trust file is of the first members: a checkpoint that a guest signed is not for it. Another has one, too.

@@ -13,5 +13,5 @@ def build() -> None:
         return
     folder = SOURCE / "build/chaos"
     subprocess.run([SOURCE / "tools/dev/build", folder, "-DCMAKE_BUILD_TYPE=RelWithDebInfo", "--", "tally", "tallyd",
-                    "tallyd_faults", "network_faults", "steady"], check=True, stdout=sys.stderr)
+                    "tallyd_faults", "network_faults", "steady", "watchers"], check=True, stdout=sys.stderr)
     os.environ["TALLY_BIN_DIR"] = str(folder / "bin")
