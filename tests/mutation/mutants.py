@@ -34,15 +34,14 @@ class Mutant:
         self.name = path.stem
         self.head, *self.hunks = re.split(r"(?m)^@@\n", path.read_text(encoding="utf-8"))
         self.caught_by = self.field("Caught by")
-        self.directed_in = [part.split("/") for part in self.field("Directed")]
-        self.directed = [parts[-1] for parts in self.directed_in]
+        self.directed: dict[str, list[str]] = {}  # the tests that must fail, by their program
+        for test in self.field("Directed"):
+            program, _, name = test.rpartition("/")
+            self.directed.setdefault(program or SCENARIOS, []).append(name)
 
     def field(self, name: str) -> list[str]:
         found = re.search(rf"(?m)^{name}: (.*)$", self.head)
         return [part.strip() for part in found[1].split(",")] if found else []
-
-    def directed_programs(self) -> list[str]:
-        return sorted({parts[0] if len(parts) == 2 else SCENARIOS for parts in self.directed_in})
 
     def mutate(self, root: Path, index: SourceIndex) -> dict[str, str]:
         """The mutated text of each file that changes, by its path relative to `root`."""
