@@ -23,6 +23,7 @@ enum behaviour {
     OLD,        /* refuses a held check; says no to the ordinary check after that */
     FOLLOWS,    /* redirects a linearizable read; otherwise says no after `size` records */
     HOLDS_ONLY, /* says yes only to a held check */
+    HOLDS_YES,  /* says no only to a linearizable check that is not held */
 };
 
 struct mock {
@@ -70,7 +71,8 @@ static void on_request(void *context, struct client_request *request)
         response.code = TALLY_E_ACCESS;
     if (mock->behaviour == OLD && held) response.code = TALLY_E_MALFORMED;
     if ((mock->behaviour == OLD && asked.fresh && atomic_exchange(&mock->refused, held)) ||
-        (mock->behaviour == PUSHES_NO && held))
+        (mock->behaviour == PUSHES_NO && held) ||
+        (mock->behaviour == HOLDS_YES && asked.fresh && !held))
         response.answer.check.answer = TALLY_E_REVOKED;
     if (response.code != TALLY_OK) response.kind = RPC_NONE;
     ck_assert_int_eq(rpc_response_encode(&response, &bytes, NULL), TALLY_OK);
@@ -168,6 +170,13 @@ START_TEST(a_follower_s_later_no_ends_the_watch_without_the_leader)
 }
 END_TEST
 
+START_TEST(a_periodic_check_s_no_ends_the_watch)
+{
+    add_mock(HOLDS_YES, "");
+    expect_no(1);
+}
+END_TEST
+
 START_TEST(a_single_node_supplies_the_others)
 {
     char members[256], second[64];
@@ -244,6 +253,7 @@ int main(void)
     tcase_add_checked_fixture(tc, NULL, teardown);
     tcase_add_loop_test(tc, one_honest_node_ends_the_watch, REPEATS_YES, SILENT);
     tcase_add_test(tc, a_follower_s_later_no_ends_the_watch_without_the_leader);
+    tcase_add_test(tc, a_periodic_check_s_no_ends_the_watch);
     tcase_add_test(tc, a_single_node_supplies_the_others);
     tcase_add_test(tc, unreachable_members_make_way_in_a_full_list);
     tcase_add_test(tc, an_old_node_is_polled);

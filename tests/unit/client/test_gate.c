@@ -1,0 +1,403 @@
+/* Goal: the gate gives a verified yes only with a current proof that satisfies the whole trust
+ * file, and no yes at all against that file. Method: a ledger in memory makes proofs, which a
+ * mock node and a mock tile server return. Each case differs from a good one in one respect. */
+#include <check.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/os/clock.h"
+#include "client/gate/gate.h"
+#include "formats/event/level.h"
+#include "formats/note/cosignature.h"
+#include "formats/note/tlogproof.h"
+#include "formats/note/trust.h"
+#include "support/check_main.h"
+#include "support/folder.h"
+#include "support/ledger/legacy_run.h"
+#include "support/ledger/paper_ledger.h"
+#include "support/ledger/stage_run.h"
+#include "support/ledger/status_run.h"
+
+enum { MINUTE_MS = 60 * 1000, UNVERIFIED_YES = -1 };
+
+static struct stage_run run;
+static struct tally_hash root;
+static struct tally_question question;
+static struct trust trust;
+static struct vkey outsider;
+static struct tally_gate gate;
+static struct tally_answer node_answer; /* without a proof, the node is too busy to make one */
+static struct tally_status_result node_status;
+static struct tally_bytes served; /* by the tile server */
+
+/* ---- the node and the tile server ---- */
+
+static enum tally_err answer(struct tally_client *client, const struct tally_question *asked,
+                             const struct tally_answer **ret_answer, struct tally_diag *diag)
+{
+    (void)client, (void)diag;
+    if (asked->check.proof && node_answer.check.proof.size == 0) return TALLY_E_BUSY;
+    *ret_answer = &node_answer;
+    return TALLY_OK;
+}
+
+static enum tally_err status(struct tally_client *client,
+                             const struct tally_status_result **ret_result,
+                             struct tally_diag *diag)
+{
+    (void)client, (void)diag;
+    *ret_result = &node_status;
+    return TALLY_OK;
+}
+
+static void free_result(const void *result)
+{
+    (void)result;
+}
+
+/* The gate always makes one round, and this leaves no time for a second one. */
+static struct client_terms terms(const struct tally_client *client)
+{
+    (void)client;
+    return (struct client_terms){.timeout_ms = 1};
+}
+
+enum tally_err mock_fetch(const char *url, const struct tally_question *asked,
+                          uint32_t timeout_ms, char **ret_proof, size_t *ret_size,
+                          struct tally_diag *diag) __asm__("__wrap_gate_fetch");
+
+enum tally_err mock_fetch(const char *url, const struct tally_question *asked,
+                          uint32_t timeout_ms, char **ret_proof, size_t *ret_size,
+                          struct tally_diag *diag)
+{
+    (void)url, (void)asked, (void)timeout_ms, (void)diag;
+    if (served.size == 0) return TALLY_E_NOT_FOUND;
+    *ret_proof = malloc(served.size);
+    if (*ret_proof == NULL) return TALLY_E_NO_MEMORY;
+    memcpy(*ret_proof, served.data, served.size);
+    *ret_size = served.size;
+    return TALLY_OK;
+}
+
+/* ---- proofs and trust files ---- */
+
+static uint64_t minutes_ago(int minutes)
+{
+    return (uint64_t)((int64_t)clock_wall_ms() - (int64_t)minutes * MINUTE_MS);
+}
+
+/* A ledger's time never decreases, so a test must make its oldest proof first. */
+static void prove(int minutes)
+{
+    run.run.chain.time_ms = minutes_ago(minutes);
+    node_answer = status_run_answer(&run.run, &question);
+}
+
+static void revoke_base(void)
+{
+    (void)legacy_run_revoke_base(&run, "base/b", STAGE_BASE_BYTES);
+}
+
+static struct bytes_writer new_writer(size_t size)
+{
+    return bytes_writer(arena_zalloc(run.run.fixture.arena, 1, size + 1), size);
+}
+
+/* Returns the node's proof with the first `part` replaced by `other`. */
+static struct tally_bytes edited(const char *part, const char *other)
+{
+    const struct tally_bytes proof = node_answer.check.proof;
+    const uint8_t *at = memmem(proof.data, proof.size, part, strlen(part));
+    struct bytes_writer writer = new_writer(proof.size + strlen(other));
+
+    ck_assert_ptr_nonnull(at);
+    const size_t before = (size_t)(at - proof.data);
+
+    bytes_put(&writer, proof.data, before);
+    bytes_put(&writer, other, strlen(other));
+    bytes_put(&writer, at + strlen(part), proof.size - before - strlen(part));
+    return (struct tally_bytes){writer.data, writer.at};
+}
+
+/* Returns the node's proof with the outside witness's cosignature of that age. */
+static struct tally_bytes witnessed(int minutes)
+{
+    const struct tally_bytes file = node_answer.check.proof;
+    struct bytes_writer writer = new_writer(file.size + LIMIT_NOTE_SIZE);
+    uint8_t cosignature[COSIGNATURE_BYTES];
+    struct tlogproof proof;
+    struct note note;
+
+    ck_assert_int_eq(tlogproof_parse(file.data, file.size, &proof, NULL), TALLY_OK);
+    ck_assert_int_eq(note_parse(proof.checkpoint.data, proof.checkpoint.size, &note, NULL), 0);
+    cosignature_sign(&run.run.fixture.root, note.text, minutes_ago(minutes) / 1000,
+                     cosignature);
+    bytes_put(&writer, file.data, file.size);
+    note_put_line(&writer, &outsider, cosignature, sizeof cosignature);
+    return (struct tally_bytes){writer.data, writer.at};
+}
+
+static void require_outsider(void)
+{
+    const uint8_t witness = (uint8_t)trust.witnesses_count++;
+
+    trust.witnesses[witness] = (struct trust_witness){.name = "outsider", .key = outsider};
+    trust.groups[trust.groups_count] = (struct trust_group){
+        .name = "both", .threshold = 2, .members_count = 2, .members = {trust.quorum, witness}};
+    trust.quorum = (uint8_t)(TRUST_GROUP + trust.groups_count++);
+}
+
+static void write_trust(void)
+{
+    struct bytes_writer writer = new_writer((size_t)TRUST_TEXT_MAX);
+
+    trust_put(&writer, &trust);
+    gate.trust = writer.data;
+    gate.trust_size = writer.at;
+}
+
+static void setup(void)
+{
+    stage_run_open_level(&run, LEVEL_STATUS_PROOFS);
+    (void)stage_run_reach(&run, (struct stage_step){0});
+    const struct fixture *fixture = &run.run.fixture;
+    const struct bytes file = paper_trust_of(&run.run.fixture, 0);
+
+    ck_assert_int_eq(trust_parse(file.data, file.size, &trust, NULL), TALLY_OK);
+    ck_assert_int_eq(
+        vkey_make("witness.test", VKEY_COSIGNATURE, fixture->root.public_key, &outsider), 0);
+    memcpy(node_status.ledger_id, fixture->ledger_id.bytes, sizeof node_status.ledger_id);
+    root = fixture_hash(1);
+    question = (struct tally_question){
+        .check = {.manifest_root = root.bytes, .environment = "production"}};
+    gate = (struct tally_gate){0};
+    served = (struct tally_bytes){0};
+}
+
+static void teardown(void)
+{
+    stage_run_close(&run);
+}
+
+/* Returns the error, the no, TALLY_OK for a verified yes, or UNVERIFIED_YES. */
+static int outcome(enum tally_err err, struct tally_gate_result *result)
+{
+    if (err != TALLY_OK) return (int)err;
+    const int found = (int)result->answer->check.answer;
+    const bool verified = result->verified;
+
+    tally_gate_result_free(result);
+    return found == TALLY_OK && !verified ? UNVERIFIED_YES : found;
+}
+
+static int check(void)
+{
+    static const struct cluster_calls calls = {
+        .answer = answer, .status = status, .free_result = free_result, .terms = terms};
+    struct tally_gate_result *result = NULL;
+
+    write_trust();
+    const enum tally_err err =
+        gate_check((struct cluster){&calls, NULL}, &gate, &question, &result, NULL);
+
+    return outcome(err, result);
+}
+
+static int verify_offline(struct tally_bytes proof)
+{
+    struct tally_gate_result *result = NULL;
+
+    write_trust();
+    const enum tally_err err =
+        tally_gate_verify(&gate, proof.data, proof.size, &question, &result, NULL);
+
+    return outcome(err, result);
+}
+
+/* The yes is unverified, and an error if the gate or the trust file requires a proof. */
+static void must_be_unverified(enum tally_err defect)
+{
+    ck_assert_int_eq(check(), UNVERIFIED_YES);
+    gate.needs_proof = true;
+    ck_assert_int_eq(check(), defect);
+    gate.needs_proof = false;
+    trust.needs_proofs = true;
+    ck_assert_int_eq(check(), defect);
+    trust.needs_proofs = false;
+}
+
+/* ---- the node's proof ---- */
+
+START_TEST(a_yes_needs_a_proof)
+{
+    prove(0);
+    ck_assert_int_eq(check(), TALLY_OK);
+    node_answer.check.proof.size = 0;
+    must_be_unverified(TALLY_E_BUSY);
+}
+END_TEST
+
+START_TEST(a_yes_needs_a_current_proof)
+{
+    prove(11);
+    must_be_unverified(TALLY_E_STALE);
+    prove(5);
+    ck_assert_int_eq(check(), TALLY_OK);
+    prove(-10);
+    must_be_unverified(TALLY_E_STALE);
+}
+END_TEST
+
+/* The first signature line is a member's cosignature, which another key name hides. */
+START_TEST(a_yes_needs_the_quorum)
+{
+    prove(0);
+    node_answer.check.proof = edited("\n\u2014 ", "\n\u2014 x");
+    must_be_unverified(TALLY_E_QUORUM);
+}
+END_TEST
+
+START_TEST(an_invalid_proof_is_an_error)
+{
+    prove(0);
+    node_answer.check.proof.size /= 2;
+    ck_assert_int_eq(check(), TALLY_E_MALFORMED);
+}
+END_TEST
+
+START_TEST(a_no_wins_over_a_yes)
+{
+    prove(0);
+    node_answer.check.answer = TALLY_E_REVOKED;
+    ck_assert_int_eq(check(), TALLY_E_REVOKED);
+    revoke_base();
+    prove(0);
+    node_answer.check.answer = TALLY_OK;
+    ck_assert_int_eq(check(), TALLY_E_BLOCKED);
+}
+END_TEST
+
+/* ---- the trust file ---- */
+
+START_TEST(another_ledger_gives_no_answer)
+{
+    prove(0);
+    node_answer.check.proof = edited("\n" FIXTURE_LEDGER_NAME "/", "\nother-ledger/");
+    ck_assert_int_eq(check(), TALLY_E_WRONG_LEDGER);
+    node_answer.check.answer = TALLY_E_REVOKED;
+    ck_assert_int_eq(check(), TALLY_E_WRONG_LEDGER);
+    prove(0);
+    node_answer.check.proof.size = 0;
+    ck_assert_int_eq(check(), UNVERIFIED_YES);
+    node_status.ledger_id[TALLY_HASH_BYTES - 1] ^= 1;
+    ck_assert_int_eq(check(), TALLY_E_WRONG_LEDGER);
+}
+END_TEST
+
+/* A status proof has no event that names the ledger, so only the origin ties it to the id. */
+START_TEST(the_ledger_id_must_match_the_origin)
+{
+    prove(0);
+    trust.ledger_id.bytes[0] ^= 1;
+    ck_assert_int_eq(check(), TALLY_E_WRONG_LEDGER);
+}
+END_TEST
+
+START_TEST(an_expired_trust_file_gives_no_yes)
+{
+    prove(2);
+    trust.expires_s = minutes_ago(-60) / 1000;
+    ck_assert_int_eq(check(), TALLY_OK);
+    trust.expires_s = minutes_ago(1) / 1000;
+    ck_assert_int_eq(check(), TALLY_E_STALE);
+    node_answer.check.proof.size = 0;
+    ck_assert_int_eq(check(), TALLY_E_STALE);
+}
+END_TEST
+
+START_TEST(a_proof_must_not_predate_the_trust_file)
+{
+    prove(1);
+    const struct tally_answer older = node_answer;
+
+    served = witnessed(1);
+    prove(0);
+    const struct tally_answer newer = node_answer;
+
+    trust.has_checkpoint = true;
+    trust.checkpoint_size = run.run.result.size;
+    trust.checkpoint_root = run.run.result.root;
+    ck_assert_int_eq(check(), TALLY_OK);
+    node_answer = older;
+    ck_assert_int_eq(check(), TALLY_E_STALE);
+    node_answer = newer;
+    require_outsider();
+    ck_assert_int_eq(check(), TALLY_E_QUORUM);
+}
+END_TEST
+
+/* ---- outside witnesses ---- */
+
+START_TEST(a_yes_needs_the_outside_witness)
+{
+    require_outsider();
+    prove(0);
+    ck_assert_int_eq(check(), TALLY_E_QUORUM);
+    served = node_answer.check.proof;
+    ck_assert_int_eq(check(), TALLY_E_QUORUM);
+    ck_assert_int_eq(verify_offline(served), TALLY_E_QUORUM);
+    served = witnessed(0);
+    ck_assert_int_eq(check(), TALLY_OK);
+    ck_assert_int_eq(verify_offline(served), TALLY_OK);
+}
+END_TEST
+
+START_TEST(the_witness_dates_the_proof)
+{
+    require_outsider();
+    prove(0);
+    served = witnessed(11);
+    ck_assert_int_eq(check(), TALLY_E_STALE);
+    served = witnessed(-10);
+    ck_assert_int_eq(check(), TALLY_E_STALE);
+}
+END_TEST
+
+START_TEST(a_cached_yes_needs_the_outside_witness)
+{
+    char folder[PATH_MAX];
+
+    folder_make(folder, sizeof folder);
+    gate = (struct tally_gate){.cache = folder, .max_age_ms = (uint64_t)60 * MINUTE_MS};
+    prove(0);
+    ck_assert_int_eq(check(), TALLY_OK);
+    gate.source = TALLY_CACHE_OFFLINE;
+    ck_assert_int_eq(check(), TALLY_OK);
+    require_outsider();
+    ck_assert_int_eq(check(), TALLY_E_TIMEOUT);
+    folder_remove(folder);
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("gate");
+    TCase *tc = tcase_create("gate");
+
+    tcase_add_checked_fixture(tc, setup, teardown);
+    tcase_add_test(tc, a_yes_needs_a_proof);
+    tcase_add_test(tc, a_yes_needs_a_current_proof);
+    tcase_add_test(tc, a_yes_needs_the_quorum);
+    tcase_add_test(tc, an_invalid_proof_is_an_error);
+    tcase_add_test(tc, a_no_wins_over_a_yes);
+    tcase_add_test(tc, another_ledger_gives_no_answer);
+    tcase_add_test(tc, the_ledger_id_must_match_the_origin);
+    tcase_add_test(tc, an_expired_trust_file_gives_no_yes);
+    tcase_add_test(tc, a_proof_must_not_predate_the_trust_file);
+    tcase_add_test(tc, a_yes_needs_the_outside_witness);
+    tcase_add_test(tc, the_witness_dates_the_proof);
+    tcase_add_test(tc, a_cached_yes_needs_the_outside_witness);
+    suite_add_tcase(suite, tc);
+    return check_main(suite);
+}
