@@ -31,7 +31,6 @@ file(GLOB support CONFIGURE_DEPENDS support/*.c support/ledger/*.c support/comma
 add_library(tally_support STATIC ${support})
 target_include_directories(tally_support PUBLIC ${CMAKE_CURRENT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/node ${PROJECT_SOURCE_DIR}/tools/tally)
 target_link_libraries(tally_support PUBLIC tally_internal PkgConfig::CHECK m)
-target_link_options(tally_support INTERFACE -Wl,--wrap=_tcase_add_test) # check_main.c
 
 # A program is linked to those folders of the node, and to the command line, whose headers it includes itself or through
 # a file of tests/support: a test of lib/ then shows that lib/ needs no more.
