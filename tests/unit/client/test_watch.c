@@ -13,6 +13,9 @@
 #include "support/net/endpoints.h"
 
 enum { NODES = 7, KEPT_MAX = 4096, LONG_MS = 120 * 1000 };
+/* A watch has missed a change if it outlasts so many noes, or sends so many requests to the
+ * first node and none to the last. */
+enum { NOES_MAX = 10, REQUESTS_MAX = 100 };
 
 enum behaviour {
     REPEATS_YES, /* and asks for the next call, and supplies unreachable members */
@@ -38,6 +41,7 @@ static struct mock mocks[NODES];
 static size_t mocks_count;
 static struct client_request *kept[KEPT_MAX];
 static atomic_size_t kept_count;
+static atomic_uint noes;
 static struct tally_watch *watch;
 static unsigned port = 7600;
 
@@ -74,7 +78,10 @@ static void on_request(void *context, struct client_request *request)
         (mock->behaviour == PUSHES_NO && held) ||
         (mock->behaviour == HOLDS_YES && asked.fresh && !held))
         response.answer.check.answer = TALLY_E_REVOKED;
-    if (response.code != TALLY_OK) response.kind = RPC_NONE;
+    if (response.code != TALLY_OK)
+        response.kind = RPC_NONE;
+    else if (response.answer.check.answer != TALLY_OK)
+        atomic_fetch_add(&noes, 1);
     ck_assert_int_eq(rpc_response_encode(&response, &bytes, NULL), TALLY_OK);
     client_net_reply(request, buffer_bytes(bytes));
     buffer_release(bytes);
@@ -118,6 +125,8 @@ static enum tally_err open_watch(size_t named, uint64_t max_age_ms, enum tally_e
     for (size_t i = 0; i < named; i++)
         (void)snprintf(urls + strlen(urls), sizeof urls - strlen(urls), "%s%s",
                        i > 0 ? "," : "", mocks[i].url);
+    atomic_store(&noes, 0);
+    atomic_store(&mocks[0].requests, 0);
     return tally_watch_open(&options, &yes, &watch, NULL);
 }
 
@@ -126,11 +135,14 @@ static enum tally_err end_of_watch(void)
 {
     for (;;) {
         struct tally_gate_result *result = NULL;
-        enum tally_err err = tally_watch_next(watch, LONG_MS, &result, NULL);
+        enum tally_err err = tally_watch_next(watch, 100, &result, NULL);
 
         if (result != NULL) err = result->answer->check.answer;
         tally_gate_result_free(result);
         if (err != TALLY_OK) return err;
+        ck_assert_uint_le(atomic_load(&noes), NOES_MAX);
+        ck_assert(atomic_load(&mocks[0].requests) <= REQUESTS_MAX ||
+                  atomic_load(&mocks[mocks_count - 1].requests) > 0);
     }
 }
 
