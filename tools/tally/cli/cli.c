@@ -119,6 +119,11 @@ const char *cli_text(const struct cli *cli, const char *name)
     return cli->options[option_position(cli, name)].value;
 }
 
+const char *cli_text_if_any(const struct cli *cli, const char *name)
+{
+    return cli_has(cli, name) ? cli_text(cli, name) : NULL;
+}
+
 void cli_default(struct cli *cli, const char *name, const char *value)
 {
     const size_t position = option_position(cli, name);

@@ -101,6 +101,8 @@ bool cli_has(const struct cli *cli, const char *name);
 void cli_default(struct cli *cli, const char *name, const char *value);
 /* Return the value of an option, or NULL if it was not given. The command must have it. */
 const char *cli_text(const struct cli *cli, const char *name);
+/* The same for code that several commands share: NULL also if the command lacks the option. */
+const char *cli_text_if_any(const struct cli *cli, const char *name);
 bool cli_flag(const struct cli *cli, const char *name);
 /* Returns `absent` if the option was not given. */
 uint64_t cli_number(const struct cli *cli, const char *name, uint64_t absent);

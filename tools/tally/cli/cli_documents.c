@@ -2,18 +2,14 @@
 
 #include "client/documents/documents_client.h"
 
-static const char *text_of(const struct cli *cli, const char *name)
-{
-    return cli_has(cli, name) ? cli_text(cli, name) : NULL;
-}
-
 enum tally_err cli_documents_run(struct cli *cli)
 {
     struct documents_client client = {
-        .trust_file = text_of(cli, "trust"),
-        .ca_file = text_of(cli, "ca"),
+        .trust_file = cli_text_if_any(cli, "trust"),
+        .ca_file = cli_text_if_any(cli, "ca"),
         /* Root keys are not enrolled, so the server does not know them. */
-        .key_file = text_of(cli, "as-root") != NULL ? NULL : text_of(cli, "key"),
+        .key_file =
+            cli_text_if_any(cli, "as-root") != NULL ? NULL : cli_text_if_any(cli, "key"),
         .timeout_ms = cli_has(cli, "documents") && cli_has(cli, "timeout")
                           ? (uint32_t)cli_duration_ms(cli, "timeout", 0)
                           : 0};

@@ -5,18 +5,13 @@
 
 enum { INTERVAL_MS = 10 * 60 * 1000 };
 
-static const char *text_of(const struct cli *cli, const char *name)
-{
-    return cli_has(cli, name) ? cli_text(cli, name) : NULL;
-}
-
 void cli_expiry_warn(struct cli *cli)
 {
     if (clock_monotonic_ms() < cli->expiry_look_ms) return;
-    const struct expiring expiring = {
-        .files =
-            {[EXPIRY_TRUST] = text_of(cli, "trust"), [EXPIRY_NODES_CA] = text_of(cli, "ca")},
-        .reads_nodes = cli_has(cli, "cluster") || cli_has(cli, "from-log")};
+    const struct expiring expiring = {.files = {[EXPIRY_TRUST] = cli_text_if_any(cli, "trust"),
+                                                [EXPIRY_NODES_CA] = cli_text_if_any(cli, "ca")},
+                                      .reads_nodes =
+                                          cli_has(cli, "cluster") || cli_has(cli, "from-log")};
 
     cli->expiry_look_ms = clock_monotonic_ms() + INTERVAL_MS;
     expiring_warn(cli->output, &expiring, false);

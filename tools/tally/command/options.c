@@ -8,11 +8,6 @@
 #include "log/audit/audit.h"
 #include "submit/members.h"
 
-static const char *text_of(const struct cli *cli, const char *name)
-{
-    return cli_has(cli, name) ? cli_text(cli, name) : NULL;
-}
-
 uint32_t options_timeout_ms(const struct cli *cli, uint32_t default_s)
 {
     return cli_has(cli, "timeout") ? (uint32_t)cli_duration_ms(cli, "timeout", default_s)
@@ -42,7 +37,7 @@ struct cluster_options options_cluster(struct cli *cli)
 {
     struct cluster_options options = {.urls = cli_text(cli, "cluster"),
                                       .ca_file = cli_text(cli, "ca"),
-                                      .trust_file = text_of(cli, "trust"),
+                                      .trust_file = cli_text_if_any(cli, "trust"),
                                       .timeout_ms = options_timeout_ms(cli, CLUSTER_TIMEOUT_S)};
 
     if (options.ca_file == NULL && !cli_has(cli, "trust"))
@@ -71,8 +66,8 @@ struct source_options options_source(struct cli *cli, const char *location)
                     cluster_ca(&(struct cluster_options){.urls = location,
                                                          .trust_file = trust_variable()}));
     return (struct source_options){.location = location,
-                                   .trust_file = text_of(cli, "trust"),
-                                   .ca_file = text_of(cli, "ca"),
+                                   .trust_file = cli_text_if_any(cli, "trust"),
+                                   .ca_file = cli_text_if_any(cli, "ca"),
                                    .timeout_ms = options_timeout_ms(cli, CLUSTER_TIMEOUT_S)};
 }
 
@@ -118,14 +113,14 @@ enum tally_err options_open_submit(struct cli *cli, struct submit *ret_submit)
     const struct submit_options options = {
         .cluster = options_cluster(cli),
         .key_file = cli_text(cli, "key"),
-        .with = text_of(cli, "with"),
-        .as_root = text_of(cli, "as-root") != NULL,
+        .with = cli_text_if_any(cli, "with"),
+        .as_root = cli_text_if_any(cli, "as-root") != NULL,
         .trust_file = cli_text(cli, "trust"),
         .ack = cli_text(cli, "ack"),
         .receipt_file = cli_text(cli, "out"),
-        .record_denial = text_of(cli, "record-denial") != NULL,
-        .dry_run = text_of(cli, "dry-run") != NULL,
-        .no_wait = text_of(cli, "no-wait") != NULL,
+        .record_denial = cli_text_if_any(cli, "record-denial") != NULL,
+        .dry_run = cli_text_if_any(cli, "dry-run") != NULL,
+        .no_wait = cli_text_if_any(cli, "no-wait") != NULL,
         .change_timeout_ms = options_timeout_ms(cli, MEMBERS_PATIENCE_S),
         .workflow = &cli->context,
     };

@@ -16,12 +16,6 @@
 #include "query/answer.h"
 #include "submit/receipt_file.h"
 
-/* The value of an option that 'tally exec' does not have, or NULL. */
-static const char *own_option(const struct cli *cli, const char *name)
-{
-    return cli_has(cli, name) ? cli_text(cli, name) : NULL;
-}
-
 /* ---- asking ---- */
 
 static bool is_unknown(const struct tally_answer *answer)
@@ -221,7 +215,8 @@ static enum tally_err require_covered(struct cli *cli, const char *copy_option,
 static enum tally_err save_roots(const struct check *check)
 {
     struct cli *cli = check->cli;
-    const char *path = own_option(cli, "save-roots"), *report = own_option(cli, "report-roots");
+    const char *path = cli_text_if_any(cli, "save-roots"),
+               *report = cli_text_if_any(cli, "report-roots");
 
     if (path == NULL) return TALLY_OK;
     enum tally_err err = require_covered(cli, "copy", &check->question.artifact);
@@ -258,15 +253,16 @@ static enum tally_err tell(struct check *check, bool watches)
 static enum tally_err check_options(struct cli *cli, const char *directory)
 {
     const char *base = cli_text(cli, "base");
-    const bool has_roots = own_option(cli, "roots") != NULL;
+    const bool has_roots = cli_text_if_any(cli, "roots") != NULL;
 
     if ((cli_text(cli, "environment") == NULL) == (cli_text(cli, "endpoint") == NULL))
         return cli_failf(cli, TALLY_E_INVALID,
                          "give exactly one of --environment and --endpoint");
-    if (own_option(cli, "save-roots") != NULL &&
+    if (cli_text_if_any(cli, "save-roots") != NULL &&
         (directory == NULL || cli_text(cli, "hosted") != NULL))
         return cli_failf(cli, TALLY_E_INVALID, "--save-roots requires DIR, and no --hosted");
-    if (own_option(cli, "report-roots") != NULL && own_option(cli, "save-roots") == NULL)
+    if (cli_text_if_any(cli, "report-roots") != NULL &&
+        cli_text_if_any(cli, "save-roots") == NULL)
         return cli_failf(cli, TALLY_E_INVALID, "--report-roots requires --save-roots");
     if (has_roots && (directory != NULL || base != NULL || cli_text(cli, "root") != NULL ||
                       cli_text(cli, "hosted") != NULL))
@@ -347,8 +343,8 @@ enum tally_err check_run(struct cli *cli, const char *directory, bool watches,
      * cache must also work while no node can look up the name. */
     const bool accept_name = !watches && !cli_flag(cli, "quiet") && !cli_flag(cli, "strict") &&
                              cli_text(cli, "cache") == NULL && cli_text(cli, "copy") == NULL &&
-                             own_option(cli, "save-roots") == NULL;
-    const char *roots = own_option(cli, "roots");
+                             cli_text_if_any(cli, "save-roots") == NULL;
+    const char *roots = cli_text_if_any(cli, "roots");
     struct check *check = ret_check;
     enum tally_err err = check_options(cli, directory);
 

@@ -17,7 +17,7 @@ static enum tally_err take_subject(struct cli *cli, const char *option,
                                    char buffer[LIMIT_SUBJECT_SIZE + 1],
                                    const char **ret_subject)
 {
-    const char *text = cli_has(cli, option) ? cli_text(cli, option) : NULL;
+    const char *text = cli_text_if_any(cli, option);
 
     if (text == NULL) return TALLY_OK;
     *ret_subject = buffer;

@@ -61,7 +61,7 @@ static enum tally_err take_subject(struct cli *cli, struct report *report)
     for (size_t i = 0; i < CLI_COUNT(kinds); i++) {
         const char *name = event_subject_word(kinds[i]);
 
-        if (!cli_has(cli, name) || cli_text(cli, name) == NULL) continue;
+        if (cli_text_if_any(cli, name) == NULL) continue;
         kind = kinds[i];
         count++;
     }
@@ -90,8 +90,7 @@ static enum tally_err take_scopes(struct cli *cli, struct report *report)
     enum tally_err err = TALLY_OK;
 
     for (size_t i = 0; i < REPORT_SCOPES && err == TALLY_OK; i++) {
-        const char *text =
-            cli_has(cli, scopes[i].option) ? cli_text(cli, scopes[i].option) : NULL;
+        const char *text = cli_text_if_any(cli, scopes[i].option);
 
         if (text != NULL)
             err = workflow_subject(&cli->context, scopes[i].option, scopes[i].kind, text,
