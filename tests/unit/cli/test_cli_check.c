@@ -123,6 +123,9 @@ START_TEST(saved_roots)
     ck_assert_int_ne(access("roots", F_OK), 0);
     approve();
     ask(TALLY_E_IO, CHECK " --save-roots=absent/roots");
+    cli_run_write_text("kept.trust", "# tally ledger 00\n");
+    ask(TALLY_E_CONFLICT, CHECK " --save-roots=kept.trust");
+    ask(TALLY_E_CONFLICT, CHECK " --save-roots=other --report-roots=kept.trust");
     ask(TALLY_E_INVALID, CHECK " --roots=roots");
     ask(TALLY_E_INVALID, "check --environment=production --version=m/2 --save-roots=roots");
     ck_assert_int_eq(mkdir("adapter/__pycache__", 0755), 0);

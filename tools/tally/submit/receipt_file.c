@@ -81,6 +81,11 @@ enum tally_err receipt_file_refresh(const char *path, struct bytes proof,
                                              : file_write(path, proof, 0644, diag);
 }
 
+bool receipt_file_must_stay(const char *path)
+{
+    return disk_exists(path) && compare(path, bytes_of("", 0)) == MUST_STAY;
+}
+
 bool receipt_file_holds(const char *path, struct bytes proof)
 {
     return compare(path, proof) == SAME_RECORD;

@@ -18,6 +18,8 @@ TALLY_NODISCARD enum tally_err receipt_file_create(const char *path, struct byte
  * for the same record. */
 TALLY_NODISCARD enum tally_err receipt_file_refresh(const char *path, struct bytes proof,
                                                     struct tally_diag *diag);
+/* Does the file exist, and may it be a key, a trust file or a receipt? */
+bool receipt_file_must_stay(const char *path);
 /* Does the file hold a receipt for the same record as `proof`? */
 bool receipt_file_holds(const char *path, struct bytes proof);
 

@@ -3,6 +3,8 @@
 #include <errno.h>
 #include <string.h>
 
+#include "submit/receipt_file.h"
+
 enum {
     HEX_SIZE = 2 * TALLY_HASH_BYTES,
     FILE_SIZE_MAX = (TALLY_QUESTION_WEIGHTS_MAX + 2) * (HEX_SIZE + sizeof "weights \n"),
@@ -32,6 +34,11 @@ static bool put_lines(FILE *file, const struct tally_question *asked, bool compl
 enum tally_err roots_file_write(struct cli *cli, const char *path,
                                 const struct tally_question *asked, bool complete)
 {
+    if (receipt_file_must_stay(path))
+        return cli_failf(cli, TALLY_E_CONFLICT,
+                         "'%s' already exists and may be a key, a trust file or a receipt, "
+                         "which are never overwritten; choose another file for the roots",
+                         path);
     FILE *file = fopen(path, "we");
 
     if (file != NULL) {
