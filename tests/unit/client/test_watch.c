@@ -263,10 +263,11 @@ int main(void)
     TCase *tc = tcase_create("watch");
 
     tcase_add_checked_fixture(tc, NULL, teardown);
-    tcase_add_loop_test(tc, one_honest_node_ends_the_watch, REPEATS_YES, SILENT);
+    /* These come first, because a watch that misses a no makes some later tests wait. */
     tcase_add_test(tc, a_follower_s_later_no_ends_the_watch_without_the_leader);
-    tcase_add_test(tc, a_periodic_check_s_no_ends_the_watch);
     tcase_add_test(tc, a_single_node_supplies_the_others);
+    tcase_add_loop_test(tc, one_honest_node_ends_the_watch, REPEATS_YES, SILENT);
+    tcase_add_test(tc, a_periodic_check_s_no_ends_the_watch);
     tcase_add_test(tc, unreachable_members_make_way_in_a_full_list);
     tcase_add_test(tc, an_old_node_is_polled);
     tcase_add_loop_test(tc, neither_silence_nor_a_held_yes_confirms, 0, 2);
