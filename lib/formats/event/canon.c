@@ -114,6 +114,22 @@ static bool get_fixed64(struct bytes *rest, uint64_t *ret_value)
     return true;
 }
 
+struct bytes canon_find(struct bytes message, uint32_t number)
+{
+    uint64_t tag = 0, skipped = 0;
+
+    while (get_number(&message, &tag) && tag >> 3 <= number) {
+        struct bytes value = {0};
+        const bool read = (tag & 7) == WIRE_BYTES     ? get_bytes(&message, &value)
+                          : (tag & 7) == WIRE_FIXED64 ? get_fixed64(&message, &skipped)
+                                                      : get_number(&message, &skipped);
+
+        ASSERT(read);
+        if (tag >> 3 == number) return value;
+    }
+    return (struct bytes){0};
+}
+
 static bool read_number(struct reading *reading, const ProtobufCFieldDescriptor *field,
                         struct bytes *rest, void *to)
 {

@@ -21,6 +21,9 @@ TALLY_NODISCARD enum tally_err canon_unpack(const ProtobufCMessageDescriptor *de
                                             struct bytes bytes, struct arena *arena,
                                             ProtobufCMessage **ret_message,
                                             struct tally_diag *diag);
+/* Return the value of the first string, byte string or message with this field number, or an
+ * empty value. canon_unpack() must have accepted `message`. This decodes no other field. */
+struct bytes canon_find(struct bytes message, uint32_t number);
 /* Pack into the arena; the data is NULL without memory. */
 struct bytes canon_pack(const void *message, struct arena *arena);
 

@@ -22,22 +22,23 @@ enum tally_err event_documents(const struct event *event, struct arena *arena,
     if (count_max == 0) return TALLY_OK;
 
     struct event_document *items = arena_zalloc(arena, count_max, sizeof *items);
-    if (items == NULL || canon_unpack(&tally__event__descriptor, event->bytes, arena, &message,
-                                      NULL) != TALLY_OK)
+    /* Apply calls this for every event, so only the kinds of commitments need decoding. */
+    if (items == NULL ||
+        (event->commitments_count > 0 && canon_unpack(&tally__event__descriptor, event->bytes,
+                                                      arena, &message, NULL) != TALLY_OK))
         return TALLY_E_NO_MEMORY; /* the bytes were decoded before */
     const Tally__Event *from = (const Tally__Event *)message;
-    const uint8_t *payload = (const uint8_t *)from->ledger_genesis; /* whichever it is */
+    const struct bytes payload = canon_find(event->bytes, event->type);
 
     for (size_t i = 0; i < rows->fields_count; i++) {
-        ProtobufCBinaryData value;
-
         if (!rows->fields[i].document) continue;
-        memcpy(&value, payload + rows->descriptor->fields[i].offset, sizeof value);
-        if (value.len == 0) continue;
+        const struct bytes value = canon_find(payload, rows->descriptor->fields[i].id);
+
+        if (value.size == 0) continue;
         items[count].role = rows->fields[i].name;
-        event_view_hash(&items[count++].id.hash, value);
+        event_view_hash(&items[count++].id.hash, canon_data(value.data, value.size));
     }
-    for (uint32_t i = 0; i < event->commitments_count; i++)
+    for (uint32_t i = 0; from != NULL && i < event->commitments_count; i++)
         items[count++] = (struct event_document){.id = {event->commitments[i].hash, true},
                                                  .role = from->commitments[i]->kind};
     *ret_documents = (struct event_documents){count, items};

@@ -156,8 +156,10 @@ void erasures_decide(const struct decide_erasure *erasure, const struct event *e
 
 /* Store the event's commitments and the digests of its other documents, so that their erasure
  * can be requested. */
-static enum tally_err remember(const struct entries *entries, const struct event *event)
+static enum tally_err remember(const struct govern *govern, const struct event *event,
+                               uint32_t level)
 {
+    const struct entries *entries = &govern->entries;
     struct event_documents named;
     uint32_t count = event->commitments_count;
     struct commitment *items;
@@ -173,12 +175,19 @@ static enum tally_err remember(const struct entries *entries, const struct event
     for (uint32_t i = 0; i < named.count; i++)
         if (!named.items[i].id.salted)
             items[count++] = (struct commitment){.hash = named.items[i].id.hash, .plain = true};
-    return commitments_put(entries, &event->hash, items, count);
+    return commitments_put(entries, level, &event->hash, govern->index, items, count);
 }
 
 static enum tally_err erase(const struct entries *entries, const struct event *event,
                             struct facts *facts)
 {
+    struct event_position target = {0};
+    bool found = false;
+    const enum tally_err err =
+        event_position_get(entries, &facts->erasure_target, &found, &target);
+
+    if (err != TALLY_OK) return err;
+    if (!found) return entry_damaged(entries, "location of an event");
     for (uint32_t i = 0; i < facts->commitments_count; i++) {
         struct commitment *one = &facts->commitments[i];
 
@@ -186,8 +195,8 @@ static enum tally_err erase(const struct entries *entries, const struct event *e
             if (hash_equal(&event->erasure.commitments[k], &one->hash)) one->erased = true;
         }
     }
-    return commitments_put(entries, &facts->erasure_target, facts->commitments,
-                           facts->commitments_count);
+    return commitments_put(entries, facts->governance.level, &facts->erasure_target,
+                           target.index, facts->commitments, facts->commitments_count);
 }
 
 static enum tally_err place_hold(const struct entries *entries, const struct event *event,
@@ -230,7 +239,7 @@ enum tally_err erasures_change(struct govern *govern, const struct event *event,
                                struct facts *facts)
 {
     const struct entries *entries = &govern->entries;
-    const enum tally_err err = remember(entries, event);
+    const enum tally_err err = remember(govern, event, facts->governance.level);
 
     if (err != TALLY_OK) return err;
     switch (event->type) {

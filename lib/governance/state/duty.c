@@ -1,6 +1,8 @@
 #include "governance/state/duty.h"
 
 #include "base/assert.h"
+#include "formats/event/level.h"
+#include "governance/state/subject.h"
 
 enum { EMERGENCY_VERSION = 1, COMMITMENT_SIZE = 32 + 8 + 1, HOLD_SIZE = 32 + 8 };
 
@@ -96,18 +98,32 @@ enum tally_err open_emergencies_put(const struct entries *entries, const char *e
 
 enum { COMMITMENT_ERASED = 1, COMMITMENT_PLAIN = 2 };
 
+static enum tally_err find_commitments(const struct entries *entries,
+                                       const struct tally_hash *event, struct bytes *ret_value)
+{
+    struct event_position position;
+    struct entry_key key;
+    bool found = false;
+    enum tally_err err = event_position_get(entries, event, &found, &position);
+
+    *ret_value = (struct bytes){0};
+    if (err != TALLY_OK || !found) return err;
+    entry_key_numbered('u', "", 0, position.index, sizeof position.index, &key);
+    err = entry_get(entries, &key, ret_value);
+    if (err != TALLY_OK || ret_value->data != NULL) return err;
+    entry_key_make('u', event->bytes, sizeof event->bytes, &key);
+    return entry_get(entries, &key, ret_value);
+}
+
 enum tally_err commitments_get(const struct entries *entries, const struct tally_hash *event,
                                struct commitment **ret_items, uint32_t *ret_count)
 {
     struct bytes_reader reader;
-    struct entry_key key;
     struct bytes value;
-    enum tally_err err;
+    const enum tally_err err = find_commitments(entries, event, &value);
 
     *ret_items = NULL;
     *ret_count = 0;
-    entry_key_make('u', event->bytes, sizeof event->bytes, &key);
-    err = entry_get(entries, &key, &value);
     if (err != TALLY_OK || value.data == NULL) return err;
     *ret_count = (uint32_t)(value.size / COMMITMENT_SIZE);
     *ret_items = arena_alloc(entries->arena, *ret_count * sizeof **ret_items);
@@ -128,7 +144,8 @@ enum tally_err commitments_get(const struct entries *entries, const struct tally
                : entry_damaged(entries, "list of commitments of an event");
 }
 
-enum tally_err commitments_put(const struct entries *entries, const struct tally_hash *event,
+enum tally_err commitments_put(const struct entries *entries, uint32_t level,
+                               const struct tally_hash *event, uint64_t index,
                                const struct commitment *items, uint32_t count)
 {
     const size_t size = (size_t)count * COMMITMENT_SIZE;
@@ -144,7 +161,10 @@ enum tally_err commitments_put(const struct entries *entries, const struct tally
                                         (items[i].plain ? COMMITMENT_PLAIN : 0)));
     }
     ASSERT(!writer.bad && writer.at == size);
-    entry_key_make('u', event->bytes, sizeof event->bytes, &key);
+    if (level >= LEVEL_ENDPOINTS)
+        entry_key_numbered('u', "", 0, index, sizeof index, &key);
+    else
+        entry_key_make('u', event->bytes, sizeof event->bytes, &key);
     return entry_put(entries, &key, bytes_of(value, size));
 }
 
