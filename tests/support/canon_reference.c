@@ -98,6 +98,24 @@ enum tally_err canon_reference(const ProtobufCMessageDescriptor *descriptor, str
     return bytes_equal(canon_pack(message, arena), bytes) ? TALLY_OK : TALLY_E_MALFORMED;
 }
 
+/* canon_find() must give what decoding gives, for each byte string at every depth. */
+static void check_find(const ProtobufCMessage *message, struct bytes bytes)
+{
+    for (unsigned i = 0; i < message->descriptor->n_fields; i++) {
+        const ProtobufCFieldDescriptor *field = &message->descriptor->fields[i];
+        const void *at = (const uint8_t *)message + field->offset;
+        const struct bytes found = canon_find(bytes, field->id);
+
+        if (field->label == PROTOBUF_C_LABEL_REPEATED) continue;
+        if (!field_present(message, field))
+            ASSERT(found.size == 0);
+        else if (field->type == PROTOBUF_C_TYPE_BYTES)
+            ASSERT(bytes_equal(found, canon_bytes(*(const ProtobufCBinaryData *)at)));
+        else if (field->type == PROTOBUF_C_TYPE_MESSAGE)
+            check_find(*(ProtobufCMessage *const *)at, found);
+    }
+}
+
 bool canon_reference_agrees(const ProtobufCMessageDescriptor *descriptor, struct bytes bytes,
                             struct arena *arena)
 {
@@ -107,5 +125,6 @@ bool canon_reference_agrees(const ProtobufCMessageDescriptor *descriptor, struct
 
     ASSERT(got == want || want == TALLY_E_TOO_LARGE);
     ASSERT(got != TALLY_OK || bytes_equal(canon_pack(message, arena), bytes));
+    if (got == TALLY_OK) check_find(message, bytes);
     return got == TALLY_OK;
 }

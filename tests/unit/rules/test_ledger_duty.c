@@ -204,6 +204,25 @@ START_TEST(an_erasure)
 }
 END_TEST
 
+/* Level 5 stores commitments under another key. The upgrade precedes step number _i. */
+START_TEST(an_erasure_across_the_upgrade)
+{
+    struct tally_hash target = {{0}}, request = {{0}};
+
+    stage_run_close(&run);
+    stage_run_open_level(&run, 4);
+    for (int step = 0; step < 4; step++) {
+        if (step == _i) policy_run_upgrade(&run.run, 5);
+        if (step == 0) target = commit(0);
+        if (step == 1) ck_assert_uint_eq(ask(&target, &request), 0);
+        if (step == 2) ck_assert_uint_eq(erase(&request), 0);
+    }
+    ck_assert_uint_eq(erase(&request), RULE_COMMITMENT_GONE);
+    ck_assert_uint_eq(ask(&target, NULL), RULE_COMMITMENT_GONE);
+    ledger_run_audit(&run.run);
+}
+END_TEST
+
 /* A document that is named by its SHA-256 can be erased from level 4 on, and only then. */
 START_TEST(an_erasure_of_a_plain_digest)
 {
@@ -293,6 +312,7 @@ static Suite *make_suite(void)
     tcase_add_test(tc, its_times);
     tcase_add_test(tc, an_erasure);
     tcase_add_loop_test(tc, an_erasure_of_a_plain_digest, 3, 5);
+    tcase_add_loop_test(tc, an_erasure_across_the_upgrade, 0, 4);
     tcase_add_test(tc, holds);
     tcase_add_test(tc, retention);
     suite_add_tcase(suite, tc);
