@@ -185,7 +185,8 @@ struct node {
     uint64_t boundary_told;  /* newest boundary whose commit was announced */
     uint64_t proposed_ms;    /* when the newest block was proposed */
     uint64_t boundary_ms;    /* when the newest boundary was proposed */
-    bool boundary_wanted;    /* even if there are no new records */
+    uint64_t reads_first_until_ms; /* see node_lead_note_read() */
+    bool boundary_wanted;          /* even if there are no new records */
 
     /* clients */
     struct pending_list queue;    /* not proposed yet */
@@ -272,6 +273,8 @@ void node_fit_clock(struct node *node, uint32_t from, uint64_t wall_ms);
 void node_lead(struct node *node);
 /* Return true while this leader's newest boundary is unpublished. */
 bool node_lead_publishes(const struct node *node);
+/* A linearizable read has begun. If it must wait for a backlog, propose fewer blocks at once. */
+void node_lead_note_read(struct node *node);
 
 /* node_publish.c */
 void node_published(struct node *node, enum publish_result result);

@@ -11,6 +11,7 @@
 enum {
     CHECKPOINT_MS = 100,                    /* interval when no client waits for a proof */
     GATHER_MS = 20,                         /* longest wait of appends for the previous block */
+    READS_FIRST_MS = 10000,                 /* after a read has met a backlog */
     GATHER_SIZE = 32 * 1024,                /* this many queued bytes end that wait */
     GATHER_SIZE_MAX = LIMIT_BLOCK_SIZE / 2, /* this many also end the wait for the disk */
 };
@@ -111,21 +112,38 @@ static bool gather(const struct node *node, bool boundary)
            node->now_ms < node->proposed_ms + GATHER_MS;
 }
 
-/* Return true if appends must wait for apply. A linearizable read waits until every committed
- * block is applied, and a block that is still in the queue does not delay it. */
-static bool apply_is_behind(struct node *node)
+/* Return true if the unapplied blocks up to `last` have at least `limit` bytes. */
+static bool unapplied_reach(struct node *node, uint64_t last, uint64_t limit)
 {
-    uint64_t size = 0, committed_size = 0;
+    uint64_t size = 0;
 
-    for (uint64_t i = raft_last_index(node->raft); i > node->applied; i--) {
+    for (uint64_t i = last; i > node->applied; i--) {
         const struct slot *slot = node_slot(node, i);
 
         if (slot == NULL) return true; /* further behind than the ring of slots reaches */
         size += slot->size;
-        if (i <= raft_commit(node->raft)) committed_size += slot->size;
-        if (size >= NODE_UNAPPLIED_SIZE || committed_size >= NODE_BACKLOG_SIZE) return true;
+        if (size >= limit) return true;
     }
     return false;
+}
+
+void node_lead_note_read(struct node *node)
+{
+    if (unapplied_reach(node, raft_commit(node->raft), NODE_BACKLOG_SIZE))
+        node->reads_first_until_ms = node->now_ms + READS_FIRST_MS;
+}
+
+/* Return true if appends must wait for apply. A linearizable read waits until every committed
+ * block is applied, and a block that is still in the queue does not delay it. Proposed blocks
+ * can all commit at once, so they count as committed while reads have to wait. */
+static bool apply_is_behind(struct node *node)
+{
+    const uint64_t last = raft_last_index(node->raft);
+    const bool reads_first = node->now_ms < node->reads_first_until_ms;
+
+    return unapplied_reach(node, last, NODE_UNAPPLIED_SIZE) ||
+           unapplied_reach(node, reads_first ? last : raft_commit(node->raft),
+                           NODE_BACKLOG_SIZE);
 }
 
 /* Members cosign a boundary once they learn that it is committed. If no new block carries

@@ -58,6 +58,7 @@ static void read_begin(struct node *node, struct waiting *waiting)
     struct raft_event event = {.type = RAFT_EVENT_READ};
     uint64_t round;
 
+    node_lead_note_read(node);
     node_feed(node, &event);
     round = node->effects->read_round;
     ASSERT(round != 0);
