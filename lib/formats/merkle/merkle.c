@@ -165,20 +165,46 @@ void merkle_root(const struct tally_hash *leaves, size_t count, struct tally_has
     merkle_frontier_root(&frontier, ret_root);
 }
 
+/* An inner node has the position of the last leaf of its left half. */
+static size_t inner_position(uint32_t level, uint64_t index)
+{
+    return ((2 * index + 1) << (level - 1)) - 1;
+}
+
+void merkle_inner_nodes(const struct tally_hash *leaves, size_t count,
+                        struct tally_hash *ret_inner)
+{
+    struct merkle_frontier frontier = {.size = 0};
+    struct merkle_node nodes[MERKLE_LEVELS];
+
+    for (size_t i = 0; i < count; i++) {
+        const uint32_t completed = merkle_append(&frontier, &leaves[i], nodes);
+
+        for (uint32_t level = 1; level < completed; level++)
+            ret_inner[inner_position(level, nodes[level].index)] = nodes[level].hash;
+    }
+}
+
+struct list {
+    const struct tally_hash *leaves, *inner;
+};
+
 static enum tally_err read_from_list(void *ctx, uint32_t level, uint64_t index,
                                      struct tally_hash *ret_hash)
 {
-    const struct tally_hash *leaves = ctx;
+    const struct list *list = ctx;
 
-    merkle_root(leaves + (index << level), (size_t)1 << level, ret_hash);
+    if (level > 0 && list->inner != NULL)
+        *ret_hash = list->inner[inner_position(level, index)];
+    else
+        merkle_root(list->leaves + (index << level), (size_t)1 << level, ret_hash);
     return TALLY_OK;
 }
 
-void merkle_path(const struct tally_hash *leaves, size_t count, size_t index,
-                 struct merkle_proof *ret_proof)
+void merkle_path(const struct tally_hash *leaves, const struct tally_hash *inner, size_t count,
+                 size_t index, struct merkle_proof *ret_proof)
 {
-    /* The reader does not write through its context; the cast only drops const. */
-    const struct merkle_reader reader = {(void *)(uintptr_t)leaves, read_from_list};
+    const struct merkle_reader reader = {&(struct list){leaves, inner}, read_from_list};
     const enum tally_err err = merkle_prove_inclusion(&reader, index, count, ret_proof);
 
     ASSERT(err == TALLY_OK);

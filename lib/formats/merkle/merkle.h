@@ -100,8 +100,13 @@ TALLY_NODISCARD enum tally_err merkle_prove_consistency(const struct merkle_read
  * adapter. SHA-256("") for none. */
 void merkle_root(const struct tally_hash *leaves, size_t count, struct tally_hash *ret_root);
 
-/* The inclusion path within such a list; index < count is asserted. */
-void merkle_path(const struct tally_hash *leaves, size_t count, size_t index,
-                 struct merkle_proof *ret_proof);
+/* Compute the inner nodes of such a list. `ret_inner` has space for `count` hashes. */
+void merkle_inner_nodes(const struct tally_hash *leaves, size_t count,
+                        struct tally_hash *ret_inner);
+
+/* The inclusion path within such a list; index < count is asserted. `inner` is from
+ * merkle_inner_nodes(). If it is NULL, each call hashes the whole list. */
+void merkle_path(const struct tally_hash *leaves, const struct tally_hash *inner, size_t count,
+                 size_t index, struct merkle_proof *ret_proof);
 
 #endif

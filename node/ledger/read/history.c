@@ -113,14 +113,14 @@ static enum tally_err find_key(struct store *store, const struct event *event,
 /* The hashes of the events of one batch, whose records are adjacent. */
 struct ledger_siblings {
     uint64_t first, count;
-    struct tally_hash hashes[];
+    struct tally_hash hashes[]; /* `count` event hashes, and then the inner nodes */
 };
 
 static enum tally_err read_siblings(struct ledger_leaf *leaf, uint64_t first, uint64_t count,
                                     struct arena *arena)
 {
     struct ledger_siblings *siblings =
-        arena_alloc(arena, sizeof *siblings + count * sizeof siblings->hashes[0]);
+        arena_alloc(arena, sizeof *siblings + 2 * count * sizeof siblings->hashes[0]);
     struct ledger_leaf sibling = {.block = 0};
     struct arena *scratch = NULL;
     enum tally_err err = siblings == NULL ? TALLY_E_NO_MEMORY : arena_open(0, &scratch);
@@ -135,6 +135,7 @@ static enum tally_err read_siblings(struct ledger_leaf *leaf, uint64_t first, ui
     }
     arena_close(scratch);
     if (err != TALLY_OK) return err;
+    merkle_inner_nodes(siblings->hashes, count, siblings->hashes + count);
     siblings->first = first;
     siblings->count = count;
     leaf->siblings = siblings;
@@ -154,7 +155,8 @@ static enum tally_err find_path(struct ledger_leaf *leaf, const struct record_si
                             leaf->siblings->count != count))
         err = read_siblings(leaf, first, count, arena);
     if (err != TALLY_OK) return err;
-    merkle_path(leaf->siblings->hashes, count, signer->batch_index, proof);
+    merkle_path(leaf->siblings->hashes, leaf->siblings->hashes + count, count,
+                signer->batch_index, proof);
     leaf->batch_path = proof->hashes;
     leaf->batch_path_count = proof->count;
     return TALLY_OK;

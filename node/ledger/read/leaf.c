@@ -54,7 +54,8 @@ struct ledger_batch {
     uint32_t events_count, signers_count;
     const struct bytes *events;
     const struct batch_signer *signers;
-    struct tally_hash *hashes; /* of its events; NULL until a path is needed */
+    /* The hashes of its events, and then the inner nodes; NULL until a path is needed. */
+    struct tally_hash *hashes;
 };
 
 static enum tally_err split(uint32_t number, struct arena *arena, struct ledger_leaf *leaf,
@@ -84,13 +85,16 @@ enum tally_err ledger_leaf_signers(struct arena *arena, struct ledger_leaf *leaf
     if (batch == NULL) return TALLY_OK;
     struct merkle_proof *proof = arena_alloc(arena, sizeof *proof);
     struct bytes *keys = arena_alloc(arena, batch->signers_count * sizeof *keys);
+    const size_t count = batch->events_count;
+
+    if (proof == NULL || keys == NULL) return TALLY_E_NO_MEMORY;
     if (batch->hashes == NULL) {
-        batch->hashes = arena_alloc(arena, batch->events_count * sizeof *batch->hashes);
-        if (batch->hashes != NULL)
-            hash_leaves(batch->events, batch->events_count, batch->hashes);
+        batch->hashes = arena_alloc(arena, 2 * count * sizeof *batch->hashes);
+        if (batch->hashes == NULL) return TALLY_E_NO_MEMORY;
+        hash_leaves(batch->events, count, batch->hashes);
+        merkle_inner_nodes(batch->hashes, count, batch->hashes + count);
     }
-    if (proof == NULL || keys == NULL || batch->hashes == NULL) return TALLY_E_NO_MEMORY;
-    merkle_path(batch->hashes, batch->events_count, leaf->position, proof);
+    merkle_path(batch->hashes, batch->hashes + count, count, leaf->position, proof);
     for (uint32_t i = 0; i < batch->signers_count; i++) keys[i] = batch->signers[i].public_key;
     leaf->batch_path = proof->hashes;
     leaf->batch_path_count = proof->count;

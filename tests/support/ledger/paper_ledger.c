@@ -102,7 +102,7 @@ uint64_t paper_events(struct paper *paper, enum fixture_who who, const struct by
     for (uint32_t i = 0; i < count; i++) {
         struct merkle_proof *path = take(paper, sizeof *path);
 
-        merkle_path(hashes, count, i, path);
+        merkle_path(hashes, NULL, count, i, path);
         record->kind = RECORD_EVENT;
         record->event.event = events[i];
         record->event.signers_count = 1;
@@ -193,7 +193,7 @@ struct bytes paper_receipt(struct paper *paper, uint64_t index, uint32_t cosigne
     struct merkle_proof *path = take(paper, sizeof *path);
     struct bytes file = {0};
 
-    merkle_path(leaf_hashes(paper), paper->count, index, path);
+    merkle_path(leaf_hashes(paper), NULL, paper->count, index, path);
     must(receipt_format(
              &(struct receipt_parts){.index = index,
                                      .extra = paper->leaves[index].extra,

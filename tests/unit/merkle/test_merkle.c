@@ -148,7 +148,9 @@ START_TEST(inclusion_proofs)
 {
     for (size_t n = 1; n <= LEAVES; n++) {
         const struct tally_hash root = mth(leaf, n);
+        struct tally_hash inner[LEAVES];
 
+        merkle_inner_nodes(leaf, n, inner);
         for (size_t m = 0; m < n; m++) {
             struct merkle_proof want = {.count = 0};
             struct merkle_proof got;
@@ -159,8 +161,10 @@ START_TEST(inclusion_proofs)
             same_proof(&got, &want);
             ck_assert_int_eq(
                 tally_verify_inclusion(&leaf[m], m, n, got.hashes, got.count, &root), TALLY_OK);
-            if (n > 40) continue; /* the list form costs the whole tree each time */
-            merkle_path(leaf, n, m, &list);
+            merkle_path(leaf, inner, n, m, &list);
+            same_proof(&list, &want);
+            if (n > 40) continue; /* this form costs the whole tree each time */
+            merkle_path(leaf, NULL, n, m, &list);
             same_proof(&list, &want);
         }
     }

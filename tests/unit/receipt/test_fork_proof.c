@@ -108,7 +108,7 @@ static void change(struct tree *tree, uint64_t index, uint32_t voters)
                                   .time_ms = FIXTURE_TIME_MS,
                                   .config = ledger_config_encode(&config, fixture.arena)};
     put(tree, index, record_encode(&record, fixture.arena));
-    merkle_path(tree->leaves, index + 1, index, &path);
+    merkle_path(tree->leaves, NULL, index + 1, index, &path);
     const struct receipt_parts parts = {.index = index,
                                         .extra.record = tree->records[index],
                                         .path = path.hashes,
@@ -298,7 +298,7 @@ static void claim_divergence(uint64_t index)
         const struct tree *tree = i == verdict->recovered_side ? &two : &one;
 
         file.sides[i].leaf = tree->leaves[index];
-        merkle_path(tree->leaves, verdict->sides[i].checkpoint.size, index,
+        merkle_path(tree->leaves, NULL, verdict->sides[i].checkpoint.size, index,
                     &file.sides[i].path);
     }
     file.divergence = index;

@@ -23,7 +23,7 @@ START_TEST(path_root)
     for (uint32_t size = 1; size <= 40; size++) {
         merkle_root(leaves, size, &want);
         for (uint32_t index = 0; index < size; index++) {
-            merkle_path(leaves, size, index, &path);
+            merkle_path(leaves, NULL, size, index, &path);
             ck_assert_int_eq(
                 merkle_path_root(&leaves[index], index, size, path.hashes, path.count, &got),
                 TALLY_OK);

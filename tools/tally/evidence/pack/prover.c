@@ -43,10 +43,10 @@ struct prover {
         uint64_t used;                         /* value of `readings` at the last use */
     } pages[PAGES]; /* LRU cache; related records are usually adjacent */
     uint64_t readings;
-    /* The event hashes of the most recently read batch. */
+    /* The event hashes of the most recently read batch, and their inner nodes. */
     uint64_t batch_first;
     uint32_t batch_count;
-    struct tally_hash batch[LIMIT_BLOCK_EVENTS];
+    struct tally_hash batch[LIMIT_BLOCK_EVENTS], inner[LIMIT_BLOCK_EVENTS];
 };
 
 enum tally_err prover_open(struct source *source, struct mirror_reader *reader,
@@ -435,6 +435,7 @@ static enum tally_err read_batch(struct prover *prover, uint64_t first, uint32_t
     }
     arena_close(arena);
     if (err != TALLY_OK) return err;
+    merkle_inner_nodes(prover->batch, count, prover->inner);
     prover->batch_first = first;
     prover->batch_count = count;
     return TALLY_OK;
@@ -464,7 +465,8 @@ static enum tally_err put_signers(struct prover *prover, const struct replay_ite
         err = read_batch(prover, record->index - signers[0].batch_index,
                          (uint32_t)signers[0].batch_size, diag);
         if (err == TALLY_OK)
-            merkle_path(prover->batch, prover->batch_count, signers[0].batch_index, path);
+            merkle_path(prover->batch, prover->inner, prover->batch_count,
+                        signers[0].batch_index, path);
     }
     extra->public_keys = keys;
     extra->public_keys_count = count;
