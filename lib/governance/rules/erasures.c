@@ -175,7 +175,9 @@ static enum tally_err remember(const struct govern *govern, const struct event *
     for (uint32_t i = 0; i < named.count; i++)
         if (!named.items[i].id.salted)
             items[count++] = (struct commitment){.hash = named.items[i].id.hash, .plain = true};
-    return commitments_put(entries, level, &event->hash, govern->index, items, count);
+    const struct commitments_owner owner = {event->hash, govern->index, .newest = true};
+
+    return commitments_put(entries, level, &owner, items, count);
 }
 
 static enum tally_err erase(const struct entries *entries, const struct event *event,
@@ -195,8 +197,11 @@ static enum tally_err erase(const struct entries *entries, const struct event *e
             if (hash_equal(&event->erasure.commitments[k], &one->hash)) one->erased = true;
         }
     }
-    return commitments_put(entries, facts->governance.level, &facts->erasure_target,
-                           target.index, facts->commitments, facts->commitments_count);
+    const struct commitments_owner owner = {facts->erasure_target, target.index,
+                                            .newest = false};
+
+    return commitments_put(entries, facts->governance.level, &owner, facts->commitments,
+                           facts->commitments_count);
 }
 
 static enum tally_err place_hold(const struct entries *entries, const struct event *event,

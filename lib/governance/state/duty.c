@@ -98,18 +98,81 @@ enum tally_err open_emergencies_put(const struct entries *entries, const char *e
 
 enum { COMMITMENT_ERASED = 1, COMMITMENT_PLAIN = 2 };
 
+/* A page is a sequence of parts: a record's position in the page (u8), the number of its
+ * commitments (u16) and the commitments. A usual page fits into a slot of a node's cache. */
+enum { PAGE_RECORDS = 8, PART_HEAD_SIZE = 1 + 2 };
+
+struct page {
+    struct bytes before, after; /* the parts of the other records */
+    struct bytes commitments;   /* of the record; its data is NULL if the page has none */
+};
+
+static void page_key(uint64_t index, struct entry_key *ret_key)
+{
+    entry_key_numbered('u', "", 0, index / PAGE_RECORDS, sizeof index, ret_key);
+}
+
+static enum tally_err page_get(const struct entries *entries, uint64_t index,
+                               struct page *ret_page)
+{
+    struct entry_key key;
+    struct bytes value;
+
+    page_key(index, &key);
+    const enum tally_err err = entry_get(entries, &key, &value);
+    struct bytes_reader reader = bytes_reader(value.data, value.size);
+
+    *ret_page = (struct page){.before = value};
+    while (err == TALLY_OK && reader.at < reader.size) {
+        const size_t begin = reader.at;
+        const uint8_t position = bytes_get_u8(&reader);
+        const size_t size = (size_t)bytes_get_u16(&reader) * COMMITMENT_SIZE;
+        const uint8_t *data = bytes_get(&reader, size);
+
+        if (reader.bad) return entry_damaged(entries, "page of commitments");
+        if (position != index % PAGE_RECORDS) continue;
+        ret_page->before.size = begin;
+        ret_page->commitments = bytes_of(data, size);
+        ret_page->after = bytes_of(data + size, reader.size - reader.at);
+    }
+    return err;
+}
+
+static enum tally_err page_put(const struct entries *entries,
+                               const struct commitments_owner *owner, struct bytes commitments)
+{
+    const uint8_t position = owner->index % PAGE_RECORDS;
+    struct page page = {.before = {0}};
+    struct entry_key key;
+    const enum tally_err err =
+        owner->newest && position == 0 ? TALLY_OK : page_get(entries, owner->index, &page);
+    const size_t size = page.before.size + PART_HEAD_SIZE + commitments.size + page.after.size;
+
+    if (err != TALLY_OK) return err;
+    struct bytes_writer writer = bytes_writer(arena_alloc(entries->arena, size), size);
+    if (writer.data == NULL) return TALLY_E_NO_MEMORY;
+    bytes_put(&writer, page.before.data, page.before.size);
+    bytes_put_u8(&writer, position);
+    bytes_put_u16(&writer, (uint16_t)(commitments.size / COMMITMENT_SIZE));
+    bytes_put(&writer, commitments.data, commitments.size);
+    bytes_put(&writer, page.after.data, page.after.size);
+    page_key(owner->index, &key);
+    return entry_put(entries, &key, bytes_of(writer.data, size));
+}
+
 static enum tally_err find_commitments(const struct entries *entries,
                                        const struct tally_hash *event, struct bytes *ret_value)
 {
     struct event_position position;
     struct entry_key key;
+    struct page page;
     bool found = false;
     enum tally_err err = event_position_get(entries, event, &found, &position);
 
     *ret_value = (struct bytes){0};
     if (err != TALLY_OK || !found) return err;
-    entry_key_numbered('u', "", 0, position.index, sizeof position.index, &key);
-    err = entry_get(entries, &key, ret_value);
+    err = page_get(entries, position.index, &page);
+    *ret_value = page.commitments;
     if (err != TALLY_OK || ret_value->data != NULL) return err;
     entry_key_make('u', event->bytes, sizeof event->bytes, &key);
     return entry_get(entries, &key, ret_value);
@@ -145,7 +208,7 @@ enum tally_err commitments_get(const struct entries *entries, const struct tally
 }
 
 enum tally_err commitments_put(const struct entries *entries, uint32_t level,
-                               const struct tally_hash *event, uint64_t index,
+                               const struct commitments_owner *owner,
                                const struct commitment *items, uint32_t count)
 {
     const size_t size = (size_t)count * COMMITMENT_SIZE;
@@ -161,10 +224,8 @@ enum tally_err commitments_put(const struct entries *entries, uint32_t level,
                                         (items[i].plain ? COMMITMENT_PLAIN : 0)));
     }
     ASSERT(!writer.bad && writer.at == size);
-    if (level >= LEVEL_ENDPOINTS)
-        entry_key_numbered('u', "", 0, index, sizeof index, &key);
-    else
-        entry_key_make('u', event->bytes, sizeof event->bytes, &key);
+    if (level >= LEVEL_ENDPOINTS) return page_put(entries, owner, bytes_of(value, size));
+    entry_key_make('u', owner->event.bytes, sizeof owner->event.bytes, &key);
     return entry_put(entries, &key, bytes_of(value, size));
 }
 

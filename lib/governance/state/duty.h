@@ -6,8 +6,8 @@
  *   'h' environment, 0         struct open_emergencies: its open and unreviewed emergencies
  *   'u' event hash             array of struct commitment: the commitments of that event,
  *                              followed by the digests of its other documents
- *   'u' record index (u64)     the same from level 5 on, because RocksDB inserts keys in order
- *                              several times as fast; it takes precedence
+ *   'u' page (u64)             from level 5 on, the same for 8 consecutive records, because
+ *                              each key costs an insertion; it takes precedence
  *   'u' event hash, 1          for an erasure.requested: the event whose commitments it names
  *   'o' scope                  struct hold_list: the holds on exactly this scope
  *   'o' 0, hold                the scope of that hold
@@ -56,9 +56,14 @@ TALLY_NODISCARD enum tally_err commitments_get(const struct entries *entries,
                                                const struct tally_hash *event,
                                                struct commitment **ret_items,
                                                uint32_t *ret_count);
-/* `index` is that of the event's record, and `level` the current feature level. */
+struct commitments_owner {
+    struct tally_hash event;
+    uint64_t index; /* of its record */
+    bool newest;    /* the record is being applied, so no later one has commitments */
+};
+/* `level` is the current feature level. */
 TALLY_NODISCARD enum tally_err commitments_put(const struct entries *entries, uint32_t level,
-                                               const struct tally_hash *event, uint64_t index,
+                                               const struct commitments_owner *owner,
                                                const struct commitment *items, uint32_t count);
 /* Read the event whose commitments an erasure.requested names; zeros if there is no such
  * request. */

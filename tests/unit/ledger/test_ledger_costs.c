@@ -26,9 +26,9 @@ static const struct {
     [REQUEST] = {"approval.requested", {1, 14, 2}},
     [APPROVE] = {"approval.granted", {3, 16, 4}},
     [PROMOTE] = {"stage.transitioned", {3, 23, 6}},
-    [MONITOR] = {"monitoring.reported", {0, 11, 1}},
+    [MONITOR] = {"monitoring.reported", {1, 11, 1}},
     [NOTE] = {"annotation.added", {0, 13, 1}},
-    [NOTES] = {"annotation.added*64", {0, 228, 76}},
+    [NOTES] = {"annotation.added*64", {0, 173, 76}},
 };
 
 /* ---- a store that counts ---- */

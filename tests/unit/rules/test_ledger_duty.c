@@ -204,6 +204,25 @@ START_TEST(an_erasure)
 }
 END_TEST
 
+/* Neighbouring records share a page of commitments, in which an erasure changes one part. */
+START_TEST(erasures_of_neighbouring_records)
+{
+    enum { TARGETS = 20, STRIDE = 7 };
+    struct tally_hash targets[TARGETS], request;
+
+    stage_run_close(&run);
+    stage_run_open_level(&run, 5);
+    for (int i = 0; i < TARGETS; i++) targets[i] = commit(0);
+    for (int i = 0; i < TARGETS; i++) {
+        ck_assert_uint_eq(ask(&targets[i * STRIDE % TARGETS], &request), 0);
+        ck_assert_uint_eq(erase(&request), 0);
+    }
+    for (int i = 0; i < TARGETS; i++)
+        ck_assert_uint_eq(ask(&targets[i], NULL), RULE_COMMITMENT_GONE);
+    ledger_run_audit(&run.run);
+}
+END_TEST
+
 /* Level 5 stores commitments under another key. The upgrade precedes step number _i. */
 START_TEST(an_erasure_across_the_upgrade)
 {
@@ -313,6 +332,7 @@ static Suite *make_suite(void)
     tcase_add_test(tc, an_erasure);
     tcase_add_loop_test(tc, an_erasure_of_a_plain_digest, 3, 5);
     tcase_add_loop_test(tc, an_erasure_across_the_upgrade, 0, 4);
+    tcase_add_test(tc, erasures_of_neighbouring_records);
     tcase_add_test(tc, holds);
     tcase_add_test(tc, retention);
     suite_add_tcase(suite, tc);
