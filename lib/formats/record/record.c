@@ -113,14 +113,16 @@ static void put(struct backward *to, const void *data, size_t size)
     memcpy(to->at, data, size);
 }
 
-static void put_varint(struct backward *to, uint64_t value)
+static inline void put_varint(struct backward *to, uint64_t value)
 {
-    uint8_t bytes[10];
-    size_t size = 0;
+    size_t size = 1;
 
-    for (; value >= 0x80; value >>= 7) bytes[size++] = (uint8_t)(value | 0x80);
-    bytes[size++] = (uint8_t)value;
-    put(to, bytes, size);
+    for (uint64_t rest = value >> 7; rest > 0; rest >>= 7) size++;
+    ASSERT(size <= (size_t)(to->at - to->begin));
+    uint8_t *next = to->at -= size;
+
+    for (; value >= 0x80; value >>= 7) *next++ = (uint8_t)(value | 0x80);
+    *next = (uint8_t)value;
 }
 
 static void put_number(struct backward *to, uint32_t field, uint64_t value)

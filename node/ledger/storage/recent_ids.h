@@ -1,7 +1,7 @@
 /* recent_ids - A filter that recognises most new event ids without reading the store.
  *
  * Ids start with their creation time, but an actor's clients can submit them out of order. The
- * filter keeps a hash bit for each of the newest few thousand ids, and the largest prefix of
+ * filter keeps three hash bits for each of the newest few thousand ids, and the largest prefix of
  * all older ones. An id with a larger prefix and an unknown hash has never been used. An id
  * from the far future makes the filter ineffective, but not incorrect. The functions are pure
  * and not thread-safe. */
@@ -11,7 +11,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-enum { RECENT_IDS = 8192, RECENT_IDS_WORDS = RECENT_IDS / 2 }; /* 1 in 16 false positives */
+enum { RECENT_IDS = 8192, RECENT_IDS_WORDS = RECENT_IDS / 2 }; /* 1 in 300 false positives */
 
 /* Initialise it with zeros, then set `older`. */
 struct recent_ids {
