@@ -3,11 +3,16 @@
  *   fork     for each of the two sides, a 32-byte hash and an 8-byte position
  *   bucket   1 to 7 leaves, each a key path and a value hash
  *   trailer  the magic string again, the root as a side, and the file's size when it was last
- *            rewritten in full
+ *            rewritten in full, or 0 during a rewrite
  * A node's position is its offset * 8 + its number of leaves (0 for a fork). Nodes follow their
- * children, so neighbours in the tree are close in the file. */
+ * children, so neighbours in the tree are close in the file.
+ *
+ * A rewrite proceeds in steps, from left to right. Between steps, PATH.new holds a tree of its
+ * own, in which some subtrees are outdated or empty. Each step replaces the leftmost subtrees
+ * whose hashes differ from the current ones, and the rewrite ends when the roots are equal. */
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -155,15 +160,21 @@ other:
 
 /* ---- writing ---- */
 
+/* A save copies this many times the tree's bytes in memory, which bound those that it appends.
+ * The rewrite therefore gains on the changes. */
+enum { REWRITE_PACE = 3, REWRITE_STEP_MIN = 1 << 20 };
+
 struct saver {
     struct state_tree *state_tree;
-    int fd;
-    bool whole; /* write all nodes, not only new ones */
     bool (*goes_on)(void *context);
     void *context;
     enum tally_err err;
-    uint64_t at; /* file offset of the next write */
-    size_t used; /* of the buffer */
+    const char *path;
+    int fd;
+    bool copies;  /* the file is not the one that the tree reads */
+    uint64_t at;  /* file offset of the next write */
+    uint64_t end; /* no subtree is begun from this offset on */
+    size_t used;  /* of the buffer */
     uint8_t buffer[BUFFER];
 };
 
@@ -187,112 +198,170 @@ static void put(struct saver *saver, struct bytes bytes)
     saver->at += bytes.size;
 }
 
-static void put_side(struct bytes_writer *writer, const struct side *side, uint64_t filed)
+static void put_side(struct bytes_writer *writer, const struct side *side)
 {
     bytes_put(writer, side->hash.bytes, sizeof side->hash);
-    bytes_put_u64(writer, filed);
+    bytes_put_u64(writer, side->filed);
 }
 
-/* Save a subtree and return the position of its root in the file. */
-static uint64_t save(struct saver *saver, const struct side *side, uint32_t depth)
+static struct side save(struct saver *saver, const struct side *side, const struct side *copy,
+                        uint32_t depth);
+
+/* A part of the copy that cannot be read is written again. */
+static struct side save_fork(struct saver *saver, const struct side *side,
+                             const struct fork *fork, const struct side *copy, uint32_t depth)
 {
-    const struct fork *fork;
-    const struct node *node;
+    static const struct fork empty;
     struct state_tree_node_buffer buffer = {{0}};
+    const struct node *node =
+        copy->filed == 0 ? NULL : read_node(saver->fd, copy, depth, &buffer);
+    const struct fork *copied =
+        node != NULL && node->leaves_count == 0 ? (const struct fork *)node : &empty;
+    const struct side left = save(saver, &fork->sides[0], &copied->sides[0], depth + 1);
+    const struct side right = save(saver, &fork->sides[1], &copied->sides[1], depth + 1);
+    struct side saved = {.hash = side->hash, .filed = saver->at * 8};
     uint8_t bytes[2 * SIDE];
     struct bytes_writer writer = bytes_writer(bytes, sizeof bytes);
-    uint64_t left, right, position;
 
-    if (side->filed != 0 && !saver->whole) return side->filed;
-    if (saver->err != TALLY_OK || hash_is_zero(&side->hash)) return 0;
+    if (!hash_equal(&left.hash, &fork->sides[0].hash) ||
+        !hash_equal(&right.hash, &fork->sides[1].hash))
+        state_tree_hash_sides(&left.hash, &right.hash, &saved.hash);
+    put_side(&writer, &left);
+    put_side(&writer, &right);
+    put(saver, bytes_of(bytes, sizeof bytes));
+    return saved;
+}
+
+/* Save the subtree `side`. `copy` is what the file already has at that place in the tree.
+ * Returns what it has afterwards, which differs from `side` if saver->end was reached. */
+static struct side save(struct saver *saver, const struct side *side, const struct side *copy,
+                        uint32_t depth)
+{
+    struct state_tree_node_buffer buffer = {{0}};
+
+    if (hash_is_zero(&side->hash) || (side->filed != 0 && !saver->copies)) return *side;
+    if (hash_equal(&side->hash, &copy->hash) || saver->at >= saver->end ||
+        saver->err != TALLY_OK)
+        return *copy;
     (void)pthread_mutex_lock(&saver->state_tree->lock);
-    node = state_tree_look(saver->state_tree, saver->state_tree->file.fd, side, depth, &buffer);
+    const struct node *node =
+        state_tree_look(saver->state_tree, saver->state_tree->file.fd, side, depth, &buffer);
     (void)pthread_mutex_unlock(&saver->state_tree->lock);
     if (node == NULL) {
         saver->err = TALLY_E_CORRUPT;
-        return 0;
+        return *copy;
     }
-    if (node->leaves_count > 0) {
-        position = saver->at * 8 + node->leaves_count;
-        put(saver, bytes_of(((const struct bucket *)node)->leaves,
-                            node->leaves_count * sizeof(struct state_tree_leaf)));
-        return position;
-    }
-    fork = (const struct fork *)node;
-    left = save(saver, &fork->sides[0], depth + 1);
-    right = save(saver, &fork->sides[1], depth + 1);
-    put_side(&writer, &fork->sides[0], left);
-    put_side(&writer, &fork->sides[1], right);
-    position = saver->at * 8;
-    put(saver, bytes_of(bytes, sizeof bytes));
-    return position;
+    if (node->leaves_count == 0)
+        return save_fork(saver, side, (const struct fork *)node, copy, depth);
+    const struct side saved = {.hash = side->hash, .filed = saver->at * 8 + node->leaves_count};
+
+    put(saver, bytes_of(((const struct bucket *)node)->leaves,
+                        node->leaves_count * sizeof(struct state_tree_leaf)));
+    return saved;
 }
 
-static void save_all(struct saver *saver)
+/* Append the nodes that the file lacks, up to about `size_max` bytes, and a trailer. Returns
+ * true if the file then has the whole tree. */
+static bool append(struct saver *saver, const struct side *copy, uint64_t size_max)
 {
+    const struct state_tree *state_tree = saver->state_tree;
     uint8_t end[END];
     struct bytes_writer writer = bytes_writer(end, sizeof end);
-    uint64_t root;
 
-    if (saver->whole) put(saver, bytes_of(head, HEAD));
-    root = save(saver, &saver->state_tree->root, 0);
+    saver->at = (uint64_t)lseek(saver->fd, 0, SEEK_END);
+    if (saver->at == 0) put(saver, bytes_of(head, HEAD));
+    saver->end = size_max == UINT64_MAX ? size_max : saver->at + size_max;
+    const struct side root = save(saver, &state_tree->root, copy, 0);
+    const bool complete = hash_equal(&root.hash, &state_tree->root.hash);
+
+    /* The next step relies on these nodes without reading them, even after a power failure. */
+    if (!complete) flush(saver);
     bytes_put(&writer, head, HEAD);
-    put_side(&writer, &saver->state_tree->root, root);
-    bytes_put_u64(&writer, saver->whole ? saver->at : saver->state_tree->file.whole);
+    put_side(&writer, &root);
+    bytes_put_u64(&writer, !saver->copies ? state_tree->file.whole : complete ? saver->at : 0);
     put(saver, bytes_of(end, sizeof end));
     flush(saver);
+    if (close(saver->fd) != 0) saver->err = TALLY_E_IO;
+    return complete && saver->err == TALLY_OK;
 }
 
-/* Return true if `path` is the file that the tree has open, and it has not doubled in size. */
-static bool may_add(const struct state_tree_file *file, const char *path)
+static bool open_file(struct saver *saver, const char *path, bool copies, int flags)
+{
+    saver->path = path;
+    saver->copies = copies;
+    saver->fd = open(path, O_RDWR | O_CLOEXEC | flags, 0600);
+    if (saver->fd < 0) saver->err = TALLY_E_IO;
+    return saver->fd >= 0;
+}
+
+/* Copy the tree to `new_path`: all of it, or else one step. Returns true if it is complete. */
+static bool rewrite(struct saver *saver, const char *new_path, bool in_steps)
+{
+    const uint64_t paced = (uint64_t)REWRITE_PACE * saver->state_tree->current_size;
+    const uint64_t step = paced > REWRITE_STEP_MIN ? paced : REWRITE_STEP_MIN;
+    struct state_tree *earlier = state_tree_open();
+    const bool resumes = in_steps &&
+                         state_tree_load(earlier, new_path, &(uint64_t){STATE_TREE_FILE_END}) &&
+                         earlier->file.whole == 0;
+    const struct side copy = resumes ? earlier->root : (struct side){.node = NULL};
+
+    state_tree_close(earlier);
+    return open_file(saver, new_path, true, resumes ? 0 : O_CREAT | O_TRUNC) &&
+           append(saver, &copy, in_steps ? step : UINT64_MAX);
+}
+
+static bool is_open(const struct state_tree_file *file, const char *path)
 {
     struct stat open, named;
 
-    return file->fd >= 0 && file->size / 2 <= file->whole && fstat(file->fd, &open) == 0 &&
-           stat(path, &named) == 0 && open.st_dev == named.st_dev &&
-           open.st_ino == named.st_ino;
+    return file->fd >= 0 && fstat(file->fd, &open) == 0 && stat(path, &named) == 0 &&
+           open.st_dev == named.st_dev && open.st_ino == named.st_ino;
 }
 
-static void save_to(struct saver *saver, const char *path)
+static bool name_new_file(const char *path, char ret_path[PATH_MAX])
 {
-    saver->fd = open(path, O_WRONLY | O_CLOEXEC | (saver->whole ? O_CREAT | O_TRUNC : 0), 0600);
-    if (saver->fd < 0) {
-        saver->err = TALLY_E_IO;
-        return;
-    }
-    saver->at = (uint64_t)lseek(saver->fd, 0, SEEK_END);
-    save_all(saver);
-    if (close(saver->fd) != 0) saver->err = TALLY_E_IO;
+    return snprintf(ret_path, PATH_MAX, "%s.new", path) < PATH_MAX;
 }
 
 enum tally_err state_tree_save(struct state_tree *state_tree, const char *path,
                                bool (*goes_on)(void *context), void *context,
                                uint64_t *ret_size, struct tally_diag *diag)
 {
-    const bool whole = !may_add(&state_tree->file, path);
-    struct saver *saver;
-    enum tally_err err;
-    char new_path[4096];
+    const struct state_tree_file *file = &state_tree->file;
+    const bool may_append = is_open(file, path);
+    char new_path[PATH_MAX];
 
-    if (snprintf(new_path, sizeof new_path, "%s.new", path) >= (int)sizeof new_path)
-        return TALLY_E_IO;
-    saver = calloc(1, sizeof *saver);
+    if (!name_new_file(path, new_path)) return TALLY_E_IO;
+    struct saver *saver = calloc(1, sizeof *saver);
     if (saver == NULL) return TALLY_E_NO_MEMORY;
     saver->state_tree = state_tree;
-    saver->whole = whole;
     saver->goes_on = goes_on;
     saver->context = context;
-    save_to(saver, whole ? new_path : path);
-    err = saver->err;
+    const bool rewritten =
+        (!may_append || file->size / 2 > file->whole) && rewrite(saver, new_path, may_append);
+
+    if (rewritten && rename(new_path, path) != 0) saver->err = TALLY_E_IO;
+    if (!rewritten && saver->err == TALLY_OK && open_file(saver, path, false, 0))
+        (void)append(saver, &(struct side){.node = NULL}, UINT64_MAX);
+    const enum tally_err err = saver->err;
+
     *ret_size = saver->at;
+    if (err != TALLY_OK) {
+        tally_diag_set(diag, "cannot save the state tree to %s: %s", saver->path,
+                       err == TALLY_E_IO ? strerror(errno)
+                       : err == TALLY_E_BUSY
+                           ? "interrupted because disk space is low or the node is stopping"
+                           : "the file is damaged");
+        (void)unlink(new_path);
+    }
     free(saver);
-    if (err == TALLY_OK && whole && rename(new_path, path) != 0) err = TALLY_E_IO;
-    if (err == TALLY_OK) return whole ? file_sync_directory(path, diag) : TALLY_OK;
-    tally_diag_set(diag, "cannot save the state tree to %s: %s", whole ? new_path : path,
-                   err == TALLY_E_IO ? strerror(errno)
-                   : err == TALLY_E_BUSY
-                       ? "interrupted because disk space is low or the node is stopping"
-                       : "the file is damaged");
-    (void)unlink(new_path);
-    return err;
+    return err == TALLY_OK && rewritten ? file_sync_directory(path, diag) : err;
+}
+
+void state_tree_remove(const char *path)
+{
+    char new_path[PATH_MAX];
+
+    (void)unlink(path);
+    if (name_new_file(path, new_path)) (void)unlink(new_path);
 }

@@ -89,7 +89,7 @@ void keeper_close(struct state_tree_keeper *keeper)
 void keeper_give_up(struct state_tree_keeper *keeper, struct tally_diag *diag)
 {
     break_off(keeper);
-    (void)unlink(keeper->path);
+    state_tree_remove(keeper->path);
     tally_diag_set(diag, "the state tree file %s is damaged and will be rebuilt", keeper->path);
 }
 
@@ -289,7 +289,7 @@ void keeper_park(struct state_tree_keeper *keeper, struct state_tree *state_tree
 
 void keeper_end_parking(struct state_tree_keeper *keeper)
 {
-    if (keeper->path[0] != '\0') (void)unlink(keeper->part);
+    if (keeper->path[0] != '\0') state_tree_remove(keeper->part);
     keeper->cannot_park = false;
 }
 
@@ -306,7 +306,7 @@ void keeper_renew(struct state_tree_keeper *keeper, struct state_tree *state_tre
 {
     if (keeper->path[0] == '\0') return;
     ASSERT(!keeper->job.begun);
-    (void)unlink(keeper->path);
+    state_tree_remove(keeper->path);
     keeper->mark = (struct file_mark){.first = keeper->next};
     keeper->filed = state_tree_save(state_tree, keeper->path, may_save, keeper,
                                     &keeper->mark.size, &keeper->failure) == TALLY_OK;
