@@ -207,6 +207,25 @@ static void put_side(struct bytes_writer *writer, const struct side *side)
 static struct side save(struct saver *saver, const struct side *side, const struct side *copy,
                         uint32_t depth);
 
+/* A bucket is copied from the file without checking its hash, which would take most of a
+ * rewrite's time. Damage is found when the bucket is needed, as in the previous file. */
+static struct side save_bucket(struct saver *saver, const struct side *side)
+{
+    const struct bucket *bucket = (const struct bucket *)side->node;
+    const uint32_t count = bucket == NULL ? side->filed % 8 : bucket->node.leaves_count;
+    const size_t size = count * sizeof(struct state_tree_leaf);
+    const struct side saved = {.hash = side->hash, .filed = saver->at * 8 + count};
+    uint8_t stored[NODE_MAX];
+
+    if (bucket != NULL)
+        put(saver, bytes_of(bucket->leaves, size));
+    else if (file_read_at(saver->state_tree->file.fd, stored, size, side->filed / 8))
+        put(saver, bytes_of(stored, size));
+    else
+        saver->err = TALLY_E_CORRUPT;
+    return saved;
+}
+
 /* A part of the copy that cannot be read is written again. */
 static struct side save_fork(struct saver *saver, const struct side *side,
                              const struct fork *fork, const struct side *copy, uint32_t depth)
@@ -243,21 +262,15 @@ static struct side save(struct saver *saver, const struct side *side, const stru
     if (hash_equal(&side->hash, &copy->hash) || saver->at >= saver->end ||
         saver->err != TALLY_OK)
         return *copy;
+    if (side->node == NULL ? side->filed % 8 > 0 : side->node->leaves_count > 0)
+        return save_bucket(saver, side);
     (void)pthread_mutex_lock(&saver->state_tree->lock);
     const struct node *node =
         state_tree_look(saver->state_tree, saver->state_tree->file.fd, side, depth, &buffer);
     (void)pthread_mutex_unlock(&saver->state_tree->lock);
-    if (node == NULL) {
-        saver->err = TALLY_E_CORRUPT;
-        return *copy;
-    }
-    if (node->leaves_count == 0)
-        return save_fork(saver, side, (const struct fork *)node, copy, depth);
-    const struct side saved = {.hash = side->hash, .filed = saver->at * 8 + node->leaves_count};
-
-    put(saver, bytes_of(((const struct bucket *)node)->leaves,
-                        node->leaves_count * sizeof(struct state_tree_leaf)));
-    return saved;
+    if (node != NULL) return save_fork(saver, side, (const struct fork *)node, copy, depth);
+    saver->err = TALLY_E_CORRUPT;
+    return *copy;
 }
 
 /* Append the nodes that the file lacks, up to about `size_max` bytes, and a trailer. Returns
