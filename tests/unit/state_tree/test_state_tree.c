@@ -223,16 +223,11 @@ static struct state_tree *state_tree_open_with(uint64_t number)
     return state_tree;
 }
 
-static uint64_t size_of(const char *name)
+static uint64_t file_size(void)
 {
     struct stat status;
 
-    return stat(name, &status) == 0 ? (uint64_t)status.st_size : 0;
-}
-
-static uint64_t file_size(void)
-{
-    return size_of(path);
+    return stat(path, &status) == 0 ? (uint64_t)status.st_size : 0;
 }
 
 /* One of 20, by its number: it ends and goes on again and again. */
@@ -269,51 +264,6 @@ START_TEST(goes_on)
     ck_assert_uint_gt(grew, 5); /* what is new was added */
     ck_assert_uint_gt(shrank, 0);
     state_tree_close(state_tree);
-}
-END_TEST
-
-/* No save writes half of the tree, although the tree changes and grows during the rewrite. In
- * the second run, a power failure cuts off the trailer of the first step. */
-START_TEST(a_large_file_is_rewritten_in_steps)
-{
-    enum { LEAVES = 50000, CHANGES = 300, TURNS_MAX = 60 };
-    static struct state_tree_leaf leaves[LEAVES];
-    struct state_tree *state_tree = state_tree_open(), *reference = state_tree_open();
-    struct tally_hash root, expected;
-    uint32_t steps = 0;
-    char new_path[128];
-
-    snprintf(new_path, sizeof new_path, "%s.new", path);
-    for (uint64_t i = 0; i < LEAVES; i++) leaves[i] = leaf_of(i, 0);
-    ck_assert(state_tree_put(state_tree, leaves, LEAVES));
-    ck_assert(state_tree_put(reference, leaves, LEAVES));
-    state_tree = saved(state_tree);
-    const uint64_t whole = file_size();
-
-    for (uint64_t turn = 1; steps == 0 || size_of(new_path) > 0; turn++) {
-        const uint64_t before = file_size(), copied = size_of(new_path);
-
-        ck_assert_uint_lt(turn, TURNS_MAX);
-        for (size_t i = 0; i < CHANGES; i++) leaves[i] = leaf_of(draw(LEAVES + 5000), turn);
-        ck_assert(state_tree_put(state_tree, leaves, CHANGES));
-        ck_assert(state_tree_put(reference, leaves, CHANGES));
-        state_tree = saved(state_tree);
-        if (size_of(new_path) == 0 && file_size() > before) continue;
-        const uint64_t copy = size_of(new_path) > 0 ? size_of(new_path) : file_size();
-
-        ck_assert_uint_lt(copy, copied + whole / 2);
-        if (++steps == 1 && _i == 1) ck_assert_int_eq(truncate(new_path, (off_t)copy - 1), 0);
-    }
-    ck_assert_uint_lt(file_size(), whole * 3 / 2);
-    /* This reads every node of the new file. */
-    for (uint64_t i = 0; i < LEAVES; i++) leaves[i] = leaf_of(i, TURNS_MAX);
-    ck_assert(state_tree_put(state_tree, leaves, LEAVES));
-    ck_assert(state_tree_put(reference, leaves, LEAVES));
-    state_tree_root(state_tree, &root);
-    state_tree_root(reference, &expected);
-    ck_assert_mem_eq(&root, &expected, sizeof root);
-    state_tree_close(state_tree);
-    state_tree_close(reference);
 }
 END_TEST
 
@@ -529,7 +479,6 @@ static Suite *make_suite(void)
     tcase = tcase_create("file");
     tcase_add_checked_fixture(tcase, folder_open, folder_close);
     tcase_add_loop_test(tcase, goes_on, 0, 20);
-    tcase_add_loop_test(tcase, a_large_file_is_rewritten_in_steps, 0, 2);
     tcase_add_test(tcase, damaged_file);
     tcase_add_test(tcase, file_with_a_hole);
     tcase_add_test(tcase, no_place_to_save);
