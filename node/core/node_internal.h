@@ -273,7 +273,7 @@ void node_fit_clock(struct node *node, uint32_t from, uint64_t wall_ms);
 void node_lead(struct node *node);
 /* Return true while this leader's newest boundary is unpublished. */
 bool node_lead_publishes(const struct node *node);
-/* A linearizable read has begun. If it must wait for a backlog, propose fewer blocks at once. */
+/* A linearizable read has begun. If it meets a backlog, propose fewer blocks at once. */
 void node_lead_note_read(struct node *node);
 
 /* node_publish.c */

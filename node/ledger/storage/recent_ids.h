@@ -1,8 +1,8 @@
 /* recent_ids - A filter that recognises most new event ids without reading the store.
  *
  * Ids start with their creation time, but an actor's clients can submit them out of order. The
- * filter keeps three hash bits for each of the newest few thousand ids, and the largest prefix of
- * all older ones. An id with a larger prefix and an unknown hash has never been used. An id
+ * filter keeps three hash bits for each of the newest few thousand ids, and the largest prefix
+ * of all older ones. An id with a larger prefix and an unknown hash has never been used. An id
  * from the far future makes the filter ineffective, but not incorrect. The functions are pure
  * and not thread-safe. */
 #ifndef STORAGE_RECENT_IDS_H

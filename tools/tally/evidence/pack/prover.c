@@ -421,10 +421,9 @@ static enum tally_err read_batch(struct prover *prover, uint64_t first, uint32_t
                                  struct tally_diag *diag)
 {
     struct arena *arena = NULL;
-    enum tally_err err;
 
     if (prover->batch_count == count && prover->batch_first == first) return TALLY_OK;
-    err = arena_open(0, &arena);
+    enum tally_err err = arena_open(0, &arena);
     prover->batch_count = 0;
     for (uint32_t i = 0; i < count && err == TALLY_OK; i++) {
         struct replay_item item;
@@ -461,12 +460,11 @@ static enum tally_err put_signers(struct prover *prover, const struct replay_ite
         keys[i] = arena_copy(arena, pubkey_bytes(&key->public_key));
         if (keys[i].data == NULL) return TALLY_E_NO_MEMORY;
     }
-    if (signers[0].batch_size > 1) {
-        err = read_batch(prover, record->index - signers[0].batch_index,
-                         (uint32_t)signers[0].batch_size, diag);
+    const uint32_t size = (uint32_t)signers[0].batch_size;
+    if (size > 1) {
+        err = read_batch(prover, record->index - signers[0].batch_index, size, diag);
         if (err == TALLY_OK)
-            merkle_path(prover->batch, prover->inner, prover->batch_count,
-                        signers[0].batch_index, path);
+            merkle_path(prover->batch, prover->inner, size, signers[0].batch_index, path);
     }
     extra->public_keys = keys;
     extra->public_keys_count = count;
