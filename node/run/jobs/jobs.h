@@ -112,8 +112,8 @@ struct safety_file_log job_safety_file_before(const struct safety_file_log *old,
 struct safety_file_log job_safety_file_after(const struct safety_file_log *old,
                                              const struct node_action *write);
 bool job_safety_file_same(const struct safety_file_log *a, const struct safety_file_log *b);
-/* Return true if the WRITE only extends the recorded log, so that the journal may hold its
- * blocks. */
+/* Return true if the WRITE only extends the recorded log and has no Config, so that the journal
+ * may hold its blocks. */
 bool job_safety_file_may_carry(const struct safety_file_log *old,
                                const struct node_action *write);
 

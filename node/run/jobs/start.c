@@ -47,13 +47,28 @@ bool job_safety_file_same(const struct safety_file_log *a, const struct safety_f
            a->last_term == b->last_term && hash_equal(&a->last_hash, &b->last_hash);
 }
 
+/* The journal has no commit index. A leader that had restored a Config from it would not know
+ * that the authorising event is committed, so its followers would never accept the Config. */
+static bool has_config(const struct node_action *write)
+{
+    for (size_t i = 0; i < write->write.blocks_count; i++) {
+        struct block_header header;
+
+        if (block_header_decode(buffer_bytes(write->write.blocks[i]), &header, NULL) !=
+                TALLY_OK ||
+            header.kind == BLOCK_CONFIG)
+            return true;
+    }
+    return false;
+}
+
 bool job_safety_file_may_carry(const struct safety_file_log *old,
                                const struct node_action *write)
 {
     return write->write.blocks_count > 0 && write->write.first == old->last_index + 1 &&
            write->write.truncate_from == 0 && !write->write.lost &&
            write->write.hard_state.term == old->term &&
-           write->write.hard_state.vote == old->vote;
+           write->write.hard_state.vote == old->vote && !has_config(write);
 }
 
 /* Check that the log contains the block that the safety file names. A longer log is fine,

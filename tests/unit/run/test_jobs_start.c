@@ -189,6 +189,27 @@ START_TEST(carried_blocks_come_back)
 }
 END_TEST
 
+/* The journal has no commit index. Two voters of which one had restored a Config from it, and
+ * the other lacked that Config, could never commit again. */
+START_TEST(a_config_is_not_carried)
+{
+    const struct safety_file_log old = {.last_index = 1};
+    struct buffer *blocks[2];
+    const struct node_action write = {
+        .type = NODE_WRITE, .write = {.first = 2, .blocks = blocks, .blocks_count = 2}};
+    struct ledger_run run;
+
+    ledger_run_open(&run);
+    for (int i = 0; i < 2; i++)
+        blocks[i] = buffer_copy(fixture_block(&run.fixture, &run.chain,
+                                              i == _i ? BLOCK_CONFIG : BLOCK_EVENTS, true,
+                                              text_bytes("body")));
+    ck_assert(job_safety_file_may_carry(&old, &write) == (_i == 2));
+    for (int i = 0; i < 2; i++) buffer_release(blocks[i]);
+    ledger_run_close(&run);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("jobs_start");
@@ -197,6 +218,7 @@ int main(void)
     tcase_add_test(tc, every_config_that_is_not_applied);
     tcase_add_test(tc, a_removed_leaders_last_block);
     tcase_add_loop_test(tc, carried_blocks_come_back, 0, sizeof restores / sizeof restores[0]);
+    tcase_add_loop_test(tc, a_config_is_not_carried, 0, 3);
     suite_add_tcase(suite, tc);
     return check_main(suite);
 }
