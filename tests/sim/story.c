@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/assert.h"
+#include "crypto/hash.h"
 #include "formats/event/event.h"
 #include "governance/policy/policy.h"
 #include "sim/world.h"
@@ -246,6 +247,9 @@ uint32_t story_next(struct world *world, struct story *story, struct bytes *ret_
 {
     struct telling telling = {.world = world, .story = story, .events = ret_events};
 
+    /* Client 0, which publishes the policy, may start late. */
+    if (hash_is_zero(&world->policy_digest))
+        policy_digest(policy_run_text(world->fixture.arena, policy), &world->policy_digest);
     if (story->chapter == CHAPTER_INPUTS) {
         story->number = world->next_subject++;
         snprintf(story->version, sizeof story->version, "model/s%llu/version/1",
@@ -273,7 +277,6 @@ struct bytes story_policy(struct world *world, struct tally_hash *ret_hashes,
                                     .version = 1}};
     struct bytes events[2];
 
-    policy_digest(encoded, &world->policy_digest);
     for (uint32_t i = 0; i < 2; i++) {
         fixture_key_id(fixture, who[i], &signers[i].key_id);
         signers[i].meaning = meanings[i];
