@@ -48,7 +48,7 @@ enum {
     NODE_CACHE_SIZE = 16 * 1024 * 1024, /* the usual node_setup.cache_size */
     /* A leader proposes no appends while it has this many bytes of blocks to apply: */
     NODE_UNAPPLIED_SIZE = 4 * 1024 * 1024, /* in all */
-    NODE_BACKLOG_SIZE = 512 * 1024,        /* that are committed */
+    NODE_BACKLOG_SIZE = 512 * 1024,        /* committed; all while reads wait */
     NODE_PEERS_MAX = RAFT_PEERS_MAX,       /* members, plus recently removed ones */
     NODE_PROOF_EVENTS_MAX = 256,           /* events in one append that asks for proofs */
 };

@@ -65,8 +65,8 @@ TALLY_NODISCARD enum tally_err state_tree_prove(struct state_tree *state_tree, u
 /* Save the current tree durably. If `path` is the file that state_tree_load() opened, only new
  * nodes are appended. Once the file has doubled in size, each save also copies a part of the
  * tree to PATH.new, which replaces the file when it is complete. The time of such a save
- * depends on the nodes in memory, not on the file's size. Other trees that have the file open
- * are not affected.
+ * depends on the nodes in memory, not on the file's size. A file that has tripled is rewritten
+ * at once. Other trees that have the file open are not affected.
  *   goes_on   called every few MiB; false cancels the save; may be NULL
  *   ret_size  the new file size, for state_tree_load()
  * Errors: TALLY_E_IO, TALLY_E_CORRUPT, TALLY_E_BUSY (cancelled), TALLY_E_NO_MEMORY. After an
@@ -74,7 +74,8 @@ TALLY_NODISCARD enum tally_err state_tree_prove(struct state_tree *state_tree, u
 TALLY_NODISCARD enum tally_err state_tree_save(struct state_tree *state_tree, const char *path,
                                                bool (*goes_on)(void *context), void *context,
                                                uint64_t *ret_size, struct tally_diag *diag);
-/* Delete the file and its unfinished rewrite, if they exist. */
+/* Delete PATH.new, or both files, if they exist. No save may be in progress. */
+void state_tree_cancel_rewrite(const char *path);
 void state_tree_remove(const char *path);
 /* Load into an empty `state_tree` the tree that was saved when the file had `*size` bytes. The
  * caller must check the root. Returns false if there is no such tree. */

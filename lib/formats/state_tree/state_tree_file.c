@@ -171,10 +171,11 @@ struct saver {
     enum tally_err err;
     const char *path;
     int fd;
-    bool copies;  /* the file is not the one that the tree reads */
-    uint64_t at;  /* file offset of the next write */
-    uint64_t end; /* no subtree is begun from this offset on */
-    size_t used;  /* of the buffer */
+    bool copies;     /* the file is not the one that the tree reads */
+    uint64_t at;     /* file offset of the next write */
+    uint64_t end;    /* no subtree is begun from this offset on */
+    uint64_t copied; /* the size of PATH.new after its last complete step, or 0 */
+    size_t used;     /* of the buffer */
     uint8_t buffer[BUFFER];
 };
 
@@ -313,14 +314,18 @@ static bool rewrite(struct saver *saver, const char *new_path, bool in_steps)
     const uint64_t paced = (uint64_t)REWRITE_PACE * saver->state_tree->current_size;
     const uint64_t step = paced > REWRITE_STEP_MIN ? paced : REWRITE_STEP_MIN;
     struct state_tree *earlier = state_tree_open();
-    const bool resumes = in_steps &&
-                         state_tree_load(earlier, new_path, &(uint64_t){STATE_TREE_FILE_END}) &&
-                         earlier->file.whole == 0;
+    uint64_t size = STATE_TREE_FILE_END;
+    const bool resumes =
+        in_steps && state_tree_load(earlier, new_path, &size) && earlier->file.whole == 0;
     const struct side copy = resumes ? earlier->root : (struct side){.node = NULL};
 
     state_tree_close(earlier);
-    return open_file(saver, new_path, true, resumes ? 0 : O_CREAT | O_TRUNC) &&
-           append(saver, &copy, in_steps ? step : UINT64_MAX);
+    saver->copied = resumes ? size : 0;
+    const bool complete = open_file(saver, new_path, true, resumes ? 0 : O_CREAT | O_TRUNC) &&
+                          append(saver, &copy, in_steps ? step : UINT64_MAX);
+
+    if (saver->err == TALLY_OK) saver->copied = saver->at;
+    return complete;
 }
 
 static bool is_open(const struct state_tree_file *file, const char *path)
@@ -350,8 +355,10 @@ enum tally_err state_tree_save(struct state_tree *state_tree, const char *path,
     saver->state_tree = state_tree;
     saver->goes_on = goes_on;
     saver->context = context;
+    /* If rewrites keep failing, the file must not grow without a limit. */
+    const bool in_steps = may_append && file->size / 3 <= file->whole;
     const bool rewritten =
-        (!may_append || file->size / 2 > file->whole) && rewrite(saver, new_path, may_append);
+        (!may_append || file->size / 2 > file->whole) && rewrite(saver, new_path, in_steps);
 
     if (rewritten && rename(new_path, path) != 0) saver->err = TALLY_E_IO;
     if (!rewritten && saver->err == TALLY_OK && open_file(saver, path, false, 0))
@@ -365,16 +372,23 @@ enum tally_err state_tree_save(struct state_tree *state_tree, const char *path,
                        : err == TALLY_E_BUSY
                            ? "interrupted because disk space is low or the node is stopping"
                            : "the file is damaged");
-        (void)unlink(new_path);
+        if (err != TALLY_E_BUSY || saver->copied == 0 ||
+            truncate(new_path, (off_t)saver->copied) != 0)
+            (void)unlink(new_path);
     }
     free(saver);
     return err == TALLY_OK && rewritten ? file_sync_directory(path, diag) : err;
 }
 
-void state_tree_remove(const char *path)
+void state_tree_cancel_rewrite(const char *path)
 {
     char new_path[PATH_MAX];
 
-    (void)unlink(path);
     if (name_new_file(path, new_path)) (void)unlink(new_path);
+}
+
+void state_tree_remove(const char *path)
+{
+    (void)unlink(path);
+    state_tree_cancel_rewrite(path);
 }

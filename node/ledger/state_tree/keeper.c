@@ -423,8 +423,10 @@ void keeper_flushed(struct state_tree_keeper *keeper, struct state_tree *state_t
         if (full || atomic_load(&keeper->job.done)) job_end(keeper, state_tree);
         return; /* its mark is stored before the file changes again */
     }
-    if ((keeper->weight < keeper->due && !early) || !may_save(keeper)) return;
-    if (keeper->filed)
+    if ((keeper->weight < keeper->due && !early) || atomic_load(&keeper->closing)) return;
+    if (!may_save(keeper))
+        state_tree_cancel_rewrite(keeper->path); /* the database needs the space */
+    else if (keeper->filed)
         job_begin(keeper, state_tree);
     else
         keeper_renew(keeper, state_tree);

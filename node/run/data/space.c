@@ -187,8 +187,9 @@ enum tally_err run_space_begin(struct run *run, struct tally_diag *diag)
     err = disk_available(data, &available, diag);
     if (err != TALLY_OK) return err;
     /* Delete the state tree files first, because they only speed up startup. */
-    if (available < SPACE_GOOD_FROM && (removed(data, "db.map.part") ||
-                                        removed(data, "db.map.new") || removed(data, "db.map")))
+    if (available < SPACE_GOOD_FROM &&
+        (removed(data, "db.map.part.new") || removed(data, "db.map.part") ||
+         removed(data, "db.map.new") || removed(data, "db.map")))
         return run_space_begin(run, diag);
     run->read_only = !space_begin(space, available, &act);
     if (run->read_only) {

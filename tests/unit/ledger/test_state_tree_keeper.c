@@ -185,9 +185,14 @@ END_TEST
 START_TEST(little_space)
 {
     const off_t size = file_size();
+    char begun[128];
 
+    snprintf(begun, sizeof begun, "%s.new", path);
+    ck_assert_int_eq(link(path, begun), 0);
     lacking = 1;
     for (int i = 0; i < 8; i++) change(MANY);
+    change(KEEPER_DUE);
+    ck_assert_int_ne(access(begun, F_OK), 0);
     start_again();
     ck_assert_ptr_nonnull(state_tree);
     ck_assert_int_eq(file_size(), size);

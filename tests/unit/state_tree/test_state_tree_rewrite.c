@@ -12,7 +12,7 @@
 #include "support/check_main.h"
 #include "support/folder.h"
 
-enum { LEAVES = 50000, KEYS = 55000, CHANGES = 300, TURNS_MAX = 60 };
+enum { LEAVES = 50000, KEYS = 55000, CHANGES = 300, TURNS_MAX = 80 };
 
 static char folder[64], path[96], new_path[128];
 static struct state_tree *tree, *reference;
@@ -99,6 +99,37 @@ START_TEST(no_save_writes_half_of_the_tree)
 }
 END_TEST
 
+static bool goes_on(void *context)
+{
+    return (*(int *)context)-- > 0;
+}
+
+/* The save is cancelled before the step's nodes, before its trailer, or after it. */
+START_TEST(a_cancelled_save_keeps_the_earlier_steps)
+{
+    const uint64_t copied = size_of(new_path);
+    int calls = _i;
+
+    change(CHANGES);
+    ck_assert_int_eq(state_tree_save(tree, path, goes_on, &calls, &(uint64_t){0}, NULL),
+                     TALLY_E_BUSY);
+    ck_assert_uint_ge(size_of(new_path), copied);
+    next_turn();
+    ck_assert_uint_gt(size_of(new_path), copied * 3 / 2);
+}
+END_TEST
+
+START_TEST(the_file_is_bounded_if_every_rewrite_is_cancelled)
+{
+    for (uint64_t before = 0; size_of(path) > before; next_turn()) {
+        before = size_of(path);
+        ck_assert_uint_lt(before, whole * 7 / 2);
+        state_tree_cancel_rewrite(path);
+    }
+    change(KEYS);
+}
+END_TEST
+
 /* A rewrite does not check the leaves that it copies. */
 START_TEST(copied_damage_is_found_when_it_is_read)
 {
@@ -121,6 +152,8 @@ static Suite *make_suite(void)
 
     tcase_add_checked_fixture(tcase, begin, end);
     tcase_add_loop_test(tcase, no_save_writes_half_of_the_tree, 0, 2);
+    tcase_add_loop_test(tcase, a_cancelled_save_keeps_the_earlier_steps, 0, 3);
+    tcase_add_test(tcase, the_file_is_bounded_if_every_rewrite_is_cancelled);
     tcase_add_test(tcase, copied_damage_is_found_when_it_is_read);
     suite_add_tcase(suite, tcase);
     return suite;
