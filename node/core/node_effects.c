@@ -19,7 +19,8 @@ static struct node_message *message_new(enum node_message_kind kind)
     return message;
 }
 
-/* Send a Raft message. Blocks that were evicted from memory are read from disk. */
+/* Send a Raft message. Blocks that were evicted from memory are read from disk. Such a message
+ * ends at the commit index, for the reason given at node_slots_evict(). */
 static void send_raft(struct node *node, const struct raft_message *raft, uint64_t write)
 {
     struct node_message *message = message_new(NODE_MESSAGE_RAFT);
@@ -31,10 +32,11 @@ static void send_raft(struct node *node, const struct raft_message *raft, uint64
 
         if (slot == NULL || slot->block == NULL) {
             struct node_action *action = node_action_add(node->out, NODE_READ);
+            const uint64_t last = raft->prev_index + raft->entries_count;
 
             action->read.member = raft->to;
             action->read.from = raft->prev_index + 1;
-            action->read.to = raft->prev_index + raft->entries_count;
+            action->read.to = last < raft->commit ? last : raft->commit;
             action->read.message = *raft;
             node_message_release(message);
             free(message);

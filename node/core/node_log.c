@@ -57,8 +57,9 @@ void node_slots_truncate(struct node *node, uint64_t from)
     if (node->checked >= from) node->checked = from - 1;
 }
 
-/* Evict the oldest blocks that are durable and verified. The last block stays, because the
- * next block's timestamp depends on it. */
+/* Evict the oldest blocks that are committed, durable and verified. An uncommitted block stays,
+ * because no other member may have a copy with which to repair ours. The last block stays,
+ * because the next block's timestamp depends on it. */
 void node_slots_evict(struct node *node)
 {
     const uint64_t last = raft_last_index(node->raft);
@@ -68,6 +69,7 @@ void node_slots_evict(struct node *node)
 
         if (slot != NULL && slot->block != NULL) {
             if (slot->index > node->durable || slot->index > node->checked) return;
+            if (slot->index > raft_commit(node->raft)) return;
             node->cached_size -= slot->block->size;
             buffer_release(slot->block);
             slot->block = NULL;

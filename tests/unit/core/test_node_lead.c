@@ -225,6 +225,32 @@ START_TEST(a_delayed_read_limits_the_blocks_in_flight)
 }
 END_TEST
 
+/* No other member may have an uncommitted block, so a damaged copy on the leader's disk could
+ * not be repaired, and nothing after it would ever commit. This node's cache has the size 0. */
+START_TEST(uncommitted_blocks_are_never_read_from_disk)
+{
+    struct node_event session = {.type = NODE_SESSION, .session_from = 2};
+
+    lone_node_lead(&lone);
+    const struct raft *raft = node_raft(lone.node);
+
+    for (uint64_t handle = 1; handle <= 2; handle++) {
+        lone_node_append(&lone, handle, lone_node_batch(&lone, "model/a"), lone.now_ms + 1000);
+        lone_node_tick(&lone, 20);
+        lone_node_settle(&lone);
+    }
+    ck_assert_uint_eq(raft_last_index(raft), raft_commit(raft) + 2);
+    lone_node_forget(&lone);
+    lone_node_step(&lone, &session);
+    ck_assert(lone_node_sent(&lone, RAFT_APPEND, 2));
+    ck_assert(!lone_node_asked(&lone, NODE_READ));
+    session.session_from = 3; /* it also lacks a committed block */
+    lone_node_step(&lone, &session);
+    ck_assert_uint_eq(lone_node_find(&lone, NODE_READ, 0, 0)->read.to, raft_commit(raft));
+    lone_node_close(&lone);
+}
+END_TEST
+
 /* Clients that wait for new records cannot make a check with a status proof fail. */
 START_TEST(long_waits_leave_capacity_for_status_proofs)
 {
@@ -257,6 +283,7 @@ int main(void)
     tcase_add_loop_test(tcase, checkpoint_waits_for_the_next_event, 0, 2);
     tcase_add_loop_test(tcase, appends_wait_for_apply, 0, 2);
     tcase_add_test(tcase, a_delayed_read_limits_the_blocks_in_flight);
+    tcase_add_test(tcase, uncommitted_blocks_are_never_read_from_disk);
     tcase_add_test(tcase, long_waits_leave_capacity_for_status_proofs);
     suite_add_tcase(suite, tcase);
     return check_main(suite);
