@@ -17,9 +17,7 @@ struct raft_message *raft_message_add(struct raft *raft, enum raft_message_type 
     *m = (struct raft_message){
         .type = type, .from = raft->config.self, .to = to, .term = raft->term};
     /* A node must make a term durable before it sends messages in that term. Otherwise a
-     * follower could still follow an older leader after a crash, and a sole voter, which leads
-     * immediately, could open the same term again with a different block. A pre-vote promises
-     * nothing. */
+     * follower could still follow an older leader after a crash. A pre-vote promises nothing. */
     m->after_persist =
         raft->hard_term < raft->term && type != RAFT_PREVOTE && type != RAFT_PREVOTE_REPLY;
     return m;
@@ -271,6 +269,7 @@ static void on_persisted(struct raft *raft, uint64_t index, uint64_t term, uint6
     /* A block is written with, or after, a hard state of its term or a newer one. */
     if (term > hard_term) hard_term = term;
     if (hard_term > raft->hard_term) raft->hard_term = hard_term;
+    if (raft_has_won(raft) && raft->hard_term == raft->term) raft_lead(raft);
     raft->disk_moved_ms = raft->now_ms;
     /* If the written blocks were truncated meanwhile, their replacements are not yet
      * durable. */

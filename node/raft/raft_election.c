@@ -78,7 +78,11 @@ static void start_election(struct raft *raft)
     raft_campaign_later(raft);
     raft_note(raft, RAFT_NOTE_ELECTION_STARTED, raft->term, raft->durable);
     ask_votes(raft, RAFT_VOTE, raft->term);
-    if (granted_count(raft) >= raft_majority(raft)) raft_lead(raft);
+}
+
+bool raft_has_won(const struct raft *raft)
+{
+    return raft->role == RAFT_CANDIDATE && granted_count(raft) >= raft_majority(raft);
 }
 
 void raft_campaign_handover(struct raft *raft)
@@ -90,7 +94,7 @@ void raft_campaign_handover(struct raft *raft)
 void raft_campaign(struct raft *raft)
 {
     raft->leader = RAFT_NOBODY; /* forget it even if we may not campaign */
-    if (!raft_may_campaign(raft)) {
+    if (!raft_may_campaign(raft) || raft_has_won(raft)) {
         raft_campaign_later(raft);
         return;
     }

@@ -139,6 +139,8 @@ uint64_t raft_own_match(const struct raft *raft); /* durable and verified up to 
 /* raft_election.c */
 void raft_campaign(struct raft *raft);
 void raft_campaign_handover(struct raft *raft); /* without a pre-vote: the leader asks */
+/* Return true for a sole voter that waits for its own vote to become durable. */
+bool raft_has_won(const struct raft *raft);
 bool raft_may_campaign(const struct raft *raft);
 void raft_on_prevote(struct raft *raft, const struct raft_message *m);
 void raft_on_vote(struct raft *raft, const struct raft_message *m);
