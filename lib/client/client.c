@@ -34,6 +34,7 @@ enum {
     PAUSE_MS_MAX = 250,     /* the longest pause while nodes are busy */
     PAUSE_MS_ELECTION = 80, /* the longest pause during an election, which ends soon */
     REDIAL_MS = 250,        /* the interval of reconnections while nodes cannot serve a call */
+    LARGE_REQUEST_SIZE = 256 * 1024,
 };
 
 struct tally_client {
@@ -165,11 +166,13 @@ static void set_unconnected(struct call *call)
 
 /* Returns the timeout of the first attempt. A response that takes much longer than earlier ones
  * is probably lost, and a retry is safe. When responses are slow, retries would only add load,
- * so the timeout grows with the recent response time. */
-static uint32_t first_patience_ms(const struct tally_client *client)
+ * so the timeout grows with the recent response time. A large request is expensive to repeat,
+ * so it waits for as long as the node may hold it. */
+static uint32_t first_patience_ms(const struct tally_client *client, size_t request_size)
 {
     const uint32_t usual_ms = ATTEMPT_ANSWERS * client->answer_ms;
 
+    if (request_size >= LARGE_REQUEST_SIZE) return client_attempt_ms(client);
     return (uint32_t)min_u64(usual_ms < ATTEMPT_MS_MIN ? ATTEMPT_MS_MIN : usual_ms,
                              client_attempt_ms(client));
 }
@@ -420,7 +423,6 @@ enum tally_err client_perform(struct tally_client *client, const struct rpc_requ
         .request = request,
         .deadline_ms = clock_monotonic_ms() + client->timeout_ms + wait_ms,
         .wait_ms = wait_ms,
-        .patience_ms = first_patience_ms(client),
         .pause_ms = PAUSE_MS_FIRST,
     };
     struct rpc_request asked = *request;
@@ -429,6 +431,7 @@ enum tally_err client_perform(struct tally_client *client, const struct rpc_requ
     if (err == TALLY_OK) err = rpc_request_encode(&asked, &call.bytes, diag);
 
     if (err != TALLY_OK) return err;
+    call.patience_ms = first_patience_ms(client, call.bytes->size);
     if (client->leader_url[0] != '\0') reach_prefer(client->reach, client->leader_url);
     client->leader_url[0] = '\0';
     while (!attempt(&call, ret_result, &err, diag)) {

@@ -224,6 +224,31 @@ START_TEST(a_fault_of_ours_says_nothing_about_an_append)
 }
 END_TEST
 
+/* Quick responses shorten the first attempt of a small request to one second. Each attempt of a
+ * large one lasts a quarter of the timeout, for which the node may keep it in its queue. */
+START_TEST(a_large_batch_is_not_repeated_early)
+{
+    static const uint8_t batch[512 * 1024];
+    struct fake_node quick = {.script = {FAKE_ANSWER}, .script_count = 1};
+    struct fake_node slow = {.script = {FAKE_HOLD}, .script_count = 1};
+    const struct tally_client_options options = {.urls = quick.url, .timeout_ms = 8000};
+    const struct tally_append_result *result = NULL;
+    struct tally_client *client = NULL;
+
+    fake_node_open(&quick, 1, 7390, NULL);
+    ck_assert_int_eq(tally_client_open(&options, &client, NULL), TALLY_OK);
+    for (int i = 0; i < 20; i++) ck_assert_int_eq(append(client), TALLY_OK);
+    fake_node_close(&quick);
+    fake_node_open(&slow, 1, 7390, NULL);
+    ck_assert_int_eq(
+        tally_client_append(client, batch, sizeof batch, TALLY_ACK_COMMITTED, &result, NULL),
+        TALLY_E_TIMEOUT);
+    ck_assert_uint_le(atomic_load(&slow.requests), 4);
+    tally_client_close(client);
+    fake_node_close(&slow);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("client_reach");
@@ -235,6 +260,7 @@ int main(void)
     tcase_add_test(tc, told_addresses_lead_nowhere);
     tcase_add_test(tc, the_leader_is_preferred);
     tcase_add_test(tc, a_fault_of_ours_says_nothing_about_an_append);
+    tcase_add_test(tc, a_large_batch_is_not_repeated_early);
     tcase_add_loop_test(tc, proofs_of_the_present, 0, 2);
     suite_add_tcase(suite, tc);
     return check_main(suite);
