@@ -79,9 +79,10 @@ static void on_message(void *context, struct link *link, uint32_t number,
     if (number == reach->number && reach->answer == NULL) {
         reach->answer = message;
         message = NULL;
-        pthread_cond_signal(&reach->changed);
     }
     pthread_mutex_unlock(&reach->lock);
+    /* Signal after unlocking, or the woken thread would block on the lock at once. */
+    if (message == NULL) pthread_cond_signal(&reach->changed);
     buffer_release(message); /* a stale response, or NULL */
 }
 
