@@ -7,6 +7,7 @@
 #include "base/assert.h"
 #include "crypto/hash.h"
 #include "formats/record/genesis.h"
+#include "governance/state/reading.h"
 #include "ledger/apply/apply.h"
 #include "ledger/read/read.h"
 #include "ledger/state_tree/update.h"
@@ -256,6 +257,16 @@ uint64_t ledger_time_ms(const struct ledger *ledger)
 struct ledger_boundary ledger_boundary(const struct ledger *ledger)
 {
     return ledger->applied.boundary;
+}
+
+enum tally_err ledger_reading_changes(struct ledger *ledger, uint64_t *ret_changes,
+                                      struct tally_diag *diag)
+{
+    struct reading_state reading;
+    const enum tally_err err = reading_get(&ledger_govern(ledger, diag)->entries, &reading);
+
+    *ret_changes = reading.changes;
+    return err;
 }
 
 struct state_tree *ledger_state_tree(const struct ledger *ledger)

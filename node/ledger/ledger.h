@@ -188,6 +188,10 @@ struct reading_state; /* governance/state/reading.h */
 TALLY_NODISCARD enum tally_err ledger_read_reading(struct store *store, struct arena *arena,
                                                    struct reading_state *ret_reading,
                                                    struct tally_diag *diag);
+/* The `changes` of that state, from apply's cache. Must not overlap with ledger_apply(). */
+TALLY_NODISCARD enum tally_err ledger_reading_changes(struct ledger *ledger,
+                                                      uint64_t *ret_changes,
+                                                      struct tally_diag *diag);
 TALLY_NODISCARD enum tally_err ledger_read_reader_revoked(struct store *store, uint64_t serial,
                                                           bool *ret_revoked,
                                                           struct tally_diag *diag);

@@ -132,8 +132,13 @@ enum tally_err access_applied(struct access *access, struct tally_diag *diag)
 {
     struct run *run = access->run;
     uint32_t next_member = 0;
-    enum tally_err err = take_rules(access, diag);
+    uint64_t changes = 0;
+    enum tally_err err = ledger_reading_changes(run->ledger, &changes, diag);
 
+    pthread_mutex_lock(&access->taking);
+    const bool changed = changes != access->changes;
+    pthread_mutex_unlock(&access->taking);
+    if (err == TALLY_OK && changed) err = take_rules(access, diag);
     atomic_store(&access->applying, err != TALLY_OK);
     if (err != TALLY_OK || atomic_load(&access->joined) || ledger_size(run->ledger) == 0)
         return err;
