@@ -46,8 +46,6 @@ def load_etcd(urls: list[str], mode: Mode, seconds: int) -> Figures:
 
 
 def load_tally(cluster: Cluster, mode: Mode, seconds: int, *options: str, size: int = EVENT_SIZE) -> Figures:
-    """The leader is asked first: etcd's load finds it before it begins, too."""
-    nodes = sorted(cluster.status()["nodes"], key=lambda node: node["role"] != "leader")
     return dict(cluster.tally("bench", "--key=" + cluster.key("author"), f"--clients={mode[0]}", f"--batch={mode[1]}",
                               f"--size={size}", f"--seconds={seconds}", "--json", *options,
-                              urls=",".join(node["url"] for node in nodes), timeout=seconds + 120).json())
+                              timeout=seconds + 120).json())

@@ -11,11 +11,9 @@
 #include "base/limits.h"
 #include "base/os/clock.h"
 #include "base/os/disk.h"
-#include "command/options.h"
 #include "crypto/secret.h"
 #include "formats/event/event.h"
 #include "formats/record/batch.h"
-#include "log/cluster.h"
 
 enum {
     SAMPLES_MAX = 4 * 1000 * 1000,
@@ -186,7 +184,8 @@ static void collect(struct worker *worker, struct bench_result *result, bool *re
     (void)cli_fail(worker->load->cli, worker->err, &worker->diag);
 }
 
-enum tally_err bench_run(const struct bench_load *load, struct bench_result *ret_result)
+enum tally_err bench_run(const struct bench_load *load, const struct cluster_options *cluster,
+                         struct bench_result *ret_result)
 {
     struct worker *workers = calloc(load->clients, sizeof *workers);
     struct bench_result result = {0};
@@ -197,7 +196,7 @@ enum tally_err bench_run(const struct bench_load *load, struct bench_result *ret
     if (workers == NULL) return cli_fail(load->cli, TALLY_E_NO_MEMORY, NULL);
     for (; opened < load->clients && err == TALLY_OK; opened++) {
         workers[opened].load = load;
-        err = options_open_cluster(load->cli, false, &workers[opened].client);
+        err = cluster_open(load->cli->output, cluster, false, &workers[opened].client);
         if (err == TALLY_OK) err = arena_open(0, &workers[opened].arena);
     }
     const uint64_t begin_us = clock_monotonic_us();

@@ -13,6 +13,7 @@
 #include "base/bytes.h"
 #include "cli/cli.h"
 #include "crypto/keys/keyfile.h"
+#include "log/cluster.h"
 
 /* Latency samples in microseconds. The array grows up to a cap; later samples are dropped. */
 struct bench_times {
@@ -41,6 +42,7 @@ struct bench_result {
 /* Runs the load. Errors, reported through cli_fail: TALLY_E_NO_MEMORY, and TALLY_E_INVALID or
  * TALLY_E_IO from opening a client. */
 TALLY_NODISCARD enum tally_err bench_run(const struct bench_load *load,
+                                         const struct cluster_options *cluster,
                                          struct bench_result *ret_result);
 /* Returns the `permille`/1000 quantile of sorted samples, or 0 if there are none. */
 uint32_t bench_percentile(const struct bench_times *times, uint32_t permille);

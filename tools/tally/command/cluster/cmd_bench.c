@@ -1,4 +1,6 @@
 #include <jansson.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <tally/client.h>
 
@@ -87,13 +89,17 @@ enum tally_err bench_event(const struct user_key *key, const struct tally_hash *
     return TALLY_OK;
 }
 
-/* ---- disk writes of the nodes -------------------------------------------------------- */
+/* ---- the status of the nodes --------------------------------------------------------- */
 
-/* Returns the total bytes written by all nodes, or 0 if any node does not respond. */
-static uint64_t disk_written(struct cli *cli)
+struct survey {
+    uint64_t written; /* bytes, by all nodes; 0 if any node does not respond */
+    size_t leader_at; /* offset of the leader's URL in --cluster; 0 if it is not known */
+};
+
+static struct survey survey_nodes(struct cli *cli)
 {
     const struct cluster_options cluster = options_cluster(cli);
-    uint64_t sum = 0;
+    struct survey survey = {0};
 
     for (const char *url = cluster.urls;;) {
         const size_t size = strcspn(url, ",");
@@ -104,12 +110,14 @@ static uint64_t disk_written(struct cli *cli)
                 TALLY_OK ||
             tally_client_status(client, &status, NULL) != TALLY_OK) {
             tally_client_close(client);
-            return 0;
+            return (struct survey){.leader_at = survey.leader_at};
         }
-        sum += status->disk_written;
+        survey.written += status->disk_written;
+        if (strcmp(status->role, "leader") == 0)
+            survey.leader_at = (size_t)(url - cluster.urls);
         tally_client_result_free(status);
         tally_client_close(client);
-        if (url[size] == '\0') return sum;
+        if (url[size] == '\0') return survey;
         url += size + 1;
     }
 }
@@ -212,16 +220,27 @@ static enum tally_err measure(struct cli *cli, const struct bench_load *load,
                               const struct bench_disk *disk)
 {
     struct bench_result result = {0};
-    const uint64_t before = disk_written(cli);
-    enum tally_err err = bench_run(load, &result);
+    const struct survey before = survey_nodes(cli);
+    struct cluster_options cluster = options_cluster(cli);
+    char *rotated = NULL;
 
+    /* Clients that began at a follower would all connect again during the measurement. */
+    if (before.leader_at > 0) {
+        if (asprintf(&rotated, "%s,%.*s", cluster.urls + before.leader_at,
+                     (int)before.leader_at - 1, cluster.urls) < 0)
+            return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
+        cluster.urls = rotated;
+    }
+    enum tally_err err = bench_run(load, &cluster, &result);
+
+    free(rotated);
     if (err != TALLY_OK) return err;
-    const uint64_t after = disk_written(cli);
+    const uint64_t after = survey_nodes(cli).written;
     struct report report = {
         .load = load,
         .result = &result,
         .disk = disk,
-        .written = before > 0 && after > before ? after - before : 0,
+        .written = before.written > 0 && after > before.written ? after - before.written : 0,
         .nodes = 1,
     };
     for (const char *c = cli_text(cli, "cluster"); *c != '\0'; c++)
@@ -354,7 +373,8 @@ const struct cli_command command_bench = {
         "permanently, so use a cluster that was set up for testing.\n\n"
         "Every 16th request of each client waits for proofs and is reported under 'to proof'. "
         "The other requests wait only for the commit and are reported under 'to commit'. Each "
-        "node reports the bytes written by its own process, so list every node in --cluster.",
+        "node reports the bytes written by its own process, so list every node in --cluster. "
+        "The clients start at the leader if it is listed.",
     .examples = "tally bench --cluster=tcp://127.0.0.1:7500 --key=alice --clients=8 --batch=64 "
                 "--duration=10s --disk=/var/lib/tally",
     .exits = exits,
