@@ -19,11 +19,10 @@ bool node_client_late(const struct node *node, uint64_t deadline_ms)
     return deadline_ms <= node->now_ms + node->paused_ms;
 }
 
-static struct pending *list_add(struct pending_list *list, const struct pending *pending)
+static void list_add(struct pending_list *list, const struct pending *pending)
 {
     ASSERT(list->count < LIMIT_REQUESTS_IN_WORK);
-    list->items[list->count] = *pending;
-    return &list->items[list->count++];
+    list->items[list->count++] = *pending;
 }
 
 /* Remove items[at]; the order of the rest stays. */
@@ -165,37 +164,41 @@ size_t node_client_queued_size(const struct node *node)
     return size;
 }
 
+/* A batch that does not fit stays in the queue, and smaller ones pass it, so that a revocation
+ * does not wait behind a flood of large batches. The oldest batch is always taken. */
 struct buffer *node_client_body(struct node *node, uint64_t block, uint64_t term)
 {
-    size_t count = 0, events = 0, size = 0, taken = 0;
+    size_t count = 0, events = 0, size = 0, kept = 0;
     struct bytes *batches = calloc(node->queue.count + 1, sizeof *batches);
     struct buffer *body;
 
     ALLOCATED(batches != NULL);
-    while (count < node->queue.count) {
-        const struct pending *next = &node->queue.items[count];
-        const size_t more = block_batch_size(next->batch->size);
+    for (size_t i = 0; i < node->queue.count; i++) {
+        const struct pending next = node->queue.items[i];
+        const size_t more = block_batch_size(next.batch->size);
 
-        if (count > 0 && size + more > LIMIT_BLOCK_SIZE) break;
-        if (count > 0 && events + next->events_count > LIMIT_BLOCK_EVENTS) break;
-        batches[count++] = buffer_bytes(next->batch);
+        if (count > 0 && (size + more > LIMIT_BLOCK_SIZE ||
+                          events + next.events_count > LIMIT_BLOCK_EVENTS)) {
+            node->queue.items[kept++] = next;
+            continue;
+        }
+        list_add(&node->proposed, &next);
+        batches[count++] = buffer_bytes(next.batch);
         size += more;
-        events += next->events_count;
+        events += next.events_count;
     }
+    node->queue.count = kept;
     body = buffer_new(size);
     ALLOCATED(body != NULL);
     block_body_put(batches, count, body->data, size);
-    for (; taken < count; taken++) {
-        struct pending *moved = list_add(&node->proposed, &node->queue.items[taken]);
+    for (size_t i = node->proposed.count - count; i < node->proposed.count; i++) {
+        struct pending *moved = &node->proposed.items[i];
 
         buffer_release(moved->batch);
         moved->batch = NULL;
         moved->block = block;
         moved->term = term;
     }
-    node->queue.count -= count;
-    memmove(node->queue.items, node->queue.items + count,
-            node->queue.count * sizeof node->queue.items[0]);
     free(batches);
     return body;
 }
