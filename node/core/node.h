@@ -46,19 +46,20 @@ enum {
     NODE_WAITS_LONG_MAX = 1024,         /* the lower limit for receipt and record waits */
     NODE_FUTURE_MS = 5000,              /* how far a block may be ahead of our clock */
     NODE_CACHE_SIZE = 16 * 1024 * 1024, /* the usual node_setup.cache_size */
-    /* A leader proposes no appends while it has this many bytes of blocks to apply: */
-    NODE_UNAPPLIED_SIZE = 4 * 1024 * 1024, /* in all */
-    NODE_BACKLOG_SIZE = 512 * 1024,        /* committed; all while reads wait */
-    NODE_PEERS_MAX = RAFT_PEERS_MAX,       /* members, plus recently removed ones */
-    NODE_PROOF_EVENTS_MAX = 256,           /* events in one append that asks for proofs */
+    NODE_BACKLOG_SIZE = 512 * 1024,     /* the usual node_setup.backlog_size */
+    /* A leader proposes no appends while it has this many bytes of blocks to apply. */
+    NODE_UNAPPLIED_SIZE = 4 * 1024 * 1024,
+    NODE_PEERS_MAX = RAFT_PEERS_MAX, /* members, plus recently removed ones */
+    NODE_PROOF_EVENTS_MAX = 256,     /* events in one append that asks for proofs */
 };
 
 struct node_setup {
     /* The origin, keys and applied membership. Borrowed for the node's lifetime. */
     const struct publish_config *publish;
     uint32_t election_ms, heartbeat_ms;
-    uint64_t future_ms;  /* NODE_FUTURE_MS unless a test says otherwise */
-    uint64_t cache_size; /* bytes of recent blocks kept in memory */
+    uint64_t future_ms;    /* NODE_FUTURE_MS unless a test says otherwise */
+    uint64_t cache_size;   /* bytes of recent blocks kept in memory */
+    uint64_t backlog_size; /* bytes of unapplied blocks that would delay a check too long */
     /* The store cannot be written. The node serves reads from its current data, sends nothing
      * to other members and requests no jobs. */
     bool read_only;
@@ -168,6 +169,9 @@ struct node_event {
             /* PROOF: a follower has its leader start that checkpoint, or fails with
              * E_NOT_LEADER if it cannot. */
             bool needs_leader;
+            /* READ: the answer comes from the store alone, so the wait may end during an APPLY
+             * job. The store can then have more records than the node has counted. */
+            bool store_only;
             uint64_t deadline_ms;
         } wait;
         struct {
@@ -294,9 +298,10 @@ struct node_action {
             uint64_t index;
             uint32_t leader; /* with E_NOT_LEADER */
             const char *why; /* with E_BUSY and E_NOT_LEADER; static */
-            /* For PROOF. A READ has one if a published checkpoint covers every applied
-             * record, so that a status proof needs no second wait. */
+            /* For PROOF. A READ has one if a published checkpoint covers all `size`
+             * records, so that a status proof needs no second wait. */
             struct buffer *checkpoint;
+            uint64_t size;        /* records of the finished APPLY jobs */
             uint64_t boundary_ms; /* the time that a wait's `since_ms` is compared with */
         } answer_wait;
         struct {

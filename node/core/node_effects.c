@@ -26,6 +26,7 @@ static void send_raft(struct node *node, const struct raft_message *raft, uint64
     struct node_message *message = message_new(NODE_MESSAGE_RAFT);
 
     message->raft = *raft;
+    message->raft.commit = node_backlog_commit(node, raft->commit);
     if (raft->type == RAFT_APPEND_REPLY) message->raft.wall_ms = node->wall_ms;
     for (uint32_t i = 0; raft->type == RAFT_APPEND && i < raft->entries_count; i++) {
         const struct slot *slot = node_slot(node, raft->prev_index + 1 + i);
@@ -37,7 +38,7 @@ static void send_raft(struct node *node, const struct raft_message *raft, uint64
             action->read.member = raft->to;
             action->read.from = raft->prev_index + 1;
             action->read.to = last < raft->commit ? last : raft->commit;
-            action->read.message = *raft;
+            action->read.message = message->raft;
             node_message_release(message);
             free(message);
             return;
@@ -124,7 +125,7 @@ static void backfill_begin(struct node *node, const struct raft_backfill *backfi
         .from = node->config.publish->self,
         .to = backfill->to,
         .term = raft_term(node->raft),
-        .commit = raft_commit(node->raft),
+        .commit = node_backlog_commit(node, raft_commit(node->raft)),
     };
 }
 

@@ -145,6 +145,7 @@ void node_forward_relay(struct node *node, const struct node_event *event)
         .index = node->apply_to,
     };
 
+    node_backlog_announce(node, reply.index);
     node_forward_send(node, event->relay.to, reply, event->relay.response);
 }
 

@@ -3,6 +3,7 @@
  *   node_start.c    opening, closing and status
  *   node_effects.c  turning Raft effects into actions
  *   node_lead.c     proposing blocks
+ *   node_backlog.c  keeping unapplied blocks from delaying checks
  *   node_publish.c  boundaries, cosignatures and checkpoints
  *   node_log.c      the block cache, writes, verification and apply
  *   node_client.c   pending appends
@@ -64,7 +65,7 @@ struct waiting {
     enum node_wait_kind kind;
     uint64_t index; /* READ: the round that releases it, then, once released, the block that
                        must be applied */
-    bool released;  /* READ */
+    bool released, store_only; /* READ */
     uint32_t cosignatures_min;
     uint64_t deadline_ms;
     /* READ on a leader: the follower that asked, whose request id is `handle`; 0: a client. */
@@ -185,7 +186,8 @@ struct node {
     uint64_t boundary_told;  /* newest boundary whose commit was announced */
     uint64_t proposed_ms;    /* when the newest block was proposed */
     uint64_t boundary_ms;    /* when the newest boundary was proposed */
-    uint64_t reads_first_until_ms; /* see node_lead_note_read() */
+    uint64_t announced;      /* no other member knows of a commit beyond this block */
+    uint64_t reads_first_until_ms; /* see node_backlog_note_read() */
     bool boundary_wanted;          /* even if there are no new records */
 
     /* clients */
@@ -273,8 +275,15 @@ void node_fit_clock(struct node *node, uint32_t from, uint64_t wall_ms);
 void node_lead(struct node *node);
 /* Return true while this leader's newest boundary is unpublished. */
 bool node_lead_publishes(const struct node *node);
+
+/* node_backlog.c: every committed index that is sent must pass through one of the first two. */
+void node_backlog_announce(struct node *node, uint64_t index);
+/* Return the part of `commit` that other members may learn now, and announce it. */
+uint64_t node_backlog_commit(struct node *node, uint64_t commit);
 /* A linearizable read has begun. If it meets a backlog, propose fewer blocks at once. */
-void node_lead_note_read(struct node *node);
+void node_backlog_note_read(struct node *node);
+bool node_backlog_wants_boundary(const struct node *node); /* for the next block */
+bool node_backlog_full(struct node *node);                 /* appends must stay in the queue */
 
 /* node_publish.c */
 void node_published(struct node *node, enum publish_result result);

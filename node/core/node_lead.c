@@ -11,7 +11,6 @@
 enum {
     CHECKPOINT_MS = 100,                    /* interval when no client waits for a proof */
     GATHER_MS = 20,                         /* longest wait of appends for the previous block */
-    READS_FIRST_MS = 10000,                 /* after a read has met a backlog */
     GATHER_SIZE = 32 * 1024,                /* this many queued bytes end that wait */
     GATHER_SIZE_MAX = LIMIT_BLOCK_SIZE / 2, /* this many also end the wait for the disk */
 };
@@ -96,7 +95,7 @@ static bool boundary_open(const struct node *node)
 static bool boundary_due(const struct node *node, uint64_t since_ms)
 {
     return node->boundary_wanted || node->now_ms >= since_ms + CHECKPOINT_MS ||
-           node_client_wants_proof(node);
+           node_client_wants_proof(node) || node_backlog_wants_boundary(node);
 }
 
 /* Group commit: return true if queued appends should wait for more. They wait while a write
@@ -112,40 +111,6 @@ static bool gather(const struct node *node, bool boundary)
            node->now_ms < node->proposed_ms + GATHER_MS;
 }
 
-/* Return true if the unapplied blocks up to `last` have at least `limit` bytes. */
-static bool unapplied_reach(struct node *node, uint64_t last, uint64_t limit)
-{
-    uint64_t size = 0;
-
-    for (uint64_t i = last; i > node->applied; i--) {
-        const struct slot *slot = node_slot(node, i);
-
-        if (slot == NULL) return true; /* further behind than the ring of slots reaches */
-        size += slot->size;
-        if (size >= limit) return true;
-    }
-    return false;
-}
-
-void node_lead_note_read(struct node *node)
-{
-    if (unapplied_reach(node, raft_commit(node->raft), NODE_BACKLOG_SIZE))
-        node->reads_first_until_ms = node->now_ms + READS_FIRST_MS;
-}
-
-/* Return true if appends must wait for apply. A linearizable read waits until every committed
- * block is applied, and a block that is still in the queue does not delay it. Proposed blocks
- * can all commit at once, so they count as committed while reads have to wait. */
-static bool apply_is_behind(struct node *node)
-{
-    const uint64_t last = raft_last_index(node->raft);
-    const bool reads_first = node->now_ms < node->reads_first_until_ms;
-
-    return unapplied_reach(node, last, NODE_UNAPPLIED_SIZE) ||
-           unapplied_reach(node, reads_first ? last : raft_commit(node->raft),
-                           NODE_BACKLOG_SIZE);
-}
-
 /* Members cosign a boundary once they learn that it is committed. If no new block carries
  * the commit index to them, send a heartbeat now. */
 static void tell_boundary(struct node *node, bool proposed)
@@ -153,7 +118,7 @@ static void tell_boundary(struct node *node, bool proposed)
     struct raft_event event = {.type = RAFT_EVENT_TELL, .tell_index = node->boundary_block};
 
     if (node->boundary_told == node->boundary_block ||
-        raft_commit(node->raft) < node->boundary_block)
+        node_backlog_commit(node, raft_commit(node->raft)) < node->boundary_block)
         return;
     node->boundary_told = node->boundary_block;
     if (!proposed) node_feed(node, &event);
@@ -169,6 +134,7 @@ void node_lead(struct node *node)
          * boundary, because the previous leader may have left a checkpoint unfinished. */
         node->lead_term = raft_term(node->raft);
         node->term_block = raft_last_index(node->raft) + 1;
+        node->announced = node->term_block; /* earlier leaders may have announced the rest */
         propose_empty(node, BLOCK_TERM_START, true);
     }
     if (node_members_due(node)) propose(node, BLOCK_CONFIG, true, node->pending);
@@ -183,7 +149,7 @@ void node_lead(struct node *node)
     while (node->queue.count > 0 && raft_may_propose(node->raft, LIMIT_BLOCK_SIZE)) {
         const bool boundary = !boundary_open(node) && boundary_due(node, node->boundary_ms);
 
-        if (gather(node, boundary) || apply_is_behind(node)) break;
+        if (gather(node, boundary) || node_backlog_full(node)) break;
         struct buffer *body =
             node_client_body(node, raft_last_index(node->raft) + 1, raft_term(node->raft));
 

@@ -71,6 +71,7 @@ void node_read_reply(struct node *node, const struct waiting *waiting)
         .wall_ms = node->wall_ms,
     };
 
+    node_backlog_announce(node, reply.index);
     node_forward_send(node, waiting->member, reply, NULL);
 }
 

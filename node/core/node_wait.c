@@ -37,6 +37,7 @@ static void answer_wait(struct node *node, const struct waiting *waiting, enum t
     action->answer_wait.index = waiting->index;
     action->answer_wait.leader = raft_leader(node->raft);
     action->answer_wait.why = node_client_why(node, code);
+    action->answer_wait.size = node->size;
     action->answer_wait.boundary_ms = node->boundary.time_ms;
     if (code == TALLY_OK && waiting->kind == NODE_WAIT_READ && node->size > 0)
         checkpoint = publish_find(node->publish, node->size - 1, 0);
@@ -52,18 +53,24 @@ void node_wait_redirect(struct node *node, size_t at, const char *why)
     node->waits[at] = node->waits[--node->waits_count];
 }
 
+/* Return the block that a read must wait for once its round has ended; see node_backlog.c. */
+static uint64_t read_index(const struct node *node, const struct waiting *waiting)
+{
+    return waiting->store_only ? node->announced : raft_commit(node->raft);
+}
+
 /* On a leader, ask Raft for a new read round. */
 static void read_begin(struct node *node, struct waiting *waiting)
 {
     struct raft_event event = {.type = RAFT_EVENT_READ};
     uint64_t round;
 
-    node_lead_note_read(node);
+    node_backlog_note_read(node);
     node_feed(node, &event);
     round = node->effects->read_round;
     ASSERT(round != 0);
     waiting->released = node->effects->rounds_released >= round;
-    waiting->index = waiting->released ? raft_commit(node->raft) : round;
+    waiting->index = waiting->released ? read_index(node, waiting) : round;
 }
 
 void node_client_released(struct node *node, uint64_t round)
@@ -76,7 +83,7 @@ void node_client_released(struct node *node, uint64_t round)
         }
         if (waiting->give_up_ms != 0) continue; /* it waits for a reply, not for a round */
         waiting->released = true;
-        waiting->index = raft_commit(node->raft);
+        waiting->index = read_index(node, waiting);
     }
     node_wait_settle(node);
 }
@@ -106,6 +113,7 @@ void node_client_wait(struct node *node, const struct node_event *event)
         .handle = event->wait.handle,
         .kind = event->wait.kind,
         .index = event->wait.index,
+        .store_only = event->wait.store_only,
         .cosignatures_min = event->wait.cosignatures_min,
         .deadline_ms = event->wait.deadline_ms,
     };

@@ -17,7 +17,8 @@ struct raft_message *raft_message_add(struct raft *raft, enum raft_message_type 
     *m = (struct raft_message){
         .type = type, .from = raft->config.self, .to = to, .term = raft->term};
     /* A node must make a term durable before it sends messages in that term. Otherwise a
-     * follower could still follow an older leader after a crash. A pre-vote promises nothing. */
+     * follower could still follow an older leader after a crash. A pre-vote promises
+     * nothing. */
     m->after_persist =
         raft->hard_term < raft->term && type != RAFT_PREVOTE && type != RAFT_PREVOTE_REPLY;
     return m;

@@ -224,6 +224,7 @@ static enum tally_err open_node(struct run *run, struct arena *arena, struct tal
         .heartbeat_ms = run->config->heartbeat_ms,
         .future_ms = run->config->future_ms,
         .cache_size = budget_get().recent_blocks,
+        .backlog_size = NODE_BACKLOG_SIZE,
         .read_only = run->read_only,
     };
     struct store_value checkpoint = {0};

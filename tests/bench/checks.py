@@ -130,16 +130,17 @@ def beside_etcd(rounds: int, seconds: int, artifacts: int) -> dict[str, list[Fig
     return found
 
 
-def probe(gate: Gate, flood: str | None, seconds: int) -> dict[str, Figures]:
+def probe(gate: Gate, flood: str | None, seconds: int, at_follower: bool = False) -> dict[str, Figures]:
     """The figures of each of PROBES, and under "flood" those of the flood that ran at the same time."""
     urls = gate.urls()
+    probed = urls.partition(",")[2] if at_follower else urls
     with concurrent.futures.ThreadPoolExecutor(len(PROBES) + 1) as pool:
         running = {}
         if flood is not None:
             running["flood"] = pool.submit(gate.load, urls, flood, FLOODER, CLIENTS, seconds + HEAD_START_S)
             concurrent.futures.wait(running.values(), timeout=HEAD_START_S)
         for name, (what, source) in PROBES.items():
-            running[name] = pool.submit(gate.load, urls, what, source, PROBE_CLIENTS, seconds, PROBE_PAUSE_MS)
+            running[name] = pool.submit(gate.load, probed, what, source, PROBE_CLIENTS, seconds, PROBE_PAUSE_MS)
         return {name: future.result() for name, future in running.items()}
 
 
@@ -151,4 +152,5 @@ def under_floods(seconds: int) -> tuple[dict[str, Figures], dict[str, dict[str, 
             say("flooding: " + title)
             flooded[title] = probe(gate, flood, seconds)
             gate.cluster.wait()
+        flooded[FLOODS["batch"] + ", checks at a follower"] = probe(gate, "batch", seconds, at_follower=True)
     return idle, flooded

@@ -168,12 +168,11 @@ void check_receipt(struct world *world, const struct buffer *receipt,
     world->totals->receipts++;
 }
 
-/* A read sees everything that anyone was told before it was sent. */
+/* A read sees everything that any node had applied before it was sent. */
 void check_read(struct world *world, uint64_t floor, uint64_t size)
 {
     if (size < floor) {
         world_violation(world, CHECK_READS,
-                        "a read sees %" PRIu64 " records of %" PRIu64 " acknowledged", size,
-                        floor);
+                        "a read sees %" PRIu64 " records of %" PRIu64 " applied", size, floor);
     }
 }

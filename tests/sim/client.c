@@ -123,13 +123,13 @@ static void send(struct world *world, struct client *client)
     request->attempt = client->attempt;
 }
 
-/* A read that must see all that anyone was told by now. */
+/* A read that must see all that anyone was told by now, or could have read on any node. */
 static void read_some(struct world *world)
 {
     const uint64_t number = ++world->reads;
     struct happening *request;
 
-    world->read_floor[number % READS_MAX] = world->acknowledged_floor;
+    world->read_floor[number % READS_MAX] = world->applied_floor;
     request = request_add(world, (uint32_t)world_draw(world, world->nodes_count));
     if (request != NULL) request->read = number;
 }

@@ -198,6 +198,8 @@ static void do_apply(struct machine *machine, const struct node_action *action)
             world_violation(machine->world, CHECK_NODES, "node %u: a block became void",
                             machine->index + 1);
         }
+        if (result->size > machine->world->applied_floor)
+            machine->world->applied_floor = result->size;
         if (result->boundary) {
             check_boundary(machine->world, result->block, result->size, &result->root);
         }

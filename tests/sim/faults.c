@@ -40,6 +40,7 @@ void faults_draw(struct world *world)
     faults->favourite = (uint32_t)world_draw(world, SIM_CRASH_POINTS);
     faults->favourite_per_100000 = some(world, 4000);
     faults->cache_size = world_chance(world, 50) ? NODE_CACHE_SIZE : 5000;
+    faults->backlog_size = world_chance(world, 50) ? NODE_BACKLOG_SIZE : 1500;
     for (uint32_t i = 0; i < (world->nodes_count - 1) / 2; i++) {
         const uint64_t at = world_draw(world, world->nodes_count);
 

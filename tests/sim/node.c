@@ -90,6 +90,7 @@ static enum tally_err start_node(struct machine *machine, struct tally_diag *dia
         .heartbeat_ms = ELECTION_MS / 5,
         .future_ms = NODE_FUTURE_MS,
         .cache_size = world->faults.cache_size,
+        .backlog_size = world->faults.backlog_size,
     };
     struct store_block *blocks = NULL;
     struct store_value checkpoint = {0};

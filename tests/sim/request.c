@@ -78,8 +78,8 @@ static void request_proof(struct machine *machine, uint64_t number, uint64_t siz
     machine_step(machine, &event);
 }
 
-/* A read, and the checkpoint of its proof, must hold everything acknowledged before it
- * began. */
+/* A read, and the checkpoint of its proof, must hold everything that was applied anywhere
+ * before it began. */
 static void answer_read(struct machine *machine, const struct node_action *action)
 {
     const uint64_t number = action->answer_wait.handle & ~(HANDLE_READ | HANDLE_PROOF);
@@ -179,6 +179,7 @@ static void request_read(struct machine *machine, uint64_t number)
 
     event.wait.handle = number | HANDLE_READ;
     event.wait.kind = NODE_WAIT_READ;
+    event.wait.store_only = number % 3 != 0;
     event.wait.deadline_ms = machine->world->now_ms + 2000;
     machine_step(machine, &event);
 }

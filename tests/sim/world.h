@@ -139,7 +139,8 @@ struct faults {
     uint32_t power_permille, error_per_10000;
     uint32_t crash_per_100000, favourite, favourite_per_100000; /* favourite: a crash point */
     uint32_t churn_percent;
-    uint64_t cache_size; /* small: older blocks come from the disk */
+    uint64_t cache_size;   /* small: older blocks come from the disk */
+    uint64_t backlog_size; /* small: the leader often withholds its commit index */
 };
 
 /* One version of the Config. */
@@ -168,7 +169,8 @@ struct world {
     struct client clients[CLIENTS];
     uint64_t next_subject, reads;
     struct tally_hash policy_digest; /* that client 0 publishes first */
-    uint64_t read_floor[READS_MAX];  /* records that were acknowledged when it was sent */
+    uint64_t read_floor[READS_MAX];  /* applied_floor when it was sent */
+    uint64_t applied_floor;          /* the most records that any node has applied */
     uint64_t acknowledged_floor;
     struct {
         uint32_t member;

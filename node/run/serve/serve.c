@@ -13,9 +13,7 @@
  * below the response limit because an answer stays in memory until the client reads it. */
 enum { LOG_SIZE_MAX = 1024 * 1024 };
 
-enum {
-    READ_MS = 5000, /* time to obtain a read index and to apply it */
-};
+enum { READ_MS = 5000 }; /* time to obtain a read index and to apply it */
 
 static void dispatch(struct run *run, struct served_request *request);
 
@@ -79,6 +77,7 @@ void serve_wait_young(struct run *run, struct served_request *request, enum node
     inbox->event.wait.cosignatures_min = cosignatures_min;
     inbox->event.wait.since_ms = since_ms;
     inbox->event.wait.needs_leader = request->needs_leader;
+    inbox->event.wait.store_only = request->rpc.kind == RPC_CHECK;
     inbox->event.wait.deadline_ms = request->arrived_ms + wait_ms;
     run_post(run, inbox);
 }

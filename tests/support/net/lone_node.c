@@ -49,6 +49,7 @@ static void lone_open(struct lone_node *ret_lone, uint32_t members_count, uint64
                                      .election_ms = ELECTION_MS,
                                      .heartbeat_ms = HEARTBEAT_MS,
                                      .future_ms = NODE_FUTURE_MS,
+                                     .backlog_size = NODE_BACKLOG_SIZE,
                                      .read_only = read_only};
 
     err = node_open(&setup, &start, lone->now_ms, 1, &lone->node, NULL);

@@ -195,36 +195,6 @@ START_TEST(appends_wait_for_apply)
 }
 END_TEST
 
-/* Blocks in flight can commit together, and a read would then wait for all of them. */
-START_TEST(a_delayed_read_limits_the_blocks_in_flight)
-{
-    static const uint8_t batch[NODE_BACKLOG_SIZE];
-    struct node_event read = {.type = NODE_WAIT};
-
-    lone_node_lead(&lone);
-    const struct raft *raft = node_raft(lone.node);
-    const uint64_t last = raft_last_index(raft);
-
-    lone_node_append(&lone, 1, bytes_of(batch, sizeof batch), lone.now_ms + 1000);
-    lone_node_finish(&lone, NODE_WRITE, true);
-    lone_node_acknowledge(&lone, 2, last + 1);
-    read.wait.handle = 2;
-    read.wait.kind = NODE_WAIT_READ;
-    read.wait.deadline_ms = lone.now_ms + 1000;
-    lone_node_step(&lone, &read);
-    lone_node_settle(&lone);
-    for (uint64_t handle = 3; handle <= 5; handle++) {
-        lone_node_append(&lone, handle, bytes_of(batch, sizeof batch), lone.now_ms + 1000);
-        if (lone_node_asked(&lone, NODE_WRITE)) lone_node_finish(&lone, NODE_WRITE, true);
-    }
-    ck_assert_uint_eq(raft_last_index(raft), last + 2);
-    lone_node_acknowledge(&lone, 2, last + 2);
-    lone_node_settle(&lone);
-    ck_assert_uint_eq(raft_last_index(raft), last + 3);
-    lone_node_close(&lone);
-}
-END_TEST
-
 /* No other member may have an uncommitted block, so a damaged copy on the leader's disk could
  * not be repaired, and nothing after it would ever commit. This node's cache has the size 0. */
 START_TEST(uncommitted_blocks_are_never_read_from_disk)
@@ -282,7 +252,6 @@ int main(void)
     tcase_add_test(tcase, idle_ledger_begins_a_checkpoint);
     tcase_add_loop_test(tcase, checkpoint_waits_for_the_next_event, 0, 2);
     tcase_add_loop_test(tcase, appends_wait_for_apply, 0, 2);
-    tcase_add_test(tcase, a_delayed_read_limits_the_blocks_in_flight);
     tcase_add_test(tcase, uncommitted_blocks_are_never_read_from_disk);
     tcase_add_test(tcase, long_waits_leave_capacity_for_status_proofs);
     suite_add_tcase(suite, tcase);

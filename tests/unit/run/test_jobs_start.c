@@ -76,7 +76,8 @@ START_TEST(a_removed_leaders_last_block)
                                      .election_ms = 100,
                                      .heartbeat_ms = 20,
                                      .future_ms = 5000,
-                                     .cache_size = NODE_CACHE_SIZE};
+                                     .cache_size = NODE_CACHE_SIZE,
+                                     .backlog_size = NODE_BACKLOG_SIZE};
     const struct safety_file_data safety_file = {0};
     struct node_actions actions = {0};
     struct store_value checkpoint = {0};
