@@ -11,7 +11,7 @@
 enum {
     CHECKPOINT_MS = 100,                    /* interval when no client waits for a proof */
     GATHER_MS = 20,                         /* longest wait of appends for the previous block */
-    GATHER_SIZE = 32 * 1024,                /* this many queued bytes end that wait */
+    GATHER_SIZE = 256 * 1024,               /* this many queued bytes end that wait */
     GATHER_SIZE_MAX = LIMIT_BLOCK_SIZE / 2, /* this many also end the wait for the disk */
 };
 
