@@ -160,7 +160,7 @@ static void on_message(struct node *node, const struct node_event *event)
     case NODE_MESSAGE_COSIGNATURE:
         if (message->cosignature.member != event->message.from) return;
         node_published(node, publish_add(node->publish, &message->cosignature));
-        /* Announce the commit again: the publication policy may need members that received
+        /* Send the commit index again: the publication policy may need members that received
          * the block after it was committed. */
         if (node_lead_publishes(node)) node->boundary_told = 0;
         return;

@@ -1,14 +1,14 @@
 /* Keeps a leader's backlog of unapplied blocks from delaying checks.
  *
- * A linearizable read must see every block that any member has applied. Invariant: no other
- * member knows of a commit beyond `announced`, so none has applied more. A check that reads the
- * leader's store therefore waits only for `announced`. The leader announces a large backlog
- * only after it has applied it. */
+ * A linearizable read must see every block that any member has applied. Invariant: while this
+ * node leads, no other member knows of a commit beyond `announced`, so none has applied more. A
+ * check that reads the leader's store therefore waits only for `announced`. While there are
+ * reads, Raft's messages announce a large backlog only after the leader has applied it. */
 #include "core/node_internal.h"
 
 enum {
-    READS_FIRST_MS = 10000, /* after a read has met a backlog */
-    PUBLISH_MS = 250,       /* from the proposal of a large block until the next may follow */
+    READS_FIRST_MS = 10000, /* after a read */
+    DELAY_MS_MAX = 250,     /* of an announcement, and of appends that wait for a checkpoint */
 };
 
 /* Return true if the unapplied blocks up to `last` have at least `limit` bytes. */
@@ -36,24 +36,28 @@ void node_backlog_announce(struct node *node, uint64_t index)
     if (index > node->announced) node->announced = index;
 }
 
-uint64_t node_backlog_commit(struct node *node, uint64_t commit)
-{
-    const bool withheld =
-        raft_role(node->raft) == RAFT_LEADER && is_large(node, raft_commit(node->raft));
-
-    node_backlog_announce(node, withheld ? node->applied : commit);
-    return commit < node->announced ? commit : node->announced;
-}
-
 void node_backlog_note_read(struct node *node)
 {
-    if (is_large(node, raft_commit(node->raft)))
-        node->reads_first_until_ms = node->now_ms + READS_FIRST_MS;
+    node->reads_first_until_ms = node->now_ms + READS_FIRST_MS;
 }
 
 static bool reads_first(const struct node *node)
 {
-    return node->now_ms < node->reads_first_until_ms;
+    return raft_role(node->raft) == RAFT_LEADER && node->now_ms < node->reads_first_until_ms;
+}
+
+/* The delay is limited, so that a leader whose apply is stalled cannot hide a revocation. */
+uint64_t node_backlog_commit(struct node *node, uint64_t commit)
+{
+    const bool large = reads_first(node) && is_large(node, raft_commit(node->raft));
+
+    if (!large)
+        node->withheld_until_ms = 0;
+    else if (node->withheld_until_ms == 0)
+        node->withheld_until_ms = node->now_ms + DELAY_MS_MAX;
+    node_backlog_announce(node,
+                          node->now_ms < node->withheld_until_ms ? node->applied : commit);
+    return commit < node->announced ? commit : node->announced;
 }
 
 bool node_backlog_wants_boundary(const struct node *node)
@@ -66,10 +70,10 @@ bool node_backlog_wants_boundary(const struct node *node)
 bool node_backlog_full(struct node *node)
 {
     const uint64_t last = raft_last_index(node->raft);
+    const bool overdue = node->unpublished_since_ms != 0 &&
+                         node->now_ms >= node->unpublished_since_ms + DELAY_MS_MAX;
 
-    if (node_backlog_wants_boundary(node) && node_lead_publishes(node) &&
-        node->now_ms < node->boundary_ms + PUBLISH_MS)
-        return true;
+    if (node_backlog_wants_boundary(node) && node_lead_publishes(node) && !overdue) return true;
     return unapplied_reach(node, last, NODE_UNAPPLIED_SIZE) ||
            is_large(node, reads_first(node) ? last : raft_commit(node->raft));
 }

@@ -165,7 +165,7 @@ size_t node_client_queued_size(const struct node *node)
 }
 
 /* A batch that does not fit stays in the queue, and smaller ones pass it, so that a revocation
- * does not wait behind a flood of large batches. The oldest batch is always taken. */
+ * need not wait for a whole queue of large batches. The oldest batch is always taken. */
 struct buffer *node_client_body(struct node *node, uint64_t block, uint64_t term)
 {
     size_t count = 0, events = 0, size = 0, kept = 0;

@@ -179,14 +179,15 @@ struct node {
     uint64_t future_at_ms; /* when blocks were rejected for a future timestamp */
 
     /* leading */
-    uint64_t lead_term;      /* the term we lead and whose TermStart we proposed; 0: none */
-    uint64_t term_block;     /* the TermStart block of that term */
-    uint64_t boundary_block; /* newest boundary that we proposed in this term */
-    uint64_t boundary_size;  /* its checkpoint's size once applied; 0: not yet */
-    uint64_t boundary_told;  /* newest boundary whose commit was announced */
-    uint64_t proposed_ms;    /* when the newest block was proposed */
-    uint64_t boundary_ms;    /* when the newest boundary was proposed */
-    uint64_t announced;      /* no other member knows of a commit beyond this block */
+    uint64_t lead_term;         /* the term we lead and whose TermStart we proposed; 0: none */
+    uint64_t term_block;        /* the TermStart block of that term */
+    uint64_t boundary_block;    /* newest boundary that we proposed in this term */
+    uint64_t boundary_size;     /* its checkpoint's size once applied; 0: not yet */
+    uint64_t boundary_told;     /* newest boundary whose commit was sent at once */
+    uint64_t proposed_ms;       /* when the newest block was proposed */
+    uint64_t boundary_ms;       /* when the newest boundary was proposed */
+    uint64_t announced;         /* no other member knows of a commit beyond this block */
+    uint64_t withheld_until_ms; /* see node_backlog_commit(); 0: there is no backlog */
     uint64_t reads_first_until_ms; /* see node_backlog_note_read() */
     bool boundary_wanted;          /* even if there are no new records */
 
@@ -280,7 +281,7 @@ bool node_lead_publishes(const struct node *node);
 void node_backlog_announce(struct node *node, uint64_t index);
 /* Return the part of `commit` that other members may learn now, and announce it. */
 uint64_t node_backlog_commit(struct node *node, uint64_t commit);
-/* A linearizable read has begun. If it meets a backlog, propose fewer blocks at once. */
+/* A linearizable read has begun. For a while, reads take priority over large batches. */
 void node_backlog_note_read(struct node *node);
 bool node_backlog_wants_boundary(const struct node *node); /* for the next block */
 bool node_backlog_full(struct node *node);                 /* appends must stay in the queue */
@@ -341,7 +342,7 @@ void node_read_tick(struct node *node);
 
 /* node_wait.c */
 void node_client_wait(struct node *node, const struct node_event *event);
-/* Allow reads of this and earlier rounds to be served once the commit index is applied. */
+/* Allow reads of this and earlier rounds to be served once their read index is applied. */
 void node_client_released(struct node *node, uint64_t round);
 void node_wait_settle(struct node *node); /* answer the waits whose condition is met */
 void node_wait_expire(struct node *node);

@@ -465,6 +465,14 @@ enum tally_err job_checkpoint(struct store *store, struct store_value *ret_check
                      ret_checkpoint, NULL);
 }
 
+bool job_checkpoint_is_current(struct store *store, const struct node_action *read)
+{
+    uint64_t size = 0;
+
+    return read->answer_wait.checkpoint != NULL &&
+           ledger_read_size(store, &size, NULL) == TALLY_OK && size == read->answer_wait.size;
+}
+
 enum tally_err job_write(struct store *store, const struct node_action *write, bool carried,
                          struct tally_diag *diag)
 {

@@ -161,6 +161,9 @@ TALLY_NODISCARD enum tally_err job_keep_checkpoint(struct store *store, struct b
 /* The checkpoint that was kept last. Errors: as store_get. */
 TALLY_NODISCARD enum tally_err job_checkpoint(struct store *store,
                                               struct store_value *ret_checkpoint);
+/* Return true if the ANSWER_WAIT of a read has a checkpoint of every record in the store. A
+ * running APPLY job may have stored a revocation that another client has already seen. */
+bool job_checkpoint_is_current(struct store *store, const struct node_action *read);
 
 /* Check that the last cosigned tree is a prefix of the stored one, which must have at least as
  * many records. This runs before a process first cosigns, because the database may have been

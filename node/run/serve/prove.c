@@ -124,18 +124,14 @@ void serve_prove_status_proof(struct run *run, struct served_request *request)
 bool serve_prove_after_read(struct run *run, struct served_request *request,
                             const struct node_action *read)
 {
-    const struct buffer *checkpoint = read->answer_wait.checkpoint;
     uint32_t level = 0;
-    uint64_t size = 0;
 
     if (request->rpc.kind != RPC_CHECK || !request->rpc.question.check.proof ||
-        checkpoint == NULL || request->rpc.cosignatures_min > 0 ||
+        !job_checkpoint_is_current(run->store, read) || request->rpc.cosignatures_min > 0 ||
         read->answer_wait.boundary_ms + YOUNG_MS < clock_wall_ms() ||
-        ledger_read_size(run->store, &size, NULL) != TALLY_OK ||
-        size > read->answer_wait.size ||
         ledger_read_level(run->store, &level, NULL) != TALLY_OK || level < LEVEL_STATUS_PROOFS)
         return false;
-    serve_prove_status_proof_answer(run, request, buffer_bytes(checkpoint));
+    serve_prove_status_proof_answer(run, request, buffer_bytes(read->answer_wait.checkpoint));
     return true;
 }
 

@@ -91,6 +91,46 @@ START_TEST(a_check_passes_a_block_that_is_not_announced)
 }
 END_TEST
 
+START_TEST(a_proof_does_not_use_a_checkpoint_that_the_store_has_passed)
+{
+    struct job_applied applied;
+
+    (void)read_round(true);
+    const struct node_action *read = lone_node_find(&lone, NODE_ANSWER_WAIT, 0, 0);
+
+    ck_assert(job_checkpoint_is_current(lone.store, read));
+    ck_assert_int_eq(job_apply(lone.store, lone.ledger, large, large, true, &applied, NULL),
+                     TALLY_OK);
+    job_applied_free(&applied);
+    ck_assert(!job_checkpoint_is_current(lone.store, read));
+}
+END_TEST
+
+/* No job finishes for 400 ms, but member 2 keeps replying. */
+static void stall(uint64_t match)
+{
+    for (int i = 0; i < 8; i++) {
+        lone_node_tick(&lone, 50);
+        lone_node_acknowledge(&lone, 2, match);
+    }
+}
+
+START_TEST(a_stalled_apply_does_not_hide_a_commit)
+{
+    (void)read_round(true);
+    stall(large);
+    ck_assert_uint_eq(read_round(true), large);
+    ck_assert(!answered());
+}
+END_TEST
+
+START_TEST(nothing_is_withheld_without_reads)
+{
+    lone_node_tick(&lone, 50);
+    ck_assert_uint_eq(confirm(), large);
+}
+END_TEST
+
 START_TEST(other_reads_wait_for_the_commit_index)
 {
     must_wait_for_apply(false);
@@ -140,6 +180,7 @@ START_TEST(a_new_leader_applies_the_earlier_terms_first)
                                            .term = raft_term(node_raft(lone.node)) + 1};
     const uint64_t term = heartbeat.term + 1;
 
+    (void)read_round(true);
     lone_node_hear(&lone, 3, heartbeat, NULL);
     lone_node_tick(&lone, 400);
     lone_node_hear(
@@ -154,7 +195,7 @@ START_TEST(a_new_leader_applies_the_earlier_terms_first)
 }
 END_TEST
 
-/* With _i == 1 no cosignature arrives, which must not stop the appends. */
+/* With _i == 1 no cosignature arrives, which delays only one block. */
 START_TEST(each_large_block_is_published_while_there_are_reads)
 {
     (void)read_round(true);
@@ -163,14 +204,15 @@ START_TEST(each_large_block_is_published_while_there_are_reads)
     lone_node_acknowledge(&lone, 2, large + 1);
     lone_node_settle(&lone);
     ck_assert_uint_eq(last(), large + 1);
-    if (_i == 0) lone_node_cosign(&lone, 2);
-    for (int i = 0; _i == 1 && i < 12; i++) {
-        lone_node_tick(&lone, 50);
-        lone_node_acknowledge(&lone, 2, large + 1);
-        lone_node_settle(&lone);
-    }
+    if (_i == 0)
+        lone_node_cosign(&lone, 2);
+    else
+        stall(large + 1);
     lone_node_settle(&lone);
     ck_assert_uint_eq(last(), large + 2);
+    lone_node_acknowledge(&lone, 2, large + 2);
+    lone_node_settle(&lone);
+    ck_assert_uint_eq(last(), large + (_i == 0 ? 2 : 3));
 }
 END_TEST
 
@@ -194,6 +236,9 @@ int main(void)
 
     tcase_add_checked_fixture(tcase, open_with_backlog, close_node);
     tcase_add_test(tcase, a_check_passes_a_block_that_is_not_announced);
+    tcase_add_test(tcase, a_proof_does_not_use_a_checkpoint_that_the_store_has_passed);
+    tcase_add_test(tcase, a_stalled_apply_does_not_hide_a_commit);
+    tcase_add_test(tcase, nothing_is_withheld_without_reads);
     tcase_add_test(tcase, other_reads_wait_for_the_commit_index);
     tcase_add_test(tcase, a_small_block_is_announced_at_once);
     tcase_add_test(tcase, a_read_index_announces_the_block);
