@@ -135,8 +135,9 @@ START_TEST(learner_hears_of_the_members_first)
     struct node_keys keys;
 
     lone_node_open_of(&lone, 1);
-    while (status().role != RAFT_LEADER) lone_node_tick(&lone, 100);
+    lone_node_tick(&lone, 300);
     lone_node_settle(&lone);
+    ck_assert_int_eq(status().role, RAFT_LEADER);
     fixture_member(2, &learner, &keys);
     learner.voter = false;
     change_member(MEMBER_ADD, &learner, 2);
@@ -196,6 +197,7 @@ START_TEST(last_voter_asks_nobody)
     ck_assert_uint_eq(status().members_count, 1);
     lone_node_tick(&lone, 1000);
     lone_node_tick(&lone, 1000);
+    lone_node_settle(&lone);
     ck_assert_int_eq(status().role, RAFT_LEADER);
     lone_node_close(&lone);
 }
