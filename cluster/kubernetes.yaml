@@ -63,6 +63,7 @@ spec:
   replicas: 3
   selector: {matchLabels: {app: tally}}
   podManagementPolicy: Parallel # none is ready alone
+  minReadySeconds: 2 # an update stops the next node only when this one has stayed ready
   template:
     metadata: {labels: {app: tally}}
     spec:

@@ -258,6 +258,12 @@ def node_pods():
     return {pod["metadata"]["uid"] for name, pod in listed("pods").items() if name.startswith("node-")}
 
 
+def describe_nodes():
+    logs = ("logs", "--selector=app=tally", "--container=tallyd", "--prefix", "--ignore-errors", "--tail=30")
+    commands = [("get", "pods"), ("events",), logs, (*logs, "--previous")]
+    return "\n".join(run("kubectl", f"--namespace={NAMESPACE}", *words).text for words in commands)
+
+
 def events_are_accepted_during_an_upgrade():
     before, models = node_pods(), []
     helm("upgrade", "--set=nodes.settings.memory_mib=256")
@@ -266,7 +272,8 @@ def events_are_accepted_during_an_upgrade():
         models.append(f"during-{len(models)}")
         record(models[-1])
         status = node_status()
-        check(status.get("readyReplicas", 0) >= 2, f"two nodes are down at once: {status}")
+        if status.get("readyReplicas", 0) < 2:
+            kube.fail(f"two nodes are down at once: {status}\n{describe_nodes()}")
         return status["current"] and status.get("updatedReplicas") == status["readyReplicas"] == 3
 
     eventually(record_until_restarted, "the rolling restart ends", seconds=240)
