@@ -63,7 +63,7 @@ spec:
   replicas: 3
   selector: {matchLabels: {app: tally}}
   podManagementPolicy: Parallel # none is ready alone
-  minReadySeconds: 2 # an update stops the next node only when this one has stayed ready
+  minReadySeconds: 2 # before an update stops the next node (Kubernetes 1.34 and later)
   template:
     metadata: {labels: {app: tally}}
     spec:
