@@ -30,10 +30,11 @@
 #include "formats/record/batch.h"
 
 enum { ROOTS_MAX = 1 << 20 };
-enum { CLIENTS_MAX = 1024, SAMPLES_MAX = 4 << 20, EVENT_SIZE = 1024, BATCH_EVENTS = 900 };
+enum { CLIENTS_MAX = 1024, SAMPLES_MAX = 4 << 20, EVENT_SIZE = 1024 };
+enum { MEDIUM_EVENTS = 64, BATCH_EVENTS = 900 };
 
-enum load { CHECK, PROOF, APPEND, BATCH, DENIED, FORGED, LOG, PROVE, LOADS };
-static const char *const loads[LOADS] = {"check",  "proof",  "append", "batch",
+enum load { CHECK, PROOF, APPEND, MEDIUM, BATCH, DENIED, FORGED, LOG, PROVE, LOADS };
+static const char *const loads[LOADS] = {"check",  "proof",  "append", "medium", "batch",
                                          "denied", "forged", "log",    "prove"};
 
 /* Constant while the threads run. */
@@ -125,7 +126,10 @@ static enum tally_err append(struct tally_client *client, struct arena *arena,
 
     if (load != FORGED || batch->data == NULL) {
         arena_reset(arena, 0);
-        *batch = make_batch(load == BATCH ? BATCH_EVENTS : 1, arena);
+        *batch = make_batch(load == BATCH    ? BATCH_EVENTS
+                            : load == MEDIUM ? MEDIUM_EVENTS
+                                             : 1,
+                            arena);
     }
     enum tally_err err = tally_client_append(client, batch->data, batch->size,
                                              TALLY_ACK_COMMITTED, &result, diag);

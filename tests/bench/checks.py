@@ -27,7 +27,7 @@ PROBES = {"Check": ("check", OTHER), "Check from the flood's address": ("check",
           "Verified check": ("proof", OTHER)}
 FLOODS = {"append": "Single events", "denied": "Denied events", "forged": "Bad signatures", "check": "Checks",
           "proof": "Verified checks", "log": "Log pages of 1,000 records", "prove": "256 receipts a request",
-          "batch": "Batches of 900 events"}
+          "medium": "Batches of 64 events", "batch": "Batches of 900 events"}
 
 
 @dataclasses.dataclass
