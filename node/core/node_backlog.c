@@ -39,6 +39,7 @@ void node_backlog_announce(struct node *node, uint64_t index)
 void node_backlog_note_read(struct node *node)
 {
     node->reads_first_until_ms = node->now_ms + READS_FIRST_MS;
+    (void)node_backlog_commit(node, raft_commit(node->raft)); /* a sole voter sends nothing */
 }
 
 static bool reads_first(const struct node *node)
@@ -65,15 +66,22 @@ bool node_backlog_wants_boundary(const struct node *node)
     return reads_first(node) && node_client_queued_size(node) >= node->config.backlog_size;
 }
 
+/* Return true if our last boundary is unpublished and recent, and publication progresses. */
+static bool checkpoint_expected(const struct node *node)
+{
+    const uint64_t since_ms = node->unpublished_since_ms;
+
+    return node_lead_publishes(node) && node->now_ms < node->boundary_ms + DELAY_MS_MAX &&
+           (since_ms == 0 || node->now_ms < since_ms + DELAY_MS_MAX);
+}
+
 /* Status proofs and reads at followers do wait for a backlog, but not for the queue. While
  * there are reads, each large block is therefore applied and published before the next. */
 bool node_backlog_full(struct node *node)
 {
     const uint64_t last = raft_last_index(node->raft);
-    const bool overdue = node->unpublished_since_ms != 0 &&
-                         node->now_ms >= node->unpublished_since_ms + DELAY_MS_MAX;
 
-    if (node_backlog_wants_boundary(node) && node_lead_publishes(node) && !overdue) return true;
+    if (node_backlog_wants_boundary(node) && checkpoint_expected(node)) return true;
     return unapplied_reach(node, last, NODE_UNAPPLIED_SIZE) ||
            is_large(node, reads_first(node) ? last : raft_commit(node->raft));
 }

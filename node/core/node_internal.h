@@ -187,7 +187,7 @@ struct node {
     uint64_t proposed_ms;       /* when the newest block was proposed */
     uint64_t boundary_ms;       /* when the newest boundary was proposed */
     uint64_t announced;         /* no other member knows of a commit beyond this block */
-    uint64_t withheld_until_ms; /* see node_backlog_commit(); 0: there is no backlog */
+    uint64_t withheld_until_ms; /* see node_backlog_commit(); 0: no backlog or no reads */
     uint64_t reads_first_until_ms; /* see node_backlog_note_read() */
     bool boundary_wanted;          /* even if there are no new records */
 

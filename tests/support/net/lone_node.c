@@ -406,7 +406,12 @@ const struct node_action *lone_node_answer(const struct lone_node *lone, uint64_
 
 void lone_node_cosign(struct lone_node *lone, uint32_t from)
 {
-    const struct ledger_boundary boundary = ledger_boundary(lone->ledger);
+    lone_node_cosign_boundary(lone, from, ledger_boundary(lone->ledger));
+}
+
+void lone_node_cosign_boundary(struct lone_node *lone, uint32_t from,
+                               struct ledger_boundary boundary)
+{
     struct node_message message = {.kind = NODE_MESSAGE_COSIGNATURE};
     struct node_event event = {.type = NODE_MESSAGE};
     struct publish_config *config = malloc(sizeof *config);

@@ -69,8 +69,10 @@ void lone_node_append(struct lone_node *lone, uint64_t handle, struct bytes batc
 /* A member acknowledges all blocks up to `match` in the node's term. */
 void lone_node_acknowledge(struct lone_node *lone, uint32_t from, uint64_t match);
 
-/* A member cosigns the newest boundary. */
+/* A member cosigns the newest boundary, or the given one. */
 void lone_node_cosign(struct lone_node *lone, uint32_t from);
+void lone_node_cosign_boundary(struct lone_node *lone, uint32_t from,
+                               struct ledger_boundary boundary);
 
 /* The oldest kept action of this type, NULL: none. SEND: only messages of this raft type (0:
  * any) to this member (0: any). */

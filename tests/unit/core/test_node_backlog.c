@@ -53,8 +53,7 @@ static uint64_t confirm(void)
     return heartbeat.commit;
 }
 
-/* Completes the round of a read, and returns what confirm() does. */
-static uint64_t read_round(bool store_only)
+static void begin_read(bool store_only)
 {
     struct node_event event = {.type = NODE_WAIT};
 
@@ -64,6 +63,12 @@ static uint64_t read_round(bool store_only)
     event.wait.store_only = store_only;
     event.wait.deadline_ms = lone.now_ms + 1000;
     lone_node_step(&lone, &event);
+}
+
+/* Completes the round of a read, and returns what confirm() does. */
+static uint64_t read_round(bool store_only)
+{
+    begin_read(store_only);
     return confirm();
 }
 
@@ -121,6 +126,25 @@ START_TEST(a_stalled_apply_does_not_hide_a_commit)
     stall(large);
     ck_assert_uint_eq(read_round(true), large);
     ck_assert(!answered());
+}
+END_TEST
+
+/* It sends no message that would end the delay, and a queued append prevents a boundary. */
+START_TEST(a_sole_voter_does_not_hide_a_commit)
+{
+    lone_node_close(&lone);
+    lone_node_open_of(&lone, 1);
+    lone_node_tick(&lone, 300);
+    lone_node_settle(&lone);
+    append(1, NODE_BACKLOG_SIZE);
+    append(2, 100);
+    ck_assert_uint_eq(raft_commit(node_raft(lone.node)), last());
+    begin_read(true);
+    lone_node_tick(&lone, 400);
+    begin_read(true);
+    ck_assert(!answered());
+    lone_node_settle(&lone);
+    ck_assert(answered());
 }
 END_TEST
 
@@ -216,6 +240,27 @@ START_TEST(each_large_block_is_published_while_there_are_reads)
 }
 END_TEST
 
+START_TEST(a_late_checkpoint_does_not_extend_the_wait_for_the_next)
+{
+    struct ledger_boundary boundaries[2];
+
+    (void)read_round(true);
+    lone_node_settle(&lone);
+    for (uint64_t i = 0; i < 2; i++) {
+        append(2 + i, NODE_BACKLOG_SIZE);
+        lone_node_acknowledge(&lone, 2, last());
+        lone_node_settle(&lone);
+        boundaries[i] = ledger_boundary(lone.ledger);
+        stall(last());
+    }
+    ck_assert_uint_lt(boundaries[0].size, boundaries[1].size);
+    lone_node_cosign_boundary(&lone, 2, boundaries[0]);
+    lone_node_settle(&lone);
+    append(4, NODE_BACKLOG_SIZE);
+    ck_assert_uint_eq(last(), large + 3);
+}
+END_TEST
+
 START_TEST(a_small_append_passes_large_ones)
 {
     for (uint64_t handle = 2; handle <= 4; handle++) append(handle, NODE_BACKLOG_SIZE);
@@ -238,6 +283,7 @@ int main(void)
     tcase_add_test(tcase, a_check_passes_a_block_that_is_not_announced);
     tcase_add_test(tcase, a_proof_does_not_use_a_checkpoint_that_the_store_has_passed);
     tcase_add_test(tcase, a_stalled_apply_does_not_hide_a_commit);
+    tcase_add_test(tcase, a_sole_voter_does_not_hide_a_commit);
     tcase_add_test(tcase, nothing_is_withheld_without_reads);
     tcase_add_test(tcase, other_reads_wait_for_the_commit_index);
     tcase_add_test(tcase, a_small_block_is_announced_at_once);
@@ -245,6 +291,7 @@ int main(void)
     tcase_add_test(tcase, a_forwarded_response_announces_the_block);
     tcase_add_test(tcase, a_new_leader_applies_the_earlier_terms_first);
     tcase_add_loop_test(tcase, each_large_block_is_published_while_there_are_reads, 0, 2);
+    tcase_add_test(tcase, a_late_checkpoint_does_not_extend_the_wait_for_the_next);
     tcase_add_test(tcase, a_small_append_passes_large_ones);
     suite_add_tcase(suite, tcase);
     return check_main(suite);
