@@ -243,8 +243,13 @@ enum tally_err safety_file_use_journal(struct safety_file *safety_file,
      * only one intact copy. */
     safety_file->sequence |= HAS_JOURNAL;
     err = write_next(safety_file, &safety_file->data, diag);
-    return err == TALLY_OK ? safety_file_open_fd(path, O_WRONLY, &safety_file->journal_fd, diag)
-                           : err;
+    if (err == TALLY_OK)
+        err = safety_file_open_fd(path, O_WRONLY, &safety_file->journal_fd, diag);
+    /* Linux may cache a file that was read or written at once as one folio, all of which every
+     * entry would mark as dirty. */
+    if (err == TALLY_OK)
+        (void)posix_fadvise(safety_file->journal_fd, 0, 0, POSIX_FADV_DONTNEED);
+    return err;
 }
 
 bool safety_file_can_carry(const struct safety_file *safety_file, struct buffer *const *blocks,

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include "base/os/file.h"
@@ -192,6 +193,18 @@ START_TEST(a_new_safety_file_has_a_new_journal)
 }
 END_TEST
 
+/* The kernel counts a write in the units of its cache, which can be as large as the file. */
+START_TEST(an_entry_does_not_dirty_the_whole_file)
+{
+    struct rusage before, after;
+
+    ck_assert_int_eq(getrusage(RUSAGE_SELF, &before), 0);
+    carry(2);
+    ck_assert_int_eq(getrusage(RUSAGE_SELF, &after), 0);
+    ck_assert_int_lt((after.ru_oublock - before.ru_oublock) * 512, JOURNAL_FILE_SIZE / 2);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("journal");
@@ -204,6 +217,7 @@ int main(void)
     tcase_add_test(cases, one_damaged_byte);
     tcase_add_test(cases, a_lost_journal_is_missed);
     tcase_add_test(cases, a_new_safety_file_has_a_new_journal);
+    tcase_add_test(cases, an_entry_does_not_dirty_the_whole_file);
     suite_add_tcase(suite, cases);
     return check_main(suite);
 }
