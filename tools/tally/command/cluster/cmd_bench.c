@@ -100,6 +100,7 @@ static struct survey survey_nodes(struct cli *cli)
 {
     const struct cluster_options cluster = options_cluster(cli);
     struct survey survey = {0};
+    bool complete = true;
 
     for (const char *url = cluster.urls;;) {
         const size_t size = strcspn(url, ",");
@@ -109,14 +110,17 @@ static struct survey survey_nodes(struct cli *cli)
         if (cluster_open_one(&cluster, url, size, STATUS_TIMEOUT_MS, &client, NULL) !=
                 TALLY_OK ||
             tally_client_status(client, &status, NULL) != TALLY_OK) {
-            tally_client_close(client);
-            return (struct survey){.leader_at = survey.leader_at};
+            cli_note(cli, "%.*s does not respond, so disk writes are not measured", (int)size,
+                     url);
+            complete = false;
+        } else {
+            survey.written += status->disk_written;
+            if (strcmp(status->role, "leader") == 0)
+                survey.leader_at = (size_t)(url - cluster.urls);
+            tally_client_result_free(status);
         }
-        survey.written += status->disk_written;
-        if (strcmp(status->role, "leader") == 0)
-            survey.leader_at = (size_t)(url - cluster.urls);
-        tally_client_result_free(status);
         tally_client_close(client);
+        if (!complete) survey.written = 0;
         if (url[size] == '\0') return survey;
         url += size + 1;
     }
@@ -171,8 +175,12 @@ static enum tally_err print_json(struct cli *cli, const struct report *report)
 
 static void print_times(struct cli *cli, const char *label, const struct bench_times *times)
 {
+    if (times->count == 0) {
+        out_line(cli->output, label, "not measured");
+        return;
+    }
     out_line(
-        cli->output, label, "p50 %.2f ms, p90 %.2f ms, p99 %.2f ms, max %.2f ms (%zu requests)",
+        cli->output, label, "p50 %.2f ms, p90 %.2f ms, p99 %.2f ms, max %.2f ms (%zu samples)",
         bench_percentile(times, 500) / 1e3, bench_percentile(times, 900) / 1e3,
         bench_percentile(times, 990) / 1e3, bench_percentile(times, 1000) / 1e3, times->count);
 }
@@ -235,12 +243,12 @@ static enum tally_err measure(struct cli *cli, const struct bench_load *load,
 
     free(rotated);
     if (err != TALLY_OK) return err;
-    const uint64_t after = survey_nodes(cli).written;
+    const uint64_t after = before.written > 0 ? survey_nodes(cli).written : 0;
     struct report report = {
         .load = load,
         .result = &result,
         .disk = disk,
-        .written = before.written > 0 && after > before.written ? after - before.written : 0,
+        .written = after > before.written ? after - before.written : 0,
         .nodes = 1,
     };
     for (const char *c = cli_text(cli, "cluster"); *c != '\0'; c++)
@@ -374,9 +382,10 @@ const struct cli_command command_bench = {
         "Every 16th request of each client waits for proofs and is reported under 'to proof'. "
         "The other requests wait only for the commit and are reported under 'to commit'. Each "
         "node reports the bytes written by its own process, so list every node in --cluster. "
-        "The clients start at the leader if it is listed.",
-    .examples = "tally bench --cluster=tcp://127.0.0.1:7500 --key=alice --clients=8 --batch=64 "
-                "--duration=10s --disk=/var/lib/tally",
+        "The clients start at the leader if it is listed. With --json, a figure that was not "
+        "measured is 0.",
+    .examples =
+        "tally bench --key=alice --clients=8 --batch=64 --duration=10s --disk=/var/lib/tally",
     .exits = exits,
     .exits_count = CLI_COUNT(exits),
     .run = run,
