@@ -6,6 +6,7 @@ The mutated node is linked from the objects of the build that contains $TALLY_BI
 build/chaos), which must be a build of this source tree. It needs root and Go.
 """
 
+import argparse
 import json
 import os
 import shlex
@@ -64,6 +65,7 @@ def chaos(name: str, folder: Path) -> tuple[int, str]:
 
 def main() -> None:
     """Exit with 0 if Porcupine tells the builds apart."""
+    argparse.ArgumentParser(description=__doc__).parse_args()
     go_module(HERE / "porcupine_judge")
     subprocess.run(["go", "test", "."], cwd=HERE / "porcupine_judge", check=True)
     programs.build()
