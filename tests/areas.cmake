@@ -48,7 +48,7 @@ tally_area(rules
 
 tally_area(consensus
   TESTS unit/raft/ unit/core/ unit/net/ "scenario/.*" "sim/(sanitized|test_.*)" "fuzz/(peer|raft)"
-    "process/test_(catch_up|follower|kill9|restored|single)"
+    "process/test_(bench_report|catch_up|follower|kill9|restored|single)"
   PROGRAMS steady)
 tally_area(storage
   TESTS unit/ledger/ "store/.*" fuzz/files "process/test_(check|recover)")
