@@ -152,6 +152,7 @@ START_TEST(nothing_is_withheld_without_reads)
 {
     lone_node_tick(&lone, 50);
     ck_assert_uint_eq(confirm(), large);
+    must_wait_for_apply(true);
 }
 END_TEST
 
