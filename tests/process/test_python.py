@@ -66,9 +66,9 @@ def main():
     good(programs / "python", *PIP, "--no-build-isolation", *("--config-settings=" + setting for setting in settings),
          "--target", installed, str(archive).removesuffix(".tar.gz"), timeout=500)
     os.environ["PYTHONPATH"] = str(installed)
-    good(programs / "ruff", "check", PACKAGE)
-    good(programs / "ruff", "format", "--check", PACKAGE)
-    good(programs / "mypy", "src", "declare.py", cwd=PACKAGE)
+    good(programs / "ruff", "check", "--no-cache", PACKAGE)
+    good(programs / "ruff", "format", "--no-cache", "--check", PACKAGE)
+    good(programs / "mypy", "--cache-dir", BUILD / "mypy", "src", "declare.py", cwd=PACKAGE)
     files = [PACKAGE / "tests" / ("test_%s.py" % name) for name in with_server] or [PACKAGE / "tests"]
     if isolated:
         files = [PACKAGE / "tests/real_litellm/check_proxy.py"]
