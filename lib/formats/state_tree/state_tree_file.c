@@ -93,6 +93,17 @@ const struct node *state_tree_look(struct state_tree *state_tree, int fd,
     return node;
 }
 
+bool state_tree_read_sides(int fd, const struct side *side, struct side ret_sides[2])
+{
+    struct state_tree_node_buffer buffer = {{0}};
+
+    if (hash_is_zero(&side->hash) || side->filed % 8 > 0) return true;
+    const struct fork *fork = (const struct fork *)read_node(fd, side, 0, &buffer);
+
+    if (fork != NULL) memcpy(ret_sides, fork->sides, sizeof fork->sides);
+    return fork != NULL;
+}
+
 static bool fetch(struct state_tree *state_tree, struct side *side,
                   const struct state_tree_leaf *leaves, size_t count, uint32_t depth)
 {

@@ -1,5 +1,6 @@
 /* state_tree_internal - Data structures shared by the files that implement the state tree.
  *   state_tree.c        tree updates and versions
+ *   state_tree_copy.c   copying changed nodes to another tree
  *   state_tree_prove.c  proof generation
  *   state_tree_file.c   saving and loading */
 #ifndef STATE_TREE_STATE_TREE_INTERNAL_H
@@ -87,6 +88,9 @@ void state_tree_hash_leaves(const struct state_tree_leaf *leaves, size_t count, 
 const struct node *state_tree_look(struct state_tree *state_tree, int fd,
                                    const struct side *side, uint32_t depth,
                                    struct state_tree_node_buffer *buffer);
+/* If `side` refers to a fork in the file `fd`, read the fork's sides. Otherwise leave
+ * `ret_sides` unchanged. Returns false if the fork does not match its hash. */
+bool state_tree_read_sides(int fd, const struct side *side, struct side ret_sides[2]);
 /* Load all nodes on the paths to `leaves`, which must be sorted. Returns false if the file is
  * damaged. */
 bool state_tree_fetch(struct state_tree *state_tree, const struct state_tree_leaf *leaves,

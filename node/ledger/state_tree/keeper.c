@@ -17,7 +17,7 @@
 /* Each failed save doubles the wait for the next. Beyond this limit, the notes are too many to
  * keep and are discarded. */
 enum { DUE_MAX = 8 * KEEPER_DUE };
-enum { CHANGE_COST = 200 }; /* bytes that a save needs to read and sort one changed leaf */
+enum { CHANGE_COST = 200 }; /* bytes that startup needs to read and sort one changed leaf */
 
 /* A snapshot in the file, and the first note that it lacks. */
 struct file_mark {
@@ -30,8 +30,9 @@ struct job {
     pthread_t thread;
     bool begun;
     atomic_bool done;
-    struct file_mark from, to;
-    struct tally_hash root; /* at `to` */
+    uint64_t from_size; /* of the file at the previous mark */
+    struct file_mark to;
+    struct state_tree *changes; /* the changed nodes of the tree at `to` */
     enum tally_err err;
     struct tally_diag diag;
 };
@@ -139,11 +140,11 @@ static int compare_changes(const void *a, const void *b)
     return order != 0 ? order : (x->note < y->note) - (x->note > y->note);
 }
 
-/* Read the consecutive notes from changes->next up to, but excluding, `end`. */
-static enum tally_err read_changes(struct store *store, uint64_t end, struct changes *changes,
+/* Read the consecutive notes from changes->next on. */
+static enum tally_err read_changes(struct store *store, struct changes *changes,
                                    struct tally_diag *diag)
 {
-    while (changes->next < end) {
+    for (;;) {
         struct store_value note;
         struct entry_key key;
 
@@ -218,7 +219,7 @@ enum tally_err keeper_restore(struct state_tree_keeper *keeper, const struct tal
     struct changes changes = {.next = keeper->stored.first};
 
     keeper->mark = keeper->stored;
-    if (err == TALLY_OK) err = read_changes(keeper->store, UINT64_MAX, &changes, diag);
+    if (err == TALLY_OK) err = read_changes(keeper->store, &changes, diag);
     if (err == TALLY_OK)
         *ret_state_tree = bring_forward(keeper->path, &keeper->mark.size, &changes, root);
     keeper->filed = *ret_state_tree != NULL;
@@ -244,19 +245,12 @@ static bool may_save(void *context)
     return keeper_may_write(context);
 }
 
-/* Replace the nodes in memory with those of the snapshot in `path` and of the notes from
- * mark.first on. Returns false, and changes nothing, if they do not give the same root. */
-static bool reload(struct state_tree_keeper *keeper, struct state_tree *state_tree,
-                   const char *path, struct file_mark mark)
+/* Drop from memory the nodes that the snapshot in `path` at `size` has. Returns false, and
+ * changes nothing, if the snapshot cannot be used. */
+static bool reload(struct state_tree *state_tree, const char *path, uint64_t size)
 {
-    struct changes changes = {.next = mark.first};
-    struct state_tree *loaded = NULL;
-    struct tally_hash root;
+    struct state_tree *loaded = state_tree_rebase(state_tree, path, size);
 
-    state_tree_root(state_tree, &root);
-    if (read_changes(keeper->store, keeper->next, &changes, NULL) == TALLY_OK)
-        loaded = bring_forward(path, &mark.size, &changes, &root);
-    free(changes.items);
     if (loaded == NULL) return false;
     state_tree_replace(state_tree, loaded);
     return true;
@@ -268,22 +262,22 @@ static bool is_large(const struct state_tree_keeper *keeper,
     return state_tree_memory(state_tree).current > keeper->limit / 2;
 }
 
-/* Call this after a successful save, when all notes are in the store. */
+/* Call this after a successful save. */
 static void evict(struct state_tree_keeper *keeper, struct state_tree *state_tree)
 {
     if (keeper->filed && (keeper->parked || is_large(keeper, state_tree)) &&
-        reload(keeper, state_tree, keeper->path, keeper->mark))
+        reload(state_tree, keeper->path, keeper->mark.size))
         keeper->parked = false;
 }
 
 void keeper_park(struct state_tree_keeper *keeper, struct state_tree *state_tree)
 {
-    struct file_mark mark = {.first = keeper->next};
+    uint64_t size = 0;
 
     if (keeper->path[0] == '\0' || keeper->cannot_park || !is_large(keeper, state_tree)) return;
-    keeper->cannot_park = state_tree_save(state_tree, keeper->part, may_save, keeper,
-                                          &mark.size, NULL) != TALLY_OK ||
-                          !reload(keeper, state_tree, keeper->part, mark);
+    keeper->cannot_park =
+        state_tree_save(state_tree, keeper->part, may_save, keeper, &size, NULL) != TALLY_OK ||
+        !reload(state_tree, keeper->part, size);
     if (!keeper->cannot_park) keeper->parked = true;
 }
 
@@ -325,17 +319,19 @@ static void *save_beside(void *context)
 {
     struct state_tree_keeper *keeper = context;
     struct job *job = &keeper->job;
-    struct changes changes = {.next = job->from.first};
-    struct state_tree *state_tree = NULL;
 
     (void)pthread_setname_np(pthread_self(), "map");
-    if (read_changes(keeper->store, job->to.first, &changes, NULL) == TALLY_OK)
-        state_tree = bring_forward(keeper->path, &job->from.size, &changes, &job->root);
+    struct state_tree *state_tree =
+        state_tree_rebase(job->changes, keeper->path, job->from_size);
+
+    /* A save can fail after it has replaced the file. */
+    if (state_tree == NULL)
+        state_tree = state_tree_rebase(job->changes, keeper->path, STATE_TREE_FILE_END);
+    state_tree_close(job->changes);
     job->err = state_tree == NULL ? TALLY_E_CORRUPT
                                   : state_tree_save(state_tree, keeper->path, may_save, keeper,
                                                     &job->to.size, &job->diag);
     state_tree_close(state_tree);
-    free(changes.items);
     atomic_store(&job->done, true);
     return NULL;
 }
@@ -344,11 +340,12 @@ static void job_begin(struct state_tree_keeper *keeper, const struct state_tree 
 {
     struct job *job = &keeper->job;
 
-    job->from = keeper->mark;
+    job->from_size = keeper->mark.size;
     job->to.first = keeper->next;
-    state_tree_root(state_tree, &job->root);
+    job->changes = state_tree_copy_changes(state_tree);
     atomic_store(&job->done, false);
     job->begun = pthread_create(&job->thread, NULL, save_beside, keeper) == 0;
+    if (!job->begun) state_tree_close(job->changes);
     keeper->weight = 0;
 }
 

@@ -2,15 +2,15 @@
  *
  * A file beside the store holds a snapshot of the tree. Leaves that changed since then are
  * logged as "notes" in STORE_META, in the same write as their entries. When enough notes
- * accumulate, a background thread loads the snapshot into a tree of its own, applies the notes
- * and saves the result. The notes are then erased.
+ * accumulate, a background thread gets a copy of the changed nodes and saves those that the
+ * snapshot lacks. The notes are then erased.
  *
  * The stored notes are contiguous up to the last flush, so they give the same tree from any
  * snapshot that is not older than the first note. The file is not trusted: a restored tree is
  * used only if it has the expected root. Losing the file only makes the next startup slower.
  *
  * The keeper also holds the tree within its share of the memory budget (store/budget.h). After
- * a save, a tree that has grown large is replaced with the snapshot and the newer notes. If the
+ * a save, a tree that has grown large keeps only the nodes that the snapshot lacks. If the
  * tree grows faster than it is saved, keeper_flushed() waits for the save.
  *
  * Only one thread at a time may use a keeper. */

@@ -1,0 +1,174 @@
+/* Goal: a rebased tree equals its source, and holds only what the file lacks.
+ * Method: seeded sequences of changes, saves and evictions, beside a tree that stays in memory.
+ * The root is copied, so only proofs of all leaves show that the nodes below it are right. */
+#include "formats/state_tree/state_tree.h"
+
+#include <check.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "crypto/hash.h"
+#include "support/check_main.h"
+#include "support/folder.h"
+
+enum { KEYS = 400, STEPS = 60, SEEDS = 12, PROOF_MAX = 16384 };
+
+static char folder[64], path[96];
+static struct state_tree *tree, *reference;
+static struct state_tree_leaf leaves[KEYS]; /* zeros until a key is set */
+static uint64_t size, version;
+
+static void set(uint64_t key, uint64_t value)
+{
+    hash_sha256(&key, sizeof key, &leaves[key].key_path);
+    if (key % 4 == 0) leaves[key].key_path.bytes[0] = 0; /* for forks with an empty side */
+    hash_sha256(&value, sizeof value, &leaves[key].value);
+    ck_assert(state_tree_put(tree, &leaves[key], 1));
+    ck_assert(state_tree_put(reference, &leaves[key], 1));
+}
+
+static void save(struct state_tree *source)
+{
+    ck_assert_int_eq(state_tree_save(source, path, NULL, NULL, &size, NULL), TALLY_OK);
+}
+
+static struct state_tree *rebased(const struct state_tree *source)
+{
+    struct state_tree *result = state_tree_rebase(source, path, size);
+
+    ck_assert_ptr_nonnull(result);
+    return result;
+}
+
+static void save_and_close(struct state_tree *changes)
+{
+    struct state_tree *whole = rebased(changes);
+
+    state_tree_close(changes);
+    save(whole);
+    state_tree_close(whole);
+}
+
+static void keep(void)
+{
+    state_tree_keep(tree, ++version);
+    state_tree_keep(reference, version);
+}
+
+static void compare_proofs(void)
+{
+    static uint8_t found[PROOF_MAX], expected[PROOF_MAX];
+
+    for (size_t key = 0; key < KEYS; key++) {
+        struct bytes_writer one = bytes_writer(found, sizeof found);
+        struct bytes_writer other = bytes_writer(expected, sizeof expected);
+
+        if (hash_is_zero(&leaves[key].value)) continue;
+        ck_assert(state_tree_prove(tree, version, &leaves[key], 1, &one) == TALLY_OK &&
+                  state_tree_prove(reference, version, &leaves[key], 1, &other) == TALLY_OK &&
+                  memcmp(found, expected, sizeof found) == 0);
+    }
+}
+
+static void begin(void)
+{
+    folder_make(folder, sizeof folder);
+    snprintf(path, sizeof path, "%s/map", folder);
+    memset(leaves, 0, sizeof leaves);
+    tree = state_tree_open();
+    reference = state_tree_open();
+    set(0, 0);
+    save(tree);
+}
+
+static void end(void)
+{
+    state_tree_close(tree);
+    state_tree_close(reference);
+    folder_remove(folder);
+}
+
+/* There are two values, so a subtree often returns to an earlier state. */
+START_TEST(changes_during_saves_survive_eviction)
+{
+    unsigned seed = (unsigned)_i;
+    struct state_tree *changes = NULL; /* of the save in progress */
+
+    for (int step = 1; step <= STEPS; step++) {
+        for (int count = rand_r(&seed) % step; count > 0; count--) {
+            const int key = rand_r(&seed) % (step * KEYS / STEPS);
+
+            set((uint64_t)key, (uint64_t)rand_r(&seed) % 2);
+        }
+        keep();
+        if (rand_r(&seed) % 3 == 0) continue;
+        if (changes == NULL) {
+            changes = state_tree_copy_changes(tree);
+            continue;
+        }
+        save_and_close(changes);
+        changes = NULL;
+        if (rand_r(&seed) % 2 == 0) continue;
+        state_tree_replace(tree, rebased(tree));
+        if (rand_r(&seed) % 2 == 0) keep(); /* otherwise the version has the previous nodes */
+        compare_proofs();
+    }
+    state_tree_close(changes);
+}
+END_TEST
+
+static void fill_and_save(void)
+{
+    for (uint64_t key = 0; key < KEYS; key++) set(key, 0);
+    save_and_close(state_tree_copy_changes(tree));
+}
+
+START_TEST(only_the_difference_stays_in_memory)
+{
+    fill_and_save();
+    set(1, 1);
+    state_tree_replace(tree, rebased(tree));
+    ck_assert_uint_lt(state_tree_memory(tree).current,
+                      state_tree_memory(reference).current / 10);
+    set(1, 0);
+    state_tree_replace(tree, rebased(tree));
+    ck_assert_uint_eq(state_tree_memory(tree).current, 0);
+}
+END_TEST
+
+START_TEST(a_snapshot_without_the_evicted_nodes_is_refused)
+{
+    const uint64_t older = size;
+
+    fill_and_save();
+    state_tree_replace(tree, rebased(tree));
+    set(1, 1);
+    ck_assert_ptr_null(state_tree_rebase(tree, path, older));
+}
+END_TEST
+
+/* The file ends with the root's right child, the root and the trailer. */
+START_TEST(a_damaged_fork_is_refused)
+{
+    enum { FORK = 80, TRAILER = 64 };
+
+    fill_and_save();
+    for (uint64_t key = 0; key < KEYS; key++) set(key, 1);
+    folder_flip(path, (long)(size - TRAILER - FORK - FORK), 1);
+    ck_assert_ptr_null(state_tree_rebase(tree, path, size));
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("state tree copy");
+    TCase *tcase = tcase_create("all");
+
+    tcase_add_checked_fixture(tcase, begin, end);
+    tcase_add_loop_test(tcase, changes_during_saves_survive_eviction, 0, SEEDS);
+    tcase_add_test(tcase, only_the_difference_stays_in_memory);
+    tcase_add_test(tcase, a_snapshot_without_the_evicted_nodes_is_refused);
+    tcase_add_test(tcase, a_damaged_fork_is_refused);
+    suite_add_tcase(suite, tcase);
+    return check_main(suite);
+}
