@@ -34,7 +34,9 @@ struct node *state_tree_node_new(struct state_tree *state_tree, uint32_t leaves_
 {
     struct node *node = alloc_or_stop(state_tree_node_size(leaves_count));
 
-    *node = (struct node){.leaves_count = leaves_count, .fresh = true};
+    *node = (struct node){.generation = state_tree->generation,
+                          .leaves_count = (uint8_t)leaves_count,
+                          .fresh = true};
     atomic_fetch_add_explicit(&state_tree->current_size, node_cost(node), memory_order_relaxed);
     return node;
 }

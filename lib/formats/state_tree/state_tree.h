@@ -9,7 +9,7 @@
  *
  * A tree can be saved to a file. A loaded tree reads nodes on demand and checks each against
  * its parent's hash. Without the file, the caller must insert all leaves again. To
- * evict nodes from memory, pass the result of state_tree_rebase() to state_tree_replace().
+ * evict nodes from memory, pass an attached copy of the changes to state_tree_replace().
  *
  * Each leaf in memory takes about 90 bytes. Running out of memory ends the process. One
  * thread may modify the tree while any number of threads call state_tree_prove(). */
@@ -83,17 +83,17 @@ enum { STATE_TREE_FILE_END = 0 }; /* replaced by the file's current size */
 TALLY_NODISCARD bool state_tree_load(struct state_tree *state_tree, const char *path,
                                      uint64_t *size);
 
-/* The next two functions do not change `state_tree`, but only the thread that modifies it may
- * call them. The caller closes the result, which shares no memory with it. */
-
-/* Return a tree that equals the current one, and holds in memory only the nodes in which it
- * differs from the tree that was saved in `path` at `size`. Returns NULL if that tree cannot be
- * read, or lacks a node that `state_tree` does not have in memory. It lacks none if it is any
- * state that `state_tree` has had since it was loaded or replaced. */
-struct state_tree *state_tree_rebase(const struct state_tree *state_tree, const char *path,
-                                     uint64_t size);
-/* Copy the nodes that have changed since the tree was loaded or replaced, without I/O. The only
- * use of the result is as the argument of state_tree_rebase(), on any thread. */
-struct state_tree *state_tree_copy_changes(const struct state_tree *state_tree);
+/* Return a number that identifies the changes from now on. The first generation is 0. */
+uint32_t state_tree_begin_generation(struct state_tree *state_tree);
+/* Copy the nodes that have changed since generation `since` began, without I/O. Only the thread
+ * that modifies the tree may call this. The caller owns the copy, and may pass it to another
+ * thread. The copy can only be attached or closed. */
+struct state_tree *state_tree_copy_changes(const struct state_tree *state_tree, uint32_t since);
+/* Make `copy` a complete tree, which reads its other nodes from the tree that was saved in
+ * `path` at `size`. Returns false if the saved tree cannot be read or lacks one of them; the
+ * call may then be repeated. A saved tree lacks none if the source had that state between the
+ * start of `since` and the copy, and does not itself read from a newer saved tree. */
+TALLY_NODISCARD bool state_tree_attach(struct state_tree *copy, const char *path,
+                                       uint64_t size);
 
 #endif

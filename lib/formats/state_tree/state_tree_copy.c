@@ -1,67 +1,71 @@
-/* Copies the nodes that a saved tree lacks, together with their hashes. That is several times
- * cheaper than inserting the changed leaves again. */
+/* Copies the nodes that a saved tree lacks, together with their hashes, so that the changed
+ * leaves need not be inserted and hashed again. */
 #include <string.h>
 
+#include "base/assert.h"
 #include "crypto/hash.h"
 #include "formats/state_tree/state_tree_internal.h"
 
-/* Make `to` a copy of `from`, whose node is in memory. For a fork, returns the two sides of the
- * copy, which are empty. Returns NULL for a bucket. */
-static struct side *copy_node(struct state_tree *owner, const struct side *from,
-                              struct side *to)
+uint32_t state_tree_begin_generation(struct state_tree *state_tree)
 {
-    const uint32_t count = from->node->leaves_count;
-
-    *to = (struct side){.hash = from->hash, .node = state_tree_node_new(owner, count)};
-    if (count == 0) return memset(((struct fork *)to->node)->sides, 0, 2 * sizeof *to);
-    memcpy(((struct bucket *)to->node)->leaves, ((const struct bucket *)from->node)->leaves,
-           count * sizeof(struct state_tree_leaf));
-    return NULL;
+    return ++state_tree->generation;
 }
 
-static void copy_changes(struct state_tree *owner, const struct side *from, struct side *to)
+/* No node is older than its children, so this visits only the nodes that it copies. */
+static struct side copy_changes(struct state_tree *owner, const struct side *side,
+                                uint32_t since)
 {
-    to->hash = from->hash;
-    if (from->node == NULL || from->filed != 0) return;
-    struct side *sides = copy_node(owner, from, to);
+    const struct node *node = side->node;
+    struct side copy = {.hash = side->hash};
 
-    for (int i = 0; sides != NULL && i < 2; i++)
-        copy_changes(owner, &((const struct fork *)from->node)->sides[i], &sides[i]);
-}
+    if (node == NULL || side->filed != 0 || node->generation < since) return copy;
+    copy.node = state_tree_node_new(owner, node->leaves_count);
+    memcpy(copy.node, node, state_tree_node_size(node->leaves_count));
+    copy.node->fresh = true;
+    if (node->leaves_count > 0) return copy;
+    struct side *sides = ((struct fork *)copy.node)->sides;
 
-struct state_tree *state_tree_copy_changes(const struct state_tree *state_tree)
-{
-    struct state_tree *copy = state_tree_open();
-
-    copy_changes(copy, &state_tree->root, &copy->root);
+    sides[0] = copy_changes(owner, &sides[0], since);
+    sides[1] = copy_changes(owner, &sides[1], since);
     return copy;
 }
 
-/* Make `to`, which is empty or in the file of `owner`, equal to `from`. */
-static bool rebase(struct state_tree *owner, const struct side *from, struct side *to)
+struct state_tree *state_tree_copy_changes(const struct state_tree *state_tree, uint32_t since)
 {
-    const struct side saved = *to;
+    struct state_tree *copy = state_tree_open();
 
-    if (hash_equal(&from->hash, &saved.hash)) return true;
-    if (from->node == NULL) return false;
-    struct side *sides = copy_node(owner, from, to);
-
-    if (sides == NULL) return true;
-    if (!state_tree_read_sides(owner->file.fd, &saved, sides)) return false;
-    const struct fork *fork = (const struct fork *)from->node;
-
-    return rebase(owner, &fork->sides[0], &sides[0]) &&
-           rebase(owner, &fork->sides[1], &sides[1]);
+    copy->root = copy_changes(copy, &state_tree->root, since);
+    return copy;
 }
 
-struct state_tree *state_tree_rebase(const struct state_tree *state_tree, const char *path,
-                                     uint64_t size)
+/* Give the subtrees below `side` that are not in memory their positions in the file. `saved` is
+ * what the file has at the same place in the tree. */
+static bool attach(int fd, struct side *side, const struct side *saved)
 {
-    struct state_tree *loaded = state_tree_open();
+    struct side below[2] = {0};
 
-    if (state_tree_load(loaded, path, &size) &&
-        rebase(loaded, &state_tree->root, &loaded->root))
-        return loaded;
-    state_tree_close(loaded);
-    return NULL;
+    if (side->node == NULL) {
+        side->filed = saved->filed;
+        return hash_equal(&side->hash, &saved->hash);
+    }
+    if (side->node->leaves_count > 0) return true;
+    struct side *sides = ((struct fork *)side->node)->sides;
+
+    return state_tree_read_sides(fd, saved, below) && attach(fd, &sides[0], &below[0]) &&
+           attach(fd, &sides[1], &below[1]);
+}
+
+bool state_tree_attach(struct state_tree *copy, const char *path, uint64_t size)
+{
+    ASSERT(copy->file.fd < 0);
+    struct state_tree *saved = state_tree_open();
+    const bool attached = state_tree_load(saved, path, &size) &&
+                          attach(saved->file.fd, &copy->root, &saved->root);
+
+    if (attached) {
+        copy->file = saved->file;
+        saved->file.fd = -1;
+    }
+    state_tree_close(saved);
+    return attached;
 }

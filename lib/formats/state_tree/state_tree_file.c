@@ -72,7 +72,7 @@ static const struct node *read_node(int fd, const struct side *side, uint32_t de
         fork->sides[1] = get_side(&reader);
         state_tree_hash_sides(&fork->sides[0].hash, &fork->sides[1].hash, &hash);
     } else {
-        bucket->node.leaves_count = count;
+        bucket->node.leaves_count = (uint8_t)count;
         memcpy(bucket->leaves, bytes, size);
         if (!are_bucket(bucket->leaves, count, depth)) return NULL;
         state_tree_hash_leaves(bucket->leaves, count, depth, &hash);

@@ -23,8 +23,9 @@ struct side {
 };
 
 struct node {
-    uint32_t leaves_count; /* 0 for a fork */
-    bool fresh;            /* made after the newest version was retained; writer only */
+    uint32_t generation;  /* in which it was made; 0 if it was read from the file */
+    uint8_t leaves_count; /* 0 for a fork */
+    bool fresh;           /* made after the newest version was retained; writer only */
 };
 struct fork {
     struct node node;
@@ -61,7 +62,8 @@ struct state_tree {
     struct side root;              /* the current root; writer only */
     struct state_tree_leaf *merge; /* scratch space for updating a bucket */
     size_t merge_capacity;
-    bool shared; /* a retained version uses nodes or the file of the current tree */
+    uint32_t generation; /* of new nodes */
+    bool shared;         /* a retained version uses nodes or the file of the current tree */
     atomic_size_t current_size, retained_size; /* see struct state_tree_memory */
     pthread_mutex_t lock; /* guards the rest, except the newest version's `old` and `size` */
     struct version versions[STATE_TREE_KEPT];
@@ -74,7 +76,7 @@ struct state_tree {
     } file;
 };
 
-/* Allocate a node of the current tree. Only its `leaves_count` and `fresh` are set. */
+/* Allocate a node of the current tree. Its sides or leaves are not set. */
 struct node *state_tree_node_new(struct state_tree *state_tree, uint32_t leaves_count);
 /* Return the bytes of a node's struct. */
 size_t state_tree_node_size(uint32_t leaves_count);

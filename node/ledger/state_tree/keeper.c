@@ -21,8 +21,9 @@ enum { CHANGE_COST = 200 }; /* bytes that startup needs to read and sort one cha
 
 /* A snapshot in the file, and the first note that it lacks. */
 struct file_mark {
-    uint64_t size;  /* of the file, when it was saved */
-    uint64_t first; /* number of a note */
+    uint64_t size;       /* of the file, when it was saved */
+    uint64_t first;      /* number of a note */
+    uint32_t generation; /* the first one of the tree that it lacks; not stored */
 };
 
 /* A background save from one mark to the next. Its thread owns it until `done` is set. */
@@ -245,14 +246,25 @@ static bool may_save(void *context)
     return keeper_may_write(context);
 }
 
-/* Drop from memory the nodes that the snapshot in `path` at `size` has. Returns false, and
- * changes nothing, if the snapshot cannot be used. */
-static bool reload(struct state_tree *state_tree, const char *path, uint64_t size)
+/* Return the mark for a save of the tree as it is now. The save sets its size. */
+static struct file_mark new_mark(const struct state_tree_keeper *keeper,
+                                 struct state_tree *state_tree)
 {
-    struct state_tree *loaded = state_tree_rebase(state_tree, path, size);
+    return (struct file_mark){.first = keeper->next,
+                              .generation = state_tree_begin_generation(state_tree)};
+}
 
-    if (loaded == NULL) return false;
-    state_tree_replace(state_tree, loaded);
+/* Drop from memory the nodes that the snapshot in `path` has. Returns false, and changes
+ * nothing, if the snapshot cannot be used. */
+static bool reload(struct state_tree *state_tree, const char *path, struct file_mark mark)
+{
+    struct state_tree *copy = state_tree_copy_changes(state_tree, mark.generation);
+
+    if (!state_tree_attach(copy, path, mark.size)) {
+        state_tree_close(copy);
+        return false;
+    }
+    state_tree_replace(state_tree, copy);
     return true;
 }
 
@@ -266,18 +278,18 @@ static bool is_large(const struct state_tree_keeper *keeper,
 static void evict(struct state_tree_keeper *keeper, struct state_tree *state_tree)
 {
     if (keeper->filed && (keeper->parked || is_large(keeper, state_tree)) &&
-        reload(state_tree, keeper->path, keeper->mark.size))
+        reload(state_tree, keeper->path, keeper->mark))
         keeper->parked = false;
 }
 
 void keeper_park(struct state_tree_keeper *keeper, struct state_tree *state_tree)
 {
-    uint64_t size = 0;
-
     if (keeper->path[0] == '\0' || keeper->cannot_park || !is_large(keeper, state_tree)) return;
-    keeper->cannot_park =
-        state_tree_save(state_tree, keeper->part, may_save, keeper, &size, NULL) != TALLY_OK ||
-        !reload(state_tree, keeper->part, size);
+    struct file_mark mark = new_mark(keeper, state_tree);
+
+    keeper->cannot_park = state_tree_save(state_tree, keeper->part, may_save, keeper,
+                                          &mark.size, NULL) != TALLY_OK ||
+                          !reload(state_tree, keeper->part, mark);
     if (!keeper->cannot_park) keeper->parked = true;
 }
 
@@ -301,7 +313,7 @@ void keeper_renew(struct state_tree_keeper *keeper, struct state_tree *state_tre
     if (keeper->path[0] == '\0') return;
     ASSERT(!keeper->job.begun);
     state_tree_remove(keeper->path);
-    keeper->mark = (struct file_mark){.first = keeper->next};
+    keeper->mark = new_mark(keeper, state_tree);
     keeper->filed = state_tree_save(state_tree, keeper->path, may_save, keeper,
                                     &keeper->mark.size, &keeper->failure) == TALLY_OK;
     keeper->weight = 0;
@@ -321,28 +333,24 @@ static void *save_beside(void *context)
     struct job *job = &keeper->job;
 
     (void)pthread_setname_np(pthread_self(), "map");
-    struct state_tree *state_tree =
-        state_tree_rebase(job->changes, keeper->path, job->from_size);
-
-    /* A save can fail after it has replaced the file. */
-    if (state_tree == NULL)
-        state_tree = state_tree_rebase(job->changes, keeper->path, STATE_TREE_FILE_END);
+    job->err = TALLY_E_CORRUPT;
+    /* The previous save may have failed after it had replaced the file. */
+    if (state_tree_attach(job->changes, keeper->path, job->from_size) ||
+        state_tree_attach(job->changes, keeper->path, STATE_TREE_FILE_END))
+        job->err = state_tree_save(job->changes, keeper->path, may_save, keeper, &job->to.size,
+                                   &job->diag);
     state_tree_close(job->changes);
-    job->err = state_tree == NULL ? TALLY_E_CORRUPT
-                                  : state_tree_save(state_tree, keeper->path, may_save, keeper,
-                                                    &job->to.size, &job->diag);
-    state_tree_close(state_tree);
     atomic_store(&job->done, true);
     return NULL;
 }
 
-static void job_begin(struct state_tree_keeper *keeper, const struct state_tree *state_tree)
+static void job_begin(struct state_tree_keeper *keeper, struct state_tree *state_tree)
 {
     struct job *job = &keeper->job;
 
     job->from_size = keeper->mark.size;
-    job->to.first = keeper->next;
-    job->changes = state_tree_copy_changes(state_tree);
+    job->to = new_mark(keeper, state_tree);
+    job->changes = state_tree_copy_changes(state_tree, keeper->mark.generation);
     atomic_store(&job->done, false);
     job->begun = pthread_create(&job->thread, NULL, save_beside, keeper) == 0;
     if (!job->begun) state_tree_close(job->changes);

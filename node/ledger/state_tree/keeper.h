@@ -2,8 +2,8 @@
  *
  * A file beside the store holds a snapshot of the tree. Leaves that changed since then are
  * logged as "notes" in STORE_META, in the same write as their entries. When enough notes
- * accumulate, a background thread gets a copy of the changed nodes and saves those that the
- * snapshot lacks. The notes are then erased.
+ * accumulate, a background thread gets a copy of the nodes that the snapshot lacks, and saves
+ * them. The notes are then erased.
  *
  * The stored notes are contiguous up to the last flush, so they give the same tree from any
  * snapshot that is not older than the first note. The file is not trusted: a restored tree is

@@ -171,6 +171,22 @@ START_TEST(file_was_written_again)
 }
 END_TEST
 
+/* A save that fails after its rename leaves a file that the keeper does not know. */
+START_TEST(a_replaced_file_is_appended_to)
+{
+    uint64_t size = 0;
+
+    until_saved();
+    change(10);
+    ck_assert_int_eq(state_tree_save(reference, path, NULL, NULL, &size, NULL), TALLY_OK);
+    until_saved();
+    ck_assert_int_gt(file_size(), (off_t)size);
+    ck_assert_int_lt(file_size(), (off_t)(size + size / 4));
+    start_again();
+    ck_assert_ptr_nonnull(state_tree);
+}
+END_TEST
+
 START_TEST(older_file_is_not_taken)
 {
     const off_t size = file_size();
@@ -279,6 +295,7 @@ int main(void)
     tcase_add_loop_test(tcase, ends_anywhere, 3, 6);
     tcase_add_test(tcase, half_a_save);
     tcase_add_test(tcase, file_was_written_again);
+    tcase_add_test(tcase, a_replaced_file_is_appended_to);
     tcase_add_test(tcase, older_file_is_not_taken);
     tcase_add_test(tcase, little_space);
     tcase_add_test(tcase, space_ends_while_it_is_written);

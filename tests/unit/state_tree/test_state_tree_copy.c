@@ -1,4 +1,4 @@
-/* Goal: a rebased tree equals its source, and holds only what the file lacks.
+/* Goal: an attached copy equals its source, and holds only what the file lacks.
  * Method: seeded sequences of changes, saves and evictions, beside a tree that stays in memory.
  * The root is copied, so only proofs of all leaves show that the nodes below it are right. */
 #include "formats/state_tree/state_tree.h"
@@ -11,12 +11,13 @@
 #include "support/check_main.h"
 #include "support/folder.h"
 
-enum { KEYS = 400, STEPS = 60, SEEDS = 12, PROOF_MAX = 16384 };
+enum { KEYS = 400, STEPS = 30, SEEDS = 12, PROOF_MAX = 16384 };
 
 static char folder[64], path[96];
 static struct state_tree *tree, *reference;
 static struct state_tree_leaf leaves[KEYS]; /* zeros until a key is set */
 static uint64_t size, version;
+static uint32_t unsaved; /* the first generation that the file lacks */
 
 static void set(uint64_t key, uint64_t value)
 {
@@ -32,21 +33,20 @@ static void save(struct state_tree *source)
     ck_assert_int_eq(state_tree_save(source, path, NULL, NULL, &size, NULL), TALLY_OK);
 }
 
-static struct state_tree *rebased(const struct state_tree *source)
+static void evict(void)
 {
-    struct state_tree *result = state_tree_rebase(source, path, size);
+    struct state_tree *copy = state_tree_copy_changes(tree, unsaved);
 
-    ck_assert_ptr_nonnull(result);
-    return result;
+    ck_assert(state_tree_attach(copy, path, size));
+    state_tree_replace(tree, copy);
 }
 
-static void save_and_close(struct state_tree *changes)
+static void assert_refused(uint64_t saved_size)
 {
-    struct state_tree *whole = rebased(changes);
+    struct state_tree *copy = state_tree_copy_changes(tree, unsaved);
 
-    state_tree_close(changes);
-    save(whole);
-    state_tree_close(whole);
+    ck_assert(!state_tree_attach(copy, path, saved_size));
+    state_tree_close(copy);
 }
 
 static void keep(void)
@@ -79,6 +79,7 @@ static void begin(void)
     reference = state_tree_open();
     set(0, 0);
     save(tree);
+    unsaved = 0;
 }
 
 static void end(void)
@@ -89,61 +90,68 @@ static void end(void)
 }
 
 /* There are two values, so a subtree often returns to an earlier state. */
+static void change(unsigned *seed, int step)
+{
+    for (int count = rand_r(seed) % step; count > 0; count--) {
+        const int key = rand_r(seed) % (step * KEYS / STEPS);
+
+        set((uint64_t)key, (uint64_t)rand_r(seed) % 2);
+    }
+    keep();
+}
+
 START_TEST(changes_during_saves_survive_eviction)
 {
     unsigned seed = (unsigned)_i;
-    struct state_tree *changes = NULL; /* of the save in progress */
 
     for (int step = 1; step <= STEPS; step++) {
-        for (int count = rand_r(&seed) % step; count > 0; count--) {
-            const int key = rand_r(&seed) % (step * KEYS / STEPS);
+        change(&seed, step);
+        const uint32_t next = state_tree_begin_generation(tree);
+        struct state_tree *copy = state_tree_copy_changes(tree, unsaved);
 
-            set((uint64_t)key, (uint64_t)rand_r(&seed) % 2);
+        change(&seed, step);
+        if (rand_r(&seed) % 4 == 0) evict();
+        if (rand_r(&seed) % 4 != 0) { /* otherwise the save fails */
+            ck_assert(state_tree_attach(copy, path, size));
+            save(copy);
+            if (rand_r(&seed) % 4 != 0) unsaved = next; /* or it fails after it has written */
         }
-        keep();
-        if (rand_r(&seed) % 3 == 0) continue;
-        if (changes == NULL) {
-            changes = state_tree_copy_changes(tree);
-            continue;
-        }
-        save_and_close(changes);
-        changes = NULL;
-        if (rand_r(&seed) % 2 == 0) continue;
-        state_tree_replace(tree, rebased(tree));
+        state_tree_close(copy);
+        if (rand_r(&seed) % 3 != 0) continue;
+        evict();
         if (rand_r(&seed) % 2 == 0) keep(); /* otherwise the version has the previous nodes */
         compare_proofs();
     }
-    state_tree_close(changes);
 }
 END_TEST
 
 static void fill_and_save(void)
 {
+    evict(); /* so that the save appends */
     for (uint64_t key = 0; key < KEYS; key++) set(key, 0);
-    save_and_close(state_tree_copy_changes(tree));
+    save(tree);
+    unsaved = state_tree_begin_generation(tree);
 }
 
-START_TEST(only_the_difference_stays_in_memory)
+START_TEST(saved_nodes_are_not_copied)
 {
     fill_and_save();
     set(1, 1);
-    state_tree_replace(tree, rebased(tree));
-    ck_assert_uint_lt(state_tree_memory(tree).current,
-                      state_tree_memory(reference).current / 10);
-    set(1, 0);
-    state_tree_replace(tree, rebased(tree));
-    ck_assert_uint_eq(state_tree_memory(tree).current, 0);
+    struct state_tree *copy = state_tree_copy_changes(tree, unsaved);
+
+    ck_assert_uint_lt(state_tree_memory(copy).current, state_tree_memory(tree).current / 10);
+    state_tree_close(copy);
 }
 END_TEST
 
-START_TEST(a_snapshot_without_the_evicted_nodes_is_refused)
+START_TEST(an_older_snapshot_is_refused)
 {
     const uint64_t older = size;
 
     fill_and_save();
-    state_tree_replace(tree, rebased(tree));
+    assert_refused(older);
     set(1, 1);
-    ck_assert_ptr_null(state_tree_rebase(tree, path, older));
+    assert_refused(older);
 }
 END_TEST
 
@@ -155,7 +163,7 @@ START_TEST(a_damaged_fork_is_refused)
     fill_and_save();
     for (uint64_t key = 0; key < KEYS; key++) set(key, 1);
     folder_flip(path, (long)(size - TRAILER - FORK - FORK), 1);
-    ck_assert_ptr_null(state_tree_rebase(tree, path, size));
+    assert_refused(size);
 }
 END_TEST
 
@@ -166,8 +174,8 @@ int main(void)
 
     tcase_add_checked_fixture(tcase, begin, end);
     tcase_add_loop_test(tcase, changes_during_saves_survive_eviction, 0, SEEDS);
-    tcase_add_test(tcase, only_the_difference_stays_in_memory);
-    tcase_add_test(tcase, a_snapshot_without_the_evicted_nodes_is_refused);
+    tcase_add_test(tcase, saved_nodes_are_not_copied);
+    tcase_add_test(tcase, an_older_snapshot_is_refused);
     tcase_add_test(tcase, a_damaged_fork_is_refused);
     suite_add_tcase(suite, tcase);
     return check_main(suite);
