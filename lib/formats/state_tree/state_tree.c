@@ -221,6 +221,7 @@ static struct side change_tree(struct state_tree *state_tree, const struct side 
     struct side left, right, changed;
 
     if (count == 0) return *side;
+    ASSERT(side->node != NULL || hash_is_zero(&side->hash)); /* it was fetched */
     if (side->node == NULL) return make_wide(state_tree, changes, count, depth);
     if (side->node->leaves_count > 0) {
         const size_t merged =

@@ -70,7 +70,7 @@ TALLY_NODISCARD enum tally_err state_tree_prove(struct state_tree *state_tree, u
  *   goes_on   called every few MiB; false cancels the save; may be NULL
  *   ret_size  the new file size, for state_tree_load()
  * Errors: TALLY_E_IO, TALLY_E_CORRUPT, TALLY_E_BUSY (cancelled), TALLY_E_NO_MEMORY. After an
- * error the file still contains the trees that were saved before. */
+ * error the file contains the trees that were saved before, or else the current tree. */
 TALLY_NODISCARD enum tally_err state_tree_save(struct state_tree *state_tree, const char *path,
                                                bool (*goes_on)(void *context), void *context,
                                                uint64_t *ret_size, struct tally_diag *diag);
@@ -83,16 +83,16 @@ enum { STATE_TREE_FILE_END = 0 }; /* replaced by the file's current size */
 TALLY_NODISCARD bool state_tree_load(struct state_tree *state_tree, const char *path,
                                      uint64_t *size);
 
-/* Return a number that identifies the changes from now on. The first generation is 0. */
+/* Start a generation, to which the next changes belong, and return it. The first one is 0. */
 uint32_t state_tree_begin_generation(struct state_tree *state_tree);
-/* Copy the nodes that have changed since generation `since` began, without I/O. Only the thread
+/* Copy the nodes in memory that have changed since generation `since` began. Only the thread
  * that modifies the tree may call this. The caller owns the copy, and may pass it to another
  * thread. The copy can only be attached or closed. */
 struct state_tree *state_tree_copy_changes(const struct state_tree *state_tree, uint32_t since);
 /* Make `copy` a complete tree, which reads its other nodes from the tree that was saved in
  * `path` at `size`. Returns false if the saved tree cannot be read or lacks one of them; the
- * call may then be repeated. A saved tree lacks none if the source had that state between the
- * start of `since` and the copy, and does not itself read from a newer saved tree. */
+ * call may then be repeated. The saved tree must be a state that the original had between the
+ * start of `since` and the copy, and not older than the one that the original reads from. */
 TALLY_NODISCARD bool state_tree_attach(struct state_tree *copy, const char *path,
                                        uint64_t size);
 

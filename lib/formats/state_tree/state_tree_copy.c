@@ -39,7 +39,7 @@ struct state_tree *state_tree_copy_changes(const struct state_tree *state_tree, 
 }
 
 /* Give the subtrees below `side` that are not in memory their positions in the file. `saved` is
- * what the file has at the same place in the tree. */
+ * what the file has for the same key paths. */
 static bool attach(int fd, struct side *side, const struct side *saved)
 {
     struct side below[2] = {0};

@@ -91,7 +91,7 @@ const struct node *state_tree_look(struct state_tree *state_tree, int fd,
                                    const struct side *side, uint32_t depth,
                                    struct state_tree_node_buffer *buffer);
 /* If `side` refers to a fork in the file `fd`, read the fork's sides. Otherwise leave
- * `ret_sides` unchanged. Returns false if the fork does not match its hash. */
+ * `ret_sides` unchanged. Returns false if the fork is unreadable or has another hash. */
 bool state_tree_read_sides(int fd, const struct side *side, struct side ret_sides[2]);
 /* Load all nodes on the paths to `leaves`, which must be sorted. Returns false if the file is
  * damaged. */

@@ -23,7 +23,7 @@ enum { CHANGE_COST = 200 }; /* bytes that startup needs to read and sort one cha
 struct file_mark {
     uint64_t size;       /* of the file, when it was saved */
     uint64_t first;      /* number of a note */
-    uint32_t generation; /* the first one of the tree that it lacks; not stored */
+    uint32_t generation; /* the first generation that the snapshot lacks; not stored */
 };
 
 /* A background save from one mark to the next. Its thread owns it until `done` is set. */

@@ -15,14 +15,12 @@ enum { KEYS = 400, STEPS = 30, SEEDS = 12, PROOF_MAX = 16384 };
 
 static char folder[64], path[96];
 static struct state_tree *tree, *reference;
-static struct state_tree_leaf leaves[KEYS]; /* zeros until a key is set */
+static struct state_tree_leaf leaves[KEYS]; /* the value of an absent key is zeros */
 static uint64_t size, version;
 static uint32_t unsaved; /* the first generation that the file lacks */
 
 static void set(uint64_t key, uint64_t value)
 {
-    hash_sha256(&key, sizeof key, &leaves[key].key_path);
-    if (key % 4 == 0) leaves[key].key_path.bytes[0] = 0; /* for forks with an empty side */
     hash_sha256(&value, sizeof value, &leaves[key].value);
     ck_assert(state_tree_put(tree, &leaves[key], 1));
     ck_assert(state_tree_put(reference, &leaves[key], 1));
@@ -63,7 +61,6 @@ static void compare_proofs(void)
         struct bytes_writer one = bytes_writer(found, sizeof found);
         struct bytes_writer other = bytes_writer(expected, sizeof expected);
 
-        if (hash_is_zero(&leaves[key].value)) continue;
         ck_assert(state_tree_prove(tree, version, &leaves[key], 1, &one) == TALLY_OK &&
                   state_tree_prove(reference, version, &leaves[key], 1, &other) == TALLY_OK &&
                   memcmp(found, expected, sizeof found) == 0);
@@ -75,6 +72,10 @@ static void begin(void)
     folder_make(folder, sizeof folder);
     snprintf(path, sizeof path, "%s/map", folder);
     memset(leaves, 0, sizeof leaves);
+    for (uint64_t key = 0; key < KEYS; key++) {
+        hash_sha256(&key, sizeof key, &leaves[key].key_path);
+        if (key % 4 == 0) leaves[key].key_path.bytes[0] = 0; /* for forks with an empty side */
+    }
     tree = state_tree_open();
     reference = state_tree_open();
     set(0, 0);
@@ -151,7 +152,12 @@ START_TEST(an_older_snapshot_is_refused)
     fill_and_save();
     assert_refused(older);
     set(1, 1);
-    assert_refused(older);
+    struct state_tree *copy = state_tree_copy_changes(tree, unsaved);
+
+    ck_assert(!state_tree_attach(copy, path, older) && state_tree_attach(copy, path, size));
+    state_tree_replace(tree, copy);
+    keep();
+    compare_proofs();
 }
 END_TEST
 
