@@ -242,14 +242,11 @@ static struct side save_bucket(struct saver *saver, const struct side *side)
 static struct side save_fork(struct saver *saver, const struct side *side,
                              const struct fork *fork, const struct side *copy, uint32_t depth)
 {
-    static const struct fork empty;
-    struct state_tree_node_buffer buffer = {{0}};
-    const struct node *node =
-        copy->filed == 0 ? NULL : read_node(saver->fd, copy, depth, &buffer);
-    const struct fork *copied =
-        node != NULL && node->leaves_count == 0 ? (const struct fork *)node : &empty;
-    const struct side left = save(saver, &fork->sides[0], &copied->sides[0], depth + 1);
-    const struct side right = save(saver, &fork->sides[1], &copied->sides[1], depth + 1);
+    struct side copied[2] = {0};
+
+    (void)state_tree_read_sides(saver->fd, copy, copied);
+    const struct side left = save(saver, &fork->sides[0], &copied[0], depth + 1);
+    const struct side right = save(saver, &fork->sides[1], &copied[1], depth + 1);
     struct side saved = {.hash = side->hash, .filed = saver->at * 8};
     uint8_t bytes[2 * SIDE];
     struct bytes_writer writer = bytes_writer(bytes, sizeof bytes);

@@ -90,8 +90,8 @@ void state_tree_hash_leaves(const struct state_tree_leaf *leaves, size_t count, 
 const struct node *state_tree_look(struct state_tree *state_tree, int fd,
                                    const struct side *side, uint32_t depth,
                                    struct state_tree_node_buffer *buffer);
-/* If `side` refers to a fork in the file `fd`, read the fork's sides. Otherwise leave
- * `ret_sides` unchanged. Returns false if the fork is unreadable or has another hash. */
+/* If `side` refers to a fork in the file `fd`, read the fork's sides. Returns false if the
+ * fork is unreadable or has another hash. `ret_sides` changes only if a valid fork was read. */
 bool state_tree_read_sides(int fd, const struct side *side, struct side ret_sides[2]);
 /* Load all nodes on the paths to `leaves`, which must be sorted. Returns false if the file is
  * damaged. */
