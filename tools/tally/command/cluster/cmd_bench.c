@@ -92,11 +92,12 @@ enum tally_err bench_event(const struct user_key *key, const struct tally_hash *
 /* ---- the status of the nodes --------------------------------------------------------- */
 
 struct survey {
-    uint64_t written; /* bytes, by all nodes; 0 if any node does not respond */
+    uint64_t written; /* bytes, by all nodes; 0 if any node does not respond or restarted */
     size_t leader_at; /* offset of the leader's URL in --cluster; 0 if it is not known */
 };
 
-static struct survey survey_nodes(struct cli *cli)
+/* elapsed_ms is the time since the previous survey, or 0. A restart resets a node's count. */
+static struct survey survey_nodes(struct cli *cli, uint64_t elapsed_ms)
 {
     const struct cluster_options cluster = options_cluster(cli);
     struct survey survey = {0};
@@ -114,6 +115,11 @@ static struct survey survey_nodes(struct cli *cli)
                      url);
             complete = false;
         } else {
+            if (status->uptime_ms < elapsed_ms) {
+                cli_note(cli, "%.*s restarted, so disk writes are not measured", (int)size,
+                         url);
+                complete = false;
+            }
             survey.written += status->disk_written;
             if (strcmp(status->role, "leader") == 0)
                 survey.leader_at = (size_t)(url - cluster.urls);
@@ -228,7 +234,8 @@ static enum tally_err measure(struct cli *cli, const struct bench_load *load,
                               const struct bench_disk *disk)
 {
     struct bench_result result = {0};
-    const struct survey before = survey_nodes(cli);
+    const struct survey before = survey_nodes(cli, 0);
+    const uint64_t begin_ms = clock_monotonic_ms();
     struct cluster_options cluster = options_cluster(cli);
     char *rotated = NULL;
 
@@ -243,7 +250,8 @@ static enum tally_err measure(struct cli *cli, const struct bench_load *load,
 
     free(rotated);
     if (err != TALLY_OK) return err;
-    const uint64_t after = before.written > 0 ? survey_nodes(cli).written : 0;
+    const uint64_t after =
+        before.written > 0 ? survey_nodes(cli, clock_monotonic_ms() - begin_ms).written : 0;
     struct report report = {
         .load = load,
         .result = &result,
@@ -382,8 +390,8 @@ const struct cli_command command_bench = {
         "Every 16th request of each client waits for proofs and is reported under 'to proof'. "
         "The other requests wait only for the commit and are reported under 'to commit'. Each "
         "node reports the bytes written by its own process, so list every node in --cluster. "
-        "The clients start at the leader if it is listed. With --json, a figure that was not "
-        "measured is 0.",
+        "Disk writes are not measured if a node restarts. The clients start at the leader if "
+        "it is listed. With --json, a figure that was not measured is 0.",
     .examples =
         "tally bench --key=alice --clients=8 --batch=64 --duration=10s --disk=/var/lib/tally",
     .exits = exits,
