@@ -11,6 +11,8 @@ import shutil
 import signal
 import time
 
+from runner import chaos_logs
+
 NODES, LINKS, DISK, CLOCK, MEMBERS = "nodes", "links", "disk", "clock", "members"
 E_IO = 11
 AGAIN = (8, 9, 10, 14, 16)  # no leader, busy, unknown, not published, another change was first: run it again
@@ -98,7 +100,9 @@ def byte_flip(world, draw, said):
         byte = file.read(1)[0]
         file.seek(at)
         file.write(bytes([byte ^ 1 << bit]))
-    said.append("%s: bit %d of byte %d of %s" % (name, bit, at, os.path.relpath(path, world.path(name + ".data"))))
+    flipped = os.path.relpath(path, world.path(name + ".data"))
+    world.mark(name, chaos_logs.flip_marker(flipped))
+    said.append("%s: bit %d of byte %d of %s" % (name, bit, at, flipped))
     yield draw.uniform(0, 1)
     world.start(name)
 

@@ -19,13 +19,10 @@ import threading
 import time
 
 import support
-from runner import chaos_history
+from runner import chaos_history, chaos_logs
 
 NOT_ABLE = 77
 INSIST_S = 90
-# What no node may say, whatever happens to it: signed contradictions, forgeries, defects.
-NEVER = re.compile(r" (halted|second_leader|two_blocks_one_place|root_divergent|block_refused|void_recorded|"
-                   r"cosignature_refused|apply_failed|checkpoint_failed|blocks_malformed|log_lost)\b|Sanitizer|Assertion")
 
 
 class Failure(Exception):
@@ -105,10 +102,17 @@ class World:
         with open(self.path("ledger.trust"), encoding="utf-8") as file:
             return re.search(r"# tally ledger ([0-9a-f]{64})", file.read())[1]
 
+    def mark(self, name, marker):
+        """Append a marker of chaos_logs to the log of a node."""
+        with open(self.path(name + ".log"), "a", encoding="utf-8") as log:
+            log.write(marker)
+
     def fault_file(self, name, **changes):
         """What disk and clock of a node do from now on (tests/support/program/fault_io.c); what is not named stays."""
         faults = self.faults.setdefault(name, {"sync_ms": 0, "clock_ms": 0, "sync_fails": 0})
         faults.update(changes)
+        if "sync_fails" in changes:
+            self.mark(name, chaos_logs.sync_marker(changes["sync_fails"]))
         path = self.path(name + ".faults")
         with open(path, "r+b" if os.path.exists(path) else "wb") as file:
             file.write(struct.pack("=qqq", faults["sync_ms"], faults["clock_ms"], faults["sync_fails"]))
@@ -248,9 +252,8 @@ class World:
         """Lines of the logs that no weather explains."""
         for name in self.names + [g for g in self.guests if os.path.exists(self.path(g + ".log"))]:
             with open(self.path(name + ".log"), encoding="utf-8", errors="replace") as lines:
-                for line in lines:
-                    if NEVER.search(line):
-                        yield "%s: %s" % (name, line.strip())
+                for line in chaos_logs.violations(lines):
+                    yield "%s: %s" % (name, line.strip())
 
     def close(self):
         self.pool.shutdown()
