@@ -22,7 +22,7 @@ NO_SYNC = 'why="cannot write derived data: IO error: While fdatasync: n3.data/db
 
 def cases():
     """Yield what a case shows, a log, and the lines of it that are violations."""
-    for event in "apply_failed", "checkpoint_failed":
+    for event in "apply_failed", "checkpoint_failed", "write_failed", "witness_failed":
         corrupt, io = line(f"{event} error=E_CORRUPT {MISMATCH}"), line(f"{event} error=E_IO {NO_SYNC}")
         defect = line(f"{event} error=E_INVALID {MISMATCH}")
         yield "damage is found several starts later", [FLIP, STARTED, OTHER_FLIP, STARTED, corrupt], []
@@ -38,6 +38,16 @@ def cases():
     yield "a crash or a failed sync must not damage the database", [EIO, STARTED, DAMAGED], [DAMAGED]
     yield "a rebuild is interrupted", [FLIP, DAMAGED, DAMAGED, REBUILT], []
     yield "a flip explains one rebuild", [FLIP, DAMAGED, REBUILT, DAMAGED], [DAMAGED]
+    for path in "ballast", "journal", "db.map", "db/LOG", "db/OPTIONS-000065":
+        yield f"a flip in {path} needs no rebuild", [flip_marker(path), DAMAGED], [DAMAGED]
+    for path in "db/000073.log", "db/MANIFEST-000074", "db/CURRENT", "db/IDENTITY":
+        yield f"a flip in {path} may need a rebuild", [flip_marker(path), DAMAGED], []
+    mended = line("blocks_mended from=3 to=4")
+    yield "blocks need repair only after a flip", [mended, FLIP, mended], [mended]
+    tree = line('apply_failed error=E_BUSY why="the state tree file n3.data/db.map is damaged and will be rebuilt"')
+    for path in "db.map", "db.map.new":
+        yield f"a flip in {path} explains one new state tree", [flip_marker(path), STARTED, tree, tree], [tree]
+    yield "a flip in the database does not damage the state tree", [FLIP, tree], [tree]
     for never in line(f"halted error=E_CORRUPT {MISMATCH}"), line("log_lost a=1 b=2"), "==7==ERROR: AddressSanitizer\n":
         yield "no fault explains a contradiction or a defect", [FLIP, EIO, never], [never]
 

@@ -111,11 +111,13 @@ class World:
         """What disk and clock of a node do from now on (tests/support/program/fault_io.c); what is not named stays."""
         faults = self.faults.setdefault(name, {"sync_ms": 0, "clock_ms": 0, "sync_fails": 0})
         faults.update(changes)
-        if "sync_fails" in changes:
+        if changes.get("sync_fails"):  # the two markers enclose the time in which syncs fail
             self.mark(name, chaos_logs.sync_marker(changes["sync_fails"]))
         path = self.path(name + ".faults")
         with open(path, "r+b" if os.path.exists(path) else "wb") as file:
             file.write(struct.pack("=qqq", faults["sync_ms"], faults["clock_ms"], faults["sync_fails"]))
+        if changes.get("sync_fails") == 0:
+            self.mark(name, chaos_logs.sync_marker(0))
 
     def guest(self):
         """The name of a new node at the place for guests, with a key and nothing else."""
@@ -249,7 +251,7 @@ class World:
             timeout=300).out.splitlines()]
 
     def said_never(self):
-        """Lines of the logs that no weather explains."""
+        """Lines of the logs that no injected fault explains."""
         for name in self.names + [g for g in self.guests if os.path.exists(self.path(g + ".log"))]:
             with open(self.path(name + ".log"), encoding="utf-8", errors="replace") as lines:
                 for line in chaos_logs.violations(lines):
