@@ -42,8 +42,8 @@ def cases():
         yield f"a flip in {path} needs no rebuild", [flip_marker(path), DAMAGED], [DAMAGED]
     for path in "db/000073.log", "db/MANIFEST-000074", "db/CURRENT", "db/IDENTITY":
         yield f"a flip in {path} may need a rebuild", [flip_marker(path), DAMAGED], []
-    mended = line("blocks_mended from=3 to=4")
-    yield "blocks need repair only after a flip", [mended, FLIP, mended], [mended]
+    repaired = line("blocks_mended from=3 to=4")
+    yield "blocks need repair only after a flip", [repaired, FLIP, repaired], [repaired]
     tree = line('apply_failed error=E_BUSY why="the state tree file n3.data/db.map is damaged and will be rebuilt"')
     for path in "db.map", "db.map.new":
         yield f"a flip in {path} explains one new state tree", [flip_marker(path), STARTED, tree, tree], [tree]
