@@ -37,6 +37,7 @@ target_compile_options(tally_flags INTERFACE
   -fvisibility=hidden -fno-omit-frame-pointer -fstack-protector-strong)
 if(TALLY_SANITIZE STREQUAL "address")
   add_compile_options(-O1 -g1 -fsanitize=address,undefined -fno-sanitize-recover=all)
+  add_compile_definitions(TALLY_ADDRESS_SANITIZER) # gcc and clang have no macro in common
   add_link_options(-fsanitize=address,undefined)
 elseif(TALLY_SANITIZE STREQUAL "thread")
   add_compile_options(-O1 -g1 -fsanitize=thread)

@@ -7,7 +7,18 @@
 
 #include "base/alloc.h"
 
+#ifdef TALLY_ADDRESS_SANITIZER
+#include <sanitizer/asan_interface.h>
+enum { POISONS = 1 };
+#else
+enum { POISONS = 0 };
+#define ASAN_POISON_MEMORY_REGION(address, size)   ((void)0)
+#define ASAN_UNPOISON_MEMORY_REGION(address, size) ((void)0)
+#endif
+
 enum { CHUNK_SIZE = 64 * 1024, ALIGNMENT = alignof(max_align_t) };
+/* The poisoned bytes after each allocation, which do not count towards the limit. */
+enum { GAP = POISONS ? 2 * ALIGNMENT : 0 };
 
 struct chunk {
     struct chunk *next;
@@ -33,21 +44,26 @@ enum tally_err arena_open(size_t size_max, struct arena **ret_arena)
     return TALLY_OK;
 }
 
+static void free_chunks(struct arena *arena)
+{
+    while (arena->first != NULL) {
+        struct chunk *next = arena->first->next;
+
+        free(arena->first);
+        arena->first = next;
+    }
+}
+
 void arena_close(struct arena *arena)
 {
-    struct chunk *chunk = arena == NULL ? NULL : arena->first;
-
-    while (chunk != NULL) {
-        struct chunk *next = chunk->next;
-
-        free(chunk);
-        chunk = next;
-    }
+    if (arena != NULL) free_chunks(arena);
     free(arena);
 }
 
 void arena_reset(struct arena *arena, size_t size_max)
 {
+    /* Reuse would make a stale pointer valid again. The sanitizer keeps freed memory poisoned. */
+    if (POISONS) free_chunks(arena);
     for (struct chunk *chunk = arena->first; chunk != NULL; chunk = chunk->next)
         chunk->used = 0;
     arena->current = arena->first;
@@ -74,6 +90,7 @@ static struct chunk *chunk_with_space(struct arena *arena, size_t size)
     chunk->next = NULL;
     chunk->size = capacity;
     chunk->used = 0;
+    ASAN_POISON_MEMORY_REGION(chunk->data, capacity);
     if (last == NULL) {
         arena->first = chunk;
     } else {
@@ -85,19 +102,21 @@ static struct chunk *chunk_with_space(struct arena *arena, size_t size)
 void *arena_alloc(struct arena *arena, size_t size)
 {
     const size_t rounded = (size + ALIGNMENT - 1) / ALIGNMENT * ALIGNMENT;
+    const size_t taken = rounded + GAP;
     struct chunk *chunk;
     void *given;
 
-    if (rounded < size || rounded > arena->size_max - arena->used) return NULL;
+    if (size > PTRDIFF_MAX || rounded > arena->size_max - arena->used) return NULL;
     chunk = arena->current;
-    if (chunk == NULL || chunk->size - chunk->used < rounded) {
-        chunk = chunk_with_space(arena, rounded);
+    if (chunk == NULL || chunk->size - chunk->used < taken) {
+        chunk = chunk_with_space(arena, taken);
         if (chunk == NULL) return NULL;
         arena->current = chunk;
     }
     given = chunk->data + chunk->used;
-    chunk->used += rounded;
+    chunk->used += taken;
     arena->used += rounded;
+    ASAN_UNPOISON_MEMORY_REGION(given, size);
     return given;
 }
 
@@ -127,14 +146,21 @@ void *arena_list(struct arena *arena, uint32_t count, size_t size)
     size_t capacity = 1;
 
     while (capacity < count) capacity *= 2;
-    return arena_zalloc(arena, capacity, size);
+    uint8_t *items = arena_zalloc(arena, capacity, size);
+
+    if (items != NULL)
+        ASAN_POISON_MEMORY_REGION(items + count * size, (capacity - count) * size);
+    return items;
 }
 
 void *arena_grow(struct arena *arena, void *items, uint32_t count, size_t size)
 {
     void *grown;
 
-    if ((count & (count - 1)) != 0) return items;
+    if ((count & (count - 1)) != 0) {
+        ASAN_UNPOISON_MEMORY_REGION((uint8_t *)items + count * size, size);
+        return items;
+    }
     grown = arena_list(arena, count + 1, size);
     if (grown != NULL && count > 0) memcpy(grown, items, count * size);
     return grown;

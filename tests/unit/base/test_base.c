@@ -2,6 +2,9 @@
 #include <stdlib.h>
 #include <string.h>
 #include <tally/err.h>
+#ifdef TALLY_ADDRESS_SANITIZER
+#include <sanitizer/asan_interface.h>
+#endif
 
 #include "base/arena.h"
 #include "base/buffer.h"
@@ -285,6 +288,33 @@ START_TEST(a_list_grows)
 }
 END_TEST
 
+#ifdef TALLY_ADDRESS_SANITIZER
+START_TEST(the_sanitizer_sees_inside_an_arena)
+{
+    const size_t size = (size_t)_i;
+    struct arena *arena = NULL;
+
+    ck_assert_int_eq(arena_open(0, &arena), TALLY_OK);
+    uint8_t *first = arena_alloc(arena, size), *second = arena_alloc(arena, size);
+    ck_assert_ptr_null(__asan_region_is_poisoned(first, size));
+    ck_assert(__asan_address_is_poisoned(first + size));
+    ck_assert(__asan_address_is_poisoned(second - 1));
+    ck_assert(__asan_address_is_poisoned(second + size));
+
+    uint8_t *list = arena_list(arena, 5, size);
+    ck_assert(__asan_address_is_poisoned(list + 5 * size));
+    ck_assert_ptr_eq(arena_grow(arena, list, 5, size), list);
+    ck_assert_ptr_null(__asan_region_is_poisoned(list, 6 * size));
+    ck_assert(__asan_address_is_poisoned(list + 6 * size));
+
+    arena_reset(arena, 0);
+    ck_assert_ptr_nonnull(arena_alloc(arena, size));
+    ck_assert(__asan_address_is_poisoned(first));
+    arena_close(arena);
+}
+END_TEST
+#endif
+
 /* Goal: what an arena gives is aligned and never overlaps, over several chunks and after a
  * reset. Method: fill each piece with its own number, and look at all of them at the end. */
 START_TEST(an_arena_gives_pieces_of_their_own)
@@ -378,6 +408,9 @@ static Suite *make_suite(void)
     tcase_add_test(tc, an_arena_stops_at_its_cap);
     tcase_add_loop_test(tc, a_list_grows, 0, 18);
     tcase_add_test(tc, an_arena_gives_pieces_of_their_own);
+#ifdef TALLY_ADDRESS_SANITIZER
+    tcase_add_loop_test(tc, the_sanitizer_sees_inside_an_arena, 1, 34);
+#endif
     tcase_add_test(tc, a_buffer_lives_as_long_as_a_holder);
     tcase_add_test(tc, clocks_run);
     tcase_add_test(tc, errors_have_names_and_texts);
