@@ -2,6 +2,10 @@
 
 #include "governance/state/entry.h"
 
+_Static_assert(sizeof(struct tally_answer) ==
+                   offsetof(struct tally_answer, hosted) + sizeof(const char *),
+               "answer_copy() must copy whatever a new member of an answer points to");
+
 const char *answer_copy_text(struct answer_copier *copier, const char *text)
 {
     const struct bytes copy = arena_copy(copier->arena, text_bytes(text));
@@ -37,14 +41,15 @@ const struct tally_answer *answer_copy(struct answer_copier *copier,
                                              from->warnings[i].index};
     *to = *from;
     to->check.approvers = approvers;
+    to->check.proof = (struct tally_bytes){0};
     to->inputs = inputs;
     to->warnings = warnings;
     to->contents = to->base_contents = (struct tally_contents){.count = 0};
     to->behaviour = (struct tally_hash){{0}};
     const char **const texts[] = {
-        &to->check.why,     &to->check.warning, &to->check.environment,
-        &to->check.version, &to->reason,        &to->model,
-        &to->base.subject,  &to->same_weights,  &to->recipe};
+        &to->check.why, &to->check.warning, &to->check.environment, &to->check.version,
+        &to->reason,    &to->model,         &to->base.subject,      &to->same_weights,
+        &to->recipe,    &to->hosted};
     for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++)
         *texts[i] = answer_copy_text(copier, *texts[i]);
     return to;

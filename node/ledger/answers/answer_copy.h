@@ -13,7 +13,7 @@ struct answer_copier {
 };
 
 const char *answer_copy_text(struct answer_copier *copier, const char *text);
-/* The copy has no contents. */
+/* The copy has no contents and no proof. */
 const struct tally_answer *answer_copy(struct answer_copier *copier,
                                        const struct tally_answer *from);
 
