@@ -79,7 +79,7 @@ tally_area(python
   TESTS process/test_python
   PROGRAMS record_command tally-signer-pkcs11)
 tally_area(cli
-  TESTS unit/cli/ "process/test_(bare_seed|documents.*|review|sandbox|signers)"
+  TESTS unit/cli/ "process/test_(bare_seed|documents.*|review|sandbox|signers|stops)"
   PROGRAMS tally-signer-pkcs11)
 tally_area(exec
   TESTS "process/test_(exec|supervisor)"

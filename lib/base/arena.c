@@ -62,7 +62,7 @@ void arena_close(struct arena *arena)
 
 void arena_reset(struct arena *arena, size_t size_max)
 {
-    /* Reuse would make a stale pointer valid again. The sanitizer keeps freed memory poisoned. */
+    /* Reuse would make stale pointers valid again, whereas freed memory stays poisoned. */
     if (POISONS) free_chunks(arena);
     for (struct chunk *chunk = arena->first; chunk != NULL; chunk = chunk->next)
         chunk->used = 0;

@@ -1,8 +1,8 @@
 /* base/arena - An arena allocator with an optional size limit.
  *
  * All memory is freed at once, which suits the data of one block, message or request. An arena
- * belongs to one thread at a time. AddressSanitizer reports any access outside an allocation, or
- * after a reset. */
+ * belongs to one thread at a time. AddressSanitizer reports any access outside an allocation,
+ * or after a reset. */
 #ifndef BASE_ARENA_H
 #define BASE_ARENA_H
 

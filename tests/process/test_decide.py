@@ -456,6 +456,28 @@ def quarantine_and_revoke(person):
     check(not person.browser.ask("document.querySelector('#to-sign, #unsigned')"), "a recorded event still waits")
 
 
+def a_stop_needs_no_dry_run_and_no_store(person):
+    person.browser.ask("import('./sign/identity.js').then(({remember}) => remember('officer'))")
+    unknown = edit_json(lambda draft: draft["expected"].update(verdict="unknown", effects={"known": False}))
+    with person.browser.spoilt("v1/drafts", unknown):
+        start_finding(person, "revoke", 3)
+        person.step("second-signer", "The dry run failed", "Alice")
+    person.close()
+    store = Path(os.environ["TALLY_DOCUMENTS"])
+    store.rename("moved-store")
+    with person.browser.spoilt("v1/drafts", unknown):
+        start_finding(person, "quarantine", 3)
+        person.step("confirm", "The effects on serving artifacts are unknown")
+    person.click("#sign")
+    person.step("allowed", "The comment is not stored")
+    person.save("[data-action=save-comment]", "kept.txt")
+    person.save("[data-action=save-salt]", "kept.txt.salt")
+    Path("moved-store").rename(store)
+    tally("documents add kept.txt")
+    commitment = events("version.quarantined", 3)[-1]["event"]["commitments"][0]["hash"]
+    check(tally("documents get", commitment).out == MARKUP, "the kept comment differs")
+
+
 def files_pass_between_the_page_and_the_command_line(person):
     # From the command line through the page, and back for a third signature.
     line = "revoke --key=bob --version=scorer/2 --cause=age --with=officer.pub,carol.pub --out=three"
@@ -588,6 +610,7 @@ def main():
         files_pass_between_the_page_and_the_command_line(person)
         effects_come_before_the_prompt(person)
         a_person_without_a_passkey_gets_the_command(person)
+        a_stop_needs_no_dry_run_and_no_store(person)
         other_sites_cannot_post()
         good("tally", "audit")
         thrown = [text for text in browser.complaints if "Failed to load resource" not in text]

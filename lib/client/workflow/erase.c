@@ -90,9 +90,10 @@ enum tally_err erase_documents(struct workflow_run *run, const struct tally_hash
     if (err == TALLY_E_INVALID && !store.configured) return TALLY_OK; /* there is no store */
     if (err != TALLY_OK) return context_fail(run->context, err, &diag);
     contents_copies_warn(run, &store, hashes, count);
-    if (store.server == NULL) return erase_in_folder(run, &store, hashes, count, ret_deleted);
-    /* An upload leaves its original in the private folder. */
-    if (workflow_default_store(run, &own, NULL) == TALLY_OK)
+    /* The private folder has the originals of uploads, and what a stop could not upload. */
+    if (store.configured && workflow_default_store(run, &own, NULL) == TALLY_OK)
         err = erase_in_folder(run, &own, hashes, count, &own_deleted);
-    return err == TALLY_OK ? erase_on_server(run, &store, hashes, count, ret_deleted) : err;
+    if (err != TALLY_OK) return err;
+    return (store.server == NULL ? erase_in_folder : erase_on_server)(run, &store, hashes,
+                                                                      count, ret_deleted);
 }

@@ -6,7 +6,7 @@
 #include "client/workflow/workflow.h"
 
 /* Deletes the documents with these hashes that count as erased (client/documents/inventory.h),
- * and notes each one that is kept. With a server, it also deletes them from the default folder.
+ * and notes each one that is kept. It also deletes them from the default folder.
  * If a folder has any of them, the function reads the whole log, so the client must be `fresh`.
  * It is idempotent. Of `run`, it needs only the context and the cluster. Errors, reported:
  * TALLY_E_IO, TALLY_E_NO_MEMORY, and those of the client. */

@@ -133,16 +133,39 @@ static enum tally_err name_repeated(struct workflow_run *run, char **ret_event)
     return *ret_event == NULL ? context_fail(run->context, TALLY_E_NO_MEMORY, NULL) : TALLY_OK;
 }
 
+/* Encodes a copy of the event for the given ledger. */
+static bool encode(const struct workflow_run *run, const struct tally_workflow *workflow,
+                   const struct tally_hash *ledger_id, struct bytes *ret_event)
+{
+    const struct draft_fill fill = {.ledger_id = ledger_id,
+                                    .signers = workflow->signers,
+                                    .signers_count = (uint32_t)workflow->signers_count,
+                                    .time_ms = run->now_ms};
+    struct tally_diag diag = {""};
+    json_t *draft = json_deep_copy(run->event);
+    const bool encoded =
+        draft != NULL && draft_encode(draft, &fill, run->arena, ret_event, &diag) == TALLY_OK;
+
+    json_decref(draft);
+    return encoded;
+}
+
+static bool is_stop(const struct workflow_run *run, const struct tally_workflow *workflow)
+{
+    struct bytes event = {0};
+
+    return encode(run, workflow, &(struct tally_hash){{1}}, &event) &&
+           tally_event_is_stop(event.data, event.size);
+}
+
 /* Assigns an event id, so that signing the event again produces the same event. */
-static enum tally_err finish(struct workflow_run *run, bool store, char **ret_event)
+static enum tally_err finish(struct workflow_run *run, char **ret_event)
 {
     uint8_t random[10], id[EVENT_ID_BYTES];
 
     if (run->repeated != NULL) return name_repeated(run, ret_event);
     if (run->unchanged[0] != '\0')
         return context_failf(run->context, TALLY_E_INVALID, "%s", run->unchanged);
-    const enum tally_err err = store ? workflow_store_staged(run) : TALLY_OK;
-    if (err != TALLY_OK) return err;
     secret_random(random, sizeof random);
     event_id_make(run->now_ms, random, id);
     *ret_event = json_object_set_new(run->event, "event_id", out_json_hex(id, sizeof id)) == 0
@@ -160,10 +183,6 @@ static void tell_remarks(const struct workflow_run *run, const struct tally_work
     const struct tally_ask_result *result = NULL;
     struct tally_diag diag = {""};
     struct tally_hash ledger_id;
-    const struct draft_fill fill = {.ledger_id = &ledger_id,
-                                    .signers = workflow->signers,
-                                    .signers_count = (uint32_t)workflow->signers_count,
-                                    .time_ms = run->now_ms};
     struct bytes event = {0};
 
     if (workflow->note == NULL || run->cluster.client == NULL ||
@@ -171,13 +190,9 @@ static void tell_remarks(const struct workflow_run *run, const struct tally_work
         return;
     memcpy(ledger_id.bytes, status->ledger_id, sizeof ledger_id.bytes);
     calls->free_result(status);
-    json_t *draft = json_deep_copy(run->event);
-    const bool asked =
-        draft != NULL && draft_encode(draft, &fill, run->arena, &event, &diag) == TALLY_OK &&
-        calls->ask(run->cluster.client, event.data, event.size, &result, &diag) == TALLY_OK;
-
-    json_decref(draft);
-    if (!asked) return;
+    if (!encode(run, workflow, &ledger_id, &event) ||
+        calls->ask(run->cluster.client, event.data, event.size, &result, &diag) != TALLY_OK)
+        return;
     for (size_t i = 0; i < result->remarks_count; i++)
         context_note(run->context, "%s", result->remarks[i]);
     calls->free_result(result);
@@ -186,6 +201,7 @@ static void tell_remarks(const struct workflow_run *run, const struct tally_work
 struct tally_staged {
     struct arena *arena;
     struct workflow_staged *list; /* in the arena */
+    bool stop;                    /* their event is a stop */
 };
 
 /* Moves the documents and their arena into `staged`, or stores them if it is NULL. */
@@ -223,10 +239,13 @@ static enum tally_err make(struct tally_client *client, const struct tally_workf
     if (err == TALLY_OK) err = arena_open(ARENA_SIZE_MAX, &run.arena);
     if (err == TALLY_OK) err = workflow_begin(&run);
     if (err == TALLY_OK) err = workflow_make(&run);
-    if (err == TALLY_OK) err = finish(&run, staged == NULL, ret_event);
+    const bool stop = err == TALLY_OK && run.staged != NULL && is_stop(&run, workflow);
+    if (err == TALLY_OK && staged == NULL && run.unchanged[0] == '\0')
+        err = workflow_store_staged(&run, stop);
+    if (err == TALLY_OK) err = finish(&run, ret_event);
     if (err == TALLY_OK && run.repeated == NULL) tell_remarks(&run, workflow);
     if (err == TALLY_OK && staged != NULL) {
-        *staged = (struct tally_staged){run.arena, run.staged};
+        *staged = (struct tally_staged){run.arena, run.staged, stop};
         run.arena = NULL;
         run.staged = NULL;
     }
@@ -318,7 +337,7 @@ enum tally_err tally_staged_store_as(const struct tally_documents *store,
     struct workflow_run *run = run_for(store, user, diag, &own);
 
     run->staged = staged == NULL ? NULL : staged->list;
-    const enum tally_err err = workflow_store_staged(run);
+    const enum tally_err err = workflow_store_staged(run, staged != NULL && staged->stop);
     documents_client_close(&own.documents);
     return err;
 }

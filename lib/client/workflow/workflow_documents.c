@@ -9,6 +9,8 @@
 #include "crypto/hash.h"
 #include "crypto/secret.h"
 
+enum { STOP_TIMEOUT_MS = 5000 }; /* how long a stop waits for the store's server to respond */
+
 struct workflow_staged {
     struct workflow_staged *next;
     struct document document;
@@ -71,6 +73,14 @@ enum tally_err workflow_store_failure(const struct workflow_run *run)
     const enum tally_err err = documents_client_failure(run->context->documents, &diag);
 
     return err == TALLY_OK ? err : context_fail(run->context, err, &diag);
+}
+
+static void shorten_timeout(const struct workflow_run *run)
+{
+    struct documents_client *client = run->context->documents;
+
+    if (client != NULL && (client->timeout_ms == 0 || client->timeout_ms > STOP_TIMEOUT_MS))
+        client->timeout_ms = STOP_TIMEOUT_MS;
 }
 
 /* Takes ownership of the document, which becomes run->staged->document. */
@@ -145,9 +155,10 @@ enum tally_err workflow_commit_files(struct workflow_run *run)
 }
 
 /* Finds the commitment of this kind in the earlier attempt, unless the store shows that it is
- * for other content. The earlier attempt has stored the document if it could. */
+ * for other content. The earlier attempt has stored the document if it could. If it was a stop
+ * that kept the document in the private store, *ret_kept receives that document. */
 static bool find_earlier(struct workflow_run *run, const char *kind, struct bytes content,
-                         struct tally_hash *ret_hash)
+                         struct tally_hash *ret_hash, struct document *ret_kept)
 {
     struct event_documents named;
     struct documents store;
@@ -158,6 +169,12 @@ static bool find_earlier(struct workflow_run *run, const char *kind, struct byte
     const struct event_document *earlier = event_document(&named, kind);
     if (earlier == NULL) return false;
     *ret_hash = earlier->id.hash;
+    if (event_is_stop(run->before)) {
+        shorten_timeout(run);
+        if (workflow_default_store(run, &store, NULL) == TALLY_OK &&
+            documents_get(&store, &earlier->id, ret_kept, NULL) == TALLY_OK)
+            return bytes_equal(content, bytes_of(ret_kept->data, (size_t)ret_kept->size));
+    }
     enum tally_err err = workflow_store(run, &store, NULL);
     if (err == TALLY_OK) err = documents_get(&store, &earlier->id, &stored, NULL);
     if (err != TALLY_OK) {
@@ -177,18 +194,20 @@ static enum tally_err commit(struct workflow_run *run, const char *kind, struct 
 {
     uint8_t salt[DOCUMENT_SALT_SIZE];
     struct tally_diag diag = {""};
-    struct document document;
+    struct document document = {0};
     struct tally_hash hash;
+    enum tally_err err = TALLY_OK;
 
-    if (find_earlier(run, kind, content, &hash)) {
-        const enum tally_err failure = optional ? TALLY_OK : workflow_store_failure(run);
-
-        return failure == TALLY_OK ? add_commitment(run, kind, &hash) : failure;
+    if (!find_earlier(run, kind, content, &hash, &document)) {
+        document_free(&document);
+        secret_random(salt, sizeof salt);
+        err = document_of(content, salt, &document, &diag);
+        secret_wipe(salt, sizeof salt);
+        if (err != TALLY_OK) return context_fail(run->context, err, &diag);
+    } else if (document.data == NULL) {
+        if (!optional && !event_is_stop(run->before)) err = workflow_store_failure(run);
+        return err == TALLY_OK ? add_commitment(run, kind, &hash) : err;
     }
-    secret_random(salt, sizeof salt);
-    enum tally_err err = document_of(content, salt, &document, &diag);
-    secret_wipe(salt, sizeof salt);
-    if (err != TALLY_OK) return context_fail(run->context, err, &diag);
     err = stage(run, kind, only_copy, &document);
     if (err != TALLY_OK) return err;
     run->staged->optional = optional;
@@ -207,7 +226,30 @@ enum tally_err workflow_commit_optional(struct workflow_run *run, const char *ki
     return commit(run, kind, content, false, true);
 }
 
-enum tally_err workflow_store_staged(struct workflow_run *run)
+/* Keeps a document of a stop, which the store did not take, in the private store. */
+static void keep(struct workflow_run *run, const struct workflow_staged *staged,
+                 const struct tally_diag *why)
+{
+    struct documents own;
+
+    if (run->context->documents != NULL) run->context->documents->warned = true;
+    context_note(run->context, "warning: '%s' is missing from the document store: %s",
+                 staged->name, why->text);
+    if (workflow_default_store(run, &own, NULL) == TALLY_OK &&
+        documents_put(&own, &staged->document, NULL) == TALLY_OK)
+        context_note(run->context,
+                     "the event does not wait for it; it is kept in %s, so run 'tally "
+                     "documents upload' when the store works again",
+                     own.path);
+    else
+        context_note(run->context,
+                     "the event does not wait for it, and it could not be kept in your private "
+                     "store either; %s",
+                     staged->only_copy ? "record the text again with 'tally annotate'"
+                                       : "supply the file later with 'tally documents add'");
+}
+
+enum tally_err workflow_store_staged(struct workflow_run *run, bool stop)
 {
     struct tally_diag diag = {""};
     struct documents store;
@@ -215,12 +257,21 @@ enum tally_err workflow_store_staged(struct workflow_run *run)
 
     if (run->staged == NULL) return TALLY_OK;
     const enum tally_err opened = workflow_store(run, &store, &diag);
+    if (stop && opened == TALLY_OK && store.server != NULL) {
+        /* An upload gets time for its size, so a short request finds a silent server first. */
+        shorten_timeout(run);
+        (void)documents_has(&store, &run->staged->document.id);
+    }
     for (const struct workflow_staged *at = run->staged; at != NULL; at = at->next) {
         const enum tally_err err =
             opened == TALLY_OK ? documents_put(&store, &at->document, &diag) : opened;
 
         if (err != TALLY_OK && at->optional) skipped = diag;
         if (err == TALLY_OK || at->optional) continue;
+        if (err != TALLY_E_TOO_LARGE && stop) {
+            keep(run, at, &diag);
+            continue;
+        }
         if (err != TALLY_E_TOO_LARGE &&
             (store.server != NULL || (opened != TALLY_OK && store.configured)))
             return context_failf(

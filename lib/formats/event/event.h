@@ -421,6 +421,7 @@ static inline const char *event_recipe(const struct event *event)
 /* Did an attestation's verifier compare the artifact's files? If not, the verifier's name ends
  * in '-signature-only'. */
 bool event_is_compared(const struct event *event);
+bool event_is_stop(const struct event *event);   /* see tally_event_is_stop() */
 const char *event_meaning_name(uint8_t meaning); /* "author"; "?" when it is not registered */
 uint8_t event_meaning_named(const char *name);   /* 0: there is none with this name */
 

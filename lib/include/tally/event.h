@@ -13,6 +13,7 @@
 #ifndef TALLY_EVENT_H
 #define TALLY_EVENT_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <tally/err.h>
@@ -173,6 +174,11 @@ TALLY_API TALLY_NODISCARD enum tally_err tally_batch_prepare(
 
 /* Frees a batch. NULL is accepted. */
 TALLY_API void tally_batch_free(struct tally_batch *batch);
+
+/* Returns whether an encoded event is a stop: it takes a permission away, as a revocation does
+ * (docs/reference/stops.md). Send a stop even if its dry run has failed. The result is false if
+ * the event cannot be decoded. The function is thread-safe. */
+TALLY_API bool tally_event_is_stop(const uint8_t *event, size_t event_size);
 
 #ifdef __cplusplus
 }

@@ -120,6 +120,21 @@ def test_unknown_effects_are_not_none(ledger, monkeypatch):
     assert not Effects().none
 
 
+def test_a_stop_needs_no_dry_run_and_no_store(people, tmp_path, monkeypatch, caplog):  # noqa: F811
+    folder = serve(people, "urgent", tmp_path)
+    broken = {name: getattr(_ledger.lib, name) for name in dir(_ledger.lib)}
+    broken["tally_client_effects"] = lambda *_: _ledger.lib.TALLY_E_TIMEOUT
+    monkeypatch.setattr(_ledger, "lib", SimpleNamespace(**broken))
+    with pytest.raises(tally_ledger.errors.DeadlineError):
+        people.approver.command("annotate", subject="model/urgent", kind="minutes", file=__file__)
+    options = {"version": "urgent/1", "cause": "safety", "comment": "It leaks."}
+    receipt = people.approver.command("quarantine", documents=f"{__file__}/store", **options)
+    assert not receipt.effects.known
+    assert people.approver.check(folder, **PRODUCTION).reason == "quarantined"
+    assert "its dry run failed" in caplog.text
+    assert "tally documents upload" in caplog.text
+
+
 @pytest.mark.parametrize(("refused", "lines"), [(None, 0), (0, 0), (300, 1)])
 def test_refusals_that_are_not_listed_are_counted(refused, lines):
     assert len(refusals(Effects(refused=refused))) == lines

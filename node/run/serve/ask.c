@@ -11,10 +11,9 @@ static bool expired(void *deadline_ms)
     return clock_monotonic_ms() >= *(const uint64_t *)deadline_ms;
 }
 
-/* *ret_effects stays NULL if the ledger kept changing, because the decision is still useful. */
-static enum tally_err find_effects(struct run *run, struct served_request *request,
-                                   const struct tally_effects **ret_effects,
-                                   struct tally_diag *diag)
+/* Returns NULL if the search fails, because the decision is still useful. */
+static const struct tally_effects *find_effects(struct run *run, struct served_request *request,
+                                                struct tally_diag *diag)
 {
     uint64_t deadline_ms = clock_monotonic_ms() + EFFECTS_MS;
     const struct ledger_effects_options options = {.answer_reads =
@@ -23,12 +22,12 @@ static enum tally_err find_effects(struct run *run, struct served_request *reque
                                                    .context = &deadline_ms};
     struct tally_effects *effects = arena_alloc(request->arena, sizeof *effects);
 
-    if (effects == NULL) return TALLY_E_NO_MEMORY;
+    if (effects == NULL) return NULL;
     const enum tally_err err = ledger_effects(run->store, request->rpc.event, clock_wall_ms(),
                                               &options, request->arena, effects, diag);
 
-    if (err == TALLY_OK) *ret_effects = effects;
-    return err == TALLY_E_BUSY ? TALLY_OK : err;
+    if (err == TALLY_E_CORRUPT) run_met_damage(run, diag);
+    return err == TALLY_OK ? effects : NULL;
 }
 
 void serve_ask(struct run *run, struct served_request *request)
@@ -36,15 +35,14 @@ void serve_ask(struct run *run, struct served_request *request)
     struct rpc_response response = {.kind = request->rpc.kind};
     struct ledger_event_result result = {0};
     struct tally_diag diag = {{0}};
-    enum tally_err err = ledger_ask(run->store, request->rpc.event, clock_wall_ms(),
-                                    request->arena, &result, &response.ask.slip, &diag);
+    const enum tally_err err = ledger_ask(run->store, request->rpc.event, clock_wall_ms(),
+                                          request->arena, &result, &response.ask.slip, &diag);
 
-    if (err == TALLY_OK && response.kind == RPC_EFFECTS)
-        err = find_effects(run, request, &response.ask.effects, &diag);
     if (err != TALLY_OK) {
         serve_error(run, request, err, &diag);
         return;
     }
+    if (response.kind == RPC_EFFECTS) response.ask.effects = find_effects(run, request, &diag);
     response.ask.outcome = (struct tally_outcome){
         .index = result.index,
         .time_ms = result.time_ms,

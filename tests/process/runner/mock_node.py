@@ -1,4 +1,4 @@
-"""A node for tests of gates: a proxy on loopback that changes the checks which a real node answers."""
+"""A node for tests of gates: a proxy on loopback that changes the checks or dry runs which a real node answers."""
 
 import contextlib
 import socket
@@ -14,7 +14,7 @@ Value = int | bytes
 Message = dict[int, Value | list[Value]]
 
 # The numbers of fields in proto/rpc.proto.
-CHECK, FRESH = 10, 9  # Request
+CHECK, FRESH, ASK, EFFECTS = 10, 9, 13, 16  # Request
 CODE, TEXT, CHECKED = 1, 2, 12  # Response
 
 
@@ -120,10 +120,15 @@ Mode = Callable[[Message], Message]  # from a CheckRequest to a CheckResponse
 
 
 @contextlib.contextmanager
-def mock_node(url: str, mode: Mode | None) -> Iterator[str]:
-    """Answer checks by `mode` if there is one, and forward other requests to `url`. Yield the mock's URL."""
+def mock_node(url: str, mode: Mode | None, dry_run: Callable[[Message], Message] | None = None) -> Iterator[str]:
+    """Answer checks by `mode` if there is one, and forward other requests to `url`. Yield the mock's URL.
+
+    If there is a `dry_run`, it maps the Request of each dry run to its Response.
+    """
 
     def respond(request: Message) -> Message:
+        if dry_run is not None and (ASK in request or EFFECTS in request):
+            return dry_run(request)
         if mode is None or CHECK not in request:
             return forward(url, request)
         try:

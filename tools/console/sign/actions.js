@@ -1,7 +1,7 @@
 // The controls with which a person decides: approve, reject, withdraw, quarantine and revoke. Pages place them. Each
 // opens a dialog that builds the event, shows it, and signs it with a passkey; afterwards the page is built again.
 import { hex } from '../verify/bytes.js';
-import { acceptedKeys, keyOption } from './cosigners.js';
+import { acceptedKeys, keyOption, otherKeys } from './cosigners.js';
 import { hasDocuments } from '../ui/documents.js';
 import { me } from './identity.js';
 import { approval, causeWord, finding, prepare, rejection, withdrawal } from './intents.js';
@@ -61,10 +61,10 @@ export const decide = (title, command, ask) =>
       const { intent, comment, cosigned, notes } = await ask(steps, key.principal);
       await requireUnexpired(steps, intent.expires);
       const alone = await prepare(intent, [key], comment.trim());
-      const needsSecond = cosigned === 'always' || (cosigned === 'if needed' && alone.expected.verdict !== 'allow');
-      const second = needsSecond ? await secondSigner(steps, alone.pending.event) : undefined;
+      const needsSecond = cosigned === 'always' || (cosigned === 'if needed' && alone.expected.verdict === 'deny');
+      const second = needsSecond ? await secondSigner(steps, alone.pending.event, alone.expected) : undefined;
       const { pending, expected } = second ? await prepare(intent, [key, second], comment.trim()) : alone;
-      const [denied, unaided] = [expected.verdict !== 'allow', needsSecond && !second];
+      const [denied, unaided] = [expected.verdict === 'deny', needsSecond && !second];
       if (denied || unaided) {
         const content = h.div(
           { role: 'alert' },
@@ -157,14 +157,20 @@ export async function fillIn(steps, ...controls) {
  * must choose it. Returns the verified key, or undefined if there is nobody.
  * @param {Steps} steps
  * @param {Message} event It requires only its actor's signature.
+ * @param {Message} expected Its dry run. If that has failed, a stop goes on, and everybody is offered.
  */
-async function secondSigner(steps, event) {
+async function secondSigner(steps, event, { verdict }) {
   steps.wait('The ledger is checking who may sign with you.');
-  const keys = await acceptedKeys(event);
+  const keys = await (verdict === 'unknown' ? otherKeys : acceptedKeys)(event);
   if (keys.length === 0) return undefined;
   const options = keys.map(keyOption).sort((a, b) => a[1].localeCompare(b[1]));
   const chosen = selection('second-signer', options);
-  const text = h.p('This decision needs a second signature. The ledger would accept these people:');
+  const text = h.p(
+    'This decision needs a second signature. ',
+    verdict === 'unknown'
+      ? 'The dry run failed, so the list also has people whom the ledger would not accept:'
+      : 'The ledger would accept these people:',
+  );
   const choices = [{ text: 'Continue', id: 'continue', valid: () => chosen.reportValidity() }];
   await steps.ask('second-signer', [text, labelled('Second signer', chosen)], choices);
   steps.wait('Your browser is verifying the records.');

@@ -25,11 +25,18 @@ async function isAccepted(event, key) {
 }
 
 /**
+ * Returns the unverified current keys of everybody but the event's actor.
+ * @param {Message} event
+ */
+export const otherKeys = async (event) =>
+  (await ledgerKeys()).filter((key) => !key.revoked && `principal/${key.principal}` !== event.actor);
+
+/**
  * Returns the unverified keys of other people with whose signature the ledger would allow the event now.
  * @param {Message} event It requires only its actor's signature.
  */
 export async function acceptedKeys(event) {
-  const keys = (await ledgerKeys()).filter((key) => !key.revoked && `principal/${key.principal}` !== event.actor);
+  const keys = await otherKeys(event);
   /** @type {LedgerKey[]} */
   const accepted = [];
   for (let at = 0; at < keys.length; at += AT_ONCE) {

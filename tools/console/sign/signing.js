@@ -41,6 +41,19 @@ const fileName = ({ event, hash }) =>
 const saveButton = (action, text, name, content) =>
   h.button({ type: 'button', 'data-action': action, onclick: () => save(name, content) }, text);
 
+/**
+ * @param {string} name
+ * @param {import('./pending.js').Comment} comment
+ */
+const saveComment = (name, { content, salt }) => [
+  commandLine(`tally documents add ${name}.txt`),
+  h.div(
+    { class: 'row' },
+    saveButton('save-comment', 'Save the comment', `${name}.txt`, content),
+    saveButton('save-salt', 'Save its salt', `${name}.txt.salt`, `${hex(salt)}\n`),
+  ),
+];
+
 /** @param {Pending} pending */
 function savePending(pending) {
   const [name, { comment }] = [fileName(pending), pending];
@@ -51,12 +64,7 @@ function savePending(pending) {
         { open: true },
         h.summary('The .pending file does not contain the comment'),
         h.p('If you use that file, send these two with it. Once the event is recorded, this command stores them:'),
-        commandLine(`tally documents add ${name}.txt`),
-        h.div(
-          { class: 'row' },
-          saveButton('save-comment', 'Save the comment', `${name}.txt`, comment.content),
-          saveButton('save-salt', 'Save its salt', `${name}.txt.salt`, `${hex(comment.salt)}\n`),
-        ),
+        saveComment(name, comment),
       ),
   ];
 }
@@ -161,9 +169,9 @@ async function stillNeeded({ subject, chosen, approval_granted: vote }) {
 
 /**
  * @param {Pending} pending
- * @param {{state: string, index: number, receipt: string, unwitnessed: boolean, rules: Message[]}} outcome
+ * @param {import('./submit.js').Recorded} outcome
  */
-async function recorded(pending, { state, index, receipt, unwitnessed, rules }) {
+async function recorded(pending, { state, index, receipt, unwitnessed, rules, unstored }) {
   const link = h.a({ href: `#/record/${index}` }, `record ${index}`);
   const act = actOf(pending.event);
   const isComment = pending.event.chosen === 'approval_commented';
@@ -178,6 +186,15 @@ async function recorded(pending, { state, index, receipt, unwitnessed, rules }) 
           h.p(`The attempt to ${act} is `, link, ', and has no effect.'),
           ruleList(rules),
         ),
+    state === 'allowed' &&
+      unstored &&
+      pending.comment &&
+      callout(
+        'warning',
+        'The comment is not stored',
+        h.p('Save both files before you close this dialog. When the document store works again, this command stores them:'),
+        saveComment(fileName(pending), pending.comment),
+      ),
     state === 'allowed' && (await stillNeeded(pending.event)),
     unwitnessed
       ? h.p(

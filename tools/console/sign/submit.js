@@ -7,8 +7,9 @@ import { checkFresh, lacksCosignatures, receiptOf, schemaNow } from '../receipts
 /** @typedef {import('./pending.js').Pending} Pending */
 /**
  * Only `allowed` and `denied` are proven. After `refused`, the console says that nothing was recorded.
- * @typedef {{state: 'allowed' | 'denied', index: number, receipt: string, unwitnessed: boolean, rules: Message[]}
- *   | {state: 'refused' | 'unknown', why: string}} Outcome
+ * @typedef {{state: 'allowed' | 'denied', index: number, receipt: string, unwitnessed: boolean, rules: Message[],
+ *   unstored: boolean}} Recorded `unstored`: the console recorded a stop, but could not store its comment.
+ * @typedef {Recorded | {state: 'refused' | 'unknown', why: string}} Outcome
  */
 
 const TIMEOUT_MS = 30000;
@@ -108,6 +109,7 @@ export async function submit(pending) {
       receipt: text,
       unwitnessed,
       rules: outcome.failed_rules ?? [],
+      unstored: body.notes?.length > 0,
     };
   } catch (error) {
     return {

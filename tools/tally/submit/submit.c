@@ -174,6 +174,15 @@ static enum tally_err reserve_output(struct submit *submit)
             "another process is submitting an event with the receipt '%s', so this one sent "
             "nothing; run the command in one process only, or choose another --out",
             submit->out);
+    if (err != TALLY_OK && event_is_stop(&submit->pending.event)) {
+        output_note(submit->output,
+                    "warning: the event is sent without a receipt, which cannot be saved: %s; "
+                    "get it later with 'tally prove'",
+                    diag.text);
+        submit->out = NULL;
+        submit->ack = TALLY_ACK_COMMITTED;
+        return TALLY_OK;
+    }
     if (err != TALLY_OK)
         return output_failf(submit->output, err,
                             "nothing was recorded, because the receipt cannot be saved: %s; "
@@ -215,7 +224,7 @@ static enum tally_err store_documents(struct submit *submit)
     if (run == NULL) return TALLY_OK;
     submit->run = NULL;
     run->ledger_id = &submit->pending.event.ledger_id;
-    return workflow_store_staged(run);
+    return workflow_store_staged(run, event_is_stop(&submit->pending.event));
 }
 
 /* Runs the precondition check, stores the documents, and signs with the key of --key. The

@@ -8,6 +8,7 @@
  * Before the first signature, a node evaluates the event in a dry run. An event that would fail
  * only a precondition (governance/rules/rules.h) is neither signed nor sent; any other denial
  * is recorded. The effects that the dry run reports are printed before the event is sent.
+ * A stop (event_is_stop()) is sent even if its dry run, its documents or OUT.pending fail.
  *
  * Errors are reported through output_fail. It is not thread-safe. */
 #ifndef SUBMIT_SUBMIT_H
@@ -60,7 +61,7 @@ struct submit {
     const char *next;     /* next step to print if the event is allowed; may be NULL or "" */
     struct json_t *extra; /* extra fields for --json, or NULL; owned by the command */
     bool unasked;         /* the dry run failed */
-    bool unheard;         /* the dry run timed out */
+    bool unheard;         /* the dry run timed out, so the event is not sent */
     struct tally_diag why;  /* the dry run's error */
     const char *causes;     /* the facts behind the dry run's denial, in the arena; or NULL */
     struct json_t *notes;   /* the remarks of the dry run, for --json; NULL: it had none */

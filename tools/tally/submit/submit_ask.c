@@ -92,7 +92,8 @@ enum tally_err submit_ask(struct submit *submit)
         cluster_calls->effects(submit->client, event.data, event.size, &result, &diag);
     enum tally_err err = TALLY_OK;
 
-    submit->unheard = asked == TALLY_E_TIMEOUT; /* an append would time out too */
+    /* An append would probably time out too, but a stop must be tried. */
+    submit->unheard = asked == TALLY_E_TIMEOUT && !event_is_stop(&submit->pending.event);
     submit->why = diag;
     json_decref(submit->effects);
     submit->effects = asked == TALLY_OK ? preview_effects(result) : effects_json(NULL);

@@ -898,13 +898,18 @@ class Ledger:
         Unless `record_denial` is set, raise DeniedError if only preconditions would fail.
         """
         function = lib.tally_client_ask if skip_effects else lib.tally_client_effects
-        # An older node does not support dry runs.
-        with contextlib.suppress(TallyError if record_denial else MalformedError):
+        try:
             expected = self._ask(dry_run_of, function, event.data, event.size)
-            if expected.precondition and expected.failed_rules and not record_denial:
-                raise _explained(self._denied(expected.failed_rules, event, subject), expected.why)
-            return expected
-        return None
+        except MalformedError:  # an older node does not support dry runs
+            return None
+        except TallyError as failure:
+            if not record_denial and not lib.tally_event_is_stop(event.data, event.size):
+                raise
+            log.warning("the event's effects are unknown, because its dry run failed: %s", failure)
+            return None
+        if expected.precondition and expected.failed_rules and not record_denial:
+            raise _explained(self._denied(expected.failed_rules, event, subject), expected.why)
+        return expected
 
     def _denied(self, rules: tuple[int, ...], event: Any, subject: str) -> DeniedError:
         """Return the denial, with the reason why no delegation covers the event."""

@@ -99,8 +99,8 @@ static enum tally_err add(struct cli *cli, const struct inventory *inventory,
 
 /* ---- upload -------------------------------------------------------------------------- */
 
-/* Copies the documents that the private folder has. Unlike a restore, it deletes nothing, and
- * does not ask the store about anybody else's documents. */
+/* Copies the documents that the private folder has. Unlike a restore, it deletes only from that
+ * folder, and does not ask the store about anybody else's documents. */
 static enum tally_err upload(struct cli *cli, const struct inventory *inventory,
                              const struct tally_hash *ledger_id, const struct documents *store)
 {
@@ -116,6 +116,9 @@ static enum tally_err upload(struct cli *cli, const struct inventory *inventory,
                          DOCUMENTS_VARIABLE);
     enum tally_err err = documents_open_default(ledger_id, &from, &diag);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
+    if (disk_exists(from.path))
+        err = reconcile_update(cli->output, inventory, NULL, &from, &changes);
+    if (err != TALLY_OK) return err;
     own.entries = calloc((size_t)inventory->count + 1, sizeof *own.entries);
     if (own.entries == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
     for (uint32_t i = 0; i < inventory->count; i++)
@@ -307,9 +310,11 @@ const struct cli_command command_documents_upload = {
     .summary = "copy your private documents to the shared document store",
     .description =
         "A command that knows no shared store keeps its documents in a private folder below "
-        "~/.local/share/tally, where approvers cannot read them. This command copies those "
+        "~/.local/share/tally, where approvers cannot read them. So does a stop, such as a "
+        "revocation, while the shared store does not work. This command copies those "
         "that the shared store lacks, with their salts. It copies only documents that an "
-        "allowed event names and that were not erased. 'tally documents restore' copies from "
+        "allowed event names, and deletes the erased ones from the private folder. 'tally "
+        "documents restore' copies from "
         "any other folder.\n\n" AUDITS,
     .examples = "tally documents upload --key=alice\n"
                 "tally documents upload --key=alice --documents=https://tally.example/",

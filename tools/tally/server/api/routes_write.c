@@ -74,6 +74,10 @@ static json_t *describe_expected(const struct write_draft *draft, bool follows)
 {
     json_t *why = why_of(draft);
 
+    if (draft->dry_run == NULL)
+        return json_pack("{s:s, s:[], s:b, s:s, s:o, s:[]}", "verdict", "unknown",
+                         "failed_rules", "precondition", 0, "why", "", "effects",
+                         write_effects_expected(NULL, false), "remarks");
     return json_pack("{s:s, s:o, s:b, s:o, s:o, s:o}", "verdict",
                      draft->dry_run->outcome.allowed ? "allow" : "deny", "failed_rules",
                      failed_rules(draft), "precondition", draft->dry_run->slip, "why",
@@ -109,10 +113,9 @@ static enum tally_err post_draft(struct call *call)
     struct write_draft draft = draft_for(call);
 
     err = make(call, &request, &draft);
-    if (err == TALLY_OK) err = write_draft_ask(&draft);
-    if (err == TALLY_OK && draft.dry_run->outcome.allowed)
-        err = call->caller.browser || call->route->dry_run ? write_draft_check_store(&draft)
-                                                           : write_draft_store(&draft);
+    if (err == TALLY_OK) err = write_draft_consult(&draft);
+    if (err == TALLY_OK)
+        err = write_draft_store(&draft, call->caller.browser || call->route->dry_run);
     err = err == TALLY_OK ? call_json(call, describe_draft(&draft)) : refuse(call, err, &draft);
     write_draft_end(&draft);
     json_decref(draft.notes);
@@ -194,16 +197,18 @@ static enum tally_err prepare(struct call *call, const struct write_request *req
     enum tally_err err = make(call, request, draft);
 
     if (err != TALLY_OK) return err;
-    if (!always || draft->event.commitments_count > 0) err = write_draft_ask(draft);
+    if (!always || draft->event.commitments_count > 0) err = write_draft_consult(draft);
     if (err == TALLY_E_TIMEOUT || err == TALLY_E_CONFLICT) return err;
-    const struct tally_ask_result *dry_run = draft->dry_run;
-
-    if (dry_run != NULL && dry_run->slip && !always) return TALLY_E_DENIED;
-    err = dry_run == NULL || dry_run->outcome.allowed ? write_draft_store(draft) : TALLY_OK;
+    if (draft->dry_run != NULL && draft->dry_run->slip && !always) return TALLY_E_DENIED;
+    err = write_draft_store(draft, false);
+    if (err != TALLY_OK) return err;
     entry->event = draft->event.bytes;
-    return err == TALLY_OK
-               ? sidecar_state_put(call->api->writer->state, entry, call->arena, &call->diag)
-               : err;
+    err = sidecar_state_put(call->api->writer->state, entry, call->arena, &call->diag);
+    if (err == TALLY_OK || !event_is_stop(&draft->event)) return err;
+    writer_excuse(call, draft->notes,
+                  "the sidecar cannot write to its state folder, so it does not remember this "
+                  "request; a repetition gets the status 409");
+    return TALLY_OK;
 }
 
 /* Sets entry->event to the event of this id, which an earlier request may have built. A dry
@@ -267,8 +272,7 @@ static enum tally_err post_command_dry_run(struct call *call)
     else if (err == TALLY_E_NOT_FOUND)
         err = write_draft_make(&draft, &request);
     if (err == TALLY_OK) err = write_draft_ask(&draft);
-    if (err == TALLY_OK && draft.dry_run->outcome.allowed)
-        err = write_draft_check_store(&draft);
+    if (err == TALLY_OK) err = write_draft_store(&draft, true);
     err =
         err == TALLY_OK
             ? call_json(call, json_pack("{s:o, s:O}", "expected",
@@ -291,7 +295,9 @@ static enum tally_err post_command(struct call *call)
 
     sidecar_state_announce(state);
     const enum tally_err found = find_event(call, &request, &draft, &entry);
-    json_t *members = json_pack("{s:O, s:o*}", "notes", draft.notes, "why", why_of(&draft));
+    json_t *members =
+        json_pack("{s:O, s:o*, s:o*}", "notes", draft.notes, "why", why_of(&draft), "salts",
+                  draft.unstored ? write_draft_salts(&draft) : NULL);
 
     if (found == TALLY_E_DENIED && draft.dry_run != NULL) {
         (void)json_object_set_new(members, "failed_rules", failed_rules(&draft));
@@ -299,18 +305,17 @@ static enum tally_err post_command(struct call *call)
     } else if (found != TALLY_OK) {
         err = refuse(call, found, &draft);
     }
-    /* The draft must end before the call is deferred, but the writer needs its dry run. */
-    const struct tally_ask_result *dry_run = draft.dry_run;
+    json_t *effects = found == TALLY_OK && draft.asked
+                          ? write_effects_if_allowed(draft.dry_run, false)
+                          : NULL;
 
-    draft.dry_run = NULL;
-    write_draft_end(&draft);
+    write_draft_end(&draft); /* before the call is deferred */
     json_decref(draft.notes);
     if (found == TALLY_OK)
-        err = writer_send_event(call, entry.event, dry_run, members);
+        err = writer_send_event(call, entry.event, effects, members);
     else
         json_decref(members);
     sidecar_state_settle(state);
-    tally_client_result_free(dry_run);
     return err;
 }
 

@@ -11,7 +11,9 @@
 #include "formats/event/draft.h"
 #include "server/api/erased.h"
 #include "server/api/member_words.h"
+#include "server/api/response.h"
 #include "server/api/uploads.h"
+#include "server/api/writer.h"
 
 static void say(void *context, enum tally_err err, const char *text)
 {
@@ -89,6 +91,7 @@ enum tally_err write_draft_ask(struct write_draft *draft)
     const enum tally_err err = (draft->skip_effects ? calls->ask : calls->effects)(
         draft->cluster.client, event.data, event.size, &draft->dry_run, draft->diag);
 
+    draft->asked = true;
     for (size_t i = 0; err == TALLY_OK && i < draft->dry_run->remarks_count; i++) {
         json_t *remark = member_words_remark(draft->dry_run->remarks[i]);
 
@@ -99,7 +102,23 @@ enum tally_err write_draft_ask(struct write_draft *draft)
     return err;
 }
 
-enum tally_err write_draft_check_store(struct write_draft *draft)
+enum tally_err write_draft_consult(struct write_draft *draft)
+{
+    enum tally_err err = write_draft_ask(draft);
+
+    if (err == TALLY_OK || problem_status(err) < 500 || !event_is_stop(&draft->event))
+        return err;
+    if (!draft->skip_effects) {
+        draft->skip_effects = true;
+        err = write_draft_ask(draft);
+    }
+    if (err == TALLY_OK || problem_status(err) < 500) return err;
+    writer_excuse(draft->call, draft->notes,
+                  "the dry run failed, so the decision and the effects could not be predicted");
+    return TALLY_OK;
+}
+
+static enum tally_err check_store(struct write_draft *draft)
 {
     const char *kind = NULL;
 
@@ -118,18 +137,29 @@ enum tally_err write_draft_check_store(struct write_draft *draft)
     return TALLY_E_INVALID;
 }
 
-enum tally_err write_draft_store(struct write_draft *draft)
+static enum tally_err store(struct write_draft *draft)
 {
     const struct document *document;
     const char *kind = NULL;
     uint64_t cost = 0;
 
-    if (draft->store == NULL) return write_draft_check_store(draft);
     for (size_t n = 0; (document = workflow_staged_at(&draft->run, n, &kind)) != NULL; n++)
         cost += uploads_cost(draft->call, document);
     const enum tally_err err = uploads_admit(draft->call, cost, true);
 
-    return err == TALLY_OK ? workflow_store_staged(&draft->run) : err;
+    return err == TALLY_OK ? workflow_store_staged(&draft->run, false) : err;
+}
+
+enum tally_err write_draft_store(struct write_draft *draft, bool later)
+{
+    if (draft->dry_run != NULL && !draft->dry_run->outcome.allowed) return TALLY_OK;
+    const enum tally_err err =
+        later || draft->store == NULL ? check_store(draft) : store(draft);
+
+    if (err == TALLY_OK || !event_is_stop(&draft->event)) return err;
+    draft->unstored = true;
+    writer_excuse(draft->call, draft->notes, WRITER_UNSTORED);
+    return TALLY_OK;
 }
 
 json_t *write_draft_salts(const struct write_draft *draft)
@@ -141,7 +171,8 @@ json_t *write_draft_salts(const struct write_draft *draft)
     for (size_t n = 0; (document = workflow_staged_at(&draft->run, n, &kind)) != NULL; n++)
         if (document->id.salted)
             (void)json_array_append_new(
-                list, json_pack("{s:s, s:o}", "kind", kind, "salt",
+                list, json_pack("{s:s, s:o, s:o}", "kind", kind, "hash",
+                                out_json_hex(document->id.hash.bytes, TALLY_HASH_BYTES), "salt",
                                 out_json_hex(document->salt, sizeof document->salt)));
     return list;
 }

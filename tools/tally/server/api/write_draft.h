@@ -10,7 +10,7 @@ struct write_draft {
     /* Set by the caller, which zeroes the other members. */
     struct cluster cluster;
     const struct documents *store; /* or NULL */
-    struct call *call;             /* needed with a store, for erasures and the quota */
+    struct call *call;             /* for erasures, the quota and the log */
     const struct tally_hash *ledger_id;
     struct arena *arena;
     struct json_t *notes;    /* an array that receives notes, and errors too long for `diag` */
@@ -19,6 +19,8 @@ struct write_draft {
 
     struct event event;                     /* in the arena */
     const struct tally_ask_result *dry_run; /* or NULL */
+    bool asked;                             /* a dry run was tried */
+    bool unstored;                          /* a stop lacks its documents */
 
     /* Private. */
     struct command_remote remote;
@@ -31,13 +33,14 @@ TALLY_NODISCARD enum tally_err write_draft_make(struct write_draft *draft,
                                                 const struct write_request *request);
 /* Sets draft->dry_run. Errors: those of tally_client_ask(). */
 TALLY_NODISCARD enum tally_err write_draft_ask(struct write_draft *draft);
-/* Checks that the documents that the event commits to could be stored. Errors: TALLY_E_INVALID
- * (there is no store, or it is not writable). */
-TALLY_NODISCARD enum tally_err write_draft_check_store(struct write_draft *draft);
-/* Stores the documents that the event commits to. Errors: TALLY_E_INVALID (there is no store),
- * TALLY_E_IO, and those of uploads_admit(). */
-TALLY_NODISCARD enum tally_err write_draft_store(struct write_draft *draft);
-/* Returns a new array with the kind and the salt of each of those commitments. */
+/* The same before an event is signed. A stop goes on without its effects, or else without a dry
+ * run, after a failure that says nothing about the event. */
+TALLY_NODISCARD enum tally_err write_draft_consult(struct write_draft *draft);
+/* Stores the documents that the event commits to, unless a denial is expected. With `later`, it
+ * only checks that this is possible. A stop goes on without them, and sets `unstored`. Errors:
+ * TALLY_E_INVALID (there is no writable store), TALLY_E_IO, and those of uploads_admit(). */
+TALLY_NODISCARD enum tally_err write_draft_store(struct write_draft *draft, bool later);
+/* Returns a new array with the kind, the hash and the salt of each of those commitments. */
 struct json_t *write_draft_salts(const struct write_draft *draft);
 void write_draft_end(struct write_draft *draft); /* also after an error */
 

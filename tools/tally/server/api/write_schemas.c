@@ -158,7 +158,15 @@ const struct api_schema batch_request_schema = {"BatchRequest", "A signed batch.
     {"expected", API_OBJECT, .text = "The result of a dry run.", .schema = &expected_schema}
 #define RECEIPT "The text of a .tlog-proof file, which the gateway has verified."
 
-/* An outcome has all of these members but the last. */
+static const struct api_field salt_fields[] = {
+    {"kind", API_TEXT, .text = "The kind of the event's commitment."},
+    {"hash", API_HASH, .text = "The commitment."},
+    {"salt", API_HASH, .text = "Its salt, which is as secret as the content."},
+};
+static const struct api_schema salt_schema = {"Salt", "The salt of a commitment.",
+                                              API_FIELDS(salt_fields)};
+
+/* An outcome has all of these members but the last two. */
 static const struct api_field result_fields[] = {
     {"index", API_NUMBER, .text = "The index of the event's record."},
     {"time_ms", API_NUMBER, .text = "The time of the record, in milliseconds since 1970."},
@@ -170,16 +178,19 @@ static const struct api_field result_fields[] = {
     UNWITNESSED,
     EFFECTS(.optional = false),
     NOTES,
+    {"salts", API_OBJECT, .text = "The salts of a stop's documents, if they were not stored.",
+     .optional = true, .list = true, .schema = &salt_schema},
 };
 const struct api_schema command_result_schema = {"CommandResult", "The record of a command.",
                                                  API_FIELDS(result_fields)};
 static const struct api_schema outcome_schema = {
     "Outcome", "The record of one event.", .fields = result_fields,
-    .fields_count = sizeof result_fields / sizeof result_fields[0] - 1};
+    .fields_count = sizeof result_fields / sizeof result_fields[0] - 2};
 
 static const struct api_field outcomes_fields[] = {
     {"outcomes", API_OBJECT, .text = "The records, in the order of the events.", .list = true,
      .schema = &outcome_schema},
+    NOTES,
 };
 const struct api_schema batch_result_schema = {"BatchResult", "The records of a batch.",
                                                API_FIELDS(outcomes_fields)};
@@ -204,7 +215,8 @@ const struct api_schema denial_schema = {"Denial", "Further members of a denial.
                                          API_FIELDS(denial_fields)};
 
 static const struct api_field expected_fields[] = {
-    VERDICT,
+    {"verdict", API_TEXT,
+     .text = "This is allow or deny, or unknown for the draft of a stop whose dry run failed."},
     RULES,
     {"precondition", API_FLAG, .text = "Only preconditions fail, which the caller can fix."},
     {"why", API_TEXT, .text = "The facts behind the decision, or an empty string."},
@@ -226,13 +238,6 @@ static const struct api_field batch_dry_run_fields[] = {
 };
 const struct api_schema batch_dry_run_schema = {"BatchDryRun", "The dry run of a batch.",
                                                 API_FIELDS(batch_dry_run_fields)};
-
-static const struct api_field salt_fields[] = {
-    {"kind", API_TEXT, .text = "The kind of the event's commitment."},
-    {"salt", API_HASH, .text = "Its salt, which is as secret as the content."},
-};
-static const struct api_schema salt_schema = {"Salt", "The salt of a commitment.",
-                                              API_FIELDS(salt_fields)};
 
 static const struct api_field drafted_fields[] = {
     {"event", API_BASE64, .text = "The encoded event. Decode and check it before you sign."},

@@ -32,12 +32,20 @@ struct sending {
     bool denied;                            /* one of these events was denied */
     struct document *documents;             /* that came with a batch */
     size_t documents_count;
+    json_t *notes;      /* an array that says what the stops of a batch lack, or NULL */
     json_t *members;    /* of the response */
     json_t *outcomes;   /* the array in `members`, or NULL for a command */
     json_t *effects;    /* an array with those of each event, if it is allowed */
     json_t *denial;     /* the failed rules of the first denied event, or NULL */
     enum tally_err err; /* of the first event that has no receipt */
 };
+
+void writer_excuse(struct call *call, json_t *notes, const char *note)
+{
+    output_note(call->api->output, "a stop goes on after a failure: %s", call->diag.text);
+    call->error_status = 0;
+    ALLOCATED(json_array_append_new(notes, json_string(note)) == 0);
+}
 
 /* ---- documents ----------------------------------------------------------------------- */
 
@@ -48,24 +56,39 @@ static bool commits_to(const struct event *event, const struct document *documen
     return false;
 }
 
-/* Anybody can repeat a recorded batch, so a document that was erased since is left out. */
+/* Anybody can repeat a recorded batch, so a document that was erased since is left out. `cost`
+ * is that of the documents taken so far. They are counted when they are stored, so that a
+ * refused batch uses no quota. */
 static enum tally_err take_document(struct call *call, const json_t *object,
-                                    struct sending *sending)
+                                    struct sending *sending, uint64_t *cost)
 {
     struct document *document = &sending->documents[sending->documents_count];
-    bool named = false, erased = false;
+    bool named = false, erased = false, stop = false;
     enum tally_err err = write_request_document(object, call->arena, document, &call->diag);
 
     if (err != TALLY_OK) return err;
-    for (uint32_t i = 0; i < sending->count && !named; i++)
-        named = commits_to(&sending->events[i], document);
+    for (uint32_t i = 0; i < sending->count; i++) {
+        if (!commits_to(&sending->events[i], document)) continue;
+        named = true;
+        stop |= event_is_stop(&sending->events[i]);
+    }
     if (!named)
         return call_fail(call, TALLY_E_INVALID,
                          "no event of the batch commits to one of its 'documents'; check the "
                          "salt and the content");
-    err = erased_find(call, &document->id, &erased);
+    err = call->api->documents != NULL
+              ? erased_find(call, &document->id, &erased)
+              : call_fail(call, TALLY_E_INVALID,
+                          "the batch has documents, but the server has no store; start it with "
+                          "--documents=DIR");
+    if (err == TALLY_OK && !erased && !call->route->dry_run) {
+        *cost += uploads_cost(call, document);
+        err = uploads_admit(call, *cost, false);
+    }
     if (err == TALLY_OK && !erased) sending->documents_count++;
-    return err;
+    if (err == TALLY_OK || !stop) return err;
+    if (sending->notes != NULL) writer_excuse(call, sending->notes, WRITER_UNSTORED);
+    return TALLY_OK;
 }
 
 static enum tally_err take_documents(struct call *call, struct sending *sending)
@@ -75,19 +98,12 @@ static enum tally_err take_documents(struct call *call, struct sending *sending)
     uint64_t cost = 0;
 
     if (json_array_size(list) == 0) return TALLY_OK;
-    if (call->api->documents == NULL)
-        return call_fail(call, TALLY_E_INVALID,
-                         "the batch has documents, but the server has no store; start it with "
-                         "--documents=DIR");
     sending->documents =
         arena_zalloc(call->arena, json_array_size(list), sizeof *sending->documents);
     if (sending->documents == NULL) return TALLY_E_NO_MEMORY;
     for (size_t i = 0; i < json_array_size(list) && err == TALLY_OK; i++)
-        err = take_document(call, json_array_get(list, i), sending);
-    for (size_t i = 0; i < sending->documents_count; i++)
-        cost += uploads_cost(call, &sending->documents[i]);
-    /* They are counted when they are stored, so that a refused batch uses no quota. */
-    return err == TALLY_OK && !call->route->dry_run ? uploads_admit(call, cost, false) : err;
+        err = take_document(call, json_array_get(list, i), sending, &cost);
+    return err;
 }
 
 /* Stores the documents of an allowed event. */
@@ -95,14 +111,21 @@ static void store_documents(struct sending *sending, const struct event *event)
 {
     struct tally_diag diag = {""};
 
-    for (size_t i = 0; i < sending->documents_count; i++)
-        if (commits_to(event, &sending->documents[i]) &&
-            uploads_put(sending->call, &sending->documents[i], &diag) != TALLY_OK &&
-            sending->err == TALLY_OK)
+    for (size_t i = 0; i < sending->documents_count; i++) {
+        if (!commits_to(event, &sending->documents[i]) ||
+            uploads_put(sending->call, &sending->documents[i], &diag) == TALLY_OK ||
+            sending->err != TALLY_OK)
+            continue;
+        if (event_is_stop(event)) {
+            sending->call->diag = diag;
+            writer_excuse(sending->call, sending->notes, WRITER_UNSTORED);
+        } else {
             sending->err = call_fail(sending->call, TALLY_E_TIMEOUT,
                                      "the event is recorded, but its document is not stored, "
                                      "so send the same request again: %s",
                                      diag.text);
+        }
+    }
 }
 
 /* ---- responses ----------------------------------------------------------------------- */
@@ -245,7 +268,7 @@ static void on_synced(struct sidecar_waiter *waiters, enum tally_err synced)
 
         waiters = waiters->next;
         const enum tally_err err =
-            synced == TALLY_OK
+            synced == TALLY_OK || event_is_stop(&sending->event)
                 ? recorder_post_event(writer->service, &sending->event, on_recorded, sending,
                                       &call->diag)
                 : call_fail(call, synced, "cannot sync the state folder; check its disk");
@@ -256,8 +279,8 @@ static void on_synced(struct sidecar_waiter *waiters, enum tally_err synced)
     (void)pthread_rwlock_unlock(&writer->service_lock);
 }
 
-enum tally_err writer_send_event(struct call *call, struct bytes event,
-                                 const struct tally_ask_result *dry_run, json_t *members)
+enum tally_err writer_send_event(struct call *call, struct bytes event, json_t *effects,
+                                 json_t *members)
 {
     struct sending *sending = arena_zalloc(call->arena, 1, sizeof *sending);
     const enum tally_err err =
@@ -266,12 +289,12 @@ enum tally_err writer_send_event(struct call *call, struct bytes event,
             : event_decode(event, call->arena, &sending->event, &call->diag);
 
     if (err != TALLY_OK) {
+        json_decref(effects);
         json_decref(members);
         return err;
     }
-    sending->effects = dry_run == NULL
-                           ? write_effects_find(call, &sending->event, 1)
-                           : json_pack("[o]", write_effects_if_allowed(dry_run, false));
+    sending->effects = effects == NULL ? write_effects_find(call, &sending->event, 1)
+                                       : json_pack("[o]", effects);
     ALLOCATED(sending->effects != NULL);
     sending->recorded = &sending->event_recorded;
     sending->call = call_defer(call);
@@ -292,14 +315,19 @@ enum tally_err writer_send_batch(struct call *call, struct bytes batch)
                                                         &decoded, &call->diag);
 
     if (err != TALLY_OK) return err;
-    *sending = (struct sending){.events = decoded.events, .count = decoded.events_count};
+    *sending = (struct sending){
+        .events = decoded.events, .count = decoded.events_count, .notes = json_array()};
     sending->recorded = arena_zalloc(call->arena, sending->count, sizeof(void *));
     err = sending->recorded == NULL ? TALLY_E_NO_MEMORY : take_documents(call, sending);
-    if (err != TALLY_OK) return err;
+    if (err != TALLY_OK) {
+        json_decref(sending->notes);
+        return err;
+    }
     sending->effects = write_effects_find(call, sending->events, sending->count);
     sending->call = call_defer(call);
     sending->outcomes = json_array();
-    sending->members = json_pack("{s:o}", "outcomes", sending->outcomes);
+    sending->members =
+        json_pack("{s:o, s:o}", "outcomes", sending->outcomes, "notes", sending->notes);
     ALLOCATED(sending->members != NULL);
     (void)pthread_rwlock_rdlock(&writer->service_lock);
     err = tally_service_post_batch(

@@ -40,13 +40,21 @@ TALLY_NODISCARD enum tally_err writer_begin(struct call *call);
 /* The same, but returns TALLY_E_NOT_FOUND if the server has no writer. */
 TALLY_NODISCARD enum tally_err writer_require(struct call *call);
 
+/* What a response says if a stop goes on without its documents. */
+#define WRITER_UNSTORED                                                                        \
+    "the event's documents are not stored; keep each text with its salt, and upload it later " \
+    "with PUT /v1/documents/{hash}"
+/* Lets a stop go on after the failure in call->diag, which goes to the server's log. `note`
+ * says what is missing, and is added to the array `notes`. */
+void writer_excuse(struct call *call, struct json_t *notes, const char *note);
+
 /* These functions return TALLY_OK once they have taken over the call, or else an error.
  *
  * writer_send_event() signs and sends an event that is in the state and in the call's arena.
- * `dry_run` is its dry run, or NULL if it has had none. `members` is an object with further
- * members of the response, and is released. */
+ * `effects` are those of its dry run, or NULL if none was tried. `members` is an object with
+ * further members of the response. Both are released. */
 TALLY_NODISCARD enum tally_err writer_send_event(struct call *call, struct bytes event,
-                                                 const struct tally_ask_result *dry_run,
+                                                 struct json_t *effects,
                                                  struct json_t *members);
 /* Verifies and sends an encoded Batch that is in the call's arena. Each of the `documents` in
  * the call's body is stored once an event that commits to it is allowed, unless it was
