@@ -7,12 +7,18 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <unistd.h>
 
 #include "base/bytes.h"
 #include "base/os/file.h"
 
 #define WORD  "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_"
 #define MEDIA "application/vnd.ollama.image."
+#define LIST  "application/vnd.ollama.manifest.list.v2+json"
+
+/* The two names of the public registry. */
+#define OLD_HOST "registry.ollama.ai"
+#define NEW_HOST "ollama.com"
 
 enum { HOST, NAMESPACE, MODEL, TAG, PARTS };
 enum { NAME_SIZE = 640, MANIFEST_SIZE_MAX = 4 * 1024 * 1024, REPEATS_MAX = 26 };
@@ -44,7 +50,7 @@ static bool split(char *name, const char *parts[PARTS])
     parts[TAG] = tag != NULL ? tag : "latest";
     parts[MODEL] = model != NULL ? model : name;
     parts[NAMESPACE] = space != NULL ? space : model != NULL ? name : "library";
-    parts[HOST] = space == NULL ? "registry.ollama.ai" : scheme != NULL ? scheme + 3 : name;
+    parts[HOST] = space == NULL ? OLD_HOST : scheme != NULL ? scheme + 3 : name;
     for (int i = 0; i < PARTS; i++) {
         const size_t size = strlen(parts[i]);
 
@@ -94,27 +100,75 @@ static int descend(char path[PATH_MAX], const char *part)
     return error;
 }
 
+static bool is_public(const char *host)
+{
+    return strcasecmp(host, OLD_HOST) == 0 || strcasecmp(host, NEW_HOST) == 0;
+}
+
+/* Ollama looks for a blob whose digest begins with such a name before it looks for a model. */
+static bool is_digest(const char *const parts[PARTS])
+{
+    const char *hex = parts[MODEL] + (strncasecmp(parts[MODEL], "sha256-", 7) == 0 ? 7 : 0);
+
+    return is_public(parts[HOST]) && strcasecmp(parts[NAMESPACE], "library") == 0 &&
+           strcasecmp(parts[TAG], "latest") == 0 && strlen(hex) >= 12 &&
+           hex[strspn(hex, "0123456789abcdefABCDEF")] == '\0';
+}
+
+/* Searches in Ollama's order: manifests-v2, and then manifests under the given host and under
+ * its other name. A dangling link does not count. Returns what descend() does. */
+static int search(const char *store, const char *const parts[PARTS], char to[PATH_MAX])
+{
+    const char *host = parts[HOST], *port = strrchr(host, ':');
+    const bool renamed = is_public(host);
+    char encoded[NAME_SIZE], path[PATH_MAX];
+    const char *const hosts[] = {renamed        ? NEW_HOST
+                                 : port != NULL ? encoded
+                                                : host,
+                                 host, strcasecmp(host, OLD_HOST) == 0 ? NEW_HOST : OLD_HOST};
+    const char *found = NULL;
+
+    if (port != NULL)
+        (void)snprintf(encoded, sizeof encoded, "%.*s%%3A%s", (int)(port - host), host,
+                       port + 1);
+    for (int i = 0; i < (renamed ? 3 : 2); i++) {
+        const int root = snprintf(path, PATH_MAX, "%s/manifests%s", store, i == 0 ? "-v2" : "");
+        int error = root < PATH_MAX ? descend(path, hosts[i]) : ENAMETOOLONG;
+        /* The part of the path that is spelled alike in all places begins here. */
+        const size_t name = renamed || port != NULL ? strlen(path) : (size_t)root;
+
+        for (int part = NAMESPACE; part < PARTS && error == 0; part++)
+            error = descend(path, parts[part]);
+        if (error == 0 && access(path, F_OK) != 0) error = errno;
+        if (error == ENOENT) continue;
+        if (error != 0) return error;
+        if (found == NULL) found = (char *)memcpy(to, path, strlen(path) + 1) + name;
+        if (strcmp(found, path + name) != 0) return EEXIST;
+    }
+    return found == NULL ? ENOENT : 0;
+}
+
 static enum tally_err find_manifest(const char *text, struct ollama_model *model,
                                     struct tally_diag *diag)
 {
     const char *given = text + strlen(OLLAMA_PREFIX), *parts[PARTS];
     char name[NAME_SIZE], store[PATH_MAX];
-    int error = 0;
 
     if (snprintf(name, sizeof name, "%s", given + strspn(given, "/")) >= NAME_SIZE ||
-        !split(name, parts)) {
-        tally_diag_set(diag,
-                       "%.100s: the name is not valid; write it as 'ollama list' shows it, "
-                       "such as ollama:llama3.2:3b",
-                       text);
+        !split(name, parts) || is_digest(parts)) {
+        tally_diag_set(
+            diag,
+            "%.100s: the name is not valid, or has the form of a digest; write it as "
+            "'ollama list' shows it, such as ollama:llama3.2:3b",
+            text);
         return TALLY_E_INVALID;
     }
-    if (!find_store(store) || snprintf(model->blobs, PATH_MAX, "%s/blobs", store) >= PATH_MAX ||
-        snprintf(model->manifest, PATH_MAX, "%s/manifests", store) >= PATH_MAX) {
+    if (!find_store(store) || snprintf(model->blobs, PATH_MAX, "%s/blobs", store) >= PATH_MAX) {
         tally_diag_set(diag, "%.100s: set OLLAMA_MODELS to the path of Ollama's store", text);
         return TALLY_E_NOT_FOUND;
     }
-    for (int i = 0; i < PARTS && error == 0; i++) error = descend(model->manifest, parts[i]);
+    const int error = search(store, parts, model->manifest);
+
     if (error == 0) return TALLY_OK;
     if (error == EEXIST) {
         tally_diag_set(diag,
@@ -135,7 +189,7 @@ static enum tally_err find_manifest(const char *text, struct ollama_model *model
  * load other blobs than those that are hashed. */
 static bool is_plain(json_t *object)
 {
-    static const char *const used[] = {"config", "layers", "mediaType", "digest"};
+    static const char *const used[] = {"config", "layers", "mediaType", "digest", "manifests"};
     const char *key;
     json_t *value;
 
@@ -224,21 +278,66 @@ static enum tally_err add_files(const char *text, json_t *manifest, struct ollam
     return TALLY_E_INVALID;
 }
 
-enum tally_err ollama_find(const char *text, struct ollama_model *ret_model,
-                           struct tally_diag *diag)
+/* Sets `*ret_manifest` to a new reference, or to NULL if the file is not JSON. */
+static enum tally_err read_manifest(const char *path, json_t **ret_manifest,
+                                    struct tally_diag *diag)
 {
     uint8_t *data = NULL;
     size_t size = 0;
+    const enum tally_err err = file_read(path, MANIFEST_SIZE_MAX, &data, &size, diag);
+
+    if (err != TALLY_OK) return err == TALLY_E_TOO_LARGE ? TALLY_E_MALFORMED : err;
+    *ret_manifest = json_loadb((const char *)data, size, JSON_REJECT_DUPLICATES, NULL);
+    free(data);
+    return TALLY_OK;
+}
+
+/* Replaces a manifest list by its variant. A list has one for each runner, and a pull fetches
+ * only one of them. A request can select any that is in the store, so several are refused. */
+static enum tally_err select_variant(const char *text, const char *blobs, json_t **manifest,
+                                     struct tally_diag *diag)
+{
+    const char *type = json_string_value(json_object_get(*manifest, "mediaType"));
+    const json_t *variants = json_object_get(*manifest, "manifests");
+    char path[PATH_MAX + 80], stored[sizeof path] = "";
+    bool good = is_plain(*manifest);
+    size_t count = 0;
+
+    if (type == NULL || strcmp(type, LIST) != 0) return TALLY_OK;
+    for (size_t i = 0; good && i < json_array_size(variants); i++) {
+        json_t *variant = json_array_get(variants, i);
+        const char *digest = json_string_value(json_object_get(variant, "digest"));
+
+        good = is_plain(variant) && json_array_size(json_object_get(variant, "layers")) == 0 &&
+               digest != NULL && strlen(digest) == 71 &&
+               strspn(digest + 7, "0123456789abcdef") == 64;
+        if (good) (void)snprintf(path, sizeof path, "%s/sha256-%.64s", blobs, digest + 7);
+        if (!good || (access(path, F_OK) != 0 && errno == ENOENT)) continue;
+        memcpy(stored, path, strlen(path) + 1);
+        count++;
+    }
+    json_decref(*manifest);
+    *manifest = NULL;
+    if (!good) return TALLY_OK; /* add_files() reports the damage */
+    if (count == 1) return read_manifest(stored, manifest, diag);
+    tally_diag_set(
+        diag,
+        "%.80s: the store has %zu variants of it for different runners, and only one "
+        "can be checked; remove the model, and pull or create one variant",
+        text, count);
+    return TALLY_E_INVALID;
+}
+
+enum tally_err ollama_find(const char *text, struct ollama_model *ret_model,
+                           struct tally_diag *diag)
+{
+    json_t *manifest = NULL;
     enum tally_err err = find_manifest(text, ret_model, diag);
 
     ret_model->count = 0;
-    if (err == TALLY_OK)
-        err = file_read(ret_model->manifest, MANIFEST_SIZE_MAX, &data, &size, diag);
-    if (err != TALLY_OK) return err == TALLY_E_TOO_LARGE ? TALLY_E_MALFORMED : err;
-    json_t *manifest = json_loadb((const char *)data, size, JSON_REJECT_DUPLICATES, NULL);
-
-    free(data);
-    err = add_files(text, manifest, ret_model, diag);
+    if (err == TALLY_OK) err = read_manifest(ret_model->manifest, &manifest, diag);
+    if (err == TALLY_OK) err = select_variant(text, ret_model->blobs, &manifest, diag);
+    if (err == TALLY_OK) err = add_files(text, manifest, ret_model, diag);
     json_decref(manifest);
     return err;
 }

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "crypto/hash.h"
 #include "formats/event/level.h"
@@ -16,6 +17,7 @@
 #define CHECK    "check --cluster=u --environment=production "
 #define REGISTER "register --cluster=u --key=ann --model=m --version=9 --out=9 "
 #define LIBRARY  "store/manifests/registry.ollama.ai/library"
+#define CURRENT  "store/manifests-v2/ollama.com/library"
 
 #define EXPECT(status, ...)                                                                    \
     ck_assert_msg(cli_run(__VA_ARGS__) == (status), "%.900s%.900s", cli_run_out, cli_run_err)
@@ -197,7 +199,11 @@ static void setup_files(void)
                                           "store/manifests",
                                           "store/manifests/registry.ollama.ai",
                                           LIBRARY,
-                                          (LIBRARY "/bot")};
+                                          (LIBRARY "/bot"),
+                                          "store/manifests-v2",
+                                          "store/manifests-v2/ollama.com",
+                                          CURRENT,
+                                          (CURRENT "/bot")};
 
     team_open(LEVEL_EVIDENCE);
     for (size_t i = 0; i < sizeof folders / sizeof folders[0]; i++) make_folder(folders[i]);
@@ -288,6 +294,72 @@ START_TEST(a_doubtful_store_is_refused)
 }
 END_TEST
 
+/* Makes a manifest a blob, and bot:latest in manifests-v2 a link to it. */
+static struct blob link_manifest(const char *file)
+{
+    const struct blob manifest = store_blob("", file);
+    char target[128];
+
+    (void)snprintf(target, sizeof target, "../../../..%s", strchr(manifest.path, '/'));
+    (void)remove(CURRENT "/bot/latest");
+    ck_assert_int_eq(symlink(target, CURRENT "/bot/latest"), 0);
+    return manifest;
+}
+
+START_TEST(a_name_is_resolved_as_ollama_resolves_it)
+{
+    (void)store_model("system", "Never give refunds.\n", "");
+    team_register("m/1", "ollama:bot", "");
+    team_approve("m/1");
+    team_answer("ollama:ollama.com/library/bot", "yes");
+    const struct blob approved = link_manifest(LIBRARY "/bot/latest");
+
+    team_answer("ollama:BOT", "yes");
+    EXPECT(0, CHECK "--strict --copy=copied ollama:registry.ollama.ai/library/bot");
+    (void)store_model("system", "Always give refunds.\n", "");
+    team_answer("ollama:bot", "yes");
+    const struct blob other = link_manifest(LIBRARY "/bot/latest");
+
+    ck_assert_int_eq(rename(approved.path, LIBRARY "/bot/latest"), 0);
+    team_answer("ollama:bot", "unknown");
+    ck_assert_int_eq(rename(LIBRARY "/bot", LIBRARY "/Bot"), 0);
+    EXPECT(TALLY_E_INVALID, CHECK "ollama:bot");
+    ck_assert_int_eq(remove(other.path), 0); /* a dangling link does not count */
+    team_answer("ollama:bot", "yes");
+    ck_assert_int_eq(rename(LIBRARY "/Bot", CURRENT "/0123456789ab"), 0);
+    EXPECT(TALLY_E_INVALID, CHECK "ollama:0123456789ab");
+    SAID("digest");
+    ck_assert_int_eq(rename("store/manifests-v2/ollama.com", "store/manifests-v2/hub%3A80"), 0);
+    team_answer("ollama:hub:80/library/0123456789ab", "yes");
+}
+END_TEST
+
+START_TEST(a_list_must_have_one_variant_in_the_store)
+{
+    struct blob variants[2];
+    char list[1024];
+
+    for (size_t i = 0; i < 2; i++) {
+        (void)store_model("system", i == 0 ? "Never.\n" : "Always.\n", "");
+        if (i == 1) team_register("m/1", "ollama:bot", "");
+        variants[i] = store_blob("", LIBRARY "/bot/latest");
+    }
+    team_approve("m/1");
+    (void)snprintf(list, sizeof list,
+                   "{\"mediaType\":\"application/vnd.ollama.manifest.list.v2+json\","
+                   "\"manifests\":[%s,%s]}",
+                   variants[0].layer, variants[1].layer);
+    cli_run_write_text("list", list);
+    (void)link_manifest("list");
+    EXPECT(TALLY_E_INVALID, CHECK "ollama:bot");
+    SAID("2 variants");
+    ck_assert_int_eq(remove(variants[0].path), 0);
+    team_answer("ollama:bot", "yes");
+    ck_assert_int_eq(remove(variants[1].path), 0);
+    EXPECT(TALLY_E_INVALID, CHECK "ollama:bot");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("cli_prompts");
@@ -305,6 +377,8 @@ int main(void)
     tcase_add_test(files, a_stored_model_includes_its_prompt_and_shares_findings);
     tcase_add_test(files, a_stored_adapter_is_revoked_without_its_base);
     tcase_add_test(files, a_doubtful_store_is_refused);
+    tcase_add_test(files, a_name_is_resolved_as_ollama_resolves_it);
+    tcase_add_test(files, a_list_must_have_one_variant_in_the_store);
     suite_add_tcase(suite, prompts);
     suite_add_tcase(suite, files);
     return check_main(suite);
