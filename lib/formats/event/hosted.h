@@ -1,8 +1,9 @@
 /* hosted - The identifier of a model that runs at a provider, and the hashes that follow from
  * it (docs/reference/hosted-models.md).
  *
- * Nodes accept only a canonical identifier, so the spellings are part of the event format: a
- * change to them needs a feature level. Only `movable` may change freely. Pure; thread-safe. */
+ * Nodes accept only a canonical identifier, so these and their hashes are part of the event
+ * format: a change to them needs a feature level. `movable` may change freely, and a refused
+ * text may become a spelling of an existing identifier. Pure; thread-safe. */
 #ifndef EVENT_HOSTED_H
 #define EVENT_HOSTED_H
 

@@ -192,6 +192,30 @@ static void note_foundation_model(struct hosted_form *form)
     if (find(model, "-v#") == NULL && find(model, ":#") == NULL) form->movable = alias;
 }
 
+/* Removes a region, such as us-east-1, and the slash after it. */
+static bool drop_region(char *id)
+{
+    const size_t size = strspn(id, LETTERS DIGITS "-");
+
+    if (size < 4 || id[2] != '-' || !begins(id + size - 2, "-#/")) return false;
+    copy(id, id + size + 1);
+    return true;
+}
+
+/* Removes a prefix with which LiteLLM selects an API or a request format for the same model. */
+static bool drop_route(char *id)
+{
+    static const char *const routes[] = {
+        "converse/",  "converse_like/", "invoke/", "async_invoke/", "chat_completions/",
+        "responses/", "mantle/",        "openai/", "nova/",         "nova-2/",
+        "llama/",     "deepseek_r1/",   "qwen2/",  "qwen3/",        "moonshot/",
+        "stability/"};
+
+    for (size_t i = 0; i < sizeof routes / sizeof routes[0]; i++)
+        if (drop(id, routes[i])) return true;
+    return false;
+}
+
 static const char *read_bedrock(struct hosted_form *form)
 {
     static const char usage[] = "give a model id, such as bedrock:amazon.nova-pro-v1:0, or the "
@@ -199,7 +223,7 @@ static const char *read_bedrock(struct hosted_form *form)
     char *id = form->id, *arn = find(id, "/arn:"), *resource = id;
 
     if (arn != NULL) copy(id, arn + 1);
-    (void)(drop(id, "converse/") || drop(id, "invoke/") || drop(id, "converse_like/"));
+    while (drop_route(id) || drop_region(id)) continue;
     if (strchr(id, '%') != NULL) return "give it without percent-encoding";
     if (begins(id, "arn:")) {
         for (int i = 0; i < 5; i++) {
@@ -344,6 +368,22 @@ static const struct provider *implied_provider(char *id)
     return begins(id, "projects/") ? &providers[VERTEX] : NULL;
 }
 
+/* Turns LiteLLM's PROVIDER/ID into PROVIDER:ID. Only these names are taken for providers,
+ * because the name of a repository, such as meta-llama/Llama-3, has the same form. */
+static void respell_other(char *id)
+{
+    static const char *const prefixes[] = {"anthropic/",    "azure_ai/",  "bedrock_mantle/",
+                                           "cerebras/",     "deepinfra/", "deepseek/",
+                                           "fireworks_ai/", "gemini/",    "groq/",
+                                           "hosted_vllm/",  "mistral/",   "openrouter/",
+                                           "perplexity/",   "sagemaker/", "sagemaker_chat/",
+                                           "together_ai/",  "watsonx/",   "xai/"};
+
+    if (begins(id, "bedrock_mantle/")) (void)drop_region(strchr(id, '/') + 1);
+    for (size_t i = 0; i < sizeof prefixes / sizeof prefixes[0]; i++)
+        if (begins(id, prefixes[i])) id[strlen(prefixes[i]) - 1] = ':';
+}
+
 const char *hosted_form_read(const char *text, struct hosted_form *ret_form)
 {
     static const char usage[] = "give it as PROVIDER:ID, such as openai:gpt-4o-2024-08-06; the "
@@ -355,6 +395,8 @@ const char *hosted_form_read(const char *text, struct hosted_form *ret_form)
     copy(id, text);
     const struct provider *known = drop_provider(id);
 
+    /* After a colon, this route of LiteLLM is part of a canonical identifier. */
+    if (begins(text, "openai/")) (void)drop(id, "chat_completions/");
     if (known == NULL) known = implied_provider(id);
     if (known != NULL) {
         char rest[HOSTED_TEXT_SIZE];
@@ -371,6 +413,7 @@ const char *hosted_form_read(const char *text, struct hosted_form *ret_form)
         (void)snprintf(form->provider, sizeof form->provider, "%s", known->names[0]);
         return id[0] == '\0' ? usage : known->read(form);
     }
+    respell_other(id);
     const size_t size = strcspn(id, ":");
 
     if (size >= sizeof form->provider || id[size] == '\0' || id[size + 1] == '\0') return usage;

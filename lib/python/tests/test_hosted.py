@@ -1,6 +1,7 @@
 """A model at a provider is checked and watched by its identifier."""
 
 import pytest
+from support import good
 from test_eligibility import PRODUCTION, people, promote  # noqa: F401
 
 import tally_ledger
@@ -39,6 +40,16 @@ def test_prompts_are_compared_unless_the_caller_declines(people, ledger, tmp_pat
     answer = ledger.check(tmp_path, hosted=TUNED, base=base, proof=True, **PRODUCTION)
     assert (answer.approved, answer.verified, answer.hosted) == (True, True, TUNED)
     assert tally_ledger.check_proof(answer.proof, tmp_path, hosted=TUNED, **PRODUCTION).approved
+    spelled = base.replace(":", "/")
+    assert ledger.check(tmp_path, hosted=TUNED, base=spelled, **PRODUCTION).approved
+    good(
+        "tally",
+        "check",
+        "--environment=production",
+        f"--hosted={TUNED}",
+        f"--base={spelled}",
+        tmp_path,
+    )
     assert ledger.approved(tmp_path, hosted=TUNED, strict=True, **PRODUCTION) == tmp_path
     assert not ledger.check(hosted=TUNED, **PRODUCTION).approved
     assert not ledger.check(tmp_path, **PRODUCTION).approved

@@ -50,9 +50,7 @@ static bool take_hosted_base(const char *text, struct question_artifact *to)
 {
     struct tally_hosted hosted;
 
-    if (strchr(text, ':') == NULL ||
-        tally_hosted_read(text, NULL, false, &hosted, NULL) != TALLY_OK)
-        return false;
+    if (tally_hosted_read(text, NULL, false, &hosted, NULL) != TALLY_OK) return false;
     to->manifest.root = hosted.root;
     return true;
 }
@@ -98,11 +96,12 @@ static enum tally_err take_base(struct cli *cli, const char *text, bool accept_n
         to->directory = text;
         return TALLY_OK;
     }
-    if (take_root(text, to) || take_hosted_base(text, to)) return TALLY_OK;
+    if (take_root(text, to)) return TALLY_OK;
     if (tally_hub_find(text, to->snapshot, sizeof to->snapshot, NULL) == TALLY_OK) {
         to->directory = to->snapshot;
         return TALLY_OK;
     }
+    if (take_hosted_base(text, to)) return TALLY_OK; /* openai/NAME can also be a hub id */
     if (accept_name && is_base_name(text))
         return workflow_subject(&cli->context, "base", SUBJECT_BASE, text, question->base_name);
     return cli_failf(
