@@ -4,6 +4,7 @@ import asyncio
 import importlib
 import sys
 import time
+from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
@@ -49,6 +50,7 @@ def proxy(monkeypatch):
         PermissionDeniedError=DeniedError,
         model_alias_map={"openai/renamed": "openai/other"},
         credential_list=[],
+        openai_compatible_endpoints=["api.groq.com/openai/v1", "https://api.poe.com/v1"],
         CustomLogger=type("CustomLogger", (), dict.fromkeys(hooks)),
         llm_router=SimpleNamespace(get_model_list=lambda: deployments),
     )
@@ -64,10 +66,10 @@ def proxy(monkeypatch):
         deployments.append({"litellm_params": params, "model_info": {"tally": tally}})
         return deployments[-1]
 
-    def refusal(model, **params):
+    def refusal(model, call_type="acompletion", **params):
         call = {"model": model, **params}
         try:
-            loop.run_until_complete(module.gate.async_pre_call_deployment_hook(call, "acompletion"))
+            loop.run_until_complete(module.gate.async_pre_call_deployment_hook(call, call_type))
         except DeniedError as denial:
             return str(denial)
         return ""
@@ -118,9 +120,29 @@ def test_a_self_hosted_model_is_named_by_its_deployment(proxy, cluster, people, 
         assert proxy.refusal(name, api_base=LOCAL + "/other")
     for name in ("openai/c", "openai/d", "openai/ft:gpt-4o:acme::e"):
         assert proxy.refusal(name, api_base=LOCAL)
-    regional = "https://eu.api.openai.com/v1"  # the stand-in sends nothing
-    proxy.deploy("openai/f", {"version": "behind-proxy/1"}, api_base=regional)
-    assert "the call itself identifies one" in proxy.refusal("openai/f", api_base=regional)
+    for model, address in (  # the stand-in sends nothing
+        *((f"{name}/f", LOCAL) for name in ("anthropic", "azure", "bedrock", "vertex_ai", "new")),
+        ("openai/f", None),
+        ("huggingface/f", None),
+        ("openai/f", "https://eu.api.openai.com/v1"),
+        ("openai/f", "https://acme.openai.azure.com/openai/v1"),
+        ("openai/f", "https://bedrock-runtime.us-east-1.amazonaws.com/openai/v1"),
+        ("hosted_vllm/f", "https://API.groq.com.:443/openai/v1"),
+        ("openai/gpt-4o", LOCAL),
+        ("hosted_vllm/anthropic/claude-sonnet-5", LOCAL),
+        ("ollama/gpt-oss:120b-cloud", LOCAL),
+    ):
+        statement = {"folder": folder} if model == "new/f" else {"version": "behind-proxy/1"}
+        proxy.deploy(model, statement, api_base=address)
+        assert "a provider's model" in proxy.refusal(model, api_base=address)
+    for model, params in (
+        ("openai/openai/gpt-oss-20b", {"api_base": "http://internal-1.elb.amazonaws.com"}),
+        ("hosted_vllm/g", {"extra_body": {"lora_path": "/approved"}}),
+        ("sagemaker_chat/g", {"aws_region_name": "eu-west-1"}),
+    ):
+        proxy.deploy(model, {"version": "behind-proxy/1"}, **params)
+        assert not proxy.refusal(model, **params)
+        assert proxy.refusal(model)
     revoke(cluster, "behind-proxy/1")
     for name in ("hosted_vllm/a", "openai/b"):
         eventually(lambda name=name: "revoked" in proxy.refusal(name, api_base=LOCAL))
@@ -142,6 +164,7 @@ def test_only_the_configuration_exempts_a_model(proxy):
 
 def test_the_identifier_is_that_of_the_call(proxy):
     azure, arn = "https://acme.openai.azure.com", "arn:aws:bedrock:us-east-1:1:provisioned-model/a"
+    proxy.deploy("bedrock/amazon.nova-pro-v1:0", model_id=arn)
     vertex = {"vertex_project": "12", "vertex_location": "europe-west4"}
     for model, params, expected in (
         ("azure/chat", {"api_base": azure + "/"}, "azure:acme/chat"),
@@ -152,11 +175,56 @@ def test_the_identifier_is_that_of_the_call(proxy):
         ("bedrock/converse/amazon.nova-pro-v1:0", {}, "bedrock:amazon.nova-pro-v1:0"),
         ("bedrock/amazon.nova-pro-v1:0", {"model_id": arn}, f"bedrock:{arn}"),
         ("vertex_ai/gemini/34", vertex, "vertex:projects/12/locations/europe-west4/endpoints/34"),
+        ("bedrock/us-east-1/amazon.nova-pro-v1:0", {}, "bedrock:amazon.nova-pro-v1:0"),
+        ("openai/chat_completions/gpt-4o", {}, "openai:gpt-4o"),
         ("vertex_ai/34", {}, "does not identify its model"),
         ("openai/renamed", {}, "model_alias_map"),
         (None, {}, "names no model"),
     ):
         assert expected in proxy.refusal(model, **params)
+
+
+def test_no_parameter_of_a_client_selects_weights(proxy):
+    proxy.deploy("hosted_vllm/free", {"governed": False})
+    names = """model_id modelId MODEL model_version lora lora_path adapter_id engine preset
+               oci_endpoint_id azureml-model-deployment X-Amzn-SageMaker-Target-Variant"""
+    for name in names.split():
+        one = {name: "other"}
+        nested = ({place: one} for place in ("extra_body", "extra_headers", "extra_query"))
+        for params in (one, *nested, {"extra_body": {"parameters": one}}):
+            assert f"{name} can select another model" in proxy.refusal("hosted_vllm/free", **params)
+    tools = {"tools": [{"type": "advisor", "model": "other"}]}
+    for params in (tools, {"extra_body": tools}, {"extra_body": [["model", "other"]]}):
+        assert proxy.refusal("hosted_vllm/free", **params)
+    schema = {"properties": {"model": {"type": "string"}}}
+    for params in (
+        {
+            "top_k": 1,
+            "base_model": "a",
+            "silent_model": "a",
+            "_excluded_deployment_ids": ["a"],
+            "hf_model_name": "a",
+            "model_id": None,
+        },
+        {"tools": [{"name": "a", "parameters": schema}], "extra_body": {"guided_json": schema}},
+        {"metadata": {"model": "a"}, "extra_headers": {"User-Agent": "a"}},
+    ):
+        assert not proxy.refusal("hosted_vllm/free", **params)
+
+
+def test_model_id_counts_only_where_litellm_uses_it(proxy, people):  # noqa: F811
+    good = "amazon.lender-v1:0"
+    approve_hosted(people, "lender", f"bedrock:{good}")
+    proxy.deploy(f"bedrock/mantle/{good}", {"hosted": f"bedrock:{good}"})
+    eventually(lambda: not proxy.refusal(f"bedrock/mantle/{good}"))
+    for route in ("", "converse/", "invoke/", "openai/", "mantle/"):
+        name = f"bedrock/{route}amazon.other-v1:0"
+        assert "model_id can select" in proxy.refusal(name, model_id=good)
+        proxy.deploy(name, model_id=good)
+        assert bool(proxy.refusal(name, model_id=good)) == (route in ("openai/", "mantle/"))
+        assert "amazon.other" in proxy.refusal(name, "arerank", model_id=good)
+    proxy.deploy("bedrock/amazon.stale-v1:0", {"hosted": f"bedrock:{good}"})
+    assert "the call itself identifies one" in proxy.refusal("bedrock/amazon.stale-v1:0")
 
 
 def test_what_cannot_be_judged_is_refused(proxy, monkeypatch):
@@ -167,11 +235,28 @@ def test_what_cannot_be_judged_is_refused(proxy, monkeypatch):
     for call_type in ("pass_through_endpoint", "acreate_batch", "_arealtime", "new", None):
         with pytest.raises(DeniedError, match="cannot tell"):
             proxy.run(gate.async_pre_call_hook(call_type=call_type, data={}))
+    proxy.deploy("openai/free", {"governed": False})
+    for call_type in ("allm_passthrough_route", "acreate_batch", "new", None):
+        for model in ("openai/free", None):
+            assert "cannot tell" in proxy.refusal(model, call_type)
+    listed = {"litellm_logging_obj": SimpleNamespace(call_type="acreate_file")}
+    assert not proxy.refusal(None, None, **listed)
+    assert proxy.refusal("openai/unknown", **listed)
     assert "the gate has failed" in proxy.refusal("openai/a", extra_body=1)
     for name, value in (("TALLY_UNGATED_CALLS", "acompletion"), ("TALLY_TRUST", "")):
         monkeypatch.setenv(name, value)
         with pytest.raises(errors.InvalidError, match=name):
             proxy.module._Hook()
+
+
+def test_the_tested_version_is_the_upper_bound(proxy, monkeypatch, caplog):
+    tested, tests = proxy.module._TESTED, Path(__file__).parent
+    assert f"litellm[proxy]=={tested}\n" in (tests / "requirements-litellm.txt").read_text()
+    assert f',<={tested}"]' in (tests.parent / "pyproject.toml").read_text()
+    for version, warns in ((tested, False), ("1.99.0", False), ("1.1000.0rc1", True)):
+        monkeypatch.setattr(proxy.module.metadata, "version", lambda _, version=version: version)
+        proxy.module._Hook()
+        assert ("is tested" in caplog.text) == warns
 
 
 def test_a_yes_ends_in_an_outage(proxy, cluster, monkeypatch):

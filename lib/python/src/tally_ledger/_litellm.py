@@ -1,22 +1,23 @@
 """Identifies the model that a LiteLLM call reaches, from the parameters of that call.
 
-A statement in `model_info.tally` counts only for a call with the provider, the name and the address
-of its deployment in the proxy's configuration. Nothing that a client sends can select one.
+A statement in `model_info.tally` counts only for a call with the provider, the name, the address
+and the selectors of its deployment in the proxy's configuration. Nothing that a client sends can
+select one.
 """
 
 from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Mapping
-from typing import Any, NamedTuple
+from typing import NamedTuple
+from urllib.parse import urlsplit
 
 import litellm
 
 from ._hosted import hosted_identifier
+from ._litellm_selectors import Params, selectors_of
 from ._watched import Model
 from .errors import InvalidError
-
-Params = Mapping[str, Any]
 
 # With these parameters, LiteLLM or the provider selects another model after the last hook.
 REDIRECTS = (
@@ -35,7 +36,33 @@ AZURE = re.compile(
     r"(?:/openai(?:/v1|/deployments/([^/?]+)[^?]*)?)?/?(?:\?.*)?",
     re.IGNORECASE,
 )
-VERTEX_ENDPOINT = re.compile(r"(?:gemini/|openai/)?([0-9]+)")
+VERTEX_ENDPOINT = re.compile(r"(?:gemini/|gemma/|bge/|openai/)?([0-9]+)")
+# LiteLLM's providers that stand for a server with the operator's own weights.
+OWN_SERVERS = frozenset(
+    """
+    docker_model_runner hosted_vllm infinity lemonade llamafile lm_studio nvidia_riva ollama
+    ollama_chat oobabooga sagemaker sagemaker_chat triton vllm xinference
+    """.split()  # noqa: SIM905
+)
+# Those that do so only with an api_base.
+PROTOCOLS = frozenset(
+    "aiohttp_openai custom custom_openai huggingface nvidia_nim openai openai_like".split()  # noqa: SIM905
+)
+# The hosts of providers, beside those in litellm.openai_compatible_endpoints.
+PROVIDER_HOST = re.compile(
+    r"(^|\.)(openai\.com|anthropic\.com|googleapis\.com|openrouter\.ai|cohere\.(ai|com)"
+    r"|fireworks\.ai|(router|api-inference)\.huggingface\.co|bedrock[a-z-]*\..*(amazonaws\.com|aws)"
+    r"|(openai|cognitiveservices|(services|models)\.ai)\.azure\.(com|us|cn))$"
+)
+# The names of models whose weights only a provider has, and of Ollama's cloud models.
+PROVIDER_MODEL = re.compile(
+    r"(^|/)(ft:|arn:aws|gpt-[3-9]|chatgpt-|o[1-9](-mini|-pro|-20|$)|text-embedding-(3|ada)-"
+    r"|([a-z-]+\.)*claude-|gemini-[0-9])|:(.*-)?cloud$",
+    re.IGNORECASE,
+)
+# At Bedrock, LiteLLM ignores model_id in other call types, and can ignore it for these names.
+USES_MODEL_ID = ("acompletion", "aembedding")
+IGNORES_MODEL_ID = re.compile(r"openai|(mantle|claude_platform|agent|agentcore|converse_like)/")
 
 
 class Target(NamedTuple):
@@ -44,7 +71,7 @@ class Target(NamedTuple):
     provider: str
     name: str
     api_base: str
-    model_id: str  # replaces the name at Bedrock, and selects a component at SageMaker
+    selectors: tuple[tuple[str, str], ...]  # further parameters that select weights
     project: str
     location: str
 
@@ -60,17 +87,22 @@ def target_of(params: Params) -> Target:
         custom_llm_provider=params.get("custom_llm_provider"),
         api_base=api_base,
     )
+    if provider in ("openai", "text-completion-openai"):
+        provider, name = "openai", name.removeprefix("chat_completions/")
+    location = params.get("vertex_location") or params.get("vertex_ai_location")
+    if provider.startswith("sagemaker"):  # an endpoint's name is unique only in its region
+        location = params.get("aws_region_name")
     return Target(
-        "openai" if provider == "text-completion-openai" else provider,
+        provider,
         name.removeprefix("responses/"),
         str(api_base or "").rstrip("/"),
-        str(params.get("model_id") or ""),
+        selectors_of(params, provider),
         str(params.get("vertex_project") or params.get("vertex_ai_project") or ""),
-        str(params.get("vertex_location") or params.get("vertex_ai_location") or ""),
+        str(location or ""),
     )
 
 
-def models_of(call: Params, deployments: Iterable[Params]) -> list[Model]:
+def models_of(call: Params, call_type: str, deployments: Iterable[Params]) -> list[Model]:
     """Return the models that must be approved for a call, or raise `InvalidError`.
 
     The list is empty only if every deployment with this target is stated to be ungoverned.
@@ -83,8 +115,18 @@ def models_of(call: Params, deployments: Iterable[Params]) -> list[Model]:
         if target.name in one["litellm_params"]["model"]  # saves resolving the others
         and target_of(one["litellm_params"]) == target
     ]
-    models = (_stated(target, statement) for statement in statements or [None])
-    return list(dict.fromkeys(model for model in models if model is not None))
+    if target.selectors and not statements:
+        raise InvalidError(
+            f"{call['model']}: {target.selectors[0][0]} can select another model",
+            "remove it from the request; only a deployment may set it",
+        )
+    models: list[Model] = []
+    for statement in statements or [None]:
+        if statement is None:
+            models += [Model(hosted=one) for one in _identifiers(target, call_type)]
+        elif (model := _stated(target, statement)) is not None:
+            models.append(model)
+    return list(dict.fromkeys(models))
 
 
 def _refuse_redirects(call: Params) -> None:
@@ -101,8 +143,6 @@ def _refuse_redirects(call: Params) -> None:
 
 def _stated(target: Target, statement: object) -> Model | None:
     """Return the model that a deployment's `model_info.tally` names, or None if ungoverned."""
-    if statement is None:
-        return Model(hosted=_identifier(target))
     title = f"model_info.tally of {target.provider}/{target.name}"
     if not isinstance(statement, Mapping):
         raise InvalidError(f"{title} is not a mapping", HOW_TO_STATE)
@@ -113,33 +153,63 @@ def _stated(target: Target, statement: object) -> Model | None:
     ):
         raise InvalidError(f"{title} is not valid", HOW_TO_STATE)
     # A statement that outlives a change of `model` must not lend its approval to the new model.
+    if "hosted" not in statement:
+        if not _is_self_hosted(target):
+            raise InvalidError(
+                f"{title} names a version or a folder, but the call can reach a provider's model",
+                "remove it and register the hosted model, or call your own server as hosted_vllm/ "
+                "or openai/, with its api_base and a model name of your own",
+            )
+        return Model(folder=statement.get("folder"), version=statement.get("version"))
+    hosted = hosted_identifier(statement["hosted"])
     at_openai = not target.api_base or "api.openai.com" in target.api_base.lower()
-    if target.provider == "bedrock" or (
+    identifies = target.provider == "bedrock" or (
         target.provider == "openai" and (at_openai or target.name.startswith("ft:"))
-    ):
+    )
+    if identifies and set(_identifiers(target, "")) != {hosted}:
         raise InvalidError(
-            f"{title} names a model, but the call itself identifies one",
-            "remove it, or set api_base if the model is self-hosted",
+            f"{title} names a model, but the call itself identifies one", "remove it"
         )
-    if "hosted" in statement:
-        return Model(hosted=hosted_identifier(statement["hosted"]))
-    return Model(folder=statement.get("folder"), version=statement.get("version"))
+    return Model(hosted=hosted)
 
 
-def _identifier(target: Target) -> str:
-    """Return the canonical identifier of a target that is a hosted model."""
-    provider, name = target.provider, target.name
+def _host(address: str) -> str:
+    return (urlsplit(address if "//" in address else f"//{address}").hostname or "").rstrip(".")
+
+
+def _is_self_hosted(target: Target) -> bool:
+    host = _host(target.api_base)
+    return (
+        (target.provider in OWN_SERVERS or (target.provider in PROTOCOLS and host != ""))
+        and not PROVIDER_MODEL.search(target.name)
+        and not PROVIDER_HOST.search(host)
+        and host not in map(_host, litellm.openai_compatible_endpoints)
+    )
+
+
+def _identifiers(target: Target, call_type: str) -> list[str]:
+    """Return the canonical identifiers of all hosted models that a call to a target can reach."""
+    selectors, names = dict(target.selectors), [target.name]
+    if target.provider == "bedrock" and "model_id" in selectors:
+        replaces = call_type in USES_MODEL_ID and not IGNORES_MODEL_ID.search(target.name)
+        names = [selectors.pop("model_id"), *([] if replaces else names)]
+    if selectors:
+        raise InvalidError(
+            f"{target.provider}/{target.name}: {min(selectors)} can select another model",
+            "remove it, or name that model in the deployment's model_info.tally",
+        )
+    return [_identifier(target, name) for name in names]
+
+
+def _identifier(target: Target, name: str) -> str:
+    provider = target.provider
     unknown = InvalidError(
         f"{provider}/{name}: the call does not identify its model",
-        "name it with `hosted`, `version` or `folder` in the deployment's model_info.tally",
+        "name it in the deployment's model_info.tally",
     )
-    if re.search(r"[?#%\s]|\.\.", name + target.model_id):  # it may become part of a URL
+    if re.search(r"[?#%\s]|\.\.", name):  # it may become part of a URL
         raise unknown
-    if provider == "bedrock":
-        name = target.model_id or name
-    elif target.model_id:
-        raise unknown
-    elif provider in ("azure", "azure_text"):
+    if provider in ("azure", "azure_text"):
         if (address := AZURE.fullmatch(target.api_base)) is None:
             raise unknown
         deployment = address[2] or name.removeprefix("o_series/").removeprefix("gpt5_series/")

@@ -9,18 +9,24 @@ status 403, also if it cannot tell.
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import logging
-from typing import Any
+import re
+from importlib import metadata
+from typing import TYPE_CHECKING, Any
 
 import httpx
 import litellm
 from litellm.integrations.custom_logger import CustomLogger
 
 from ._calls import setting
-from ._litellm import Params, models_of
+from ._litellm import models_of
 from ._serving import Settings, seconds
 from ._watched import Answers
 from .errors import InvalidError, TallyError
+
+if TYPE_CHECKING:
+    from ._litellm_selectors import Params
 
 _log = logging.getLogger("tally_ledger")
 
@@ -41,6 +47,7 @@ _WITHOUT_MODEL = frozenset(
     """.split()  # noqa: SIM905
 )
 _HOOKS = ("async_pre_call_hook", "async_pre_call_deployment_hook", "async_filter_deployments")
+_TESTED = "1.108.22"  # the newest version of LiteLLM with which the hook is tested
 
 
 class _Hook(CustomLogger):  # type: ignore[misc]
@@ -54,6 +61,7 @@ class _Hook(CustomLogger):  # type: ignore[misc]
         for name in _HOOKS:
             if not hasattr(CustomLogger, name):
                 raise InvalidError(f"this release of LiteLLM lacks {name}", "upgrade LiteLLM")
+        _warn_if_untested()
         stop_within = seconds("TALLY_STOP_WITHIN") or Settings.stop_within
         self._answers = Answers(str(setting("TALLY_ENVIRONMENT")), stop_within)
         listed = (setting("TALLY_UNGATED_CALLS") or "").replace(",", " ").split()
@@ -68,17 +76,14 @@ class _Hook(CustomLogger):  # type: ignore[misc]
         """Refuse a request, before it is routed, if no later hook would see its model."""
         name = getattr(call_type, "value", call_type)
         if name not in _JUDGED and name not in self._ungated:
-            raise _denial(
-                f"the gate cannot tell which model a call of the type {name} runs: use another "
-                "route, or add the type to TALLY_UNGATED_CALLS"
-            )
+            raise _unknown(name)
 
     async def async_filter_deployments(self, healthy_deployments: Any, **_: Any) -> Any:
         """Route around refused deployments. If all are refused, the attempt reports why."""
         if not isinstance(healthy_deployments, list) or len(healthy_deployments) < 2:
             return healthy_deployments
-        refusals = await asyncio.gather(
-            *(self._refusal(one["litellm_params"]) for one in healthy_deployments)
+        refusals = await asyncio.gather(  # LiteLLM does not tell this hook the call type
+            *(self._refusal(one["litellm_params"], "acompletion") for one in healthy_deployments)
         )
         allowed = [one for one, no in zip(healthy_deployments, refusals, strict=True) if no is None]
         return allowed or healthy_deployments
@@ -86,14 +91,21 @@ class _Hook(CustomLogger):  # type: ignore[misc]
     async def async_pre_call_deployment_hook(self, kwargs: Params, call_type: Any) -> None:
         """Judge one attempt. LiteLLM calls this after routing, and before its response cache."""
         name = getattr(call_type, "value", call_type)
-        if name in self._ungated or (name not in _JUDGED and not kwargs.get("model")):
+        if name in self._ungated:
             return
-        if (why := await self._refusal(kwargs)) is not None:
+        if name not in _JUDGED:  # some routes skip async_pre_call_hook()
+            # LiteLLM has no call type for some attempts, or another one than for their request.
+            request = getattr(kwargs.get("litellm_logging_obj"), "call_type", None)
+            if request not in self._ungated:
+                raise _unknown(name or request)
+            if not kwargs.get("model"):
+                return
+        if (why := await self._refusal(kwargs, name)) is not None:
             raise _denial(why)
 
-    async def _refusal(self, call: Params) -> str | None:
+    async def _refusal(self, call: Params, call_type: str) -> str | None:
         try:
-            for model in models_of(call, _deployments()):
+            for model in models_of(call, call_type, _deployments()):
                 if (why := await self._answers.refusal(model)) is not None:
                     return why
         except TallyError as problem:
@@ -104,10 +116,30 @@ class _Hook(CustomLogger):  # type: ignore[misc]
         return None
 
 
+def _warn_if_untested() -> None:
+    with contextlib.suppress(metadata.PackageNotFoundError):
+        version = metadata.version("litellm")
+        found, tested = ([*map(int, re.findall(r"\d+", one)[:3])] for one in (version, _TESTED))
+        if found > tested:
+            _log.warning(
+                "LiteLLM %s may have routes or parameters that the gate does not see: install %s, "
+                "the newest version with which the gate is tested",
+                version,
+                _TESTED,
+            )
+
+
 def _deployments() -> list[Params]:
     from litellm.proxy.proxy_server import llm_router  # it is replaced while the proxy runs
 
     return [] if llm_router is None else llm_router.get_model_list() or []
+
+
+def _unknown(call_type: object) -> Exception:
+    return _denial(
+        f"the gate cannot tell which model a call of the type {call_type} runs: use another "
+        "route, or add the type to TALLY_UNGATED_CALLS"
+    )
 
 
 def _denial(why: str) -> Exception:

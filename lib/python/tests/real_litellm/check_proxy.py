@@ -15,6 +15,7 @@ import time
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from types import SimpleNamespace
+from urllib.parse import unquote
 
 import httpx
 import pytest
@@ -25,6 +26,22 @@ from test_litellm import approve_hosted, revoke
 assert [name for _, name in socket.if_nameindex()] == ["lo"], "the network is not isolated"
 
 GOOD, DOOMED, UNKNOWN = (f"ft:gpt-4o-mini:acme::{name}" for name in ("good", "doomed", "unknown"))
+NOVA, OTHER = "amazon.nova-pro-v1:0", "amazon.nova-lite-v1:0"
+IMPORTED = "arn:aws:bedrock:us-east-1:111122223333:imported-model/abcdefgh1234"
+RANKER = "arn:aws:bedrock:us-east-1::foundation-model/amazon.rerank-v1:0"
+SPELLINGS = ("converse", "invoke", "us-east-1", "chat_completions", "mantle")
+# Deployments of models that are not approved.
+AT_BEDROCK = {
+    "plain": OTHER,
+    "invoked": f"invoke/{OTHER}",
+    "chat": f"chat_completions/{OTHER}",
+    "mantle": "mantle/anthropic.claude-sonnet-5",
+    "imported": f"openai/{IMPORTED}",
+    "llama": f"llama/{IMPORTED}",
+    "gpt": "openai.gpt-oss-20b-1:0",
+    "embedder": "amazon.titan-embed-text-v2:0",
+    "ranker": RANKER,
+}
 KEY = "sk-" + os.urandom(24).hex()
 CHAT = "/v1/chat/completions"
 MESSAGES = {"messages": [{"role": "user", "content": "Hello"}]}
@@ -59,7 +76,7 @@ class Provider(BaseHTTPRequestHandler):
 
     def do_POST(self):
         body = self.rfile.read(int(self.headers.get("Content-Length", 0))).decode("latin-1")
-        self.server.calls.append(body)
+        self.server.calls.append(f"{unquote(self.path)} {body}")
         kind, status, text = "application/json", 400, '{"error": {"message": "only chats"}}'
         if self.path.endswith("/chat/completions") and "broken" not in body:
             request, message = json.loads(body), {"role": "assistant", "content": "Hi"}
@@ -84,8 +101,20 @@ def configuration(api_base, folder):
         info = {"tally": tally} if tally else {}
         return {"model_name": alias, "litellm_params": params, "model_info": info}
 
+    def bedrock(alias, model, **params):
+        one, address = deployment(alias, f"bedrock/{model}"), api_base.removesuffix("/v1")
+        one["litellm_params"] |= {"api_base": address, "aws_bedrock_runtime_endpoint": address}
+        one["litellm_params"] |= {"aws_access_key_id": "none", "aws_secret_access_key": "none"}
+        one["litellm_params"] |= {"aws_region_name": "us-east-1", **params}
+        return one
+
     return {
         "model_list": [
+            *(bedrock(f"by-{route}", f"{route}/{NOVA}") for route in SPELLINGS),
+            *(bedrock(f"set-{name}", model, model_id=NOVA) for name, model in AT_BEDROCK.items()),
+            bedrock("unset", "amazon.nova-micro-v1:0"),
+            deployment("cloud", "azure/cloud", hosted=f"openai:{GOOD}"),
+            deployment("stale", "anthropic/claude-sonnet-5", version="local/1"),
             deployment("good", f"openai/{GOOD}"),
             deployment("doomed", f"openai/{DOOMED}"),
             deployment(GOOD, f"openai/{UNKNOWN}"),
@@ -101,6 +130,7 @@ def configuration(api_base, folder):
         ],
         "router_settings": {
             "num_retries": 0,
+            "disable_cooldowns": True,
             "fallbacks": [{"falls-to-good": ["good"]}, {"falls-to-doomed": ["doomed"]}],
         },
         "litellm_settings": {"callbacks": ["tally_ledger.litellm.gate"]},
@@ -115,6 +145,7 @@ def configuration(api_base, folder):
 def proxy(adapter, people, tmp_path):  # noqa: F811, ARG001
     approve_hosted(people, "good", f"openai:{GOOD}")
     approve_hosted(people, "doomed", f"openai:{DOOMED}")
+    approve_hosted(people, "nova", f"bedrock/us-east-1/{NOVA}")
     folder = approved_version(people, "local", tmp_path)
     with contextlib.ExitStack() as stack:
         provider = stack.enter_context(ThreadingHTTPServer(("127.0.0.1", 0), Provider))
@@ -171,7 +202,30 @@ def refused(proxy, model, why, route=ROUTES[0], **more):
     assert response.status_code == 403, (model, route, response.text)
 
 
+def nothing_borrows_an_approval(proxy):
+    for route in SPELLINGS:
+        reaches(proxy, f"by-{route}", NOVA)
+    refused(proxy, "unset", "model_id", model_id=NOVA)
+    for name in ("plain", "invoked", "llama"):
+        reaches(proxy, f"set-{name}", f"/model/{NOVA}/")
+    for name in AT_BEDROCK:
+        for route in (*ROUTES[:2], *ROUTES[3:6], ROUTES[8], ROUTES[10], ROUTES[12], RERANK):
+            calls = send(proxy, f"set-{name}", route)[1]
+            assert all(call.startswith(f"/model/{NOVA}/") for call in calls), (name, route, calls)
+    refused(proxy, "stale", "a provider's model")
+    refused(proxy, "by-version", "lora_path", lora_path="/other")
+    reaches(proxy, "cloud", "cloud")
+    for model, path in (
+        ("cloud", "/azure/cloud/openai/batches"),
+        ("by-version", "/vllm/load_lora_adapter"),
+    ):
+        response, calls = send(proxy, model, (path, {"json": {}}))
+        assert response.is_error  # LiteLLM reports status 500 on these routes
+        assert not calls
+
+
 def test_the_proxy_calls_only_what_may_run(proxy, cluster, capsys):
+    nothing_borrows_an_approval(proxy)
     for route in ROUTES:
         reaches(proxy, "doomed", DOOMED, route)
     for route in (*ROUTES[:7], *ROUTES[8:12], RERANK):
