@@ -2,6 +2,7 @@
 
 import contextlib
 import os
+import sys
 import uuid
 from pathlib import Path
 from typing import NamedTuple
@@ -35,6 +36,29 @@ def cluster(tmp_path_factory):
             {name: running.env[name] for name in ("TALLY_CLUSTER", "TALLY_CA", "TALLY_TRUST")}
         )
         yield running
+
+
+@pytest.fixture(autouse=True)
+def no_verdict_is_taken_for_none(monkeypatch):
+    """A no is false, so the package must test for a missing verdict with `is None`."""
+    places = set()
+    for kind in (
+        tally_ledger.Answer,
+        tally_ledger.DryRun,
+        tally_ledger.Receipt,
+        tally_ledger.Watch,
+    ):
+
+        def truth(self, original=kind.__bool__):
+            caller = sys._getframe(1)
+            module = caller.f_globals["__name__"]
+            if module.startswith("tally_ledger.") and caller.f_code.co_name != "__bool__":
+                places.add((module, caller.f_lineno))
+            return original(self)
+
+        monkeypatch.setattr(kind, "__bool__", truth)
+    yield
+    assert not places
 
 
 @pytest.fixture

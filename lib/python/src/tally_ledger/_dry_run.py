@@ -25,6 +25,8 @@ WAYS = ("live", "rollout", "observed", "alias")  # in the order of enum tally_se
 class DryRun:
     """The decision that an event would get now, and its effects. It is not a promise.
 
+    In a condition, it is `allowed`.
+
     Attributes:
         allowed: True if the rules would allow the event.
         failed_rules: The numbers of the rules that would deny it.
@@ -43,6 +45,9 @@ class DryRun:
     why: str
     effects: Effects
     remarks: tuple[str, ...] = ()
+
+    def __bool__(self) -> bool:
+        return self.allowed
 
 
 def _effect(found: Any) -> Effect:

@@ -389,7 +389,7 @@ class Ledger:
                 record_denial=record_denial,
                 skip_effects=skip_effects,
             )
-            allowed, why = (expected.allowed, expected.why) if expected else (True, "")
+            allowed, why = (True, "") if expected is None else (expected.allowed, expected.why)
             if allowed:
                 self._store(staged, folder)
             try:
@@ -398,7 +398,7 @@ class Ledger:
                 raise _explained(denial, why) from None
             if not allowed:
                 self._store(staged, folder)
-        effects = expected.effects if expected and expected.allowed else Effects()
+        effects = expected.effects if expected is not None and expected.allowed else Effects()
         for refusal_text in refusals(effects):
             log.warning("after record %d, %s", receipt.index, refusal_text)
         if erasure := event.get("erasure_executed"):

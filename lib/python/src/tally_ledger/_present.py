@@ -69,6 +69,8 @@ class AnswerWarning:
 class Answer:
     """The answer to whether an artifact may run in an environment.
 
+    In a condition, it is `approved`.
+
     Attributes:
         approved: True if the artifact may run.
         why: The answer as human-readable text.
@@ -127,6 +129,9 @@ class Answer:
     unverified: str = ""
     ignored: tuple[str, ...] = ()
     hosted: str = ""
+
+    def __bool__(self) -> bool:
+        return self.approved
 
     @property
     def automatic(self) -> bool:
@@ -201,6 +206,16 @@ def is_root(base: str | os.PathLike[str]) -> bool:
         and re.fullmatch(r"[0-9a-fA-F]{64}", base) is not None
         and not os.path.lexists(base)
     )
+
+
+def _hosted_base(base: str) -> str:
+    """Return the manifest root of a hosted base, or else `base`. A cached hub id has priority."""
+    with contextlib.suppress(TallyError):
+        if base_folder(base) != base:
+            return base
+    with contextlib.suppress(InvalidError):
+        return hosted_root(base)
+    return base
 
 
 class Question:
@@ -301,9 +316,8 @@ class Question:
     ) -> Answer:
         """Call `answer` with the struct. A base's folder is also tried with its leftovers."""
         artifact = None if manifest is None else Files.of(manifest, copied=self.copied)
-        if isinstance(base, str) and ":" in base and not os.path.lexists(base):
-            with contextlib.suppress(InvalidError):
-                base = hosted_root(base)
+        if isinstance(base, str) and not os.path.lexists(base):
+            base = _hosted_base(base)
         if base is None or is_root(base):
             return answer(self.about(artifact, None if base is None else Files(str(base))).struct)
         if not os.fspath(base):

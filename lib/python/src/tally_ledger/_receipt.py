@@ -22,6 +22,8 @@ from .errors import DeniedError, InvalidError, MismatchError, StaleError, TallyE
 class Receipt:
     """A verified proof that the ledger contains a record. Strings that do not apply are "".
 
+    In a condition, it is `allowed`.
+
     Attributes:
         data: The contents of the .tlog-proof file, for `tally verify`.
         index: The index of the record.
@@ -59,6 +61,9 @@ class Receipt:
     record: dict[str, Any] = field(repr=False)
     witnessed: bool = True
     effects: Effects = field(default=Effects(), compare=False, repr=False)
+
+    def __bool__(self) -> bool:
+        return self.allowed
 
     def save(self, path: str | os.PathLike[str]) -> None:
         """Write the receipt to a file, which is usually named `*.tlog-proof`.
@@ -107,8 +112,9 @@ def denied(
     """Return a DeniedError that describes the failed rules and their remedies."""
     infos = [lib.tally_rule(number) for number in rules]
     remedies = [text(info.remedy) for info in infos if info.remedy[0] != b"\0"]
+    subject = subject if receipt is None else receipt.subject
     return DeniedError(
-        "; ".join(_rule_text(info, receipt.subject if receipt else subject) for info in infos),
+        "; ".join(_rule_text(info, subject) for info in infos),
         "; ".join([*remedies, *(advice or [])]),
         [text(info.name) for info in infos],
         receipt,

@@ -47,7 +47,8 @@ class Waiting:
 class Posted(Future[Receipt]):
     """A `concurrent.futures.Future` for the outcome of `Ledger.post()`.
 
-    Its result is the receipt, or the exception that `Ledger.record()` would raise.
+    Its result is the receipt, or the exception that `Ledger.record()` would raise. Using the future
+    itself in a condition raises `TypeError`.
 
     Attributes:
         event_hash: The hash of the event, in hexadecimal.
@@ -60,6 +61,11 @@ class Posted(Future[Receipt]):
         self.event_hash = ""
         self.service = service
         self.context = ffi.new_handle(self)
+
+    def __bool__(self) -> bool:
+        raise TypeError(
+            "a posted event is neither true nor false, because it may be denied: call result()"
+        )
 
     def cancel(self) -> bool:
         """Cancel the event. Return False if it has already been sent or is in an outbox."""
@@ -178,7 +184,7 @@ def outcome(recorded: Any, trust: bytes) -> Receipt:
     receipt = prove(data, trust, members_suffice=True) if data else None
     if recorded.err == lib.TALLY_E_DENIED:
         raise denied(failed(recorded.failed_rules_count, recorded.failed_rules), receipt)
-    if recorded.err == lib.TALLY_E_QUORUM and receipt:
+    if recorded.err == lib.TALLY_E_QUORUM and receipt is not None:
         logging.getLogger("tally_ledger").warning(
             "record %d: %s", receipt.index, text(recorded.why)
         )

@@ -313,7 +313,7 @@ class Gate:
             late = lease.refused is None and (outdated or lease.asked.steady < before.asked.steady)
             if lease.refused is not None and not outdated:
                 artifact.newest_no = lease
-            if late or (lease.watch and self._closed.is_set()):
+            if late or (lease.watch is not None and self._closed.is_set()):
                 before, lease = lease, before
             artifact.lease = lease
         if before.watch is not None:
@@ -344,7 +344,8 @@ class Gate:
                 return
             if isinstance(end, DeadlineError) and self.settings.cache is None:
                 end = TallyError(f"{artifact.path}: {EXPIRED}")
-            after = Lease(Moment.now(), 0, end, size=lease.watch._no_size if lease.watch else 0)
+            size = 0 if lease.watch is None else lease.watch._no_size
+            after = Lease(Moment.now(), 0, end, size=size)
             if isinstance(end, DeadlineError):
                 with contextlib.suppress(TallyError, OSError):
                     gate, is_model = self._new_gate().offline(), artifact is self._model

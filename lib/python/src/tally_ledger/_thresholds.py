@@ -13,6 +13,8 @@ from ._calls import text
 class Metric:
     """A metric of the newest evaluation of a suite, beside one threshold.
 
+    In a condition, it is true if the threshold is met, or if there is none.
+
     Attributes:
         category: The category of the evaluation, such as "quality".
         suite: The suite of the evaluation.
@@ -35,6 +37,9 @@ class Metric:
     threshold: str
     limit: Decimal | None
     outcome: str
+
+    def __bool__(self) -> bool:
+        return self.outcome in ("met", "")
 
 
 def _number(pointer: Any) -> Decimal | None:

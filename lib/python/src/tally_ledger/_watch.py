@@ -41,7 +41,8 @@ class Watch:
     another node. A watch has its own thread and connections, and outlives its `Ledger`. It never
     resumes after a no, and does not survive a fork.
 
-    All threads may share a watch. As a context manager, it closes itself on exit.
+    All threads may share a watch. As a context manager, it closes itself on exit. In a condition,
+    it is true while `wait(0)` would return a yes, and false once it has ended or is closed.
 
     Attributes:
         folder: The folder to load: the one that was checked, or its copy.
@@ -75,6 +76,12 @@ class Watch:
         # The last reference closes it, so close() needs no lock and a signal handler may call it.
         self._handle = ffi.gc(opened[0], closing(lib.tally_watch_close))
         _open.add(self)
+
+    def __bool__(self) -> bool:
+        try:
+            return self.wait(0).approved
+        except TallyError:
+            return False
 
     def __enter__(self) -> Self:
         return self

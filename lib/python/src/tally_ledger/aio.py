@@ -1,7 +1,7 @@
 """The asyncio interface to a ledger.
 
 `aio.connect()` accepts the arguments of `tally_ledger.connect()` and returns an `aio.Ledger`. It is
-not awaited.
+not awaited. A call that lacks its `await` raises `TypeError` in a condition.
 
 Example:
     async with tally_ledger.aio.connect(key="author") as ledger:
@@ -14,6 +14,7 @@ import asyncio
 import functools
 import math
 import time
+from collections.abc import Coroutine
 from typing import TYPE_CHECKING, Any, Concatenate, ParamSpec, TypeVar, cast
 
 from . import _ledger, _watch
@@ -21,7 +22,7 @@ from ._calls import background
 from ._pages import Cursor, Pages
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncIterator, Awaitable, Callable
+    from collections.abc import AsyncIterator, Awaitable, Callable, Generator
 
     from typing_extensions import Self
 
@@ -30,13 +31,69 @@ if TYPE_CHECKING:
 
 P = ParamSpec("P")
 T = TypeVar("T")
+NOT_AWAITED = "the call has no result yet, so it is neither true nor false: add `await`"
+
+
+class _Pending(asyncio.Future[T]):
+    """A future that follows another one, and that no condition can take for a yes."""
+
+    def __init__(self, source: asyncio.Future[T]) -> None:
+        super().__init__(loop=source.get_loop())
+        source.add_done_callback(self._settle)
+        self.add_done_callback(lambda _: source.cancel())
+
+    def __bool__(self) -> bool:
+        raise TypeError(NOT_AWAITED)
+
+    def __await__(self) -> Generator[Any, None, T]:
+        return self._wait().__await__()
+
+    async def _wait(self) -> T:
+        """Wait indirectly, because asyncio tests the truth of the future that a task awaits."""
+        try:
+            if not self.done():
+                await asyncio.wait([self])
+        finally:
+            if not self.done():
+                self.cancel()
+        return self.result()
+
+    def _settle(self, source: asyncio.Future[T]) -> None:
+        if source.cancelled() or self.done():
+            self.cancel()
+        elif (problem := source.exception()) is not None:
+            self.set_exception(problem)
+        else:
+            self.set_result(source.result())
+
+
+class _Unstarted(Coroutine[Any, Any, T]):
+    """The same for a coroutine, which `asyncio.create_task()` needs."""
+
+    def __init__(self, source: Coroutine[Any, Any, T]) -> None:
+        self._source = source
+
+    def __bool__(self) -> bool:
+        raise TypeError(NOT_AWAITED)
+
+    def __await__(self) -> Generator[Any, None, T]:
+        return self._source.__await__()
+
+    def send(self, value: Any) -> Any:
+        return self._source.send(value)
+
+    def throw(self, *problem: Any) -> Any:
+        return self._source.throw(*problem)
+
+    def close(self) -> None:
+        self._source.close()
 
 
 def _awaited(
     method: Callable[Concatenate[_ledger.Ledger, P], T],
 ) -> Callable[Concatenate[Ledger, P], Awaitable[T]]:
     def start(self: Ledger, /, *args: P.args, **kwargs: P.kwargs) -> Awaitable[T]:
-        return asyncio.wrap_future(background(method, self.blocking, *args, **kwargs))
+        return _Pending(asyncio.wrap_future(background(method, self.blocking, *args, **kwargs)))
 
     functools.update_wrapper(start, method)
     return start
@@ -50,7 +107,7 @@ class Watch:
     """A `tally_ledger.Watch` whose `wait()` is awaited. `aio.Ledger.watch()` creates it.
 
     As an asynchronous context manager, it closes itself on exit. An `on_stop` function runs in a
-    thread, and not in the event loop.
+    thread, and not in the event loop. In a condition, it is the same as `blocking`.
 
     Attributes:
         blocking: The underlying `tally_ledger.Watch`.
@@ -64,6 +121,9 @@ class Watch:
     def __init__(self, blocking: _watch.Watch) -> None:
         self.blocking, self.folder = blocking, blocking.folder
 
+    def __bool__(self) -> bool:
+        return bool(self.blocking)
+
     async def __aenter__(self) -> Self:
         return self
 
@@ -74,8 +134,11 @@ class Watch:
         """Stop watching."""
         await asyncio.wrap_future(background(self.blocking.close))
 
-    async def wait(self, timeout: float | None = None) -> Answer:
+    def wait(self, timeout: float | None = None) -> Coroutine[Any, Any, Answer]:
         """Work like `tally_ledger.Watch.wait()`. A cancelled wait loses no refusal."""
+        return _Unstarted(self._wait(timeout))
+
+    async def _wait(self, timeout: float | None) -> Answer:
         deadline = math.inf if timeout is None else time.monotonic() + timeout
         while True:  # the thread of a cancelled wait ends within a second
             left = min(1.0, deadline - time.monotonic())
