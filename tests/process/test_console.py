@@ -3,6 +3,7 @@
 ledger; then answers are changed on their way, and the pages have to notice. Without Chromium nothing is tested, which is said.
 
 test_console.py [FOLDER]: keep pictures of the pages there"""
+import base64
 import http.client
 import json
 import os
@@ -449,6 +450,61 @@ def keep_verifier(browser: Browser, cluster: Cluster) -> None:
         check(not browser.complaints, "the saved page complains: %s" % browser.complaints)
 
 
+def verifier_takes_all(browser: Browser, cluster: Cluster) -> None:
+    """The page shows nothing green unless it has verified all that it was given."""
+    at, trust = pathlib.Path(cluster.dir), cluster.env["TALLY_TRUST"]
+    receipt, status = at / "model-scorer-version-1.version.registered.tlog-proof", at / "status.tlog-proof"
+
+    def written(name: str, text: str) -> pathlib.Path:
+        (at / name).write_text(text, encoding="utf-8")
+        return at / name
+
+    def with_extra(name: str, proof: pathlib.Path, change) -> pathlib.Path:
+        first, extra, rest = proof.read_text(encoding="utf-8").split("\n", 2)
+        extra = base64.b64encode(change(base64.b64decode(extra.removeprefix("extra ")))).decode()
+        return written(name + ".tlog-proof", "\n".join((first, "extra " + extra, rest)))
+
+    def model_with(name: str, source: os.PathLike | str) -> pathlib.Path:
+        folder = shutil.copytree(at / "v1", at / ("with-" + name))
+        shutil.copy(source, folder / name)
+        return folder
+
+    altered = with_extra("altered", status, lambda extra: extra.replace(b"version/1", b"version/7"))
+    damaged = written("damaged.tlog-proof", "damaged\n")
+    beside = model_with("own.tlog-proof", receipt)
+    cases = (  # the files, the folder, a part of the result, and whether it is green
+        ([receipt, trust], at / "v1", "were not verified: .DS_Store", True),
+        ([trust], beside, "The folder matches the record", True),
+        ([status, trust], None, "tally verify --trust=FILE --environment", False),
+        ([altered, trust], None, "this is a status proof", False),
+        ([with_extra("field", receipt, lambda extra: extra + b"\x3a\x01x"), trust], None, "root_history", False),
+        ([with_extra("link", receipt, lambda extra: extra + b"\x32\x01x"), trust], None, "Partly verified", False),
+        ([trust], at / "pack", "this is an evidence pack", False),
+        ([receipt, at / "pack/evidence.html", trust], None, "tally verify --trust=FILE PACK", False),
+        ([receipt, written("evidence-scorer-1.zip", "PK"), trust], None, "this is an evidence pack", False),
+        ([damaged, receipt, trust], None, "there are 2 receipts", False),
+        ([receipt, written("other.trust", "log x\n"), trust], None, "several trust files", False),
+        ([receipt, written("notes.txt", "approved\n"), trust], None, "does not match", False),
+        ([receipt, trust], at / "v2", "does not match", False),
+        ([receipt, trust], model_with("added.trust", trust), "does not match", False),
+        ([receipt, trust], model_with("more.tlog-proof", damaged), "Some files were not verified", False),
+        ([damaged, trust], beside, "Verification failed", False),
+    )
+    browser.load("file://" + cluster.path("verifier.html"))
+    browser.wait("document.body?.dataset.ready")
+    for chosen, folder, text, green in cases:
+        browser.click("#clear")
+        browser.choose("files", *chosen)
+        browser.shows("trust:", within="#chosen")
+        if folder:
+            browser.choose("folder", folder)
+            browser.shows("folder:", within="#chosen")
+        browser.shows(text, within="#result")
+        result = browser.ask("document.getElementById('result').innerText")
+        signs = browser.ask("document.querySelector('.verdict.good') !== null"), bool(re.search("(?m)^Verified", result))
+        check(signs == (green, green), "%s and %s: %s" % (chosen, folder, result))
+
+
 def main() -> None:
     if shutil.which("chromium") is None:
         print("skipped: there is no Chromium")
@@ -461,6 +517,8 @@ def main() -> None:
         os.makedirs(documents, exist_ok=True)
         os.environ.update(cluster.env)
         make_ledger(cluster)
+        good("tally", "check", "--environment=production", "--out=status.tlog-proof", "v1", cwd=cluster.dir)
+        good("tally", "report", "pack", "--version=scorer/1", "--out=pack", cwd=cluster.dir)
         with console(address, "http://%s/" % address, "--documents=" + documents), Browser() as browser:
             strangers(address)
             caching(address)
@@ -487,6 +545,7 @@ def main() -> None:
             asked = {url for url in browser.requests if not url.startswith(local)}
             check(not asked, "the pages ask elsewhere: %s" % asked)
             keep_verifier(browser, cluster)
+            verifier_takes_all(browser, cluster)
     print("each page shows what is so, proves it, and notices a changed byte")
 
 

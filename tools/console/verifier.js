@@ -1,4 +1,5 @@
 // The page that checks receipts without a node: a trust file, a receipt, and perhaps the folder that it is about.
+// It shows success only if it has verified all that it was given, and declines what it cannot verify.
 import { Refused, hex } from './verify/bytes.js';
 import { UNWITNESSED } from './verify/chain.js';
 import { h } from './ui/dom.js';
@@ -6,7 +7,7 @@ import { startHashing } from './ui/hashing.js';
 import { readChosen, readDrop } from './verify/manifest.js';
 import { readTrust } from './verify/note.js';
 import { showProof } from './ui/proof.js';
-import { checkReceipt } from './verify/receipt.js';
+import { checkReceipt, countRefusedLinks } from './verify/receipt.js';
 import { readSchema } from './verify/schema.js';
 
 const at = (id) => document.getElementById(id);
@@ -14,30 +15,92 @@ const at = (id) => document.getElementById(id);
 // In the saved page the schemas lie in the page; else beside it.
 const textOf = async (name) => at(name)?.textContent ?? (await (await fetch(name)).text());
 
-const files = { trust: null, receipt: null, folder: null };
+// Each is a list of {path, file}. A later choice replaces the list of its kind.
+const files = { trust: [], receipt: [], folder: [] };
 
 let hashing = null; // of files.folder; the result is kept for further receipts
 let checks = 0;
 
-const isTrust = (name, text) => name.endsWith('.trust') || /^(# tally ledger|log )/m.test(text);
+const NAMES_SHOWN = 20;
 
+function names(paths) {
+  const more = paths.length - NAMES_SHOWN;
+  return paths.slice(0, NAMES_SHOWN).join(', ') + (more > 0 ? ` and ${more} more` : '');
+}
+
+const pathsOf = (entries) => entries.map(({ path }) => path);
+
+// A file in a folder belongs to that folder, whatever it contains. The folder's sender cannot supply the trust file.
+async function kindOf({ path, file, loose }) {
+  if (!loose) return 'folder';
+  const start = await file.slice(0, 4096).text();
+  if (path.endsWith('.tlog-proof') || start.startsWith('c2sp.org/tlog-proof@')) return 'receipt';
+  return file.size < 262144 && (path.endsWith('.trust') || /^(# tally ledger|log )/m.test(start)) ? 'trust' : 'folder';
+}
+
+function replace(chosen) {
+  Object.assign(files, chosen);
+  if (!chosen.folder) return;
+  hashing?.cancel();
+  hashing = null;
+}
+
+// `entries` may be a promise. The former result disappears first, so that it cannot be taken for that of these files.
 async function take(entries) {
-  const folder = [];
-  for (const { path, file } of entries) {
-    const start = await file.slice(0, 4096).text();
-    if (start.startsWith('c2sp.org/tlog-proof@')) files.receipt = file;
-    else if (file.size < 262144 && isTrust(path, start)) files.trust = file;
-    else folder.push({ path, file });
-  }
-  if (folder.length > 0) {
-    files.folder = folder;
-    hashing?.cancel();
-    hashing = null;
+  checks++;
+  at('result').replaceChildren();
+  try {
+    const chosen = {};
+    for (const entry of await entries) (chosen[await kindOf(entry)] ??= []).push(entry);
+    replace(chosen);
+  } catch (error) {
+    at('result').replaceChildren(verdict('bad', 'The files could not be read.', `${error.message} Choose them again.`));
+    return;
   }
   await check();
 }
 
+// The chosen receipts, or else those that lie beside the model's files.
+const receiptsNow = () =>
+  files.receipt.length > 0 ? files.receipt : files.folder.filter(({ path }) => /^[^/]*\.tlog-proof$/.test(path));
+
 const verdict = (kind, title, ...text) => h.div({ class: `verdict ${kind}`, tabindex: -1 }, h.h2(title), h.p(text));
+
+const declined = (title, cause, command) =>
+  verdict('warn', `Not verified: ${title}.`, `${cause} Run `, h.code(`tally verify --trust=FILE ${command}`), '.');
+
+const isOfPack = ({ path, loose }) =>
+  /^(evidence\.html|receipts\/\d+\.tlog-proof)$/.test(path) || (loose && /^evidence.*\.zip$/.test(path));
+
+// Why the page declines this choice of files, or null.
+function declineFiles(receipts) {
+  if (files.folder.some(isOfPack))
+    return declined('this is an evidence pack', 'This page verifies single receipts, and cannot verify a pack.', 'PACK');
+  if (receipts.length > 1)
+    return declined(
+      `there are ${receipts.length} receipts`,
+      'This page verifies one receipt at a time, so choose one of them. It cannot verify an evidence pack.',
+      'PACK',
+    );
+  if (files.trust.length > 1)
+    return verdict('warn', 'Not verified: there are several trust files.', 'Choose the one that you trust.');
+  return null;
+}
+
+// Why the page declines a proof whose record is in the ledger, or null. checkReceipt() does not verify other fields
+// than these, and no signature covers them. A state record without entries may be a status proof that has lost them.
+function declineProof({ record, extra }) {
+  if (record.state)
+    return declined(
+      'this is a status proof',
+      'This page cannot verify whether an artifact may run.',
+      '--environment=NAME PROOF FOLDER',
+    );
+  const verified = ['record', 'chain', ...(record.event ? ['public_keys', 'batch_path'] : [])];
+  const others = Object.keys(extra).filter((name) => !verified.includes(name));
+  if (others.length === 0) return null;
+  return declined('this is more than a receipt', `This page cannot verify its fields ${names(others)}.`, 'PROOF');
+}
 
 // The hashes of folders that an event speaks of.
 function recordedRoots(event) {
@@ -49,91 +112,140 @@ function recordedRoots(event) {
   ].map(hex);
 }
 
+// The next two functions return the arguments of verdict().
 async function compareFolder(event, show) {
-  if (!files.folder) return null;
+  if (files.folder.length === 0) return null;
   const recorded = recordedRoots(event);
   if (recorded.length === 0)
-    return verdict('warn', 'This record does not refer to an artifact.', 'The folder was not compared.');
+    return ['warn', 'This record does not refer to an artifact.', 'The other files were not verified.'];
   hashing ??= startHashing(files.folder);
   show(hashing.element);
   const found = await hashing.result;
-  if (!found) return verdict('warn', 'The folder was not compared.', 'Hashing was cancelled. Choose the folder again.');
-  return recorded.includes(found.root) || recorded.includes(found.older)
-    ? verdict('good', 'The folder matches the record.', `All ${found.files} files are unchanged.`)
-    : verdict('bad', 'The folder does not match the record.', 'Its hash (manifest root) is ', h.code(found.root), '.');
+  if (!found) return ['warn', 'The folder was not compared.', 'Hashing was cancelled. Choose the folder again.'];
+  if (!recorded.includes(found.root) && !recorded.includes(found.older))
+    return ['bad', 'The folder does not match the record.', 'Its hash (manifest root) is ', h.code(found.root), '.'];
+  const ignored = recorded.includes(found.root) ? found.ignored : found.olderIgnored;
+  const skipped = ignored.filter((path) => files.receipt.length > 0 || path !== receiptsNow()[0]?.path);
+  const same = `All ${files.folder.length - ignored.length} files of the model are unchanged.`;
+  if (skipped.length === 0) return ['good', 'The folder matches the record.', same];
+  const text = `${same} These files are not part of a model, and were not verified: ${names(skipped)}.`;
+  // What other programs leave in a folder claims nothing, unlike a proof or a file that was chosen by itself.
+  const meant = files.folder.some(({ path, loose }) => (loose || path.includes('.tlog-proof')) && skipped.includes(path));
+  return meant ? ['warn', 'Some files were not verified.', text] : ['good', 'The folder matches the record.', text];
 }
 
-function tell(result) {
+function tell(result, trust, refusedLinks) {
+  if (trust.expires && trust.expires < Date.now() / 1000)
+    return ['warn', 'The trust file has expired.', 'Get a new one before you rely on this result.'];
   if (result.checkpoint.unwitnessed)
-    return verdict(
+    return [
       'warn',
       result.event && !result.allowed ? 'Not yet witnessed: this attempt was denied.' : 'Not yet witnessed.',
       `${UNWITNESSED} Do not rely on this receipt until 'tally prove --refresh' has completed it.`,
-    );
-  if (result.event && !result.allowed)
-    return verdict(
+    ];
+  const denied = result.event && !result.allowed;
+  if (refusedLinks > 0)
+    return [
+      'warn',
+      denied ? 'Partly verified: this attempt was denied.' : 'Partly verified.',
+      'This record is in the ledger, but the receipt also has a proof of a membership change or a recovery that does ',
+      "not verify. Get a new receipt with 'tally prove'.",
+    ];
+  if (denied)
+    return [
       'warn',
       'Verified: this attempt was denied.',
       'The ledger recorded the attempt, but its rules denied it, so it had no effect.',
-    );
-  return verdict(
+    ];
+  return [
     'good',
     'Verified.',
     result.event ? 'This record is in the ledger, and its event was allowed.' : 'This record is in the ledger.',
-  );
+  ];
+}
+
+// No verdict is green unless both are.
+function verdicts(receipt, folder) {
+  if (!folder) return [verdict(...receipt)];
+  if (folder[0] === 'good') return [verdict(...receipt), verdict(receipt[0], ...folder.slice(1))];
+  const alone = receipt[0] === 'good' ? ['warn', 'The receipt itself is valid.', ...receipt.slice(2)] : receipt;
+  return [verdict(...folder), verdict(...alone)];
+}
+
+// A link that is older than the trust file cannot be verified with it, and the result does not depend on it.
+function unusedLinks({ extra, trust }) {
+  const count = (extra.chain?.length ?? 0) - trust.links.length;
+  const text = `Proofs of membership changes or recoveries in the receipt that were not needed or used: ${count}.`;
+  return count > 0 && h.p({ class: 'quiet' }, text);
+}
+
+const bytesOf = async ({ file }) => new Uint8Array(await file.arrayBuffer());
+
+// The elements of the result, or null if other files were chosen meanwhile.
+async function verify(receipt, trustFile, show) {
+  const types = readSchema(await textOf('event.proto'), await textOf('ledger.proto'));
+  const trust = await readTrust(await bytesOf(trustFile));
+  const result = await checkReceipt(types, trust, await bytesOf(receipt), true);
+  const refusal = declineProof(result);
+  if (refusal) return [refusal];
+  const told = tell(result, trust, await countRefusedLinks(types, trust, result.extra.chain));
+  if (!show(h.p('Verifying \u2026'))) return null;
+  const shown = [verdicts(told, await compareFolder(result.event, show)), showProof(result), unusedLinks(result)];
+  return shown.flat(Infinity).filter(Boolean);
+}
+
+function nextStep(receipt, trust) {
+  if (receipt) return "Next, choose the ledger's trust file.";
+  if (files.folder.length > 0)
+    return "None of these files is a receipt. Choose one, or use 'tally verify' for any other kind of proof.";
+  return trust ? 'Next, choose a receipt.' : '';
 }
 
 async function check() {
   const number = ++checks;
-  const show = (...content) => number === checks && at('result').replaceChildren(...content);
-  const chosen = Object.entries(files).filter(([, file]) => file);
+  // Shows nothing and returns false if other files were chosen meanwhile.
+  const show = (...content) => {
+    if (number === checks) at('result').replaceChildren(...content);
+    return number === checks;
+  };
+  const receipts = receiptsNow();
+  const chosen = Object.entries({ ...files, receipt: receipts }).filter(([, entries]) => entries.length > 0);
   at('chosen').replaceChildren(
-    ...chosen.map(([kind, file]) => h.li(h.b(`${kind}: `), file.name ?? `${file.length} files`)),
+    ...chosen.map(([kind, entries]) =>
+      h.li(h.b(`${kind}: `), kind === 'folder' ? `${entries.length} files` : names(pathsOf(entries))),
+    ),
   );
-  if (!files.trust || !files.receipt) {
-    at('result').replaceChildren(
-      h.p(
-        { class: 'quiet' },
-        files.trust ? 'Next, choose a receipt.' : files.receipt ? "Next, choose the ledger's trust file." : '',
-      ),
-    );
-    return;
-  }
-  at('result').replaceChildren(h.p('Verifying \u2026'));
-  try {
-    const types = readSchema(await textOf('event.proto'), await textOf('ledger.proto'));
-    const trust = await readTrust(new Uint8Array(await files.trust.arrayBuffer()));
-    const result = await checkReceipt(types, trust, new Uint8Array(await files.receipt.arrayBuffer()), true);
-    const expired = trust.expires && trust.expires < Date.now() / 1000;
-    if (number !== checks) return; // other files were chosen meanwhile
-    show(
-      ...[
-        expired
-          ? verdict('warn', 'The trust file has expired.', 'Get a new one before you rely on this result.')
-          : tell(result),
-        await compareFolder(result.event, show),
-        ...showProof(result),
-      ]
-        .flat(Infinity)
-        .filter(Boolean),
-    );
-  } catch (error) {
-    if (!(error instanceof Refused)) console.error(error);
-    show(verdict('bad', 'Verification failed.', `${error.message}.`));
+  const [[receipt], [trust]] = [receipts, files.trust];
+  const refusal = declineFiles(receipts);
+  if (refusal || !receipt || !trust) {
+    show(refusal ?? h.p({ class: 'quiet' }, nextStep(receipt, trust)));
+  } else {
+    show(h.p('Verifying \u2026'));
+    try {
+      show(...((await verify(receipt, trust, show)) ?? []));
+    } catch (error) {
+      if (!(error instanceof Refused)) console.error(error);
+      show(verdict('bad', 'Verification failed.', `${error.message}.`));
+    }
   }
   at('result').querySelector('.verdict')?.focus();
 }
 
-at('files').addEventListener('change', (event) =>
-  take(Array.from(event.target.files, (file) => ({ path: file.name, file }))),
-);
+at('files').addEventListener('change', ({ target }) => {
+  take(Array.from(target.files, (file) => ({ path: file.name, file, loose: true })));
+  target.value = ''; // the same files can be chosen again
+});
 at('folder').addEventListener('change', ({ target }) => {
   take(readChosen(target));
-  target.value = ''; // the same folder can be chosen again
+  target.value = '';
+});
+at('clear').addEventListener('click', () => {
+  replace({ trust: [], receipt: [], folder: [] });
+  check();
 });
 document.addEventListener('dragover', (event) => event.preventDefault());
-document.addEventListener('drop', async (event) => {
+document.addEventListener('drop', (event) => {
   event.preventDefault();
-  await take(await readDrop(event.dataTransfer));
+  take(readDrop(event.dataTransfer));
 });
 document.body.dataset.ready = 'yes';

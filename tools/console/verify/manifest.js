@@ -57,6 +57,7 @@ function leafOf({ name, file, content }) {
 
 /**
  * `older` is the root as the first release computed it, and `single` is the SHA-256 of the file if there is only one.
+ * `ignored` and `olderIgnored` are the paths that the two roots leave out.
  * @param {{path: string, file: Blob}[]} entries
  * @param {(done: number, total: number) => void} [tell] Receives the progress in bytes.
  * @param {AbortSignal} [signal]
@@ -82,6 +83,8 @@ export async function manifestRoot(entries, tell = () => {}, signal = undefined)
     root: await rootOf(kept),
     older: await rootOf(all),
     files: kept.length,
+    ignored: entries.filter(({ path, file }) => isOldLeftover(path) || isLeftover(path, file.size)).map(({ path }) => path),
+    olderIgnored: entries.map(({ path }) => path).filter(isOldLeftover),
     single: entries.length === 1 ? all[0].content : null,
   };
 }
@@ -91,12 +94,13 @@ export async function weightsName(fileHash) {
   return hex(await tagged('tally/weights/v1', fileHash));
 }
 
-// What was dropped, with paths below the folder: a folder, or files.
+// What was dropped, with paths below the folder: a folder, or files. `loose` marks a file that came without a folder.
 export async function readDrop(transfer) {
   const found = [];
   async function walk(entry, path) {
     if (entry.isFile) {
-      found.push({ path, file: await new Promise((done, failed) => entry.file(done, failed)) });
+      const file = await new Promise((done, failed) => entry.file(done, failed));
+      found.push({ path, file, loose: roots.includes(entry) });
       return;
     }
     const reader = entry.createReader();

@@ -63,6 +63,17 @@ export async function followChain(types, trust, links = []) {
   return followed.get(trust).result;
 }
 
+// How many of these links followChain() ignores because they are damaged or do not verify, and not because of their age.
+export async function countRefusedLinks(types, trust, links = []) {
+  let [now, refused] = [trust, 0];
+  for (const link of links) {
+    const next = await unlessRefused(() => followLink(types, now, link), null);
+    if (next) now = next;
+    else refused++;
+  }
+  return refused;
+}
+
 // The links that a receipt carries. A damaged receipt has none.
 export const chainIn = (types, bytes) => unlessRefused(() => readExtra(types, readProof(bytes).extra).chain, []);
 
