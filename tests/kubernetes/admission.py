@@ -12,7 +12,7 @@ from pathlib import Path
 from runner.installation import certificate
 from support import check
 
-from gate_world import BUSYBOX, NAMESPACE, PODS, create, downloader, dry_run, mount, pod, store
+from gate_world import BUSYBOX, NAMESPACE, PODS, create, downloader, dry_run, mount, pod, store, with_volume
 from kube import eventually, get, kubectl, try_kubectl
 
 OTHER_IMAGE = "localhost/tally@sha256:" + "0" * 64
@@ -23,9 +23,11 @@ SIDECAR = downloader("good") | {"name": "sidecar", "restartPolicy": "Always"}
 VIOLATIONS = (
     ("/metadata/annotations", None, "must be checked"),
     ("/metadata/annotations/tally~1volume", "absent", "must mount each volume"),
-    (GATE, None, "last two init containers"),
-    (WATCHER, None, "last two init containers"),
-    ("/spec/initContainers", lambda old: old[1:] + old[:1], "last two init containers"),
+    (GATE, None, "must follow"),
+    (WATCHER, None, "must follow"),
+    ("/spec/initContainers", lambda old: old[1:] + old[:1], "must follow"),
+    ("/spec/initContainers", lambda old: [old[0], old[2], old[1]], "must follow"),
+    ("/metadata/annotations/tally~1base", "", "must mount each volume"),
     ("/spec/initContainers", lambda old: [SIDECAR, *old], "a sidecar"),
     (f"{GATE}/image", OTHER_IMAGE, "tally-gate.image"),
     (f"{WATCHER}/image", OTHER_IMAGE, "tally-watcher.image"),
@@ -33,6 +35,19 @@ VIOLATIONS = (
     (f"{WATCHER}/command/3", "--cluster=tls+tcp://127.0.0.1:7500", "tally-watcher.command"),
     (f"{GATE}/args", ["--help"], "tally-gate.args"),
     (f"{GATE}/env", [{"name": "LD_PRELOAD", "value": "/tally/model/x"}], "tally-gate.env"),
+    (f"{GATE}/env", [{"name": "DD_ENV"}, {"name": "TALLY_CA"}], "tally-gate.env"),
+    (f"{GATE}/env", [{"name": "UNKNOWN"}], 'the value "agents"'),
+    (f"{GATE}/envFrom", [{"prefix": "DD_", "configMapRef": {"name": "other"}}], "tally-gate.envFrom"),
+    (f"{GATE}/restartPolicy", "Always", "tally-gate.restartPolicy"),
+    *(
+        (f"{GATE}/volumeMounts", lambda old, added=added: old + added, "tally-gate.volumeMounts")
+        for added in (
+            [mount("store", "/etc/ld.so.preload")],
+            [mount("store", "/var/run/datadog/../../../tally/trust")],
+            [mount("store", "/var/run/datadog"), mount("store", "/var/run/datadog/link")],
+            [mount("model", "/var/run/datadog")],
+        )
+    ),
     (f"{GATE}/volumeMounts/3/subPath", "other", "tally-gate.volumeMounts"),
     (f"{WATCHER}/startupProbe", None, "tally-watcher.startupProbe"),
     (f"{WATCHER}/readinessProbe", None, "tally-watcher.readinessProbe"),
@@ -82,7 +97,7 @@ def unchecked():
 def no_type_warnings():
     """The API server checks the types in each policy, which `helm lint` does not."""
     path = "/apis/admissionregistration.k8s.io/v1/validatingadmissionpolicies"
-    for name in "gate", "gate-changes", "gate-label", "gate-trust":
+    for name in "gate", "gate-changes", "gate-label", "gate-trust", "gate-volumes":
 
         def checked(name=name):
             policy = get(f"{path}/{name}")
@@ -110,6 +125,110 @@ def new_pods(release):
     unlabelled = dry_run(changed(pod("unlabelled", "good"), "/metadata/namespace", "default"))
     check(unlabelled.status == 0 and "lacks the label" in unlabelled.err, unlabelled.err)
     return correct
+
+
+def with_agent(document):
+    """Add what Datadog's webhooks add, and what the values of the test allow another agent."""
+    spec = (result := copy.deepcopy(document))["spec"]
+    host = {"name": "DD_AGENT_HOST", "valueFrom": {"fieldRef": {"fieldPath": "status.hostIP"}}}
+    for container in spec["initContainers"] + spec["containers"]:
+        container["env"] = [host, {"name": "DD_EXTERNAL_ENV", "value": "pu-$(DD_UID)"}, {"name": "OWN_AGENT_ID"}]
+        paths = "/var/run/datadog/apm.socket", "/var/run/datadog/dsd", "/opt/agent"
+        container["volumeMounts"] += [mount("datadog", path, readOnly=True) for path in paths]
+    libraries = "datadog-auto-instrumentation"
+    spec["containers"][0]["volumeMounts"].append(mount(libraries, "/opt/datadog/apm/library"))
+    spec["initContainers"].insert(0, downloader("good", libraries))
+    spec["initContainers"].append({"name": "appended", "image": BUSYBOX, "command": ["true"]})
+    spec["volumes"] += [{"name": name, "emptyDir": {}} for name in ("datadog", libraries)]
+    return result
+
+
+def harmless_changes(correct):
+    """Return a Pod that has all of them."""
+    admitted(dry_run(changed(correct, "/spec/initContainers/0/restartPolicy", "OnFailure")), "a retrying downloader")
+    document = with_agent(changed(correct, "/spec/initContainers/0/restartPolicy", "Never"))
+    admitted(dry_run(document), "a Pod that an agent has changed, with a downloader that does not retry")
+    return document
+
+
+def several_models(release):
+    """Each rule also holds for a further model. Return such a Pod without its gates."""
+    plain = with_volume(pod("several", "good", base="base", copy=True), "second", "good")
+    plain["metadata"]["annotations"]["tally/copy-from"] += ","
+    base = {"volume": "base", "copyFrom": "store/base"}
+    inputs = {"model": {"volume": "model", "copyFrom": "store/good"}, "base": base}
+    inputs["more"] = [{"model": {"volume": "second"}, "base": base}]
+    correct = with_template(release, copy.deepcopy(plain), **inputs)
+    admitted(dry_run(correct), "two models on one base")
+    notes, inits = "/metadata/annotations/tally~1", "/spec/initContainers"
+    for path, value, reason in (
+        (f"{notes}volume", "model,", "must mount each volume"),
+        (f"{notes}volume", ",".join(["model"] * 9), "more than 8"),
+        (f"{notes}copy-from", "store/good", "for each volume"),
+        (f"{notes}base", "base,base,base", "for each volume"),
+        (f"{notes}base", "base,", "tally-gate-2.command"),
+        (f"{inits}/2", None, "must follow"),
+        (f"{inits}/4", None, "must follow"),
+        (inits, lambda old: [old[1], old[2], old[0], *old[3:]], "must follow"),
+        (f"{inits}/0/restartPolicy", "Always", "a sidecar"),
+        (f"{inits}/2/volumeMounts/3/name", "model", "tally-gate-2.volumeMounts"),
+        (f"{inits}/4/command", correct["spec"]["initContainers"][3]["command"], "tally-watcher-2.command"),
+        (f"{SERVER_MOUNTS}/2/readOnly", False, "with readOnly"),
+        (SERVER_MOUNTS, lambda old: [*old, mount("datadog", "/second/more")], "inside the folder"),
+        ("/spec/volumes/3", store() | {"name": "second"}, "tally/copy-from"),
+    ):
+        document = changed(correct, path, value)
+        document["spec"]["volumes"].append({"name": "datadog", "emptyDir": {}})
+        denied(dry_run(document), reason, path)
+    return plain
+
+
+def most_models():
+    """The largest Pod stays within the cost limits of the policies."""
+    document = pod("most", "good", base="base")
+    for number in range(2, 9):
+        with_volume(document, f"model-{number}", "good")
+    admitted(result := dry_run(document), "eight models")
+    admitted(dry_run(with_agent(result.json())), "eight models and an agent")
+    comma = dry_run(pod("comma", "a,b", copy=True))
+    admitted(comma, "a folder whose name has a comma")
+    check('"subPath": "a,b"' in comma.out, comma.out)
+
+
+def unchecked_volumes():
+    further = with_volume(pod("further", "good"), "second", "good", named=False)
+    volume, filler = "/spec/volumes/2", "/spec/initContainers/0"
+    unread = changed(further, f"{SERVER_MOUNTS}/1", None)
+    sidecar = {"name": "sidecar", "image": BUSYBOX, "restartPolicy": "Always", "volumeMounts": [mount("second", "/x")]}
+    labels = {"app": "further"}
+    template = {"metadata": {"labels": labels, "annotations": {"tally/volume": "model"}}, "spec": further["spec"]}
+    deployment = {"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "app", "namespace": NAMESPACE}}
+    image = {"name": "second", "image": {"reference": BUSYBOX}}
+    deployment["spec"] = {"selector": {"matchLabels": labels}, "template": template}
+    for what, document in {
+        "an emptyDir": further,
+        "a Deployment": deployment,
+        "a claim": changed(further, volume, {"name": "second", "persistentVolumeClaim": {"claimName": "shared"}}),
+        "an image": changed(changed(further, filler, None), volume, image),
+        "a sidecar that fills": changed(further, f"{filler}/restartPolicy", "Always"),
+        "a sidecar that reads": changed(unread, "/spec/initContainers", lambda old: [*old, sidecar]),
+    }.items():
+        result = dry_run(document)
+        check(result.status == 0 and "no gate checks them: second;" in result.err, f"{what}: {result.err}")
+    for what, document in {
+        "a volume that only the server writes": changed(further, filler, None),
+        "a volume that only an init container uses": unread,
+        "a volume that an init container reads": changed(further, f"{filler}/volumeMounts/1/readOnly", True),
+        "a Deployment without a model": changed(deployment, "/spec/template/metadata/annotations", None),
+        "a Secret": changed(further, volume, {"name": "second", "secret": {"secretName": "reader"}}),
+        "an ignored volume": with_volume(pod("further", "good"), "settings", "good", named=False),
+    }.items():
+        admitted(dry_run(document), what)
+    for value, denies in ("deny", True), ("warn", False), ("mistyped", True):
+        kubectl("label", "--overwrite", "namespace", NAMESPACE, f"tally/unchecked-volumes={value}")
+        result = eventually(lambda denies=denies: (found := dry_run(further)).status == denies and found, value)
+        check("no gate checks them: second;" in result.err, result.err)
+    check(dry_run(deployment).status == 0, "the label denies a Deployment, which then could not be scaled down")
 
 
 def plugin_pods(release):
@@ -150,10 +269,12 @@ def trust_file():
 
 
 def updates(name):
+    """The Pod has the volumes `model` and `second`."""
     target = f"pod/{name}", "-n", NAMESPACE, "--dry-run=server"
     admitted(try_kubectl("label", *target, "reviewed=yes"), "a label")
     denied(try_kubectl("annotate", *target, "tally/volume-"), "cannot change", "the annotation's removal")
-    denied(try_kubectl("set", "image", *target, f"tally-watcher={BUSYBOX}"), "cannot change", "the watcher's image")
+    for container in "tally-watcher", "tally-gate-2":
+        denied(try_kubectl("set", "image", *target, f"{container}={BUSYBOX}"), "cannot change", f"{container}'s image")
 
     def debug(**fields):
         document = get(f"{PODS}/{name}")
@@ -163,9 +284,10 @@ def updates(name):
         return try_kubectl("replace", "--raw", path, "--filename=-", document=document)
 
     admitted(debug(volumeMounts=[mount("model", "/model", readOnly=True)]), "a debug container that reads")
-    for volume in "model", "tally-state":
+    for volume in "model", "second", "tally-state":
         denied(debug(volumeMounts=[mount(volume, "/x")]), "a debug container", f"a debug container with {volume}")
-    denied(debug(targetContainerName="tally-watcher"), "a debug container", "a debug container in the watcher")
+    for watcher in "tally-watcher", "tally-watcher-2":
+        denied(debug(targetContainerName=watcher), "a debug container", f"a debug container in {watcher}")
 
 
 class StorageWebhook(BaseHTTPRequestHandler):

@@ -125,6 +125,8 @@ class Release:
             "image": image,
             "cluster": os.environ["TALLY_CLUSTER"],
             "readerSecret": "reader",
+            "ignoredVolumes": ["settings"],
+            "agents": {"env": ["OWN_AGENT_", "LD"], "mounts": ["/opt/agent"]},
             "namespaces": {NAMESPACE: {"endpoint": "serving", "exempt": ["monitoring"]}},
             "observer": {"image": observer, "keySecret": "observer", "schedule": "0 0 29 2 *"},
         }
@@ -207,6 +209,17 @@ def pod(name, folder, *, base=None, copy=False):
     }
 
 
+def with_volume(document, volume, folder, *, named=True):
+    """Add a further volume, which an init container fills from store/FOLDER and the server reads."""
+    spec = document["spec"]
+    spec["initContainers"].insert(0, downloader(folder, volume))
+    spec["containers"][0]["volumeMounts"].append(mount(volume, f"/{volume}", readOnly=True))
+    spec["volumes"].append({"name": volume, "emptyDir": {}})
+    if named:
+        document["metadata"]["annotations"]["tally/volume"] += f", {volume}"
+    return document
+
+
 def create(document):
     kubectl("create", "--filename=-", document=document)
 
@@ -235,13 +248,13 @@ def end_of(item, container):
 
 
 def refusal(name):
-    """Wait until the Pod's gate has refused it, and return how the gate ended."""
+    """Wait until a gate of the Pod has refused it, and return how the gate ended."""
 
     def refused():
         item = get(f"{PODS}/{name}")
         server = status_of(item, "server")
         check(not server or "waiting" in server["state"], f"the server of {name} has started")
-        end = end_of(item, "tally-gate")
-        return end.get("exitCode") and end
+        ends = (end_of(item, gate) for gate in ("tally-gate", "tally-gate-2"))
+        return next((end for end in ends if end.get("exitCode")), None)
 
     return eventually(refused, f"the gate refuses {name}")

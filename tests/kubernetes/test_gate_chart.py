@@ -39,11 +39,15 @@ def install(release):
     check(result.status == 0 and "must be checked" in result.err, result.text)
     release.upgrade(mode="deny")
     eventually(lambda: dry_run(admission.unchecked()).status != 0, "the policy denies")
-    create(admission.new_pods(release))
+    create(admission.harmless_changes(admission.new_pods(release)))
+    several = admission.several_models(release)
     admission.plugin_pods(release)
     admission.trust_file()
     release.upgrade(mutate=True)
     eventually(lambda: dry_run(pod("mutated", "good")).status == 0, "the policy mutates")
+    admission.admitted(dry_run(several), "two models without the template")
+    admission.most_models()
+    admission.unchecked_volumes()
     admission.limit_range()
     admission.no_type_warnings()
     kube.require_restricted(release.helm("template").out)
@@ -65,7 +69,7 @@ def only_approved_models_start(_):
     Path("store/cached/__pycache__").mkdir()
     Path("store/cached/__pycache__/model.pyc").touch()
     refused = {
-        "unregistered": (pod("unregistered", "unregistered"), "never registered"),
+        "unregistered": (world.with_volume(pod("unregistered", "good"), "second", "unregistered"), "never registered"),
         "altered": (pod("altered", "altered", copy=True), "never registered"),
         "withdrawn": (pod("withdrawn", "withdrawn"), "revoked"),
         "other-base": (pod("other-base", "good", base="other-base"), "base"),
@@ -73,7 +77,9 @@ def only_approved_models_start(_):
     }
     for document, _ in refused.values():
         create(document)
-    create(pod("copied", "cached", base="base", copy=True))
+    copied = world.with_volume(pod("copied", "cached", base="base", copy=True), "second", "good")
+    copied["metadata"]["annotations"]["tally/copy-from"] += ","
+    create(copied)
     with admission.storage_webhook() as document:
         create(document)
     for name, (_, reason) in refused.items():
@@ -132,7 +138,8 @@ def silent(system):
 
 def revocation(release):
     world.approve("doomed")
-    name, good, doomed = deploy("doomed", pod("", "doomed")), world.root_of("good"), world.root_of("doomed")
+    document = world.with_volume(pod("", "good"), "second", "doomed")
+    name, good, doomed = deploy("doomed", document), world.root_of("good"), world.root_of("doomed")
     observe(release)
     check(observed() == {good, doomed}, f"observed: {observed()}")
     log = tally("log --fresh --json").out
@@ -148,7 +155,7 @@ def revocation(release):
         def gave_up():
             item = get(f"{PODS}/{name}")
             check(not is_ready(item), "the revoked Pod is ready again")
-            return end_of(item, "tally-watcher").get("startedAt", "") > since
+            return end_of(item, "tally-watcher-2").get("startedAt", "") > since
 
         eventually(gave_up, "a restarted watcher gives up")
     admission.updates(name)

@@ -18,9 +18,18 @@ maxAge: 1h
 mode: deny
 # Whether to add the gate and the watcher to Pods, where the cluster has MutatingAdmissionPolicy.
 mutate: true
-# The resources of each of the two containers.
+# The resources of each gate and each watcher.
 resources:
   requests: {cpu: 10m, memory: 32Mi}
+
+# The names of volumes that hold no model, although an init container or an image fills them.
+ignoredVolumes: []
+# What an agent's webhook may add to the gate and the watcher, besides the defaults that the reference lists.
+agents:
+  # Prefixes of the names of environment variables, such as INSTANA_.
+  env: []
+  # Folders below /var/run, /opt or /mnt, at or below which volumes may be mounted.
+  mounts: []
 
 # Each namespace that has, or will get, the label tally/environment.
 #   serving:

@@ -20,29 +20,47 @@ admissionregistration.k8s.io/v1beta1
 {{- end }}
 
 {{/*
-The CEL variables of both Pod policies. They end with the containers and volumes that a Pod must have, which one policy
-adds and the other compares. They spell out the API server's defaults, because the comparison sees those. _pod.tpl writes
-the same in YAML. The values of a CEL map must have one type, hence dyn().
+The CEL variables of the policies for new Pods. They end with the containers and volumes that a Pod must have, which one
+policy adds and another compares. They spell out the API server's defaults, because the comparison sees those. _pod.tpl
+writes the same in YAML. The values of a CEL map must have one type, hence dyn(). The optional `Pod` is an
+expression that replaces `object`, such as the template of a workload.
 */}}
 {{- define "tally-gate.variables" -}}
 {{- $reader := .Values.readerSecret }}
-- {name: pod, expression: dyn(object.spec)}
-- {name: notes, expression: "object.metadata.?annotations.orValue({})"}
+{{- $pod := .Pod | default "object" }}
+- {name: pod, expression: "dyn({{ $pod }}.spec)"}
+- {name: notes, expression: "{{ $pod }}.metadata.?annotations.orValue({})"}
 - {name: inits, expression: "variables.pod.?initContainers.orValue([])"}
 - {name: volumes, expression: "variables.pod.?volumes.orValue([])"}
 - {name: environment, expression: "namespaceObject.metadata.labels['tally/environment']"}
 - {name: serverMounts, expression: "variables.pod.containers.map(c, c.?volumeMounts.orValue([]))"}
-# The model, and the base if there is one. `source` is a volume's name, which a folder in it may follow.
+- {name: names, expression: "string(variables.notes[?'tally/volume'].orValue('')).split(',').map(entry, entry.trim())"}
+# The entries of the other annotations. With one model, a comma belongs to the name of a folder.
+{{- range $name, $key := dict "sources" "tally/copy-from" "bases" "tally/base" "baseSources" "tally/base-copy-from" }}
+- name: {{ $name }}
+  expression: >-
+    !('{{ $key }}' in variables.notes) ? [] : size(variables.names) == 1 ? [string(variables.notes['{{ $key }}'])] :
+      string(variables.notes['{{ $key }}']).split(',').map(entry, entry.trim())
+{{- end }}
+# Each model has a gate, a watcher and a file of roots, whose names end with the model's suffix.
+- {name: positions, expression: "[0, 1, 2, 3, 4, 5, 6, 7].filter(n, n < size(variables.names))"}
+- {name: suffixes, expression: "variables.positions.map(n, n == 0 ? '' : '-' + string(n + 1))"}
+# The models, and then their bases. `source` is a volume's name, which a folder in it may follow.
 - name: inputs
   expression: >-
-    [['model', 'tally/volume', 'tally/copy-from'], ['base', 'tally/base', 'tally/base-copy-from']]
-      .filter(i, i[1] in variables.notes)
+    (variables.positions.map(n,
+       ['model', variables.suffixes[n], variables.names[n], variables.sources[?n].orValue('')]) +
+     variables.positions.filter(n, size(variables.bases) == 1 || variables.bases[?n].orValue('') != '').map(n,
+       ['base', variables.suffixes[n], variables.bases[size(variables.bases) == 1 ? 0 : n],
+        variables.baseSources[?(size(variables.baseSources) == 1 ? 0 : n)].orValue('')]))
       .map(i, {
-        'role': i[0],
-        'volume': string(variables.notes[i[1]]),
-        'subPath': string(variables.serverMounts.map(list, list.filter(m, m.name == variables.notes[i[1]]))
+        'role': string(i[0]),
+        'suffix': string(i[1]),
+        'volume': string(i[2]),
+        'subPath': string(variables.serverMounts.map(list, list.filter(m, m.name == i[2]))
           .filter(list, size(list) > 0)[?0][?0].?subPath.orValue('')),
-        'source': string(variables.notes[?i[2]].orValue(''))})
+        'source': string(i[3])})
+- {name: checked, expression: "variables.inputs.map(i, i.volume)"}
 - {name: copied, expression: "variables.inputs.filter(i, i.source != '')"}
 - name: common
   expression: >-
@@ -58,16 +76,20 @@ the same in YAML. The values of a CEL map must have one type, hence dyn().
      {'name': dyn('tally-trust'), 'mountPath': dyn('/tally/trust'), 'readOnly': dyn(true)}]
 - name: inputMounts
   expression: >-
-    variables.inputs.map(i,
-      {'name': dyn(i.volume), 'mountPath': dyn('/tally/' + i.role),
-       ?'subPath': optional.ofNonZeroValue(dyn(i.subPath)), ?'readOnly': optional.ofNonZeroValue(dyn(i.source == ''))}) +
-    variables.copied.map(i,
-      {'name': dyn(i.source.split('/')[0]), 'mountPath': dyn('/tally/source/' + i.role), 'readOnly': dyn(true),
-       ?'subPath': optional.ofNonZeroValue(dyn(i.source.split('/', 2)[?1].orValue('')))})
+    variables.suffixes.map(s,
+      variables.inputs.filter(i, i.suffix == s).map(i,
+        {'name': dyn(i.volume), 'mountPath': dyn('/tally/' + i.role),
+         ?'subPath': optional.ofNonZeroValue(dyn(i.subPath)), ?'readOnly': optional.ofNonZeroValue(dyn(i.source == ''))}) +
+      variables.copied.filter(i, i.suffix == s).map(i,
+        {'name': dyn(i.source.split('/')[0]), 'mountPath': dyn('/tally/source/' + i.role), 'readOnly': dyn(true),
+         ?'subPath': optional.ofNonZeroValue(dyn(i.source.split('/', 2)[?1].orValue('')))}))
 - name: inputArguments
   expression: >-
-    variables.inputs.map(i, (i.role == 'base' ? '--base=' : '') + (i.source == '' ? '/tally/' : '/tally/source/') + i.role) +
-    variables.copied.map(i, (i.role == 'base' ? '--copy-base=' : '--copy=') + '/tally/' + i.role)
+    variables.suffixes.map(s,
+      ['--save-roots=/tally/state/roots' + s, '--report-roots=/dev/termination-log'] +
+      variables.inputs.filter(i, i.suffix == s).map(i,
+        (i.role == 'base' ? '--base=' : '') + (i.source == '' ? '/tally/' : '/tally/source/') + i.role) +
+      variables.copied.filter(i, i.suffix == s).map(i, (i.role == 'base' ? '--copy-base=' : '--copy=') + '/tally/' + i.role))
 # In a Pod without fsGroup, the reader's Secret belongs to the group 0.
 - name: rights
   expression: >-
@@ -78,30 +100,39 @@ the same in YAML. The values of a CEL map must have one type, hence dyn().
   expression: >-
     { {{- range $kind, $amounts := .Values.resources }}'{{ $kind }}': {
     {{- range $name, $amount := $amounts }}'{{ $name }}': '{{ $amount }}', {{ end }}}, {{ end -}} }
-- name: gate
+- name: gates
   expression: >-
-    {'name': dyn('tally-gate'), 'image': dyn('{{ .Values.image }}'), 'resources': dyn(variables.resources),
-     'command': dyn(variables.common + ['--save-roots=/tally/state/roots', '--report-roots=/dev/termination-log'] +
-       variables.inputArguments),
-     'volumeMounts': dyn(variables.mounts + variables.inputMounts), 'securityContext': dyn(variables.rights),
-     'terminationMessagePath': dyn('/dev/termination-log'), 'terminationMessagePolicy': dyn('FallbackToLogsOnError')}
-- {name: probe, expression: "{'command': variables.common + ['--roots=/tally/state/roots', '--timeout=5s']}"}
+    variables.positions.map(n,
+    {'name': dyn('tally-gate' + variables.suffixes[n]), 'image': dyn('{{ .Values.image }}'),
+     'resources': dyn(variables.resources), 'command': dyn(variables.common + variables.inputArguments[n]),
+     'volumeMounts': dyn(variables.mounts + variables.inputMounts[n]), 'securityContext': dyn(variables.rights),
+     'terminationMessagePath': dyn('/dev/termination-log'), 'terminationMessagePolicy': dyn('FallbackToLogsOnError')})
+- {name: questions, expression: "variables.suffixes.map(s, variables.common + ['--roots=/tally/state/roots' + s])"}
+- {name: probes, expression: "variables.questions.map(question, {'command': question + ['--timeout=5s']})"}
 # The startup probe runs again after each restart of the watcher. The readiness probe covers a restart of the kubelet,
 # which can skip a pending startup probe.
-- name: watcher
+- name: watchers
   expression: >-
-    {'name': dyn('tally-watcher'), 'image': dyn('{{ .Values.image }}'), 'resources': dyn(variables.resources),
-     'command': dyn(variables.common + ['--roots=/tally/state/roots', '--watch']), 'restartPolicy': dyn('Always'),
+    variables.positions.map(n,
+    {'name': dyn('tally-watcher' + variables.suffixes[n]), 'image': dyn('{{ .Values.image }}'),
+     'resources': dyn(variables.resources),
+     'command': dyn(variables.questions[n] + ['--watch']), 'restartPolicy': dyn('Always'),
      {{- if semverCompare ">=1.36.0-0" .Capabilities.KubeVersion.Version }}
      'restartPolicyRules': dyn([{'action': dyn('RestartAllContainers'),
        'exitCodes': dyn({'operator': dyn('In'), 'values': dyn([20, 21, 22, 23, 27, 28, 29, 30])})}]),
      {{- end }}
-     'readinessProbe': dyn({'exec': dyn(variables.probe),
+     'readinessProbe': dyn({'exec': dyn(variables.probes[n]),
        'periodSeconds': dyn(10), 'timeoutSeconds': dyn(15), 'successThreshold': dyn(1), 'failureThreshold': dyn(6)}),
-     'startupProbe': dyn({'exec': dyn(variables.probe),
+     'startupProbe': dyn({'exec': dyn(variables.probes[n]),
        'periodSeconds': dyn(1), 'timeoutSeconds': dyn(15), 'successThreshold': dyn(1), 'failureThreshold': dyn(60)}),
      'volumeMounts': dyn(variables.mounts), 'securityContext': dyn(variables.rights),
-     'terminationMessagePath': dyn('/dev/termination-log'), 'terminationMessagePolicy': dyn('FallbackToLogsOnError')}
+     'terminationMessagePath': dyn('/dev/termination-log'), 'terminationMessagePolicy': dyn('FallbackToLogsOnError')})
+# The watchers follow all gates, so that their startup probes confirm each yes after the slowest gate has ended.
+- {name: own, expression: variables.gates + variables.watchers}
+- {name: ownNames, expression: "variables.own.map(own, own.name)"}
+- {name: others, expression: "variables.inits.filter(c, !(c.name in variables.ownNames))"}
+# Other values of restartPolicy only decide whether an init container runs again after a failure.
+- {name: sidecars, expression: "variables.others.filter(c, !(c.?restartPolicy.orValue('Never') in ['Never', 'OnFailure']))"}
 - name: ownVolumes
   expression: >-
     [{'name': dyn('tally-state'), 'emptyDir': dyn({})},

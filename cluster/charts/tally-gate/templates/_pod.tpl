@@ -5,6 +5,7 @@ chart. docs/reference/kubernetes.md ("Without the mutating policy") shows its us
 Both templates take a map with the values image, cluster, maxAge and readerSecret of the release tally-gate, and with:
   environment   the value of the namespace's label
   model, base   each a map of volume, subPath and copyFrom, as in the Pod's annotations and mounts; base is optional
+  more          optional: a list with a map of model and base for each further volume in the annotation tally/volume
   resources     optional
   kubeVersion   optional: .Capabilities.KubeVersion.Version
 */}}
@@ -18,12 +19,16 @@ Both templates take a map with the values image, cluster, maxAge and readerSecre
 {{- end }}
 {{- $common = concat $common (list "--cache=/tally/state/cache" (print "--max-age=" (.maxAge | default "1h"))) }}
 {{- $mounts = append $mounts (dict "name" "tally-trust" "mountPath" "/tally/trust" "readOnly" true) }}
-{{- $command := concat $common (list "--save-roots=/tally/state/roots" "--report-roots=/dev/termination-log") }}
+{{- $suffixes := list }}
+{{- range $position, $inputs := prepend (.more | default list) (pick . "model" "base") }}
+{{- $suffix := ternary "" (print "-" (add1 $position)) (eq $position 0) }}
+{{- $suffixes = append $suffixes $suffix }}
+{{- $command := concat $common (list (print "--save-roots=/tally/state/roots" $suffix) "--report-roots=/dev/termination-log") }}
 {{- $gateMounts := $mounts }}
 {{- $sourceMounts := list }}
 {{- $copies := list }}
 {{- range $role := list "model" "base" }}
-{{- with get $ $role }}
+{{- with get $inputs $role }}
 {{- $isBase := eq $role "base" }}
 {{- $path := print "/tally/" $role }}
 {{- $source := print "/tally/source/" $role }}
@@ -37,22 +42,27 @@ Both templates take a map with the values image, cluster, maxAge and readerSecre
 {{- $copies = append $copies (print (ternary "--copy-base=" "--copy=" $isBase) $path) }}
 {{- end }}
 {{- end }}
-{{- end -}}
-- name: tally-gate
+{{- end }}
+{{- if $position }}{{ "\n" }}{{ end -}}
+- name: tally-gate{{ $suffix }}
   command: {{ concat $command $copies | toJson }}
   volumeMounts: {{ concat $gateMounts $sourceMounts | toJson }}
-  {{- include "tally-gate.shared" . | nindent 2 }}
-- name: tally-watcher
-  command: {{ concat $common (list "--roots=/tally/state/roots" "--watch") | toJson }}
+  {{- include "tally-gate.shared" $ | nindent 2 }}
+{{- end }}
+{{- range $suffix := $suffixes }}
+{{- $question := append $common (print "--roots=/tally/state/roots" $suffix) }}
+- name: tally-watcher{{ $suffix }}
+  command: {{ append $question "--watch" | toJson }}
   restartPolicy: Always
-  {{- if semverCompare ">=1.36.0-0" (.kubeVersion | default "1.34.0") }}
+  {{- if semverCompare ">=1.36.0-0" ($.kubeVersion | default "1.34.0") }}
   restartPolicyRules: [{action: RestartAllContainers, exitCodes: {operator: In, values: [20, 21, 22, 23, 27, 28, 29, 30]}}]
   {{- end }}
-  {{- $probe := dict "command" (concat $common (list "--roots=/tally/state/roots" "--timeout=5s")) | toJson }}
+  {{- $probe := dict "command" (append $question "--timeout=5s") | toJson }}
   startupProbe: {exec: {{ $probe }}, periodSeconds: 1, timeoutSeconds: 15, failureThreshold: 60}
   readinessProbe: {exec: {{ $probe }}, periodSeconds: 10, timeoutSeconds: 15, failureThreshold: 6}
   volumeMounts: {{ toJson $mounts }}
-  {{- include "tally-gate.shared" . | nindent 2 }}
+  {{- include "tally-gate.shared" $ | nindent 2 }}
+{{- end }}
 {{- end }}
 
 {{- define "tally-gate.shared" -}}

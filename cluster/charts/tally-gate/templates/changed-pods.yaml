@@ -12,7 +12,9 @@ spec:
   variables:
     - {name: notes, expression: "object.metadata.?annotations.orValue({})"}
     - name: checked
-      expression: "['tally/volume', 'tally/base'].map(k, variables.notes[?k].orValue(''))"
+      expression: >-
+        ['tally/volume', 'tally/base'].map(k, variables.notes[?k].orValue('')).join(',').split(',').map(v, v.trim())
+    - {name: own, expression: "'^tally-(gate|watcher)(-[2-8])?$'"}
     - name: debuggers
       expression: >-
         object.spec.?ephemeralContainers.orValue([]).filter(c,
@@ -23,11 +25,11 @@ spec:
           variables.notes[?k].orValue('') == oldObject.metadata.?annotations[?k].orValue(''))
       message: the annotations that name the model's volumes cannot change; create a new Pod
     - expression: >-
-        object.spec.?initContainers.orValue([]).all(c, !(c.name in ['tally-gate', 'tally-watcher']) ||
+        object.spec.?initContainers.orValue([]).all(c, !c.name.matches(variables.own) ||
           oldObject.spec.initContainers.exists(old, old.name == c.name && old.image == c.image))
       message: the image of the gate and the watcher cannot change; create a new Pod
     - expression: >-
-        variables.debuggers.all(c, !(c.?targetContainerName.orValue('') in ['tally-gate', 'tally-watcher']) &&
+        variables.debuggers.all(c, !c.?targetContainerName.orValue('').matches(variables.own) &&
           c.?volumeMounts.orValue([]).all(m,
             m.name != 'tally-state' && (!(m.name in variables.checked) || m.?readOnly.orValue(false))))
       message: >-

@@ -16,11 +16,10 @@ spec:
     - patchType: JSONPatch
       jsonPatch:
         expression: >-
-          !variables.volumes.exists(v, v.name == variables.notes[?'tally/volume'].orValue('')) ? [] : [
+          !variables.names.all(name, variables.volumes.exists(v, v.name == name)) ? [] : [
             JSONPatch{op: 'add', path: '/spec/initContainers', value:
-              variables.inits.filter(c, !(c.name in ['tally-gate', 'tally-watcher'])) +
-              [variables.gate, variables.watcher].map(own,
-                variables.inits.filter(c, c.name == own.name)[?0].orValue(dyn(own)))},
+              variables.others +
+              variables.own.map(own, variables.inits.filter(c, c.name == own.name)[?0].orValue(dyn(own)))},
             JSONPatch{op: 'add', path: '/spec/volumes', value:
               variables.volumes.filter(v, !variables.ownVolumes.exists(own, own.name == v.name)) + variables.ownVolumes}]
 ---

@@ -2,6 +2,9 @@
 {{- range $name, $settings := .Values.namespaces }}
 {{- $_ := set $exempt $name ($settings.exempt | default list) }}
 {{- end }}
+{{- $agents := .Values.agents | default dict }}
+{{- $prefixes := concat (list "AWS_" "AZURE_" "DD_" "NEW_RELIC_" "OTEL_") ($agents.env | default list) }}
+{{- $folders := concat (list "/var/run/secrets" "/var/run/datadog") ($agents.mounts | default list) }}
 # What a new Pod must have. Each rule after the second applies only to a Pod that names its volume.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
@@ -15,12 +18,13 @@ spec:
     {{- include "tally-gate.variables" . | nindent 4 }}
     - {name: exempt, expression: {{ printf "dyn(%s)" (toJson $exempt) | quote }}}
     - {name: gated, expression: "'tally/volume' in variables.notes"}
-    - {name: own, expression: "[variables.gate, variables.watcher]"}
-    - name: earlier
-      expression: variables.inits.filter(c, !(c.name in ['tally-gate', 'tally-watcher']))
-    - name: isLast
+    - name: downloaders
       expression: >-
-        variables.inits.map(c, c.name) == variables.earlier.map(c, c.name) + ['tally-gate', 'tally-watcher']
+        variables.others.filter(c, c.?volumeMounts.orValue([]).exists(m, m.name in variables.checked)).map(c, c.name)
+    - name: isInOrder
+      expression: >-
+        variables.inits.map(c, c.name).filter(name, name in variables.downloaders || name in variables.ownNames) ==
+          variables.downloaders + variables.ownNames
     - name: hasOwnVolumes
       expression: >-
         variables.ownVolumes.all(own, variables.volumes.all(v, v.name != own.name || dyn(v) == dyn(own)))
@@ -34,8 +38,9 @@ spec:
             c.?env.orValue([]).filter(e, e.name == wanted[0]).map(e, e.?value.orValue('')) == [wanted[1]]) &&
           dyn(c.?volumeMounts.orValue([]).filter(m, m.mountPath.startsWith('/tally/trust'))) ==
             dyn(variables.mounts.filter(m, m.name == 'tally-trust')))
-    # The fields in which the two containers differ from the required ones. Other admission plugins add credentials to
-    # every container, and older API servers drop restartPolicyRules.
+    # The fields in which the gates and the watchers differ from the required ones. Older API servers drop
+    # restartPolicyRules. Other admission plugins add variables and mounts to every container. These must not reach
+    # anything that the check reads. A mount inside another one could, because the outer volume can have a symbolic link.
     - name: differences
       expression: >-
         variables.own.map(own, variables.inits.filter(c, c.name == own.name).map(c,
@@ -43,9 +48,12 @@ spec:
            c.filter(k, !(
              k in ['resources', 'resizePolicy', 'imagePullPolicy'] ||
              (k == 'image' && c.image == '{{ .Values.previousImage | default .Values.image }}') ||
-             (k == 'env' && c.env.all(e, e.name.matches('^(AWS|AZURE)_'))) ||
-             (k == 'volumeMounts' && own.volumeMounts ==
-               c.volumeMounts.filter(m, !m.mountPath.matches('^/var/run/secrets(/[a-z][a-z.-]*)+$'))) ||
+             (k == 'env' && c.env.all(e, e.name.matches('^({{ join "|" $prefixes }})') &&
+               !e.name.matches('^(TALLY_|LD_|GLIBC_|GCONV_|OPENSSL_|SSL_|PATH$)'))) ||
+             (k == 'volumeMounts' &&
+               own.volumeMounts == c.volumeMounts.filter(m, m.name in variables.checked ||
+                 !m.mountPath.matches('^({{ join "|" $folders }})(/[a-z][a-z0-9._-]*)*$')) &&
+               c.volumeMounts.all(m, c.volumeMounts.all(outer, !m.mountPath.startsWith(outer.mountPath + '/')))) ||
              (k in own && c[k] == own[k])))).map(k, own.name + '.' + k).join(', ')).join(', '))
           .filter(text, text != '')
   validations:
@@ -59,6 +67,14 @@ spec:
       message: >-
         models in this namespace must be checked; name the model's volume in the Pod's annotation tally/volume, use
         Tally's vLLM plugin, or use an exempt service account
+    - expression: size(variables.names) == size(variables.positions)
+      message: the annotation tally/volume names more than 8 volumes; use several Pods, or Tally's vLLM plugin
+    - expression: >-
+        size(variables.sources) in [0, size(variables.names)] &&
+        [variables.bases, variables.baseSources].all(list, size(list) in [0, 1, size(variables.names)])
+      message: >-
+        the annotations tally/copy-from, tally/base and tally/base-copy-from need an entry, which may be empty, for each
+        volume in tally/volume; the last two may instead have one entry for all
     - expression: >-
         !variables.gated || variables.inputs.all(i,
           variables.serverMounts.exists(list, list.exists(m, m.name == i.volume)))
@@ -71,23 +87,24 @@ spec:
         others could change the model after its check, so it must be in an emptyDir or in an image volume that is named
         by digest; otherwise let the server mount an emptyDir, and name the source in the annotation tally/copy-from or
         tally/base-copy-from
-    - expression: "!variables.gated || variables.isLast"
-      message: >-
-        the last two init containers must be tally-gate and tally-watcher; if the cluster does not add them, include the
-        template tally-gate.containers
+    - expression: "!variables.gated || variables.isInOrder"
+      messageExpression: >-
+        'the init containers ' + variables.ownNames.map(name, string(name)).join(', ') + ' must follow, in this order, ' +
+        'all others that mount a model or a base; if the cluster does not add them, include the template ' +
+        'tally-gate.containers'
     - expression: "!variables.gated || size(variables.differences) == 0"
       messageExpression: >-
         'these fields differ from those that the Helm release {{ .Release.Name }} requires: ' +
-        variables.differences.join(', ')
+        variables.differences.join(', ') + (variables.differences.exists(text, text.matches('[.](env|volumeMounts)')) ?
+          '; if an agent adds variables or mounts to every container, list them in the value "agents"' : '')
     - expression: "!variables.gated || variables.hasOwnVolumes"
       message: the volumes tally-state, tally-trust and tally-reader must be those of the template tally-gate.volumes
     - expression: >-
-        !variables.gated || (variables.earlier + variables.pod.containers).all(c,
+        !variables.gated || (variables.others + variables.pod.containers).all(c,
           c.?volumeMounts.orValue([]).all(m, m.name != 'tally-state'))
       message: only the gate and the watcher may mount the volume tally-state
     - expression: >-
-        !variables.gated || variables.earlier.all(c, !has(c.restartPolicy) ||
-          c.?volumeMounts.orValue([]).all(m, variables.inputs.all(i, m.name != i.volume)))
+        !variables.gated || variables.sidecars.all(c, !(c.name in variables.downloaders))
       message: a sidecar starts before the gate and outlives it, so it may not mount the model or the base
     - expression: >-
         !variables.gated || variables.inputs.all(i, variables.serverMounts.all(list, list.all(m, m.name != i.volume ||
