@@ -75,7 +75,7 @@ const isOfPack = ({ path, loose }) =>
 // Why the page declines this choice of files, or null.
 function declineFiles(receipts) {
   if (files.folder.some(isOfPack))
-    return declined('this is an evidence pack', 'This page verifies single receipts, and cannot verify a pack.', 'PACK');
+    return declined('this is an evidence pack', 'This page verifies only single receipts.', 'PACK');
   if (receipts.length > 1)
     return declined(
       `there are ${receipts.length} receipts`,
@@ -130,7 +130,8 @@ async function compareFolder(event, show) {
   if (skipped.length === 0) return ['good', 'The folder matches the record.', same];
   const text = `${same} These files are not part of a model, and were not verified: ${names(skipped)}.`;
   // What other programs leave in a folder claims nothing, unlike a proof or a file that was chosen by itself.
-  const meant = files.folder.some(({ path, loose }) => (loose || path.includes('.tlog-proof')) && skipped.includes(path));
+  const claims = ({ path, loose }) => loose || path.includes('.tlog-proof');
+  const meant = pathsOf(files.folder.filter(claims)).some((path) => skipped.includes(path));
   return meant ? ['warn', 'Some files were not verified.', text] : ['good', 'The folder matches the record.', text];
 }
 

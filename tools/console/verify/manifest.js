@@ -83,7 +83,9 @@ export async function manifestRoot(entries, tell = () => {}, signal = undefined)
     root: await rootOf(kept),
     older: await rootOf(all),
     files: kept.length,
-    ignored: entries.filter(({ path, file }) => isOldLeftover(path) || isLeftover(path, file.size)).map(({ path }) => path),
+    ignored: entries
+      .filter(({ path, file }) => isOldLeftover(path) || isLeftover(path, file.size))
+      .map(({ path }) => path),
     olderIgnored: entries.map(({ path }) => path).filter(isOldLeftover),
     single: entries.length === 1 ? all[0].content : null,
   };

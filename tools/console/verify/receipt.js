@@ -63,7 +63,7 @@ export async function followChain(types, trust, links = []) {
   return followed.get(trust).result;
 }
 
-// How many of these links followChain() ignores because they are damaged or do not verify, and not because of their age.
+// How many of these links followChain() ignores because they are damaged or do not verify.
 export async function countRefusedLinks(types, trust, links = []) {
   let [now, refused] = [trust, 0];
   for (const link of links) {
