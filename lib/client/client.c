@@ -20,7 +20,8 @@
  *
  * An attempt is unsent (no connection), unknown (sent, but with no usable response) or
  * answered. After an unknown attempt, a call ends either with a node's final response or with
- * TALLY_E_TIMEOUT, because it cannot rule out that the request took effect.
+ * TALLY_E_TIMEOUT, because it cannot rule out that the request took effect. Otherwise a timeout
+ * never hides a refusal, because a gate takes it for an outage and answers from its cache.
  *
  * reach.h selects the node. This file follows a node's redirect to the leader, and moves
  * to the leader after a follower has forwarded an append. */
@@ -54,19 +55,20 @@ struct call {
     struct tally_client *client;
     const struct rpc_request *request;
     struct buffer *bytes;
-    uint64_t deadline_ms;
+    uint64_t began_ms, deadline_ms;
     uint64_t redial_ms;   /* the earliest time of the next reconnection; 0: not set */
     const char *cause;    /* why the last attempt failed, in general; NULL: see `last` */
     uint32_t wait_ms;     /* how long the request may wait at the node */
     uint32_t patience_ms; /* the next attempt's timeout, in addition to wait_ms */
     uint32_t pause_ms;
-    bool straight;   /* this is the first redirect, so follow it without a pause */
-    bool named;      /* a redirect was received before */
-    bool unknown;    /* an attempt may have taken effect */
-    bool busy;       /* the last response, ignoring redirects, was TALLY_E_BUSY */
-    bool election;   /* the last response was TALLY_E_NOT_LEADER */
-    bool leaderless; /* the last TALLY_E_NOT_LEADER named no leader */
-    size_t troubled; /* responses that reported a fault of the node itself */
+    bool straight;          /* this is the first redirect, so follow it without a pause */
+    bool named;             /* a redirect was received before */
+    bool unknown;           /* an attempt may have taken effect */
+    bool busy;              /* the last response, ignoring redirects, was TALLY_E_BUSY */
+    bool election;          /* the last response was TALLY_E_NOT_LEADER */
+    bool leaderless;        /* the last TALLY_E_NOT_LEADER named no leader */
+    size_t troubled;        /* responses that reported a fault of the node itself */
+    enum tally_err refusal; /* the last refusal that did not end the call, or TALLY_OK */
     char last[sizeof(struct tally_diag)]; /* why the last attempt failed */
 };
 
@@ -258,6 +260,7 @@ static bool take_answer(struct call *call, bool unknown_before, const struct res
         set_last(call, response->message[0] != '\0' ? response->message
                                                     : tally_err_text(response->code));
     call->busy |= response->code == TALLY_E_BUSY;
+    if (call->busy && call->request->kind == RPC_CHECK) call->refusal = TALLY_E_BUSY;
     switch (response->code) {
     case TALLY_OK:
         if (response->kind != call->request->kind) {
@@ -291,6 +294,7 @@ static bool take_answer(struct call *call, bool unknown_before, const struct res
         break;
     case TALLY_E_ACCESS:
         call->unknown = unknown_before;
+        call->refusal = TALLY_E_ACCESS;
         if (reach_renew(reach)) return false;
         if (call->request->kind != RPC_APPEND || !unknown_before) break;
         reach_next(reach); /* a refusal does not settle the outcome of the earlier attempt */
@@ -387,11 +391,18 @@ static bool pause_between(struct call *call)
 static enum tally_err give_up(const struct call *call, struct tally_diag *diag)
 {
     const char *what = "no node completed the request before the deadline";
+    const bool undecided = call->request->kind == RPC_APPEND && call->unknown;
 
+    if (!undecided && call->client->tls.refused_until_ms > call->began_ms) {
+        tally_diag_set(diag, MEMBERS_REFUSED);
+        return TALLY_E_ACCESS;
+    }
     if (call->busy && !call->unknown) {
         what = "the ledger was busy until the deadline; try again later";
-    } else if (call->request->kind == RPC_APPEND && call->unknown) {
+    } else if (undecided) {
         what = call->leaderless ? "no leader was found, and " OUTCOME_UNKNOWN : OUTCOME_UNKNOWN;
+    } else if (call->refusal != TALLY_OK) {
+        what = "a node refused the request, and none completed it before the deadline";
     } else if (call->leaderless) {
         what = "no leader was found; a majority of the nodes must be running and connected to "
                "each other";
@@ -399,7 +410,8 @@ static enum tally_err give_up(const struct call *call, struct tally_diag *diag)
         what = call->cause;
     }
     tally_diag_set(diag, "%s (%s)", what, call->last);
-    return call->busy && !call->unknown ? TALLY_E_BUSY : TALLY_E_TIMEOUT;
+    if (call->busy && !call->unknown) return TALLY_E_BUSY;
+    return undecided || call->refusal == TALLY_OK ? TALLY_E_TIMEOUT : call->refusal;
 }
 
 /* Returns true if the request must be a linearizable read, because nodes may lag. */
@@ -431,6 +443,7 @@ enum tally_err client_perform(struct tally_client *client, const struct rpc_requ
     struct call call = {
         .client = client,
         .request = request,
+        .began_ms = clock_monotonic_ms(),
         .deadline_ms = clock_monotonic_ms() + timeout_of(client, request) + wait_ms,
         .wait_ms = wait_ms,
         .pause_ms = PAUSE_MS_FIRST,

@@ -103,8 +103,9 @@ static struct trust_chain *open_chain(const char *path)
     return chain;
 }
 
-/* Ask the selected node for its proofs, over a connection that accepts any key. */
-static void follow_selected(struct members_tls *tls, struct reach *reach, uint64_t left_ms)
+/* Ask the selected node for its proofs, over a connection that accepts any key. Returns true if
+ * it refused access. The node is not authenticated, so the client still tries the others. */
+static bool follow_selected(struct members_tls *tls, struct reach *reach, uint64_t left_ms)
 {
     const struct tally_client_options options = {
         .urls = reach_url(reach),
@@ -118,7 +119,7 @@ static void follow_selected(struct members_tls *tls, struct reach *reach, uint64
     struct tally_client *client = NULL;
     bool refused = false;
 
-    if (chain == NULL) return;
+    if (chain == NULL) return false;
     const struct trust *now = trust_chain_now(chain);
 
     if (tally_client_open_as(&options, &certificate, &client, NULL) == TALLY_OK &&
@@ -128,14 +129,10 @@ static void follow_selected(struct members_tls *tls, struct reach *reach, uint64
         tls->recovered_ms = trust_chain_recovered_ms(chain);
         tls->version = now->config_version;
     }
-    /* This node is not authenticated, so its refusal is only a hint, and not TALLY_E_ACCESS. */
-    tally_diag_set(
-        &tls->trouble, "%s",
-        refused ? "a node that is not in the trust file refused access, so it cannot prove "
-                  "that it is a member; set TALLY_CERT to a valid reader certificate"
-                : trust_chain_trouble(chain));
+    tally_diag_set(&tls->trouble, "%s", refused ? MEMBERS_REFUSED : trust_chain_trouble(chain));
     tally_client_close(client);
     trust_chain_close(chain);
+    return refused;
 }
 
 static bool is_usable(const char *path, const struct reach *reach)
@@ -170,9 +167,11 @@ enum tally_err members_connect(struct members_tls *tls, struct reach *reach, uin
         uint64_t now_ms = clock_monotonic_ms();
 
         if (now_ms < until_ms && now_ms >= tls->again_ms && reach_rejected(reach)) {
-            follow_selected(tls, reach, until_ms - now_ms);
+            const bool refused = follow_selected(tls, reach, until_ms - now_ms);
+
             now_ms = clock_monotonic_ms();
             tls->again_ms = now_ms + AGAIN_MS;
+            if (refused) tls->refused_until_ms = tls->again_ms;
             if (reach_rejected(reach)) reach_next(reach); /* another node may know more */
         }
         const bool last = now_ms + LOOK_MS >= until_ms;

@@ -29,12 +29,17 @@ enum { LINKS_SIZE_MAX = 16 * 1024 * 1024, LINKS_MAX = 4096 }; /* later ones are 
  * a node that predates the request, the list ends early. */
 struct links members_fetch(struct tally_client *client, struct arena *arena);
 
+#define MEMBERS_REFUSED                                                                        \
+    "a node that is not in the trust file refused access, so it cannot prove that it is a "    \
+    "member; set TALLY_CERT to a valid reader certificate"
+
 /* Which TLS keys a client trusts. Start with a zeroed struct and set `path`. */
 struct members_tls {
     char *path;                     /* the client's `ca_file`, or NULL; owned by the caller */
     struct watched_file followed;   /* the file, when a change was last followed */
     uint64_t recovered_ms, version; /* of that change; zeros while the file itself is used */
     uint64_t again_ms;              /* the earliest time of the next attempt (monotonic) */
+    uint64_t refused_until_ms;      /* `again_ms` after the last attempt that a node refused */
     struct tally_diag trouble;      /* why a change could not be followed, or "" */
 };
 /* Work like reach_connect(). If `path` is a trust file and a node presents a key that it does

@@ -264,6 +264,7 @@ def second_node(machines):
     done = machines.ask("n1", "tally reader restrict --key=alice")
     check(done.returncode and "quorum" in done.stderr, f"one administrator is enough: {done}")
     machines.type("n1", f"tally reader restrict {BOTH}")
+    machines.type("n1", "cp ledger.trust without-n2.trust")
     machines.type("n1", add)
     check("n2" in reading(machines, "unconfirmed")["reading_why"], "the silent member is not named")
 
@@ -281,12 +282,16 @@ def second_node(machines):
     check("is revoked" in Connection(machines, "bob.pem", 2).refusal("log"), "n2 admits bob")
 
     gate = Connection(machines, "serving.pem", 2)
+    at_n2 = f"{CHECK} --cert=serving.pem --cache=cache --max-age=1h --trust=without-n2.trust"
+    at_n2 += " --cluster=tls+tcp://10.0.1.1:7500"
+    machines.type("n1", at_n2)
     done = machines.ask("n1", "env -u TALLY_CLUSTER tally reader revoke serving --key=alice")
     check(done.returncode == 1 and "--cluster" in done.stderr, f"a revocation that no node has: {done}")
     machines.type("n1", "tally reader revoke serving --key=alice")
     machines.type("n1", "tally reader revoke serving")  # the ledger already has it
     until(lambda: gate.refusal("status"), "n2 refuses an open connection")
     refused(machines, f"{CHECK} --cert=serving.pem --cache=cache --max-age=1h", "is revoked")
+    refused(machines, f"{at_n2} --timeout=2s", "not in the trust file refused access")
     reading(machines, "restricted")
 
 

@@ -99,6 +99,14 @@ enum lease_news lease_confirm(struct lease *lease, const struct lease_yes *yes,
     return changed ? LEASE_CHANGED : LEASE_SAME;
 }
 
+/* The failure of the highest rank is reported. A caller may answer a timeout from its cache,
+ * so a timeout must hide no other failure. */
+static int rank(enum tally_err err)
+{
+    if (err == TALLY_OK || err == TALLY_E_TIMEOUT) return 0;
+    return err == TALLY_E_BUSY ? 1 : err == TALLY_E_ACCESS ? 3 : 2;
+}
+
 /* Every outage gives one note. One faulty node fails once in each round, so its notes are
  * limited by time. */
 void lease_fail(struct lease *lease, enum tally_err err, const char *why, uint64_t sent_ms)
@@ -107,8 +115,10 @@ void lease_fail(struct lease *lease, enum tally_err err, const char *why, uint64
     const bool outage = err == TALLY_E_TIMEOUT || err == TALLY_E_BUSY;
 
     if (why[0] == '\0') why = tally_err_text(err);
-    if (!outage || lease->failure == TALLY_OK || lease->failure == TALLY_E_TIMEOUT) {
-        lease->failure = outage ? TALLY_E_TIMEOUT : err;
+    if (err == TALLY_E_ACCESS)
+        lease->until_ms = min_u64(lease->until_ms, sent_ms + LEASE_REFUSED_MS);
+    if (rank(err) >= rank(lease->failure)) {
+        lease->failure = err;
         tally_diag_set(&lease->why, "%s", why);
     }
     if (outage ? lease->outage_told : sent_ms < *quiet_until_ms) return;
@@ -141,9 +151,12 @@ enum tally_err lease_check(const struct lease *lease, uint64_t now_ms, uint64_t 
     if (now_ms >= lease->until_ms) {
         const bool failed = lease->failure != TALLY_OK;
 
-        tally_diag_set(diag, "the yes was not confirmed within the maximum age of %g s: %s",
-                       (double)lease->max_age_ms / 1000,
-                       failed ? lease->why.text : "no node responded in time");
+        if (lease->failure == TALLY_E_ACCESS)
+            tally_diag_set(diag, "the yes cannot be confirmed: %s", lease->why.text);
+        else
+            tally_diag_set(diag, "the yes was not confirmed within the maximum age of %g s: %s",
+                           (double)lease->max_age_ms / 1000,
+                           failed ? lease->why.text : "no node responded in time");
         return failed ? lease->failure : TALLY_E_TIMEOUT;
     }
     *ret_left_ms = min_u64(end_ms - wall_ms, lease->until_ms - now_ms);

@@ -245,6 +245,22 @@ def test_an_unknown_base_needs_a_verified_answer(gates, adapter, tmp_path, monke
     assert "answer is unverified" in caplog.text
 
 
+def test_a_refusal_of_access_ends_a_polled_lease(gates, adapter, monkeypatch):
+    gate = gates(LONG)
+    served = gate.admit(str(adapter.folder))
+
+    def refuse(*_):
+        raise errors.AccessError("the certificate is revoked")
+
+    with monkeypatch.context() as patch:
+        patch.setattr(_gate.Gate, "ask", refuse)
+        served.loaded = False
+        gate.renew()
+    assert "the certificate is revoked" in served.refusal()
+    gate.renew()
+    assert served.refusal() is None
+
+
 def test_weights_without_registered_digests_are_read_once(gates, people, cluster, tmp_path):  # noqa: F811
     folder = root_only_copy(people, "served-twin", tmp_path)
     gate = gates(LONG)

@@ -166,6 +166,24 @@ static const struct {
     {FAKE_MALFORMED, false, false, TALLY_OK},
 };
 
+/* A gate would answer a timeout from its cache. */
+START_TEST(a_timeout_does_not_hide_a_refusal)
+{
+    const struct tally_question question = {.check = query};
+    const struct tally_answer *answer = NULL;
+    struct fake_node node = {.script = {FAKE_BUSY, FAKE_TIMEOUT}, .script_count = 2};
+    struct tally_client *client = NULL;
+
+    fake_node_open(&node, 1, 7050, NULL);
+    const struct tally_client_options options = {.urls = node.url, .timeout_ms = 1000};
+
+    ck_assert_int_eq(tally_client_open(&options, &client, NULL), TALLY_OK);
+    ck_assert_int_eq(tally_client_answer(client, &question, &answer, NULL), TALLY_E_BUSY);
+    tally_client_close(client);
+    fake_node_close(&node);
+}
+END_TEST
+
 START_TEST(an_older_node_is_asked)
 {
     const struct tally_question question = {query, questions[_i].base ? base_root : NULL,
@@ -242,6 +260,7 @@ static Suite *make_suite(void)
     tcase_add_loop_test(all, a_serving_query, 0, 3);
     tcase_add_test(all, effects_response);
     tcase_add_test(all, a_full_page_of_answers);
+    tcase_add_test(all, a_timeout_does_not_hide_a_refusal);
     tcase_add_loop_test(all, an_older_node_is_asked, 0, sizeof questions / sizeof questions[0]);
     tcase_add_loop_test(all, an_older_node_lists, 0, sizeof listings / sizeof listings[0]);
     tcase_add_test(all, an_older_node_decides_without_effects);

@@ -102,10 +102,24 @@ END_TEST
 START_TEST(the_last_error_is_the_most_specific_one)
 {
     lease_fail(&lease, TALLY_E_BUSY, "busy", START);
-    ends_at(START + MAX_AGE, TALLY_E_TIMEOUT);
+    lease_fail(&lease, TALLY_E_TIMEOUT, "silent", START);
+    ends_at(START + MAX_AGE, TALLY_E_BUSY);
     lease_fail(&lease, TALLY_E_PROOF, "forged", START);
     lease_fail(&lease, TALLY_E_TIMEOUT, "silent", START);
     ends_at(START + MAX_AGE, TALLY_E_PROOF);
+}
+END_TEST
+
+START_TEST(a_refusal_ends_the_lease_unless_another_node_confirms_it)
+{
+    lease_fail(&lease, TALLY_E_ACCESS, "revoked", START);
+    ck_assert_int_eq(lease_confirm(&lease, &yes, START + 1), LEASE_SAME);
+    ends_at(START + 1 + MAX_AGE, TALLY_E_TIMEOUT);
+    lease_fail(&lease, TALLY_E_ACCESS, "revoked", START + 2);
+    lease_fail(&lease, TALLY_E_ACCESS, "revoked", START + 3);
+    lease_fail(&lease, TALLY_E_PROOF, "forged", START + 4);
+    lease_fail(&lease, TALLY_E_TIMEOUT, "silent", START + 5);
+    ends_at(START + 2 + LEASE_REFUSED_MS, TALLY_E_ACCESS);
 }
 END_TEST
 
@@ -155,6 +169,7 @@ int main(void)
     tcase_add_test(tc, a_yes_expires_unless_it_is_renewed);
     tcase_add_test(tc, a_short_maximum_age_allows_three_turns);
     tcase_add_test(tc, the_last_error_is_the_most_specific_one);
+    tcase_add_test(tc, a_refusal_ends_the_lease_unless_another_node_confirms_it);
     tcase_add_test(tc, each_outage_is_noted_but_a_faulty_node_only_now_and_then);
     tcase_add_loop_test(tc, only_the_version_the_warnings_the_end_and_verification_are_news, 0,
                         5);

@@ -30,6 +30,7 @@ from ._present import Question, is_root, refusal
 from ._watch import Watch
 from .errors import (
     AbsentError,
+    AccessError,
     BlockedError,
     DeadlineError,
     InvalidError,
@@ -432,6 +433,8 @@ class Gate:
             lease, decision = self._ask(artifact.path, artifact.candidates, gate, is_model=is_model)
         except TallyError as problem:
             log.warning("cannot check %s against the ledger: %s", artifact.path, problem)
+            if isinstance(problem, AccessError):  # the rest of a lease covers only an outage
+                self._update(artifact, Lease(Moment.now(), 0, problem, size=artifact.lease.size))
             return problem
         self._follow(artifact, lease, decision)
         return None

@@ -103,6 +103,7 @@ class Watch:
         Raises:
             RefusedError: The answer has turned to no.
             DeadlineError: No node has confirmed the yes for `max_age`.
+            AccessError: The nodes refuse the reader certificate.
             StaleError: The approval has expired, and no node has answered.
         """
         enter_network()
