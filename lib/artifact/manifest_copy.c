@@ -152,13 +152,42 @@ static enum tally_err copy_empty_folders(struct copying *copying)
     return err;
 }
 
+/* The content behind a symbolic or hard link can be changed from outside the target. */
+static enum tally_err refuse_links(struct copying *copying,
+                                   const struct tally_manifest *manifest)
+{
+    char *const roots[] = {(char *)(uintptr_t)copying->to_name, NULL};
+    FTS *tree = fts_open(roots, FTS_PHYSICAL | FTS_COMFOLLOW | FTS_NOCHDIR, NULL);
+    enum tally_err err = tree == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+    FTSENT *entry;
+
+    while (err == TALLY_OK && (entry = fts_read(tree)) != NULL) {
+        if (entry->fts_level == 1 && (copy_target_ignores(manifest, entry->fts_name) ||
+                                      leftover_always(entry->fts_name))) {
+            (void)fts_set(tree, entry, FTS_SKIP);
+        } else if (entry->fts_info == FTS_SL || entry->fts_info == FTS_SLNONE ||
+                   (entry->fts_info == FTS_F && entry->fts_statp->st_nlink > 1)) {
+            tally_diag_set(copying->diag,
+                           "%.130s is a %s link, so the target is not a separate copy; empty "
+                           "the target, or choose another folder",
+                           entry->fts_path, entry->fts_info == FTS_F ? "hard" : "symbolic");
+            err = TALLY_E_CONFLICT;
+        }
+    }
+    if (tree != NULL) (void)fts_close(tree);
+    return err;
+}
+
 /* Returns TALLY_OK if the target holds exactly these files, TALLY_E_NOT_FOUND if it holds no
  * files, and otherwise the reason why it cannot be used. */
 static enum tally_err look(struct copying *copying, const struct tally_manifest *manifest)
 {
     struct tally_manifest found = {0};
     struct tally_diag why = {""};
-    const enum tally_err err = manifest_read_copy(copying->to_name, manifest, &found, &why);
+    enum tally_err err = refuse_links(copying, manifest);
+
+    if (err != TALLY_OK) return err;
+    err = manifest_read_copy(copying->to_name, manifest, &found, &why);
     const bool same = err == TALLY_OK && hash_equal(&found.root, &manifest->root);
 
     tally_manifest_free(&found);
@@ -208,22 +237,49 @@ static enum tally_err claim_and_copy(struct copying *copying,
     return errno == ENOENT ? refuse_taken_over(copying) : refuse_target(copying);
 }
 
-/* Is the target, which need not exist yet, the source or a folder below it? */
-static bool is_in_source(const struct copying *copying)
+/* Is `location`, which need not exist yet, the file `top` or below it? */
+static bool is_within(const char *location, const struct stat *top)
 {
-    char given[PATH_MAX], path[PATH_MAX];
-    struct stat source, folder;
+    char path[PATH_MAX];
+    struct stat status;
 
-    (void)snprintf(given, sizeof given, "%s", copying->to_name);
-    if (fstat(copying->from, &source) != 0 ||
-        (realpath(given, path) == NULL && realpath(dirname(given), path) == NULL))
-        return false; /* such a target cannot be opened either */
+    if (!file_resolve(location, false, path)) return false; /* it cannot be opened either */
     for (char *at = path;; at = dirname(at)) {
-        if (stat(at, &folder) == 0 && folder.st_dev == source.st_dev &&
-            folder.st_ino == source.st_ino)
+        if (stat(at, &status) == 0 && status.st_dev == top->st_dev &&
+            status.st_ino == top->st_ino)
             return true;
         if (strcmp(at, "/") == 0) return false;
     }
+}
+
+enum tally_err tally_manifest_check_apart(const struct tally_manifest *manifest,
+                                          const char *directory, const char *to,
+                                          struct tally_diag *diag)
+{
+    char path[PATH_MAX], twin[PATH_MAX + MANIFEST_PATH_MAX + 2];
+    struct stat top, file;
+
+    if (stat(directory, &top) == 0 && is_within(to, &top)) {
+        tally_diag_set(diag,
+                       "%.70s: the target is the folder %.70s or inside it, so it would not "
+                       "be a separate copy; choose another folder",
+                       to, directory);
+        return TALLY_E_INVALID;
+    }
+    if (stat(to, &top) != 0) return TALLY_OK;
+    for (size_t i = 0; i < manifest->files_count; i++) {
+        if (!location_path(directory, manifest->files[i].path, path, sizeof path)) continue;
+        /* A bind mount puts a file into the target without a link. */
+        (void)snprintf(twin, sizeof twin, "%s/%s", to, manifest->files[i].path);
+        if (!is_within(path, &top) && (stat(path, &file) != 0 || !is_within(twin, &file)))
+            continue;
+        tally_diag_set(diag,
+                       "%.70s: the target contains %.90s or shares its content, so it "
+                       "would not be a separate copy; choose another folder",
+                       to, path);
+        return TALLY_E_CONFLICT;
+    }
+    return TALLY_OK;
 }
 
 static enum tally_err copy_all(struct copying *copying, const struct tally_manifest *manifest)
@@ -248,8 +304,9 @@ enum tally_err tally_manifest_copy(const struct tally_manifest *manifest, const 
                               .progress = progress,
                               .context = context,
                               .diag = diag};
-    enum tally_err err = TALLY_E_NO_MEMORY;
+    enum tally_err err = tally_manifest_check_apart(manifest, directory, to, diag);
 
+    if (err != TALLY_OK) return err;
     for (size_t i = 0; i < manifest->files_count; i++) {
         if (copy_target_is_marker(manifest->files[i].path))
             return refuse(&copying, TALLY_E_CONFLICT, directory, manifest->files[i].path,
@@ -257,16 +314,10 @@ enum tally_err tally_manifest_copy(const struct tally_manifest *manifest, const 
     }
     copying.from = location_open_root(directory);
     if (copying.from < 0) return refuse(&copying, TALLY_E_IO, directory, "", strerror(errno));
-    if (is_in_source(&copying)) {
-        tally_diag_set(diag,
-                       "%.100s: the target is the source folder or inside it, so it would not "
-                       "be a separate copy; choose a folder outside the source",
-                       to);
-        (void)close(copying.from);
-        return TALLY_E_INVALID;
-    }
     copying.part = malloc(PART_SIZE);
-    if (copying.part != NULL) {
+    if (copying.part == NULL) {
+        err = TALLY_E_NO_MEMORY;
+    } else {
         err = copy_all(&copying, manifest);
         copy_target_close(&copying.target);
     }

@@ -20,7 +20,7 @@ from runner.release import approve, ledger, record, revoke
 from support import Cluster, check, good, run, until
 
 LIVE, CHAT = "--environment=live", "--endpoint=chat"
-INVALID, NOT_FOUND, TIMEOUT, REVOKED, ABSENT, USAGE = 1, 7, 10, 21, 23, 64
+INVALID, NOT_FOUND, TIMEOUT, CONFLICT, REVOKED, ABSENT, USAGE = 1, 7, 10, 13, 21, 23, 64
 FAMILY_STATUS = 7
 NUMBERS = itertools.count()
 STACK = contextlib.ExitStack()
@@ -115,6 +115,45 @@ def starts() -> None:
     result = good("tally", "exec", LIVE, "--copy=copy", "--json", "kept", "--", "sh", "-c", script, "sh", *words)
     check(result.out.splitlines() == [str(Path("copy").absolute()), *words, *"0123"], result.out)
     check(Path("copy/weights").exists(), "there is no copy")
+
+
+def links() -> None:
+    """The server is given no link that could move, and no copy that overlaps another folder."""
+    show = ("--", "sh", "-c", 'echo "$TALLY_CHECKED_DIR"; echo "$TALLY_CHECKED_BASE_DIR"')
+    Path("base").mkdir()
+    Path("base/weights").write_text("base")
+    record("author", "base register --base=files base")
+    approve("linked", "files")
+    for link, target in (("current", "linked"), ("current-base", "base"), ("here", ".")):
+        Path(link).symlink_to(target)
+    for served, *words in (
+        (("linked", "base"), "current"),
+        (("linked", "base"), "here/current/"),
+        (("new", "new-base"), "--copy=here/new", "--copy-base=here/new-base/", "current"),
+    ):
+        result = good("tally", "exec", LIVE, "--base=current-base", *words, *show)
+        check(result.out.splitlines() == [str(Path(name).resolve()) for name in served], result.text)
+    Path("outer").mkdir()
+    Path("one.gguf").symlink_to("outer/one.gguf")
+    Path("outer/one.gguf").write_bytes(b"GGUF\3" + bytes(19))
+    approve("one.gguf")
+    for target, served in (("one.gguf", "outer/one.gguf"), ("two.gguf", "outer/two.gguf"), ("blob", "one.gguf")):
+        Path("one.gguf").resolve().rename(f"outer/{target}")
+        Path("one.gguf").unlink()
+        Path("one.gguf").symlink_to(f"outer/{target}")
+        result = good("tally", "exec", LIVE, "here/one.gguf", *show)
+        check(result.out.split() == [str(Path.cwd() / served)], result.text)
+    Path("outer/blob").unlink()
+    for status, *words in (
+        (INVALID, "--copy=current-base/in"),
+        (INVALID, "--copy-base=current/in"),
+        (INVALID, "--copy-base=both", "--copy=both"),
+        (INVALID, "--copy-base=both", "--copy=both/in"),
+        (CONFLICT, "--copy-base=outer/base", "--copy=outer"),
+    ):
+        result = run("tally", "exec", LIVE, "--base=base", *words, "linked", *show)
+        check(result.status == status and "separate copy" in result.err and not result.out, f"{words}: {result.text}")
+    check(not list(Path().glob("*/in")), "a copy was written into another folder")
 
 
 def stops() -> None:
@@ -218,7 +257,7 @@ def outage(cluster: Cluster) -> None:
 
 with ledger(nodes=1) as running, STACK:
     approve("kept")
-    for case in (starts, stops, signals, records):
+    for case in (starts, links, stops, signals, records):
         case()
         print("ok:", case.__name__, flush=True)
     outage(running)

@@ -121,8 +121,7 @@ def test_newest(cluster: Cluster, others: Path) -> None:
     for trust in "2-lenient", "newest-lenient", "newest-requiring":
         for artifact in "good", "revoked":
             expect(WRONG_LEDGER, f"--trust={others / trust}", PRODUCTION, artifact)
-    check("does not exist" in expect(UNVERIFIED, "--trust=missing", PRODUCTION, "good").text, "there is no warning")
-    for words in ["--out=proof"], CACHE, ["--watch"], ["--strict"]:
+    for words in [], ["--out=proof"], CACHE, ["--watch"], ["--strict"]:
         said = expect(NOT_FOUND, "--trust=missing", *words, PRODUCTION, "good").text
         check("the trust file 'missing' does not exist" in said, said)
 

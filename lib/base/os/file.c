@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -165,6 +166,18 @@ bool file_write_on(int fd, struct bytes data)
         done += (size_t)put;
     }
     return true;
+}
+
+bool file_resolve(const char *path, bool keep_name, char *ret_path)
+{
+    char given[PATH_MAX];
+
+    if (!keep_name && realpath(path, ret_path) != NULL) return true;
+    if (path[0] == '\0' || strlen(path) >= sizeof given) return false;
+    if (realpath(dirname(strcpy(given, path)), ret_path) == NULL) return false;
+    const size_t used = ret_path[1] == '\0' ? 0 : strlen(ret_path), left = PATH_MAX - used;
+
+    return (size_t)snprintf(ret_path + used, left, "/%s", basename(strcpy(given, path))) < left;
 }
 
 bool file_unsupported(int error)

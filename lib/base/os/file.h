@@ -50,6 +50,11 @@ TALLY_NODISCARD enum tally_err file_create(const char *path, struct bytes data, 
 /* Fsync the directory that holds `path`, making renames in it durable. Errors: TALLY_E_IO. */
 TALLY_NODISCARD enum tally_err file_sync_directory(const char *path, struct tally_diag *diag);
 
+/* Writes the absolute form of `path`, without symbolic links, into PATH_MAX bytes. The last
+ * component stays as it is if it does not exist, or with `keep_name`. Returns false if its
+ * directory cannot be resolved. */
+bool file_resolve(const char *path, bool keep_name, char *ret_path);
+
 /* Does this errno value mean that the file system lacks the operation? */
 bool file_unsupported(int error);
 /* Return the words to append to the message for this errno value of a failed write, or "". */

@@ -164,8 +164,10 @@ enum tally_err tally_watch_open(const struct tally_watch_options *options,
     watch->behaviour = yes->behaviour;
     (void)sigfillset(&all);
     (void)pthread_sigmask(SIG_SETMASK, &all, &before); /* the threads inherit the mask */
-    err = keep_inputs(watch, options, yes->question) ? start_workers(watch, options, diag)
-                                                     : TALLY_E_NO_MEMORY;
+    if (!keep_inputs(watch, options, yes->question)) err = TALLY_E_NO_MEMORY;
+    if (err == TALLY_OK && watch->trust == NULL && watch->trust_file != NULL)
+        err = watch_read_trust(watch, diag);
+    if (err == TALLY_OK) err = start_workers(watch, options, diag);
     (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
     if (err != TALLY_OK) {
         tally_watch_close(watch);

@@ -52,6 +52,10 @@ struct tally_watch {
 
 /* The pthread function of a struct watch_worker. */
 void *watch_worker_main(void *context);
+/* Reads `trust_file`, and adopts its content if that is valid. The caller does not hold the
+ * lock. Errors: those of file_read() and trust_chain_open(). */
+TALLY_NODISCARD enum tally_err watch_read_trust(struct tally_watch *watch,
+                                                struct tally_diag *diag);
 /* Makes the threads stop soon. The caller holds the lock. */
 void watch_stop(struct tally_watch *watch);
 /* The last call of a thread. */

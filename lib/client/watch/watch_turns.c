@@ -117,24 +117,30 @@ static void adopt_trust(struct tally_watch *watch, struct bytes content)
     pthread_mutex_unlock(&watch->lock);
 }
 
-static void read_trust(struct turns *turns)
+enum tally_err watch_read_trust(struct tally_watch *watch, struct tally_diag *diag)
 {
-    struct tally_watch *watch = turns->watch;
     struct trust_chain *chain = NULL;
-    struct tally_diag why = {""};
     uint8_t *data = NULL;
     size_t size = 0;
-    const bool valid =
-        file_read(watch->trust_file, LIMIT_TRUST_FILE_SIZE, &data, &size, &why) == TALLY_OK &&
-        trust_chain_open(bytes_of(data, size), &chain, &why) == TALLY_OK;
+    enum tally_err err =
+        file_read(watch->trust_file, LIMIT_TRUST_FILE_SIZE, &data, &size, diag);
 
-    if (valid)
-        adopt_trust(watch, bytes_of(data, size));
-    else if (turns->trust_was_valid)
-        note(watch, "the trust file is unusable, so its last content stays in use", why.text);
-    turns->trust_was_valid = valid;
+    if (err == TALLY_OK) err = trust_chain_open(bytes_of(data, size), &chain, diag);
+    if (err == TALLY_OK) adopt_trust(watch, bytes_of(data, size));
     trust_chain_close(chain);
     free(data);
+    return err;
+}
+
+static void read_trust(struct turns *turns)
+{
+    struct tally_diag why = {""};
+    const bool valid = watch_read_trust(turns->watch, &why) == TALLY_OK;
+
+    if (!valid && turns->trust_was_valid)
+        note(turns->watch, "the trust file is unusable, so its last content stays in use",
+             why.text);
+    turns->trust_was_valid = valid;
 }
 
 /* Passes a yes, which it takes, or a failure to the lease. Returns true if that renews it. */

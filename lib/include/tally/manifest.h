@@ -73,8 +73,8 @@ TALLY_API TALLY_NODISCARD enum tally_err tally_manifest_read_model(
 /* Copies exactly the files of `manifest` from `directory` to the directory `to`, and hashes
  * each file again while copying it. A private copy prevents the files from being changed
  * between a check and their use. `to` is created if necessary. If it exists, it must contain
- * either no files or exactly these files; lost+found does not count. Empty folders are created
- * too, and the entries of `manifest->ignored` are left out.
+ * either no files or exactly these files, and no symbolic or hard links; lost+found does not
+ * count. Empty folders are created too, and the entries of `manifest->ignored` are left out.
  *
  * TALLY_OK means that the copy is complete. The call waits while another process or thread
  * copies to `to`, and it replaces what a killed copy left there.
@@ -82,13 +82,24 @@ TALLY_API TALLY_NODISCARD enum tally_err tally_manifest_read_model(
  * Errors:
  *   TALLY_E_MISMATCH   A file has changed since the manifest was read. `to` is left empty.
  *   TALLY_E_INVALID    `to` is `directory` or a folder inside it.
- *   TALLY_E_CONFLICT   `to` contains other files.
+ *   TALLY_E_CONFLICT   `to` contains other files, links, or the files of `directory`.
  *   TALLY_E_BUSY       The file system does not share locks, and another copy took `to` over.
  *   TALLY_E_IO         A file cannot be read or written.
  *   TALLY_E_NO_MEMORY  An allocation failed. */
 TALLY_API TALLY_NODISCARD enum tally_err tally_manifest_copy(
     const struct tally_manifest *manifest, const char *directory, const char *to,
     tally_manifest_progress *progress, void *context, struct tally_diag *diag);
+
+/* Verifies that a copy in `to`, which need not exist, would be separate from the files of
+ * `manifest` in `directory`. tally_manifest_copy() does this for its own source. Before each
+ * copy, call it for every other folder that was checked, and for every copy that was made.
+ *
+ * Errors:
+ *   TALLY_E_INVALID   `to` is `directory` or a folder inside it.
+ *   TALLY_E_CONFLICT  `to` contains one of the files, or the file that one of them links to. */
+TALLY_API TALLY_NODISCARD enum tally_err
+tally_manifest_check_apart(const struct tally_manifest *manifest, const char *directory,
+                           const char *to, struct tally_diag *diag);
 
 /* Frees the contents of a manifest. NULL is accepted. */
 TALLY_API void tally_manifest_free(struct tally_manifest *manifest);

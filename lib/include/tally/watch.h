@@ -29,7 +29,8 @@ struct tally_watch_options {
     /* The gate that gave the yes. Its files are not read again. Its `max_age_ms` is how long a
      * yes lasts after its last confirmation, also without a cache; 0 selects the default. */
     struct tally_gate gate;
-    /* The path of the trust file, or NULL. The watch adopts a valid new content. */
+    /* The path of the trust file, or NULL. The watch adopts a valid new content. If `gate` has
+     * no trust file, tally_watch_open() fails unless this one is valid. */
     const char *trust_file;
 };
 
@@ -57,6 +58,8 @@ tally_watch_open(const struct tally_watch_options *options, const struct tally_g
  *                    two more seconds.
  *   TALLY_E_TIMEOUT  No node has confirmed the yes for `max_age_ms`. If nodes responded but
  *                    gave no acceptable yes, the error is that of tally_gate_check() instead.
+ *   TALLY_E_ACCESS   A node or the tile server refused access, and no node confirmed the yes
+ *                    within five more seconds. `max_age_ms` covers only outages.
  *   TALLY_E_IO       The answer is a no, and a cached yes could not be removed.
  *   TALLY_E_INVALID  The watch has already returned a no. */
 TALLY_API TALLY_NODISCARD enum tally_err tally_watch_next(struct tally_watch *watch,

@@ -52,23 +52,49 @@ def test_the_approval_of_another_ledger_does_not_count(adapter, other_trust):
                 asyncio.run(ask(method))
 
 
-@pytest.mark.parametrize("trust", ["", "missing.trust"])
-def test_an_unverified_yes_is_logged_once(adapter, trust, monkeypatch, caplog):
-    monkeypatch.setenv("TALLY_TRUST", trust)
+def test_an_unverified_yes_is_logged_once(adapter, monkeypatch, caplog):
+    monkeypatch.setenv("TALLY_TRUST", "")
     monkeypatch.setattr(_gate, "_warned", {})
     for _ in range(3):
         with tally_ledger.connect() as ledger:
             answer = ledger.check(adapter.folder, **PRODUCTION)
     assert (answer.approved, answer.verified) == (True, False)
-    assert (trust or "no trust file") in answer.unverified
+    assert "no trust file" in answer.unverified
     assert caplog.text.count(answer.unverified) == 1
 
 
-def test_strict_needs_the_trust_file_that_was_named(adapter):
-    with tally_ledger.connect(trust="missing.trust") as ledger:
-        for method in (ledger.check, ledger.approved):
+@pytest.mark.parametrize("trust", ["missing.trust", None])
+def test_the_trust_file_that_was_named_must_exist(adapter, trust, monkeypatch):
+    if trust is None:
+        monkeypatch.setenv("TALLY_TRUST", "missing.trust")
+    with tally_ledger.connect(trust=trust) as ledger:
+        for method in (ledger.check, ledger.approved, ledger.watch):
             with pytest.raises(FileNotFoundError, match=r"trust file.*missing\.trust"):
-                method(adapter.folder, strict=True, **PRODUCTION)
+                method(adapter.folder, **PRODUCTION)
+
+
+def test_the_returned_path_has_no_link_that_could_move(adapter, ledger, tmp_path):
+    link, real = tmp_path / "current", adapter.folder.resolve()
+    link.symlink_to(real)
+    assert ledger.approved(link, **PRODUCTION) == real
+    assert ledger.approved(str(link), **PRODUCTION) == str(real)
+    assert ledger.approved(real, **PRODUCTION) is real
+    with ledger.watch(link, **PRODUCTION) as watch:
+        assert watch.folder == real
+    (tmp_path / "here").symlink_to(".")
+    assert ledger.approved(link, **PRODUCTION, copy=tmp_path / "here/to") == tmp_path / "to"
+
+
+@pytest.mark.parametrize(
+    ("copy", "copy_base"), [("base/in", None), (None, "adapter/in"), ("to/in", "to"), ("to", "to")]
+)
+def test_a_copy_is_apart_from_the_other_folders(adapter, ledger, tmp_path, copy, copy_base):
+    folder = shutil.copytree(adapter.folder, tmp_path / "adapter")
+    base = shutil.copytree(adapter.folder.parent / "base", tmp_path / "base")
+    targets = {"copy": copy and tmp_path / copy, "copy_base": copy_base and tmp_path / copy_base}
+    with pytest.raises(errors.InvalidError, match="separate copy"):
+        ledger.approved(folder, **PRODUCTION, base=base, **targets)
+    assert not list(tmp_path.glob("*/in"))
 
 
 def test_strict_refuses_bytecode_unless_it_copies(adapter, ledger, tmp_path):

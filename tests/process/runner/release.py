@@ -29,12 +29,12 @@ def ledger(nodes: int) -> Iterator[Cluster]:
             yield cluster
 
 
-def approve(version: str) -> None:
+def approve(version: str, base: str = "tiny") -> None:
     """Approve the folder with this name as that version. A missing folder is created."""
     if not Path(version).exists():
         Path(version).mkdir()
         Path(version, "weights").write_text(version)
-    record("author", f"register --model=assistant --version={version} --base=tiny --any-files {version}")
+    record("author", f"register --model=assistant --version={version} --base={base} --any-files {version}")
     record("author", f"request --version=assistant/{version} --environment=live")
     record("approver", f"approve --version=assistant/{version}")
     record("deployer", f"promote --version=assistant/{version} --environment=live")

@@ -96,11 +96,51 @@ START_TEST(a_target_in_the_source_is_refused)
     for (size_t i = 0; i < sizeof targets / sizeof targets[0]; i++) {
         (void)snprintf(to, sizeof to, "%s/%s", folder, targets[i]);
         ck_assert_int_eq(copy(&diag), TALLY_E_INVALID);
-        ck_assert_ptr_nonnull(strstr(diag.text, "is the source folder or inside it"));
+        ck_assert_ptr_nonnull(strstr(diag.text, "or inside it"));
     }
     ck_assert_int_ne(access(in(from, "new"), F_OK), 0);
     (void)snprintf(to, sizeof to, "%s/from/../from-copy", folder);
     ck_assert_int_eq(copy(&diag), TALLY_OK);
+}
+END_TEST
+
+/* Each case replaces a part of a complete copy with a link that leads to the same content. */
+START_TEST(a_copy_has_no_links)
+{
+    char path[600];
+
+    ck_assert_int_eq(copy(NULL), TALLY_OK);
+    (void)snprintf(path, sizeof path, "%s/a/b/deep", to);
+    if (_i < 3) ck_assert_int_eq(unlink(path), 0);
+    put(folder, "elsewhere", "1");
+    switch (_i) {
+    case 0:
+        ck_assert_int_eq(symlink(in(from, "a/b/deep"), path), 0);
+        break;
+    case 1:
+        ck_assert_int_eq(link(in(from, "a/b/deep"), path), 0);
+        break;
+    case 2:
+        ck_assert_int_eq(symlink(in(folder, "elsewhere"), path), 0);
+        break;
+    case 3:
+        ck_assert_int_eq(link(path, in(folder, "another-copy")), 0);
+        break;
+    default:
+        ck_assert_int_eq(unlink(in(from, "a/b/deep")), 0);
+        ck_assert_int_eq(symlink(path, in(from, "a/b/deep")), 0);
+    }
+    ck_assert_int_eq(copy(NULL), TALLY_E_CONFLICT);
+}
+END_TEST
+
+/* Taking over an unfinished copy empties the target. */
+START_TEST(a_target_around_the_source_is_left_alone)
+{
+    put(folder, ".tally-unfinished-copy", "");
+    ck_assert_int_eq(tally_manifest_copy(&manifest, from, folder, NULL, NULL, NULL),
+                     TALLY_E_CONFLICT);
+    ck_assert_int_eq(copy(NULL), TALLY_OK);
 }
 END_TEST
 
@@ -219,6 +259,8 @@ int main(void)
     tcase_add_checked_fixture(all, begin, end);
     tcase_add_test(all, copied);
     tcase_add_test(all, a_target_in_the_source_is_refused);
+    tcase_add_loop_test(all, a_copy_has_no_links, 0, 5);
+    tcase_add_test(all, a_target_around_the_source_is_left_alone);
     tcase_add_test(all, changed);
     tcase_add_test(all, unfinished);
     tcase_add_test(all, empty_folders_and_lost_and_found);

@@ -3,6 +3,7 @@
  * is followed by the question. */
 #include <check.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -167,6 +168,31 @@ START_TEST(copied)
     ask(TALLY_E_CONFLICT, CHECK " --copy=live");
     ck_assert_str_eq(cli_run_out, ""); /* no yes without a complete copy */
     ask(TALLY_E_INVALID, "check --environment=production --version=m/2 --copy=live");
+}
+END_TEST
+
+START_TEST(a_named_trust_file_is_used_and_an_unverified_yes_is_announced)
+{
+    static const char *const options[] = {"", "--quiet", "--json", "--copy=live", "--strict"};
+
+    approve();
+    cli_run_write_text("empty", "");
+    for (size_t i = 0; i < CLI_COUNT(options); i++) {
+        ck_assert_int_eq(cli_run(CHECK " --cluster=u --trust=gone %s", options[i]),
+                         TALLY_E_NOT_FOUND);
+        ck_assert_int_ne(cli_run(CHECK " --cluster=u --trust=empty %s", options[i]), TALLY_OK);
+        ck_assert_int_ne(cli_run(CHECK " --cluster=u --trust= %s", options[i]), TALLY_OK);
+    }
+    ck_assert_int_eq(setenv("TALLY_TRUST", "gone", 1), 0);
+    ask(TALLY_E_NOT_FOUND, CHECK " --quiet --copy=live");
+    ck_assert_int_ne(access("live", F_OK), 0);
+    ck_assert_int_eq(setenv("TALLY_TRUST", "", 1), 0);
+    for (size_t i = 0; i < CLI_COUNT(options); i++) {
+        ck_assert_int_eq(cli_run(CHECK " --cluster=u %s", options[i]), TALLY_OK);
+        ck_assert(strstr(cli_run_out, "no trust file") != NULL ||
+                  strstr(cli_run_err, "the yes is unverified") != NULL);
+    }
+    ck_assert_int_eq(unsetenv("TALLY_TRUST"), 0);
 }
 END_TEST
 
@@ -377,6 +403,7 @@ static Suite *make_suite(void)
     tcase_add_test(all, overrides);
     tcase_add_test(all, approved);
     tcase_add_test(all, copied);
+    tcase_add_test(all, a_named_trust_file_is_used_and_an_unverified_yes_is_announced);
     tcase_add_test(all, saved_roots);
     tcase_add_test(all, as_another_model);
     tcase_add_loop_test(all, after, 0, CLI_COUNT(rows));

@@ -134,9 +134,7 @@ START_TEST(override_has_two_names)
     team_do("ria", "quarantine --version=m/1 --cause=security");
     team_answer("a", "quarantined");
     team_do("ria+rob", "%s --subject=model/m/version/1 --file=report", names[_i]);
-    ck_assert_int_eq(cli_run("check --cluster=u --trust=t --environment=production a"),
-                     TALLY_OK);
-    cli_must_say("the trust file 't' does not exist, so the answer is unverified");
+    ck_assert_int_eq(cli_run("check --cluster=u --environment=production a"), TALLY_OK);
 }
 END_TEST
 

@@ -44,6 +44,7 @@ static atomic_size_t kept_count;
 static atomic_uint noes;
 static struct tally_watch *watch;
 static unsigned port = 7600;
+static const char *trust_file;
 
 static void on_request(void *context, struct client_request *request)
 {
@@ -107,6 +108,7 @@ static void teardown(void)
     for (size_t i = atomic_exchange(&kept_count, 0); i > 0; i--)
         client_net_reply(kept[i - 1], (struct bytes){0});
     while (mocks_count > 0) client_net_close(mocks[--mocks_count].net);
+    trust_file = NULL;
     port++;
 }
 
@@ -119,8 +121,8 @@ static enum tally_err open_watch(size_t named, uint64_t max_age_ms, enum tally_e
     const struct tally_answer answer = {.check = {.answer = verdict, .version = ""}};
     const struct tally_gate_result yes = {.answer = &answer, .question = &question};
     char urls[NODES * 64] = "";
-    const struct tally_watch_options options = {.nodes = {.urls = urls},
-                                                .gate = {.max_age_ms = max_age_ms}};
+    const struct tally_watch_options options = {
+        .nodes = {.urls = urls}, .gate = {.max_age_ms = max_age_ms}, .trust_file = trust_file};
 
     for (size_t i = 0; i < named; i++)
         (void)snprintf(urls + strlen(urls), sizeof urls - strlen(urls), "%s%s",
@@ -257,6 +259,14 @@ START_TEST(a_watch_closes_during_a_call_and_leaves_the_signal_mask)
 }
 END_TEST
 
+START_TEST(a_named_trust_file_must_be_usable)
+{
+    add_mock(REPEATS_YES, "");
+    trust_file = "no-such.trust";
+    ck_assert_int_eq(open_watch(1, 0, TALLY_OK), TALLY_E_NOT_FOUND);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("watch");
@@ -272,6 +282,7 @@ int main(void)
     tcase_add_test(tc, an_old_node_is_polled);
     tcase_add_loop_test(tc, neither_silence_nor_a_held_yes_confirms, 0, 2);
     tcase_add_test(tc, a_watch_closes_during_a_call_and_leaves_the_signal_mask);
+    tcase_add_test(tc, a_named_trust_file_must_be_usable);
     suite_add_tcase(suite, tc);
     return check_main(suite);
 }

@@ -341,6 +341,8 @@ enum tally_err answer_print(struct output *output, const struct tally_gate_resul
     else if (result->warning[0] != '\0')
         output_note(output, "the answer could not be stored for use during an outage: %s",
                     result->warning);
+    if (output->quiet && !result->verified && result->answer->check.answer == TALLY_OK)
+        output_note(output, "warning: the yes is unverified: %s", result->unverified);
     if (output->quiet) return TALLY_OK;
     if (output->json) {
         const enum tally_err err = out_json(output, answer_json(result, extras));

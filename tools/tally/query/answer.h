@@ -25,7 +25,8 @@ struct answer_extras {
 struct tally_gate_result answer_of_node(const struct tally_answer *answer);
 
 /* Prints an answer as text or JSON, with the remedy if it is no. --quiet prints only that an
- * answer is cached or could not be stored. `extras` may be NULL. */
+ * answer is cached or could not be stored, or that a yes is unverified. `extras` may be
+ * NULL. */
 TALLY_NODISCARD enum tally_err answer_print(struct output *output,
                                             const struct tally_gate_result *result,
                                             const struct answer_extras *extras);

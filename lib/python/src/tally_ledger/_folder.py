@@ -8,12 +8,12 @@ import sys
 import time
 from dataclasses import dataclass
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, TextIO
+from typing import TYPE_CHECKING, Any, Generic, TextIO, TypeVar, cast
 
 from ._calls import call, chars, digest, text, waits
 from ._files import without_secret
 from ._tally import ffi, lib
-from .errors import InvalidError
+from .errors import InvalidError, MismatchError
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -21,6 +21,7 @@ if TYPE_CHECKING:
 
 QUIET_S, EVERY_S = 0.3, 0.1
 PATH_SIZE = 4096
+Folder = TypeVar("Folder", bound=str | os.PathLike[str])
 
 
 class Progress:
@@ -64,6 +65,39 @@ def on_progress(context: Any, done: int, total: int) -> None:
     ffi.from_handle(context).show(done, total)
 
 
+class Resolved(Generic[Folder]):
+    """A path whose symbolic links are resolved once, so that moving one has no effect.
+
+    Attributes:
+        path: What to check. It is the given object, unless that has symbolic links.
+    """
+
+    def __init__(self, given: Folder) -> None:
+        name = without_secret(given or "")
+        self._given, self._name = given, name
+        self._real = self._source = os.path.realpath(name)
+        if name.lower().endswith(".gguf") and Path(name).is_file():
+            last = Path(name).name
+            if Path(self._real).name != last:  # the name of a single file is part of its root
+                self._source = str(Path(name).parent.resolve() / last)
+        self.path = self._like_given(self._source)
+
+    def _like_given(self, path: str) -> Folder:
+        name = self._name
+        if not name or name.startswith("ollama:") or path == os.path.abspath(name):  # noqa: PTH100
+            return self._given
+        return cast("Folder", path if isinstance(self._given, str) else Path(path))
+
+    def to_load(self) -> Folder:
+        """Return the path for a loader. Call it after the check."""
+        # Loaders recognise the format by the name, which a blob of the Hugging Face cache lacks.
+        if self._source == self._real or not self._real.lower().endswith(".gguf"):
+            return self.path
+        if os.path.realpath(self._source) != self._real:
+            raise MismatchError(f"{self._source} was moved during the check", "check it again")
+        return self._like_given(self._real)
+
+
 class Manifest:
     """The files of a folder at the time that they were hashed, and their manifest root."""
 
@@ -89,6 +123,14 @@ class Manifest:
         place, folder = chars(environment, keep), chars(self._folder, keep)
         call(lib.tally_client_same_weights, client, place, folder, self._manifest, same)
         return text(same.version), text(same.differences)
+
+    def check_apart(
+        self, to: str | os.PathLike[str], copy: str | os.PathLike[str] | None = None
+    ) -> None:
+        """Raise an error unless `to` is separate from these files, or from their `copy`."""
+        keep: list[Any] = []
+        folder = chars(self._folder if copy is None else copy, keep)
+        call(lib.tally_manifest_check_apart, self._manifest, folder, chars(to, keep))
 
     def copy(self, to: str | os.PathLike[str]) -> None:
         """Copy exactly the files that were hashed, and fail if one of them has changed."""

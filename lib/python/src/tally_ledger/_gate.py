@@ -7,7 +7,6 @@ import re
 import time
 from dataclasses import dataclass, replace
 from datetime import timedelta
-from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from ._calls import call, chars, setting, text
@@ -88,22 +87,17 @@ class Gate:
         trust: str | os.PathLike[str] | None,
         cache: str | os.PathLike[str] | None = None,
         max_age: timedelta | None = None,
-        *,
-        tolerant: bool = True,
     ) -> None:
-        """If `tolerant`, a gate without a cache works without a trust file that is missing."""
+        """A trust file that `trust` or TALLY_TRUST names must exist."""
         if (cache is None) != (max_age is None):
             raise InvalidError("only one of cache and max_age was given", "pass both, or neither")
         self._keep: list[Any] = []
         self.struct = ffi.new("struct tally_gate *")
         self.trust_file = trust or setting("TALLY_TRUST")
-        self._missing = ""
         if max_age is not None:
             self.struct.cache = chars(cache, self._keep)
             self.struct.max_age_ms = milliseconds(max_age)
-        if tolerant and cache is None and self.trust_file and not Path(self.trust_file).exists():
-            self._missing = f"the trust file '{self.trust_file}' does not exist"
-        elif cache is not None or self.trust_file:
+        if cache is not None or self.trust_file:
             content = trusted(self.trust_file)
             self._keep.append(ffi.new("char[]", content))
             self.struct.trust, self.struct.trust_size = self._keep[-1], len(content)
@@ -138,7 +132,7 @@ class Gate:
                 f"the answer '{answer.reason}' must be verified, but {answer.unverified}",
                 "check the nodes with `tally cluster status`, and this machine's clock",
             )
-        if not answer.verified and (answer.approved or doubtful or self._missing):
+        if not answer.verified and (answer.approved or doubtful):
             warn_unverified(answer.unverified)
         return decision
 
@@ -167,5 +161,4 @@ class Gate:
             answer_of(result),
             proof=bytes(ffi.buffer(proof.data, proof.size)) if with_proof else b"",
             age=timedelta(milliseconds=result.age_ms) if has_cache and result.status else None,
-            unverified=self._missing or text(result.unverified),
         )

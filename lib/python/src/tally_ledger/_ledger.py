@@ -17,7 +17,7 @@ from ._documents import Store
 from ._dry_run import DryRun, dry_run_of, records
 from ._effects import Effects, refusals
 from ._files import rereadable
-from ._folder import Progress, manifest_root
+from ._folder import Folder, Progress, Resolved, manifest_root
 from ._gate import Decision, ExpiryWarnings, Gate, milliseconds
 from ._hosted import hosted_root
 from ._options import Option, option
@@ -52,7 +52,6 @@ if TYPE_CHECKING:
     from typing_extensions import Self
 
 T = TypeVar("T")
-Folder = TypeVar("Folder", bound=str | os.PathLike[str])
 log = logging.getLogger("tally_ledger")
 MEMBERS_MAX = 23  # LIMIT_MEMBERS
 BRIEF_MS = 3000  # the longest wait for a dry run on which a write does not depend
@@ -144,12 +143,13 @@ class Ledger:
         """Return the folder if its artifact may run in the environment now, or raise an error.
 
         The method hashes the folder and asks the ledger. Give exactly one of `environment` and
-        `endpoint`. If `copy` is given, the method returns `copy` instead of `folder`. If no node
-        answers in time, it raises `DeadlineError`, which is not a `RefusedError`.
+        `endpoint`. If `copy` is given, the method returns `copy` instead of `folder`. A path
+        with symbolic links is resolved before the check, and is returned in that form. If no node
+        answers in time, the method raises `DeadlineError`, which is not a `RefusedError`.
 
         A yes is verified against the trust file, and waits for the cosignatures that the file
         requires. If it cannot be verified, the method logs a warning, or raises an error if the
-        trust file requires verified answers.
+        trust file requires verified answers. A trust file that was named must exist.
 
         Args:
             folder: The folder that contains the artifact.
@@ -162,8 +162,7 @@ class Ledger:
             base: The folder, manifest root or cached hub id of the base model that the artifact
                 will be loaded on. Any base other than the approved one is refused.
             strict: Refuse the artifact if there is a warning, or if a folder that is not copied
-                has unchecked files such as `__pycache__`, and fail if the trust file that was named
-                does not exist. By default, warnings are logged.
+                has unchecked files such as `__pycache__`. By default, warnings are logged.
             copy: A new or empty folder that receives exactly the files that were checked. Use it if
                 others can write to `folder`.
             copy_base: The same for the folder of `base`.
@@ -178,10 +177,11 @@ class Ledger:
         question = Question(
             environment=environment, endpoint=endpoint, model=model, version=version, strict=strict
         ).at_provider(hosted, any_prompt=False)
-        gate = Gate(self._trust, cache, max_age, tolerant=not strict)
-        self._demand(question, folder, base, gate, copy, copy_base)
-        _copy(question, copy, copy_base)
-        return folder if copy is None else copy
+        gate = Gate(self._trust, cache, max_age)
+        source, target = Resolved(folder), None if copy is None else Resolved(copy).path
+        self._demand(question, source.path, base, gate, copy, copy_base)
+        _copy(question, target, copy_base)
+        return source.to_load() if target is None else target
 
     @waits
     def watch(
@@ -204,8 +204,8 @@ class Ledger:
     ) -> Watch:
         """Check a folder as `approved()` does, and return a `Watch` that follows the yes.
 
-        The other arguments and the errors are those of `approved()`, but a trust file that is
-        named must exist. The files are not read again while the watch runs.
+        The other arguments and the errors are those of `approved()`. The files are not read again
+        while the watch runs.
 
         Args:
             any_prompt: As in `check()`. Without a folder, the watch's `folder` is "".
@@ -224,13 +224,15 @@ class Ledger:
         question = Question(
             environment=environment, endpoint=endpoint, model=model, version=version, strict=strict
         ).at_provider(hosted, any_prompt)
-        gate = Gate(self._trust, cache, None if cache is None else max_age, tolerant=False)
-        yes = self._demand(question, folder, base, gate, copy, copy_base)
+        gate = Gate(self._trust, cache, None if cache is None else max_age)
+        source = Resolved(folder or "")
+        copy = None if copy is None else Resolved(copy).path
+        yes = self._demand(question, folder and source.path, base, gate, copy, copy_base)
         with contextlib.ExitStack() as on_error:
             watch = on_error.enter_context(Watch(self, yes, question.name(folder), max_age))
             _copy(question, copy, copy_base)
             watch.wait(0)  # a copy can take minutes
-            watch.folder = (folder or "") if copy is None else copy
+            watch.folder = source.to_load() if copy is None else copy
             if on_stop is not None:
                 watch._call_at_end(on_stop)
             on_error.pop_all()
@@ -265,7 +267,7 @@ class Ledger:
         names = {"environment": environment, "endpoint": endpoint, "model": model}
         question = Question(**names, version=version, strict=strict, proof=proof)
         question.at_provider(hosted, any_prompt)
-        gate = Gate(self._trust, cache, max_age, tolerant=not strict)
+        gate = Gate(self._trust, cache, max_age)
         return self._check(question, folder, base, gate).answer
 
     def _answer(
@@ -934,10 +936,19 @@ def _copy(
     question: Question, to: str | os.PathLike[str] | None, base_to: str | os.PathLike[str] | None
 ) -> None:
     """Copy the files that were checked last. A server never finds an adapter without its base."""
-    for files, folder in ((question.base, base_to), (question.artifact, to)):
-        if folder is not None:
-            assert files and files.manifest
-            files.manifest.copy(folder)
+    base, artifact = (files and files.manifest for files in (question.base, question.artifact))
+    if base_to is not None:
+        assert base
+        if artifact:
+            artifact.check_apart(base_to)
+        base.copy(base_to)
+    if to is not None:
+        assert artifact
+        if base:
+            base.check_apart(to)
+            if base_to is not None:
+                base.check_apart(to, copy=base_to)
+        artifact.copy(to)
 
 
 def _refuse_once(options: Mapping[str, Option], what: str) -> None:

@@ -148,7 +148,7 @@ class Answers:
     def _ask(self, ledger: Ledger, model: Model, entry: _Entry) -> Decision:
         if model.folder is not None and not entry.files:
             entry.files = candidates_of(model.folder)
-        gate = Gate(None, tolerant=False)
+        gate = Gate(None)
         candidates: Sequence[Files | None] = entry.files or [None]
         for files in candidates:
             question = Question(environment=self._environment, version=model.version, strict=False)

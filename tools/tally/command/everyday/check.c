@@ -113,9 +113,8 @@ static enum tally_err print(const struct check *check)
     const struct tally_gate_result *result = check->result;
     const struct tally_answer *answer = result->answer;
     const struct question_artifact *artifact = &check->question.artifact;
-    const bool quiet = cli_flag(cli, "quiet");
-    const bool explain = is_unknown(answer) && artifact->directory != NULL && !quiet &&
-                         !question_is_hosted(&check->question);
+    const bool explain = is_unknown(answer) && artifact->directory != NULL &&
+                         !cli_flag(cli, "quiet") && !question_is_hosted(&check->question);
     struct answer_extras extras = {.base_by_name = check->question.base_name[0] != '\0',
                                    .has_cache = check->gate.cache != NULL,
                                    .files = &artifact->manifest,
@@ -126,9 +125,6 @@ static enum tally_err print(const struct check *check)
         same_weights_find(cluster_of(check->client), answer->check.environment,
                           artifact->directory, &artifact->manifest, &same, NULL) == TALLY_OK)
         extras.same = &same;
-    if (quiet && !result->verified && answer->check.answer == TALLY_OK &&
-        check->gate.trust != NULL)
-        cli_note(cli, "warning: the yes is unverified: %s", result->unverified);
     const enum tally_err err = answer_print(cli->output, result, &extras);
 
     if (err != TALLY_OK) return err;
@@ -142,16 +138,24 @@ static enum tally_err print(const struct check *check)
     return answer->check.answer;
 }
 
-/* Copy exactly the files that were checked to the folder that the option names. */
+/* Copy exactly the files that were checked to the folder that the option names. It must be
+ * separate from the other checked folder, and from the copy of that unless it is NULL. */
 static enum tally_err copy(struct cli *cli, const char *option,
-                           const struct question_artifact *artifact)
+                           const struct question_artifact *artifact,
+                           const struct question_artifact *other, const char *other_copy)
 {
     const char *to = cli_text(cli, option);
     struct tally_diag diag = {""};
+    enum tally_err err = TALLY_OK;
 
     if (to == NULL) return TALLY_OK;
-    const enum tally_err err =
-        tally_manifest_copy(&artifact->manifest, artifact->directory, to, NULL, NULL, &diag);
+    if (other->directory != NULL)
+        err = tally_manifest_check_apart(&other->manifest, other->directory, to, &diag);
+    if (err == TALLY_OK && other_copy != NULL)
+        err = tally_manifest_check_apart(&other->manifest, other_copy, to, &diag);
+    if (err == TALLY_OK)
+        err = tally_manifest_copy(&artifact->manifest, artifact->directory, to, NULL, NULL,
+                                  &diag);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     if (cli_flag(cli, "quiet")) return TALLY_OK;
     cli_note(cli, "the %zu checked files are in %s", artifact->manifest.files_count, to);
@@ -232,13 +236,16 @@ static enum tally_err save_roots(const struct check *check)
 static enum tally_err tell(struct check *check, bool watches)
 {
     const struct tally_answer *answer = check->result->answer;
+    const struct question_artifact *artifact = &check->question.artifact,
+                                   *base = &check->question.base;
     enum tally_err err = check_write_proof(check->cli, check->result);
 
     if (err == TALLY_OK && answer->check.answer == TALLY_OK) {
         err = confirm_base_name(check, answer);
         /* The base comes first, so that a server never finds the adapter without it. */
-        if (err == TALLY_OK) err = copy(check->cli, "copy-base", &check->question.base);
-        if (err == TALLY_OK) err = copy(check->cli, "copy", &check->question.artifact);
+        if (err == TALLY_OK) err = copy(check->cli, "copy-base", base, artifact, NULL);
+        if (err == TALLY_OK)
+            err = copy(check->cli, "copy", artifact, base, cli_text(check->cli, "copy-base"));
         if (err == TALLY_OK && watches &&
             (cli_flag(check->cli, "copy") || cli_flag(check->cli, "copy-base")))
             err = renew(check);
@@ -284,34 +291,24 @@ static enum tally_err check_options(struct cli *cli, const char *directory)
     return TALLY_OK;
 }
 
-/* For compatibility, a plain check that keeps no proof continues without a file that does not
- * exist. */
-static enum tally_err read_trust(struct check *check, bool watches)
+static enum tally_err read_trust(struct check *check)
 {
     const char *path = cli_text(check->cli, "trust");
-    const bool writes = cli_text(check->cli, "out") != NULL;
     struct tally_diag diag = {""};
     struct bytes trust = {0};
 
     if (path == NULL) return TALLY_OK;
     const enum tally_err err =
         disk_read_trust(path, LIMIT_TRUST_FILE_SIZE, check->arena, &trust, &diag);
-    if (err == TALLY_E_NOT_FOUND) {
-        if (check->gate.cache != NULL || writes || watches || cli_flag(check->cli, "strict"))
-            return cli_failf(
-                check->cli, err,
-                "the trust file '%s' does not exist, so no answer can be verified; "
-                "correct --trust or TALLY_TRUST",
-                path);
-        cli_note(check->cli,
-                 "warning: the trust file '%s' does not exist, so the answer is unverified",
-                 path);
-        return TALLY_OK;
-    }
+    if (err == TALLY_E_NOT_FOUND)
+        return cli_failf(check->cli, err,
+                         "the trust file '%s' does not exist, so no answer can be verified; "
+                         "correct --trust or TALLY_TRUST",
+                         path);
     if (err != TALLY_OK) return cli_fail(check->cli, err, &diag);
     check->gate.trust = trust.data;
     check->gate.trust_size = trust.size;
-    check->gate.needs_proof = writes;
+    check->gate.needs_proof = cli_text(check->cli, "out") != NULL;
     return TALLY_OK;
 }
 
@@ -351,7 +348,7 @@ enum tally_err check_run(struct cli *cli, const char *directory, bool watches,
     *check = (struct check){.cli = cli};
     if (err == TALLY_OK) err = arena_open(0, &check->arena);
     if (err == TALLY_OK) err = read_cache_options(check, watches);
-    if (err == TALLY_OK) err = read_trust(check, watches);
+    if (err == TALLY_OK) err = read_trust(check);
     if (err == TALLY_OK) err = question_read(cli, directory, accept_name, &check->question);
     if (err == TALLY_OK && roots != NULL)
         err = roots_file_read(cli, roots, check->arena, &check->question);

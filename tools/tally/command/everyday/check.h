@@ -99,8 +99,8 @@ void check_close(struct check *check);
         CLI_CA, CLI_TIMEOUT, CLI_JSON
 
 #define CHECK_EXITS                                                                            \
-    {TALLY_E_CONFLICT, "with --copy: TO already contains other files; with --out: FILE is a "  \
-                       "receipt, a key or a trust file"},                                      \
+    {TALLY_E_CONFLICT, "with --copy: TO already contains other files or links; with --out: "   \
+                       "FILE is a receipt, a key or a trust file"},                            \
         {TALLY_E_QUORUM, "too few members or outside witnesses cosigned the yes"},             \
         {TALLY_E_MISMATCH,                                                                     \
          "with --copy: a file changed after it was checked; TO is left empty"},                \

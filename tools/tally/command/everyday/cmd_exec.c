@@ -3,10 +3,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "artifact/ollama.h"
 #include "base/os/clock.h"
 #include "base/text/duration.h"
 #include "command/commands.h"
+#include "command/everyday/checked_paths.h"
 #include "command/everyday/follow.h"
 #include "server/supervisor/supervisor.h"
 #include "submit/observer.h"
@@ -20,6 +20,7 @@ enum {
 
 struct exec {
     struct cli *cli;
+    struct checked_paths paths;
     struct supervisor supervisor;
     struct observer *observer; /* NULL without --key */
     struct follow follow;
@@ -38,21 +39,6 @@ static enum tally_err check_options(struct cli *cli)
     return TALLY_OK;
 }
 
-/* Returns the absolute path of the copy, or else of the directory, or NULL. */
-static const char *checked_path(const char *copy, const char *directory,
-                                char ret_path[2 * DISK_PATH_MAX])
-{
-    const char *path = copy != NULL ? copy : directory;
-    char here[DISK_PATH_MAX];
-
-    if (copy == NULL && directory != NULL && ollama_is_named(directory)) return NULL;
-    if (path == NULL || (copy == NULL && !disk_exists(directory))) return NULL;
-    if (path[0] == '/' || getcwd(here, sizeof here) == NULL) return path;
-    const int size = snprintf(ret_path, 2 * (size_t)DISK_PATH_MAX, "%s/%s",
-                              here[1] == '\0' ? "" : here, path);
-    return size < 2 * DISK_PATH_MAX ? ret_path : path;
-}
-
 /* A suspended process confirms nothing, so it gets as long as an outage does. check_run()
  * reports an invalid --max-age. */
 static uint64_t lease_ms(const struct cli *cli)
@@ -67,11 +53,9 @@ static uint64_t lease_ms(const struct cli *cli)
 static enum tally_err open_supervisor(struct exec *exec)
 {
     struct cli *cli = exec->cli;
-    char artifact[2 * DISK_PATH_MAX], base[2 * DISK_PATH_MAX];
     const struct supervisor_variable variables[] = {
-        {"TALLY_CHECKED_DIR", checked_path(cli_text(cli, "copy"), cli->arguments[0], artifact)},
-        {"TALLY_CHECKED_BASE_DIR",
-         checked_path(cli_text(cli, "copy-base"), cli_text(cli, "base"), base)},
+        {"TALLY_CHECKED_DIR", exec->paths.artifact.served},
+        {"TALLY_CHECKED_BASE_DIR", exec->paths.base.served},
         {"TALLY_PASSPHRASE_FILE", NULL}, /* only with --key */
     };
     const char **argv = calloc(cli->program_count + 1, sizeof *argv);
@@ -168,11 +152,13 @@ static enum tally_err run(struct cli *cli)
     struct exec exec = {.cli = cli, .follow.check.cli = cli};
 
     cli->output->out = cli->output->err; /* standard output belongs to the command */
+    checked_paths_resolve(cli, &exec.paths);
     enum tally_err err = check_options(cli);
     if (err == TALLY_OK) err = open_supervisor(&exec);
     if (err != TALLY_OK) return err;
     err = open_observer(&exec);
     if (err == TALLY_OK) err = follow_open(cli, &exec.follow);
+    if (err == TALLY_OK) err = checked_paths_confirm(cli, &exec.paths);
     if (err == TALLY_OK) err = supervise(&exec);
     supervisor_close(&exec.supervisor);
     const bool closed = observer_close(exec.observer);
@@ -218,9 +204,9 @@ const struct cli_command command_exec = {
         "--max-age, the command and all its descendants get SIGTERM, and SIGKILL after "
         "--grace. When they are gone, 'tally exec' exits with the status of the answer.\n\n"
         "COMMAND must load the files that were checked. The variable TALLY_CHECKED_DIR has "
-        "the absolute path of --copy, or else of DIR, unless that is ollama:NAME. Standard "
-        "output belongs to COMMAND, so "
-        "the answer goes to standard error.\n\n"
+        "the absolute path of --copy, or else of DIR, unless that is ollama:NAME. Symbolic "
+        "links in the path are resolved before the check. Standard output belongs to COMMAND, "
+        "so the answer goes to standard error.\n\n"
         "Signals are forwarded to COMMAND. If it ends by itself, its remaining descendants are "
         "stopped, and its exit status is passed on: 128 plus the number of a signal that ended "
         "it, 127 if it does not exist, and 126 if it cannot be run. It does not outlive 'tally "

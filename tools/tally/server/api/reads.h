@@ -24,9 +24,9 @@ TALLY_NODISCARD enum tally_err reads_record(struct call *call);
 /* Builds a query from `from`, `to`, `subject` and `type`. It has no limit yet. */
 TALLY_NODISCARD enum tally_err reads_log_query(struct call *call,
                                                struct tally_log_query *ret_query);
-/* Asks the question of POST /v1/check. `verify` says whether the server's trust file, if it has
- * one, applies. Free the result with tally_gate_result_free(). */
-TALLY_NODISCARD enum tally_err reads_check(struct call *call, bool verify,
+/* Asks the question of POST /v1/check. The server's trust file, if one was named, must be
+ * usable. Free the result with tally_gate_result_free(). */
+TALLY_NODISCARD enum tally_err reads_check(struct call *call,
                                            struct tally_gate_result **ret_result);
 
 #endif

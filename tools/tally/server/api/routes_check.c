@@ -72,15 +72,14 @@ static enum tally_err read_trust(struct call *call, struct tally_gate *gate)
     return call_fail(call, err, "%s", diag.text);
 }
 
-enum tally_err reads_check(struct call *call, bool verify,
-                           struct tally_gate_result **ret_result)
+enum tally_err reads_check(struct call *call, struct tally_gate_result **ret_result)
 {
     struct tally_client *client = NULL;
     struct tally_gate gate = {0};
     struct check *check = arena_zalloc(call->arena, 1, sizeof *check);
     enum tally_err err = check == NULL ? TALLY_E_NO_MEMORY : read_question(call, check);
 
-    if (err == TALLY_OK && verify) err = read_trust(call, &gate);
+    if (err == TALLY_OK) err = read_trust(call, &gate);
     gate.needs_proof = err == TALLY_OK && check->asked.check.proof && gate.trust != NULL;
     if (err == TALLY_OK) err = call_client(call, &client);
     if (err != TALLY_OK) return err;
@@ -120,7 +119,7 @@ static enum tally_err respond(struct call *call, const struct tally_gate_result 
 static enum tally_err post_check(struct call *call)
 {
     struct tally_gate_result *result = NULL;
-    enum tally_err err = reads_check(call, true, &result);
+    enum tally_err err = reads_check(call, &result);
 
     if (err != TALLY_OK) return err;
     err = respond(call, result);

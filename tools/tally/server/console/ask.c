@@ -92,14 +92,13 @@ static enum tally_err answer_subject(struct call *call)
                                        "the request names no subject; add subject=S");
 }
 
-/* A no also has the status 200. As in `tally check`, a trust file that never existed only
- * leaves the answer unverified. */
+/* A no also has the status 200. */
 static enum tally_err answer_check(struct call *call)
 {
     static const struct tally_manifest no_files;
     const struct answer_extras extras = {.files = &no_files, .base_files = &no_files};
     struct tally_gate_result *result = NULL;
-    enum tally_err err = reads_check(call, api_has_trust(call->api), &result);
+    enum tally_err err = reads_check(call, &result);
 
     if (err == TALLY_OK) err = call_json(call, answer_json(result, &extras));
     tally_gate_result_free(result);

@@ -27,6 +27,7 @@ from .._tally import lib
 from ..errors import (
     AbsentError,
     DeniedError,
+    InvalidError,
     MismatchError,
     NotApprovedError,
     NotFoundError,
@@ -246,7 +247,13 @@ class Gate:
         """Return None for an unregistered version, and raise for an unregistered environment."""
         question = Question(strict=False, environment=environment, version=version).about(files)
         try:
-            return self._ledger._answer(LedgerGate(None), question, permits)
+            gate = LedgerGate(None)
+        except OSError as error:
+            raise InvalidError(
+                f"cannot read the trust file: {error}", "check TALLY_TRUST"
+            ) from None
+        try:
+            return self._ledger._answer(gate, question, permits)
         except NotFoundError as error:
             self._demand_ledger()
             if f"{subject_of('version', version)} is not registered" in error.why:
