@@ -3,7 +3,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <tally/client.h>
-#include <tally/event.h>
 #include <time.h>
 
 #include "base/assert.h"
@@ -36,7 +35,6 @@ enum {
     PAUSE_MS_MAX = 250,     /* the longest pause while nodes are busy */
     PAUSE_MS_ELECTION = 80, /* the longest pause during an election, which ends soon */
     REDIAL_MS = 250,        /* the interval of reconnections while nodes cannot serve a call */
-    STOP_ASK_MS = 5000,     /* the longest timeout for the dry run of a stop */
     LARGE_REQUEST_SIZE = 256 * 1024,
 };
 
@@ -428,14 +426,6 @@ static bool is_fresh(const struct tally_client *client, const struct rpc_request
     }
 }
 
-static uint64_t timeout_of(const struct tally_client *client, const struct rpc_request *request)
-{
-    const bool delays_stop = (request->kind == RPC_ASK || request->kind == RPC_EFFECTS) &&
-                             tally_event_is_stop(request->event.data, request->event.size);
-
-    return min_u64(client->timeout_ms, delays_stop ? STOP_ASK_MS : UINT64_MAX);
-}
-
 enum tally_err client_perform(struct tally_client *client, const struct rpc_request *request,
                               uint32_t wait_ms, struct result **ret_result,
                               struct tally_diag *diag)
@@ -444,7 +434,7 @@ enum tally_err client_perform(struct tally_client *client, const struct rpc_requ
         .client = client,
         .request = request,
         .began_ms = clock_monotonic_ms(),
-        .deadline_ms = clock_monotonic_ms() + timeout_of(client, request) + wait_ms,
+        .deadline_ms = clock_monotonic_ms() + client_timeout_ms(client, request) + wait_ms,
         .wait_ms = wait_ms,
         .pause_ms = PAUSE_MS_FIRST,
     };
