@@ -10,7 +10,7 @@ import struct
 
 from support import check, run
 
-YES, NOT_APPROVED, REVOKED, QUARANTINED, WITHDRAWN, FAILED = 0, 20, 21, 22, 27, 28  # lib/include/tally/err.h
+YES, NOT_APPROVED, REVOKED, QUARANTINED, UNKNOWN, WITHDRAWN, FAILED = 0, 20, 21, 22, 23, 27, 28  # tally/err.h
 RELEASED_ANSWERS = {
     "fine": YES,
     "overridden": YES,
@@ -57,7 +57,7 @@ class Recorder:
             [
                 *line.split(),
                 "--key=" + self.key(first),
-                *["--with=" + self.key(other) for other in others],
+                *(["--with=" + ",".join(map(self.key, others))] if others else []),
                 "--ack=committed",
             ]
         )

@@ -30,7 +30,14 @@ GET = {
     /status?environment=production&root={root}""",
     "witness": """/metrics /{origin}/checkpoint /{origin}/latest /{origin}/tile/0/000.p/{size}
     /{origin}/tile/entries/000.p/{size} /{origin}/chain/1.tlog-proof""",
+    "monitoring": "/livez /readyz /metrics",
 }
+GET["server"] = GET["console"] + " " + GET["tiles"].replace("/metrics", "")
+
+
+def running(services, *names):
+    """Those of these listeners that the release had."""
+    return [name for name in names if name not in ("server", "monitoring") or "server" in services.processes]
 
 
 def posts(services, facts, note):
@@ -42,7 +49,7 @@ def posts(services, facts, note):
     file = pathlib.Path("unsigned.pending")
     unsigned = {"pending": base64.b64encode(file.read_bytes()).decode()}
     file.unlink()
-    for server in "gateway", "console":
+    for server in running(services, "gateway", "console", "server"):
         yield server, "/v1/signature-requests", unsigned
         yield server, "/v1/check", {"environment": "production", "root": facts["root"]}
         yield server, "/v1/drafts", facts["draft"]
@@ -63,7 +70,7 @@ def posts(services, facts, note):
 
 def resources(services):
     """The lines of each list and of its newest item. The item of an empty list does not exist."""
-    for server in "gateway", "console":
+    for server in running(services, "gateway", "console", "server"):
         for name in "models", "versions", "bases", "datasets", "endpoints", "requests", "people":
             page = services.request(server, f"/v1/{name}")
             check(page.status == http.HTTPStatus.OK, f"{server} /v1/{name}: {page.text}")
@@ -88,25 +95,30 @@ def check_complete(services, lines):
         check(re.search(re.escape(route) + "[?:]", tried), f"{route} has no request in tests/released/http_names.py")
 
 
+def start_pack(services, server):
+    pack = services.request(server, "/api/pack/start?subject=fine/1").json()["id"]
+    until(lambda: services.request(server, "/api/pack/state?id=" + pack).json()["ready"], "the evidence pack")
+    return pack
+
+
 def routes(services, facts):
     note = services.request("tiles", "/latest").text
     origin, size = note.splitlines()[:2]
-    pack = services.request("console", "/api/pack/start?subject=fine/1").json()["id"]
-    until(lambda: services.request("console", "/api/pack/state?id=" + pack).json()["ready"], "the evidence pack")
+    packs = {name: start_pack(services, name) for name in running(services, "console", "server")}
     values = facts | {
         "origin": hashlib.sha256(origin.encode()).hexdigest(),
         "size": size,
-        "pack": pack,
         "upload": hashlib.sha256(b"a document").hexdigest(),
         "nothing": "0" * 64,
         "version": "model/fine/version/1",
     }
-    requests = [*posts(services, facts, note), *((name, path, None) for name in GET for path in GET[name].split())]
+    requests = list(posts(services, facts, note))
+    requests += [(name, path, None) for name in running(services, *GET) for path in GET[name].split()]
     lines = list(resources(services))
     for server, path, body in requests:
         method = "GET" if body is None else "PUT" if "{upload}" in path else "POST"
         route = f"{server} {method} {path}"
-        response = services.request(server, path.format(**values), body, method)
+        response = services.request(server, path.format(pack=packs.get(server), **values), body, method)
         check(response.status == http.HTTPStatus.OK, f"{route}: status {response.status}\n{response.text}")
         lines.append(f"{route}: {response.status} {response.media_type}")
     check_complete(services, lines)
@@ -115,7 +127,7 @@ def routes(services, facts):
 
 def metrics(services):
     """The name and type of each metric, and the names of its labels."""
-    for server in "node", "notifier", "tiles", "witness":
+    for server in running(services, "node", "notifier", "tiles", "witness", "monitoring"):
         page = services.request(server, "/metrics").text
         for name, kind in re.findall(r"^# TYPE (\S+) (\S+)$", page, re.MULTILINE):
             yield f"{server} {name}: {kind}"

@@ -11,6 +11,7 @@ import subprocess
 from support import check, good, until
 
 PORTS = {"node": 7600, "console": 7700, "notifier": 7790, "gateway": 7800, "tiles": 7900, "witness": 7901}
+PORTS |= {"server": 7701, "monitoring": 7791}  # the two listeners of `tally serve`
 CERTIFICATE = "tls: {peers: {cert: n1.tls.crt, key: n1.tls.key, ca: n1.tls.crt}}\n"
 
 
@@ -40,6 +41,7 @@ class Services(contextlib.ExitStack):
         listen = f"--listen={self.host}:{PORTS[name]}"
         return {
             "node": "tallyd run --config=node.yaml",
+            "server": "tally serve --config=server.yaml",
             "console": f"tally console {listen} --documents=documents",
             "notifier": "tally notify --config=notify.yaml",
             "gateway": f"tally gateway {listen} --tokens=gateway.tokens --key=keys/author --state=sidecar"
@@ -83,8 +85,9 @@ class Services(contextlib.ExitStack):
 
     def request(self, name, path, body=None, method="POST"):
         """Send a GET request, or one with `method` if there is a body, which is bytes or a JSON object."""
-        token = pathlib.Path("full.token").read_text().strip()
-        headers = {"Authorization": "Bearer " + token} if name == "gateway" else {}
+        headers = {}
+        if name in ("gateway", "server"):
+            headers["Authorization"] = "Bearer " + pathlib.Path("full.token").read_text().strip()
         if body is not None:
             headers["Content-Type"] = "application/json" if isinstance(body, dict) else "application/octet-stream"
             body = json.dumps(body) if isinstance(body, dict) else body

@@ -20,6 +20,7 @@ import tempfile
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.append(str(HERE.parent / "process"))
 import history
+import level_5
 from runner.soft_passkey import SoftPasskey
 from support import check, good, run, until
 
@@ -151,6 +152,9 @@ def differences(question, old):
         for before, row in zip(old[1][0]["rows"], rows, strict=True):
             row["warning"] = row["warning"][:len(before["warning"])]
         return list(changed(old[1][0]["rows"], rows))
+    if " report derived " in question and "answers" in old[1][0]["rows"][0]:  # they depend on the clock
+        then = answer("%s --at=%s" % (question, old[1][0]["covers"]["newest_record"]))
+        return list(changed(old[1][0]["rows"], then[1][0]["rows"]))
     if question == "tally verify evidence --json":  # the release still said yes after the grace period had ended
         for verdict in old[1][0].get("verdicts", []):
             if "data_withdrawal" in verdict["warnings"]:
@@ -185,7 +189,7 @@ def notify():
     """The notifier has a message for each event of the release."""
     events = sum("event" in json.loads(line) for line in good("tally", "log", "--json").out.splitlines())
     target = {"name": "all", "start": "beginning", "command": [shutil.which("tee"), "-a", "messages"],
-              "types": ["request", "finding", "failure", "breach", "denial", "record"]}
+              "types": ["request", "finding", "failure", "breach", "denial", "question", "answer", "record"]}
     pathlib.Path("notify.yaml").write_text(json.dumps({"state": "notified", "targets": [target]}))
     messages = pathlib.Path("messages")
     messages.touch()
@@ -210,6 +214,8 @@ def go_on(archive):
             has_history = os.path.isdir("fine")  # a release with status proofs
             if has_history:
                 history.check_answers("tally", history.answers_at(feature_level()) | GRACE_OVER)
+            if os.path.isdir("assistant-1"):  # a release with level 5
+                level_5.check_answers()
             names = {"version": "unapproved/1", "endpoint": "east"} if has_history else {"version": "scorer/1", "endpoint": "north"}
             for command, status in TYPED.items():
                 result = run(*command.format(**names).split())
@@ -246,8 +252,10 @@ def record_history():
               "reviewer2": "loan-officer"}
     for who in "validator", "loan-officer":
         good("tally", "role", "grant", *ADMINS, "--principal=" + who, "--role=reviewer")
-    history.record(lambda line: good("tally", *line), lambda role: "keys/" + people.get(role, role))
+    recorder = history.Recorder(lambda line: good("tally", *line), lambda role: "keys/" + people.get(role, role))
+    history.record(recorder.tally, recorder.key)
     record_level_4()
+    level_5.record(recorder)
     history.check_proofs("tally", "tally", history.answers_at(feature_level()))
 
 
@@ -255,12 +263,12 @@ def main():
     if len(sys.argv) > 1:
         os.chdir(sys.argv[1])
         receipts = ["tally verify --proof=%s --json" % receipt for receipt in sorted(glob.glob("*.tlog-proof"))]
-        receipts += ["tally verify %s --json" % os.path.dirname(page) for page in glob.glob("*/evidence.html")]
         receipts += ["tally verify --environment=production --max-age=36500d %s.status %s --json" % (folder, folder)
                      for folder in history.RELEASED_ANSWERS if folder not in GRACE_OVER]
         with node():
             record_history()
-            answers = {question: answer(question) for question in QUESTIONS + receipts}
+            receipts += ["tally verify %s --json" % os.path.dirname(page) for page in sorted(glob.glob("*/evidence.html"))]
+            answers = {question: answer(question) for question in QUESTIONS + receipts + level_5.questions()}
         pathlib.Path("answers.json").write_text(json.dumps(answers, indent=1))
         return
     archives = sorted(HERE.glob("*/ledger.tar.xz"))

@@ -26,6 +26,7 @@ from support import SOURCE, check, good, run, until
 
 import history
 import http_names
+import server
 from services import PORTS, Services
 
 PEOPLE = "admin:admin admin2:admin author:author steward:steward approver:approver deployer:deployer reviewer:reviewer"
@@ -48,7 +49,7 @@ def enter():
     """Move the ledger in this folder to a network of its own, set its variables, and return its address."""
     net = f"127.{random.randint(20, 219)}.{random.randint(2, 251)}."
     released = re.search(r"TALLY_NET=([\d.]+\.)0/24", pathlib.Path("env").read_text())[1]
-    for path in map(pathlib.Path, ["env", "n1.yaml", "notify.yaml", "witnessed.trust"]):
+    for path in map(pathlib.Path, ["env", "n1.yaml", "notify.yaml", "server.yaml", "witnessed.trust"]):
         if path.exists():
             path.write_text(path.read_text().replace(released, net))
     for line in pathlib.Path("env").read_text().splitlines():
@@ -66,9 +67,9 @@ def create_model(name, key="keys/author"):
     return int(checkpoint.splitlines()[1])
 
 
-def notified():
-    """The models about which the notifier has delivered a message, in order."""
-    lines = pathlib.Path("messages").read_text().splitlines(keepends=True)
+def notified(file="messages"):
+    """The models about which the notifier or the server has delivered a message, in order."""
+    lines = pathlib.Path(file).read_text().splitlines(keepends=True)
     return [json.loads(line)["data"]["record"]["subject"].removeprefix("model/") for line in lines if line[-1] == "\n"]
 
 
@@ -80,6 +81,15 @@ def wait_for_cosignature(services, size, root):
         return services.metric("tiles", "tally_tiles_status_records") >= size
 
     until(replayed, "the tile server replays the new records")
+
+
+def wait_for_server(services, size, root):
+    def replayed():
+        services.request("server", f"/status?environment=production&root={root}")
+        metrics = "tally_tiles_status_records", "tally_notify_verified_records"
+        return all(services.metric("monitoring", metric) >= size for metric in metrics)
+
+    until(replayed, "the server replays the new records")
 
 
 def lists(services, facts):
@@ -164,21 +174,27 @@ def make(out):
         services.start("node")
         configure(services.host)
         facts = {"root": record_artifacts(), "hash": hashlib.sha256(REPORT.encode()).hexdigest()}
-        facts["salted"] = next(pathlib.Path("documents/salted").glob("*/*.salt")).stem
+        salted = pathlib.Path("documents/salted").glob("*/" + "?" * 64)
+        facts["salted"] = next(path.name for path in salted if NAME.encode() in path.read_bytes())
         # The tile server and the witness serve the proof of a membership change.
         good("tally", "cluster", "move", "n1", f"--peer-url=tls+tcp://{services.host}:7401", *ADMINS)
-        services.start(*OTHERS)
+        server.configure(services)
+        server.request_signature(services)
+        services.start(*OTHERS, "server")
+        server.fill(services)
+        until(lambda: services.metric("monitoring", "tally_notify_verified_records"), "the server follows the log")
         until(lambda: services.metric("notifier", "tally_notify_verified_records"), "the notifier follows the log")
         facts |= record_over_http(services)
         services.request("gateway", "/v1/batches", facts["batch"])
-        until(lambda: notified() == DELIVERED, "the first messages")
+        until(lambda: notified() == notified("server-messages") == DELIVERED, "the first messages")
         pathlib.Path("paused").touch()
         facts["size"] = create_model("queued")
         until(lambda: services.metric("notifier", "tally_notify_verified_records") == facts["size"], "a queued message")
         wait_for_cosignature(services, facts["size"], facts["root"])
+        wait_for_server(services, facts["size"], facts["root"])
         for name, lines in lists(services, facts).items():
             (out / name).write_text("\n".join(sorted(lines)) + "\n")
-        services.stop(*OTHERS)
+        services.stop(*OTHERS, "server")
         create_model("missed")
     pathlib.Path("paused").unlink()
     pathlib.Path("facts.json").write_text(json.dumps(facts, indent=1))
@@ -195,6 +211,9 @@ def without_a_node(services, facts):
     for name, text in (facts["hash"], REPORT), (facts["salted"], NAME):
         check(text in good("tally", "documents", "get", name).out, f"the document {name} is not {text!r}")
 
+    if server.exists():
+        services.start("server")
+        until(lambda: services.tree_size("server", "/checkpoint") == facts["size"], "the server has its checkpoint")
     services.start("tiles", "witness")
     check(services.tree_size("tiles", "/checkpoint") == facts["size"], "the tile server lost its checkpoint")
     note = services.request("tiles", "/latest").text
@@ -233,6 +252,13 @@ def with_the_node(services, facts, released_replay):
     check(alerts()[-2:] == ["missed", "later"] and "fine" not in alerts(), f"the witness alerted about {alerts()}")
     check(services.metric("witness", "tally_witness_alerts_total") > len(alerts()), "the witness lost its alert queue")
 
+    if server.exists():
+        wait_for_server(services, size, facts["root"])
+        check("from genesis" not in services.log("server"), "the server replays from the start")
+        until(lambda: "later" in notified("server-messages"), "the server delivers the new event")
+        check(notified("server-messages") == notified(), f"the server did not continue: {notified('server-messages')}")
+        server.check_state(services, {facts["hash"]: REPORT, facts["salted"]: NAME})
+
 
 def go_on(release):
     # The sidecar drops events after a day, by the time of their file, so the files get today's time.
@@ -245,7 +271,7 @@ def go_on(release):
         for name, today in lists(services, facts).items():
             gone = sorted(set((release / name).read_text().splitlines()) - today)
             check(not gone, f"released in {release.name}/{name}, and gone or changed:\n" + "\n".join(gone))
-        services.stop(*OTHERS, "node")
+        services.stop(*(name for name in services.processes if name != "node"), "node")
 
 
 def main():
