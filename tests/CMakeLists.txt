@@ -241,7 +241,7 @@ endforeach()
 # tallyd_faults is tallyd whose disk and clock obey the test.
 # Two stories have nodes of the thread-sanitized build, which are ten times as slow and still have to elect a leader.
 set(sanitized test_bad_input test_serve test_console test_console_https test_disk_fault test_halt test_hostile test_http test_library test_recorder test_root test_stop test_story
-  test_workflow test_http_client)
+  test_workflow test_http_client test_everything)
 set(threaded_nodes test_damage_running test_members)
 # Where nodes are what is tested, commands come from the release: a sanitized one takes ten times as long to start.
 set(nodes_alone ${threaded_nodes} test_disk_fault test_halt test_hostile test_recorder test_stop)

@@ -75,6 +75,8 @@ tally_area(client
   PROGRAMS watchers follow_log gate_loader record_command record_event recorder tally_archive tally_shared tally-signer-pkcs11)
 tally_area(verification
   TESTS "process/test_(gate_compatibility|lying_node)")
+tally_area(everything
+  TESTS process/test_everything)
 tally_area(python
   TESTS process/test_python
   PROGRAMS record_command tally-signer-pkcs11)
