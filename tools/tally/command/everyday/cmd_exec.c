@@ -143,6 +143,11 @@ static enum tally_err supervise(struct exec *exec)
         return cli_failf(cli, TALLY_E_IO,
                          "'%s' was killed, because its supervising process exec-keeper was",
                          cli->program[0]);
+    if (exec->supervisor.left_orphans)
+        cli_note(cli,
+                 "'%s' exited with status %d, so the processes that it left in the background "
+                 "were stopped; a server under 'tally exec' must run in the foreground",
+                 cli->program[0], exec->supervisor.status);
     cli->program_status = exec->supervisor.status;
     return TALLY_OK;
 }
@@ -164,6 +169,7 @@ static enum tally_err run(struct cli *cli)
     const bool closed = observer_close(exec.observer);
 
     follow_close(&exec.follow);
+    if (err == TALLY_OK) supervisor_pass_on_interrupt(&exec.supervisor);
     if (!closed) _exit(err != TALLY_OK ? (int)err : cli->program_status);
     return err;
 }
@@ -183,7 +189,7 @@ static const struct cli_option options[] = {
     {.name = "replica",
      .type = CLI_TEXT,
      .argument = "NAME",
-     .text = "with --key: name of this server, unique at its endpoint (default: from the host "
+     .text = "with --key: name of this server at its endpoint (default: from the host "
              "name)"},
 };
 static const struct cli_exit exits[] = {
@@ -208,12 +214,14 @@ const struct cli_command command_exec = {
         "links in the path are resolved before the check. Standard output belongs to COMMAND, "
         "so the answer goes to standard error.\n\n"
         "Signals are forwarded to COMMAND. If it ends by itself, its remaining descendants are "
-        "stopped, and its exit status is passed on: 128 plus the number of a signal that ended "
-        "it, 127 if it does not exist, and 126 if it cannot be run. It does not outlive 'tally "
-        "exec', which also works as PID 1 and under systemd.\n\n"
+        "stopped, so a server must run in the foreground. Its exit status is passed on: 128 "
+        "plus the number of a signal that ended it, 127 if it does not exist, and 126 if it "
+        "cannot be run. If SIGINT ended it, 'tally exec' ends by SIGINT too. COMMAND does not "
+        "outlive 'tally exec', which also works as PID 1 and under systemd.\n\n"
         "With --endpoint and --key, the start and the stop are recorded as observations. The "
         "key's service needs a delegation for deployment.observed. A failure to record is only "
-        "a warning.",
+        "a warning. To clear a server that was killed, run 'tally observe --replica=NAME "
+        "--stopped'.",
     .examples = "tally exec --environment=production --copy=checked ./model -- llama-server "
                 "--model checked/model.gguf\n"
                 "tally exec --endpoint=chat --key=replica.key --grace=30s ./model -- ./serve",

@@ -22,11 +22,12 @@ enum {
 
 struct keeper {
     const struct keeper_setup *setup;
-    int socket;    /* -1 after the supervisor has gone */
-    int signals;   /* a signalfd */
-    pid_t command; /* 0 after it was reaped */
-    int status;
-    bool expired;
+    int socket;           /* -1 after the supervisor has gone */
+    int signals;          /* a signalfd */
+    pid_t command;        /* 0 after it was reaped */
+    int status;           /* from waitpid() */
+    enum keeper_kind end; /* of the last message */
+    bool asked_to_end;    /* the supervisor received SIGINT, SIGQUIT or SIGTERM */
     bool terminated; /* SIGTERM was sent, which precedes SIGKILL even without a grace period */
     bool group_terminated; /* a process group or the namespace has received SIGTERM */
     /* Times of the monotonic clock, or 0 for an event that has not occurred or is not due. */
@@ -86,13 +87,16 @@ static bool reap(struct keeper *keeper)
 {
     int status = 0;
     pid_t pid = 0;
+    bool exited = false;
 
     while ((pid = waitpid(-1, &status, WNOHANG | __WALL)) > 0) {
         if (pid != keeper->command) continue;
         keeper->command = 0;
-        keeper->status = WIFSIGNALED(status) ? 128 + WTERMSIG(status) : WEXITSTATUS(status);
+        keeper->status = status;
+        exited = WIFEXITED(status) && keeper->kill_ms == 0 && !keeper->asked_to_end;
         begin_stop(keeper, keeper->setup->options->grace_ms);
     }
+    if (exited && pid == 0) keeper->end = KEEPER_ORPHANED;
     return pid < 0;
 }
 
@@ -110,6 +114,7 @@ static void forward(struct keeper *keeper, int number, pid_t sender)
     const bool from_terminal = sender == KEEPER_FROM_KERNEL &&
                                (number == SIGINT || number == SIGQUIT || number == SIGWINCH);
 
+    keeper->asked_to_end |= number == SIGINT || number == SIGQUIT || number == SIGTERM;
     if (keeper->command == 0 || (number == SIGTERM && keeper->kill_ms != 0)) return;
     if (from_terminal && getpgid(keeper->command) == getpgid(keeper->setup->supervisor)) return;
     if (number == SIGTERM && keeper->held_ms == 0 && is_manager(keeper, sender))
@@ -166,7 +171,7 @@ static bool is_due(uint64_t time_ms)
 static void act(struct keeper *keeper)
 {
     if (is_due(keeper->lease_end_ms)) {
-        keeper->expired = true;
+        keeper->end = KEEPER_EXPIRED;
         begin_stop(keeper, keeper->setup->options->grace_ms);
     }
     if (is_due(release_ms(keeper))) {
@@ -213,7 +218,7 @@ static int start(struct keeper *keeper)
 
 _Noreturn void keeper_run(const struct keeper_setup *setup)
 {
-    struct keeper keeper = {.setup = setup, .socket = setup->socket};
+    struct keeper keeper = {.setup = setup, .socket = setup->socket, .end = KEEPER_ENDED};
     struct keeper_message message;
 
     /* With another name, it also survives a SIGKILL to every process named tally. */
@@ -229,6 +234,6 @@ _Noreturn void keeper_run(const struct keeper_setup *setup)
         read_signals(&keeper);
         read_messages(&keeper);
     }
-    report(&keeper, keeper.expired ? KEEPER_EXPIRED : KEEPER_ENDED, keeper.status);
+    report(&keeper, keeper.end, keeper.status);
     _exit(0);
 }

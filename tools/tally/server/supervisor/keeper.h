@@ -14,9 +14,10 @@ enum keeper_kind {
     KEEPER_STOP,
     KEEPER_SIGNAL, /* `value` is a signal that the supervisor received from `sender` */
     /* From the keeper. */
-    KEEPER_STARTED, /* `value` is 0 or an errno value */
-    KEEPER_ENDED,   /* `value` is the exit status */
-    KEEPER_EXPIRED, /* the same, after the lease ended */
+    KEEPER_STARTED,  /* `value` is 0 or an errno value */
+    KEEPER_ENDED,    /* `value` is the command's status from waitpid() */
+    KEEPER_EXPIRED,  /* the same, after the lease ended */
+    KEEPER_ORPHANED, /* the same, after the command exited by itself before its descendants */
 };
 
 enum { KEEPER_FROM_KERNEL = -1 };

@@ -224,9 +224,19 @@ bool supervisor_wait(struct supervisor *supervisor, int wait_ms)
     if (receive(supervisor, &message)) {
         supervisor->end =
             message.kind == KEEPER_EXPIRED ? SUPERVISOR_EXPIRED : SUPERVISOR_ENDED;
-        supervisor->status = message.value;
+        supervisor->signal = WIFSIGNALED(message.value) ? WTERMSIG(message.value) : 0;
+        supervisor->status =
+            supervisor->signal != 0 ? 128 + supervisor->signal : WEXITSTATUS(message.value);
+        supervisor->left_orphans = message.kind == KEEPER_ORPHANED;
     }
     return true;
+}
+
+void supervisor_pass_on_interrupt(const struct supervisor *supervisor)
+{
+    if (supervisor->signal != SIGINT) return;
+    (void)signal(SIGINT, SIG_DFL);
+    (void)raise(SIGINT);
 }
 
 void supervisor_stop(struct supervisor *supervisor)

@@ -44,6 +44,8 @@ enum supervisor_end {
 struct supervisor {
     enum supervisor_end end;
     int status; /* after the end: the command's exit status, or 128 plus a signal's number */
+    int signal; /* the signal that ended the command, or 0 */
+    bool left_orphans; /* the command exited by itself, and its descendants had to be stopped */
 
     /* The other fields are private. */
     int socket;
@@ -72,6 +74,10 @@ void supervisor_stop(struct supervisor *supervisor);
 
 /* Kills whatever still runs, and waits for it. Signals that were forwarded are then ignored. */
 void supervisor_close(struct supervisor *supervisor);
+
+/* If SIGINT ended the command, ends this process by the same signal, because a shell continues
+ * its script after a child that merely exits with 130. It returns in PID 1. */
+void supervisor_pass_on_interrupt(const struct supervisor *supervisor);
 
 /* The kernel takes no default action for a signal to PID 1. In that process, this function
  * makes the usual termination signals exit with 128 plus their number. */
