@@ -19,6 +19,7 @@ enum { EVENT_TEXT_SIZE = 768 };
 /* The events that bring the ledger up to date. */
 struct plan {
     const struct tally_replica *replica;
+    struct tally_replica_memory *memory; /* may be NULL */
     char endpoint[LIMIT_SUBJECT_SIZE + 1];
     const struct tally_serving_result *recorded;
     uint32_t level;
@@ -94,6 +95,43 @@ static bool is_among(const uint8_t *root, const struct tally_hash *roots, size_t
     return false;
 }
 
+/* ---- the memory ---- */
+
+static bool takes_over(const struct plan *plan)
+{
+    return plan->memory != NULL && !plan->memory->began && plan->level >= LEVEL_ENDPOINTS;
+}
+
+/* Did this process record the observation? */
+static bool is_remembered(const struct tally_replica_memory *memory,
+                          const struct tally_serving *item)
+{
+    for (size_t i = 0; i < memory->count; i++)
+        if (memory->records[i] == item->index) return true;
+    return memory->unsure_from != 0 && item->index >= memory->unsure_from;
+}
+
+/* Keeps the observations that remain, and adds the starts of `appended`, which may be NULL. */
+static void remember(const struct plan *plan, const struct tally_append_result *appended)
+{
+    const struct tally_replica *replica = plan->replica;
+    struct tally_replica_memory next = {.began = true};
+
+    for (size_t i = 0; i < plan->recorded->items_count && !takes_over(plan); i++) {
+        const struct tally_serving *item = &plan->recorded->items[i];
+
+        if (is_own(plan, item) && is_remembered(plan->memory, item) &&
+            is_among(item->manifest_root, replica->roots, replica->roots_count) &&
+            next.count < TALLY_REPLICA_ROOTS_MAX)
+            next.records[next.count++] = item->index;
+    }
+    for (size_t i = plan->result.stopped; appended != NULL && i < appended->outcomes_count &&
+                                          next.count < TALLY_REPLICA_ROOTS_MAX;
+         i++)
+        next.records[next.count++] = appended->outcomes[i].index;
+    *plan->memory = next;
+}
+
 /* ---- the differences ---- */
 
 /* The names need no escaping, because they are valid segments. */
@@ -131,6 +169,7 @@ static enum tally_err add_differences(struct plan *plan)
         const struct tally_serving *item = &plan->recorded->items[i];
 
         if (is_own(plan, item) &&
+            (plan->memory == NULL || takes_over(plan) || is_remembered(plan->memory, item)) &&
             !is_among(item->manifest_root, replica->roots, replica->roots_count))
             add_event(plan, item->manifest_root, true);
     }
@@ -141,7 +180,8 @@ static enum tally_err add_differences(struct plan *plan)
         if (plan->level < LEVEL_ELIGIBILITY &&
             (plan->count > 0 || plan->recorded->partial || is_recorded(plan, NULL)))
             break;
-        if (!is_recorded(plan, root) && !is_among(root->bytes, replica->roots, i))
+        if ((takes_over(plan) || !is_recorded(plan, root)) &&
+            !is_among(root->bytes, replica->roots, i))
             add_event(plan, root->bytes, false);
     }
     return plan->no_memory ? TALLY_E_NO_MEMORY : TALLY_OK;
@@ -181,20 +221,47 @@ static enum tally_err find_denial(const struct plan *plan,
 }
 
 static enum tally_err append(struct tally_client *client, const struct plan *plan,
+                             const struct tally_append_result **ret_appended,
                              struct tally_diag *diag)
 {
     const struct tally_replica *replica = plan->replica;
-    const struct tally_append_result *appended = NULL;
     struct tally_batch *batch = NULL;
     enum tally_err err = tally_batch_sign(replica->trust, replica->trust_size, plan->events,
                                           plan->count, replica->signer, 1, &batch, diag);
 
     if (err == TALLY_OK)
         err = tally_client_append(client, batch->data, batch->size, TALLY_ACK_COMMITTED,
-                                  &appended, diag);
-    if (err == TALLY_OK) err = find_denial(plan, appended, diag);
-    tally_client_result_free(appended);
+                                  ret_appended, diag);
+    if (err == TALLY_OK) err = find_denial(plan, *ret_appended, diag);
+    if (err != TALLY_OK && plan->memory != NULL && plan->memory->unsure_from == 0)
+        plan->memory->unsure_from = plan->recorded->size;
     tally_batch_free(batch);
+    return err;
+}
+
+enum tally_err tally_replica_record_own(struct tally_client *client,
+                                        const struct tally_replica *replica,
+                                        struct tally_replica_memory *memory,
+                                        struct tally_replica_result *ret_result,
+                                        struct tally_diag *diag)
+{
+    struct plan plan = {.replica = replica, .memory = memory};
+    const struct tally_append_result *appended = NULL;
+    enum tally_err err = check_arguments(&plan, diag);
+
+    *ret_result = plan.result;
+    if (err == TALLY_OK) err = read_ledger(client, &plan, diag);
+    if (err == TALLY_OK) err = arena_open(0, &plan.arena);
+    if (err == TALLY_OK) err = add_differences(&plan);
+    if (err == TALLY_OK && plan.count > 0) err = append(client, &plan, &appended, diag);
+    if (err == TALLY_OK) {
+        if (memory != NULL && plan.level >= LEVEL_ENDPOINTS) remember(&plan, appended);
+        note_level(&plan);
+        *ret_result = plan.result;
+    }
+    arena_close(plan.arena);
+    tally_client_result_free(appended);
+    tally_client_result_free(plan.recorded);
     return err;
 }
 
@@ -203,19 +270,5 @@ enum tally_err tally_replica_record(struct tally_client *client,
                                     struct tally_replica_result *ret_result,
                                     struct tally_diag *diag)
 {
-    struct plan plan = {.replica = replica};
-    enum tally_err err = check_arguments(&plan, diag);
-
-    *ret_result = plan.result;
-    if (err == TALLY_OK) err = read_ledger(client, &plan, diag);
-    if (err == TALLY_OK) err = arena_open(0, &plan.arena);
-    if (err == TALLY_OK) err = add_differences(&plan);
-    if (err == TALLY_OK && plan.count > 0) err = append(client, &plan, diag);
-    if (err == TALLY_OK) {
-        note_level(&plan);
-        *ret_result = plan.result;
-    }
-    arena_close(plan.arena);
-    tally_client_result_free(plan.recorded);
-    return err;
+    return tally_replica_record_own(client, replica, NULL, ret_result, diag);
 }

@@ -9,6 +9,7 @@
 #ifndef TALLY_REPLICA_H
 #define TALLY_REPLICA_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <tally/client.h>
@@ -28,9 +29,9 @@ enum { TALLY_REPLICA_ROOTS_MAX = 1024 };
 struct tally_replica {
     /* endpoint/<name>, or only the name. */
     const char *endpoint;
-    /* The name of the replica: 1 to 64 characters of [a-z0-9._-]. Two replicas with the same
-     * name replace each other's observations. A replica that keeps its name when it restarts
-     * replaces those that it left behind. tally_replica_name_claim() supplies a default. */
+    /* The name of the replica: 1 to 64 characters of [a-z0-9._-]. A replica that keeps its
+     * name when it restarts replaces the observations that it left behind.
+     * tally_replica_name_claim() supplies a default. */
     const char *name;
     /* The manifest roots of the artifacts, in any order; duplicates count once. With no roots,
      * the replica has stopped. */
@@ -57,7 +58,8 @@ struct tally_replica_result {
 
 /* Records that a replica now serves exactly these artifacts. The function reads the replica's
  * observations and appends the differences as one batch, or nothing if there are none. It is
- * safe to repeat after any failure. It does not check whether the artifacts may run.
+ * safe to repeat after any failure. It does not check whether the artifacts may run. It
+ * treats every observation with this name as the caller's; see tally_replica_record_own().
  *
  * `client` must have been opened with the option `fresh`. On nodes that restrict access, its
  * certificate needs the access level `full`.
@@ -75,6 +77,35 @@ struct tally_replica_result {
 TALLY_API TALLY_NODISCARD enum tally_err
 tally_replica_record(struct tally_client *client, const struct tally_replica *replica,
                      struct tally_replica_result *ret_result, struct tally_diag *diag);
+
+/* How often a server calls tally_replica_record_own() while nothing changes, in
+ * milliseconds. */
+enum { TALLY_REPLICA_REPEAT_MS = 10000 };
+
+/* Identifies the observations that one server process has recorded. The process zeroes it once,
+ * and passes it to every call of tally_replica_record_own(). */
+struct tally_replica_memory {
+    /* Private. Whether a call has succeeded. */
+    bool began;
+    /* Private. The first record that a failed call may have appended, or 0. */
+    uint64_t unsure_from;
+    /* Private. The number of `records`. */
+    size_t count;
+    /* Private. The indexes of the observations. */
+    uint64_t records[TALLY_REPLICA_ROOTS_MAX];
+};
+
+/* Works like tally_replica_record(), for a server that may share its name with another one, as
+ * in a rolling update. The first successful call takes the name over: it replaces all of its
+ * observations, even equal ones. Later calls end only the observations that are in `memory`, so
+ * a server that stops does not hide its successor.
+ *
+ * Repeat the call every TALLY_REPLICA_REPEAT_MS unless it sets `note`. It then records again
+ * whatever another server has ended, such as a successor that stopped first. */
+TALLY_API TALLY_NODISCARD enum tally_err
+tally_replica_record_own(struct tally_client *client, const struct tally_replica *replica,
+                         struct tally_replica_memory *memory,
+                         struct tally_replica_result *ret_result, struct tally_diag *diag);
 
 /* A default name that this process holds. */
 struct tally_replica_name {

@@ -2,6 +2,7 @@
 
 import asyncio
 import inspect
+import os
 import shutil
 import sys
 from dataclasses import dataclass, field, replace
@@ -231,6 +232,28 @@ def test_each_replica_records_its_changes(vllm, endpoint, people, cluster, tmp_p
     expect()
     events = people.admin._history(f"endpoint/{endpoint}")
     assert sum("deployment_observed" in event for event in events) == 6
+
+
+@pytest.mark.parametrize("stopped", [0, 1], ids=["predecessor", "successor"])
+def test_a_stop_hides_no_namesake(stopped, endpoint, people, cluster, monkeypatch):  # noqa: F811
+    def records():
+        return len(list(people.admin._history(f"endpoint/{endpoint}")))
+
+    def listed():
+        rows = cluster.tally("status", "--json").json()["serving"]
+        return any(endpoint in row["endpoint"] for row in rows)
+
+    if stopped:  # only a repetition restores the observation that the successor took over
+        monkeypatch.setattr(_replica, "REPEAT_S", 0.05)
+    servers = [_replica.Replica(endpoint, os.environ["TALLY_KEY"], "one") for _ in range(2)]
+    for server in servers:
+        before = records()
+        server.serves(["ab" * 32])
+        until(lambda before=before: records() != before, "the start is recorded")
+    servers.pop(stopped).close()
+    until(listed, "the remaining server is listed")
+    servers[0].close()
+    assert not listed()
 
 
 def test_further_workers_record_nothing(endpoint, monkeypatch):

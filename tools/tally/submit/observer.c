@@ -16,6 +16,7 @@ struct observer {
     struct tally_signer signer;
     struct tally_replica_name name;
     struct tally_replica replica;
+    struct tally_replica_memory memory;
     struct tally_hash root;
     struct buffer *trust;
     pthread_t thread;
@@ -23,7 +24,7 @@ struct observer {
 
     pthread_mutex_t lock; /* for the following fields, and for printing */
     pthread_cond_t changed;
-    bool stopping, abandoned;
+    bool stopping, abandoned, recorded;
 };
 
 /* Could the same request succeed later, without adding a denial to the ledger each time? */
@@ -40,8 +41,9 @@ static void report(const struct observer *observer, enum tally_err err,
     const char *change = start ? "start" : "stop";
 
     if (err != TALLY_OK) {
-        output_note(observer->output, "warning: cannot record the %s of replica %s: %s", change,
-                    replica->name, diag->text[0] == '\0' ? tally_err_text(err) : diag->text);
+        output_note(observer->output, "warning: cannot %s the %s of replica %s: %s",
+                    start && observer->recorded ? "confirm" : "record", change, replica->name,
+                    diag->text[0] == '\0' ? tally_err_text(err) : diag->text);
         if (err == TALLY_E_DENIED || err == TALLY_E_SIGNERS || err == TALLY_E_UNKNOWN_KEY)
             output_note(observer->output,
                         "--key must be the key of a service that has a delegation for "
@@ -49,18 +51,19 @@ static void report(const struct observer *observer, enum tally_err err,
                         start && !may_retry(err) ? ", and then restart this command" : "");
     } else if (result->note[0] != '\0') {
         if (start) output_note(observer->output, "%s", result->note);
-    } else if (!observer->output->quiet && (start || result->stopped > 0)) {
+    } else if (!observer->output->quiet && result->started + result->stopped > 0) {
         output_note(observer->output, "recorded the %s of replica %s at %s", change,
                     replica->name, replica->endpoint);
     }
 }
 
-/* Records the replica's present state. The attempts for a start end when the replica stops, and
- * those for a stop when the caller no longer waits. The caller holds the lock. */
+/* Records the replica's present state. A start is repeated until the replica stops, in case
+ * another server with its name has ended the observation. The attempts for a stop end when the
+ * caller no longer waits. The caller holds the lock. */
 static void record(struct observer *observer)
 {
-    const bool *given_up =
-        observer->replica.roots_count > 0 ? &observer->stopping : &observer->abandoned;
+    const bool start = observer->replica.roots_count > 0;
+    const bool *given_up = start ? &observer->stopping : &observer->abandoned;
     enum tally_err reported = TALLY_OK;
     uint64_t pause_ms = PAUSE_MS_MIN;
 
@@ -69,14 +72,16 @@ static void record(struct observer *observer)
         struct tally_diag diag = {""};
 
         (void)pthread_mutex_unlock(&observer->lock);
-        const enum tally_err err =
-            tally_replica_record(observer->client, &observer->replica, &result, &diag);
+        const enum tally_err err = tally_replica_record_own(
+            observer->client, &observer->replica, &observer->memory, &result, &diag);
         (void)pthread_mutex_lock(&observer->lock);
         if (observer->abandoned) return;
         if (err == TALLY_OK || err != reported) report(observer, err, &result, &diag);
-        if (err == TALLY_OK || !may_retry(err)) return;
+        if (err == TALLY_OK ? !start || result.note[0] != '\0' : !may_retry(err)) return;
         if (observer->stopping && !tally_err_retry(err)) return;
         reported = err;
+        observer->recorded |= err == TALLY_OK;
+        if (err == TALLY_OK) pause_ms = TALLY_REPLICA_REPEAT_MS;
         const struct timespec deadline = clock_deadline(pause_ms);
 
         if (!*given_up)

@@ -20,6 +20,7 @@ if TYPE_CHECKING:
 log = logging.getLogger("tally_ledger")
 TIMEOUT_S = 5.0  # of one call, and of the wait for the last one
 RETRY_S, RETRY_S_MAX = 1.0, 60.0
+REPEAT_S: float = lib.TALLY_REPLICA_REPEAT_MS / 1000
 
 
 class Replica:
@@ -33,6 +34,7 @@ class Replica:
         self._endpoint, self._name = endpoint, name
         self._ledger = connect(key=key, timeout=TIMEOUT_S)
         self._claim = ffi.new("struct tally_replica_name *")
+        self._memory = ffi.new("struct tally_replica_memory *")
         self._changed = threading.Condition()
         self._wanted: frozenset[str] | None = None
         self._closed, self._process = False, os.getpid()
@@ -68,8 +70,11 @@ class Replica:
         pause = RETRY_S
         while True:
             with self._changed:
+                # Another server with this name may end the observations, so they are stated again.
+                repeats = bool(settled) and not self._logged
                 while self._wanted == settled and not self._closed:
-                    self._changed.wait()
+                    if not self._changed.wait(REPEAT_S if repeats else None):
+                        settled = None
                 wanted, last = self._wanted or frozenset(), self._closed
             if wanted != settled:
                 settled = wanted if self._attempt(wanted) else None
@@ -109,5 +114,5 @@ class Replica:
         replica.trust, replica.trust_size = gate.struct.trust, gate.struct.trust_size
         result = ffi.new("struct tally_replica_result *")
         with self._ledger._client() as client:
-            call(lib.tally_replica_record, client, replica, result)
+            call(lib.tally_replica_record_own, client, replica, self._memory, result)
         return text(result.note)
