@@ -8,6 +8,7 @@
 #include "client/perform.h"
 #include "client/rpc/rpc.h"
 #include "client/rpc/rpc_answer.h"
+#include "governance/eligibility/mismatch.h"
 
 static enum tally_err node_too_old(struct tally_diag *diag)
 {
@@ -52,12 +53,22 @@ enum tally_err client_answer_cosigned(struct tally_client *client,
     return TALLY_OK;
 }
 
+enum tally_err client_answer(struct tally_client *client, const struct tally_question *question,
+                             const struct tally_answer **ret_answer, struct tally_diag *diag)
+{
+    return client_answer_cosigned(client, question, 0, ret_answer, diag);
+}
+
 enum tally_err tally_client_answer(struct tally_client *client,
                                    const struct tally_question *question,
                                    const struct tally_answer **ret_answer,
                                    struct tally_diag *diag)
 {
-    return client_answer_cosigned(client, question, 0, ret_answer, diag);
+    const enum tally_err err = client_answer(client, question, ret_answer, diag);
+
+    if (err == TALLY_OK && question->strict)
+        mismatch_refuse((struct tally_answer *)*ret_answer);
+    return err;
 }
 
 /* ---- serving artifacts ---- */

@@ -16,7 +16,12 @@ struct client_terms client_terms(const struct tally_client *client);
 void client_set_terms(struct tally_client *client, struct client_terms terms);
 /* Makes the next call begin at another node. */
 void client_next_node(struct tally_client *client);
-/* Works like tally_client_answer(), but the node waits until this many members have cosigned
+/* Works like tally_client_answer(), but without mismatch_refuse(). */
+TALLY_NODISCARD enum tally_err client_answer(struct tally_client *client,
+                                             const struct tally_question *question,
+                                             const struct tally_answer **ret_answer,
+                                             struct tally_diag *diag);
+/* Works like client_answer(), but the node waits until this many members have cosigned
  * the proof. An older node does not wait. */
 TALLY_NODISCARD enum tally_err client_answer_cosigned(struct tally_client *client,
                                                       const struct tally_question *question,

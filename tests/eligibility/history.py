@@ -33,7 +33,7 @@ WARNINGS = (
     "outside_finding", "data_withdrawal", "incident", "monitoring_breach", "rolled_back",
     "rejected", "stale_evaluation", "stricter_tier", "stricter_policy", "deprecated",
     "model_archived", "untraced", "tested_on_training_data", "recipe_withdrawn",
-    "reused_report", "missed_other_tests",
+    "reused_report", "missed_other_tests", "not_deployed",
 )  # fmt: skip
 
 

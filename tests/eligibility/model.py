@@ -364,6 +364,16 @@ class Model(Evidence, Monitoring):
         deployed = self.at(endpoint, "rollout", root) + self.at(endpoint, "live", root)
         return model_of(deployed[-1].version) if deployed else ""
 
+    def answer_at(self, endpoint: str, question: Question) -> Answer:
+        """Return the answer to a question that names an endpoint of its environment."""
+        deployed = self.deployed_model(endpoint, question.root)
+        answer = self.answer(question if question.model or question.version else question._replace(model=deployed))
+        if answer.reason or deployed or endpoint not in self.ever_deployed:
+            return answer
+        if question.strict:
+            return Answer("warning", answer.version)
+        return answer._replace(warnings=answer.warnings | {"not_deployed"})
+
     def status(self) -> Iterator[tuple[Served, Question]]:
         """Yield everything that is serving, and the question that `tally status` asks about it."""
         for each in self.serving:

@@ -124,11 +124,13 @@ def complete_answer(trial: Trial, question: Question, surface: str = "check") ->
 def require_equal(trial: Trial, surface: str, question: Question, found: Json) -> None:
     """Compare an answer in JSON with the node's, in every part that the JSON has."""
     expected = complete_answer(trial, question)
+    if surface == "live report":  # it shows a mismatch as a state
+        expected = expected._replace(warnings=expected.warnings - {"not_deployed"})
     yes = found.get("approved", found.get("may_run")) in (True, "yes")
     answer = expected._replace(reason=found["reason"])
     if yes:
         warnings = frozenset(each if isinstance(each, str) else each["type"] for each in found["warnings"])
-        answer = answer._replace(warnings=warnings - {"not_deployed"}, valid_until=milliseconds(found["valid_until"]))
+        answer = answer._replace(warnings=warnings, valid_until=milliseconds(found["valid_until"]))
     if "inputs" in found:
         answer = answer._replace(inputs=frozenset(each["subject"] for each in found["inputs"]))
     if "approved" in found:

@@ -245,6 +245,7 @@ class Rules(Approvals):
                 self.remove(endpoint, "observed")
             self.serve(record, "observed", step.root)
         elif step.command == "deploy start":
+            self.ever_deployed.add(endpoint)
             self.serve(record, "rollout", self.lineage.subjects[step.other].root, step.other)
         elif step.command in ("deploy activate", "deploy fail"):
             (rollout,) = self.at(endpoint, "rollout")

@@ -284,12 +284,17 @@ class Session:
         self.driver.send("preview" if preview else "status", compare)
 
     def check_endpoint(self, step: Step, random: Random) -> None:
-        """Ask about an artifact at its endpoint, where the deployed model limits the question."""
+        """Ask at an endpoint about an artifact that is serving there, and about any other."""
         model = self.model
+        asked = [(random.choice(list(ENDPOINTS)), self.random_question(random))]
         if items := [each for each in model.serving if each.how != "alias"]:
             item = random.choice(items)
-            question = Question(item.root, item.environment, model.deployed_model(item.place, item.root))
-            self.ask("check", step, Question(item.root, item.place), model.answer(question))
+            asked.append((item.place, Question(item.root, item.environment, strict=random.random() < 0.3)))
+        for endpoint, question in asked:
+            expected = self.count(model.answer_at(endpoint, question._replace(environment=ENDPOINTS[endpoint])))
+            self.ask("check", step, question._replace(environment=endpoint), expected)
+            if model.level >= 5 and random.random() < 0.2:
+                self.ask("proof", step, question._replace(environment=endpoint), expected)
 
     def check_deployment(self, step: Step, random: Random) -> None:
         """Ask whether an approved version could be deployed, without recording anything."""

@@ -104,6 +104,7 @@ class State:
         self.ended: set[str] = set()  # archived models, retired versions, closed incidents
         self.approvals: dict[tuple[str, str], Approval] = {}  # in the order of the first approval
         self.serving: list[Served] = []
+        self.ever_deployed: set[str] = set()  # the endpoints at which a deployment was started
         self.service: list[Served] = []  # all that was ever serving, except failed rollouts
         self._by_command: dict[str, list[Record]] = {}
         self.reached: Counter[str] = Counter()

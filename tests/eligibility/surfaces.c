@@ -1,8 +1,8 @@
 /* The surfaces through which the driver answers a question.
  *
  * A question is "ROOT ENVIRONMENT MODEL VERSION BASE_ROOT STRICT", with empty words for what it
- * does not name; `check` also takes an endpoint in the place of the environment. An answer is
- * "REASON VERSION EXIT_STATUS VALID_UNTIL WARNING,... INPUT,...". */
+ * does not name; `check` and `proof` also take an endpoint in the place of the environment. An
+ * answer is "REASON VERSION EXIT_STATUS VALID_UNTIL WARNING,... INPUT,...". */
 #include <inttypes.h>
 #include <jansson.h>
 #include <stdio.h>
@@ -12,6 +12,7 @@
 #include "eligibility/driver.h"
 #include "formats/event/level.h"
 #include "governance/eligibility/eligibility.h"
+#include "governance/eligibility/mismatch.h"
 #include "ledger/storage/entries.h"
 #include "report/impact_view.h"
 #include "support/ledger/paper_ledger.h"
@@ -91,6 +92,7 @@ static void ask_node(struct driver *driver, const struct asked *asked)
 
     driver_must(driver, ledger_check(driver->run.store, driver->scratch, &asked->public,
                                      asked->internal.time_ms, &answer, &driver->diag));
+    if (asked->public.strict) mismatch_refuse(&answer); /* as the client does */
     put_answer(&answer);
 }
 

@@ -20,7 +20,7 @@ from runner.release import approve, ledger, record, revoke
 from support import Cluster, check, good, run, until
 
 LIVE, CHAT = "--environment=live", "--endpoint=chat"
-INVALID, NOT_FOUND, TIMEOUT, CONFLICT, REVOKED, ABSENT, USAGE = 1, 7, 10, 13, 21, 23, 64
+INVALID, NOT_FOUND, TIMEOUT, CONFLICT, REVOKED, ABSENT, WARNING, USAGE = 1, 7, 10, 13, 21, 23, 30, 64
 FAMILY_STATUS = 7
 NUMBERS = itertools.count()
 STACK = contextlib.ExitStack()
@@ -200,6 +200,60 @@ def signals() -> None:
     until(server.family.gone, "the server ends with tally exec")
 
 
+def endings() -> None:
+    """Only a command that leaves a daemon gets a note, and only death by SIGINT is passed on as a signal."""
+    for script, status, noted in (
+        ("setsid sleep 600 &", 0, True),
+        ("sleep 600 & exit 3", 3, True),
+        ("true & wait", 0, False),
+        ("kill -INT $$", -signal.SIGINT, False),
+        ("exit 130", 130, False),
+        ("kill -TERM $$", 128 + signal.SIGTERM, False),
+    ):
+        command = Tally("exec", LIVE, "--quiet", "kept", "--", "sh", "-c", script)
+        command.ends(status)
+        check(("in the foreground" in command.text()) == noted, f"{script}: {command.text()}")
+    interrupted = Tally("exec", LIVE, "kept", "--", "sh", "-c", "echo running; exec sleep 600")
+    interrupted.prints("running")
+    interrupted.process.send_signal(signal.SIGINT)
+    interrupted.ends(-signal.SIGINT)
+
+
+def mismatches() -> None:
+    """A strict check refuses what is not deployed at its endpoint, but a running watch only reports it."""
+    place = "--endpoint=deployed"
+
+    def deploy(version: str) -> None:
+        record("deployer", f"deploy start {place} --version=assistant/{version}")
+        record("deployer", f"deploy activate {place} --root={version}")
+
+    record("admin", f"endpoint register {place} {LIVE} --kind=online")
+    approve("next")
+    cache = ("--cache=mismatches", "--max-age=1h")
+    good("tally", "check", place, "--strict", "next")  # nothing was ever deployed there
+    deploy("kept")
+    server = Server(place, "--strict", "--max-age=9s", "kept")
+    good("tally", "check", place, "--strict", *cache, "--model=assistant", "kept")
+    deploy("next")
+    untrusting = {name: value for name, value in os.environ.items() if name != "TALLY_TRUST"}
+    for command, *words in (
+        ("check", *cache, "--out=mismatch", "kept"),
+        ("check", *cache, "--cluster=tls+tcp://127.0.0.1:1", "--timeout=1", "--model=assistant", "kept"),
+        ("check", "--version=assistant/kept"),
+        ("verify", "mismatch", "kept"),
+    ):
+        for strict, status in ((["--strict"], WARNING), ([], 0)):
+            result = run("tally", command, place, "--json", *strict, *words)
+            check(result.status == status and "not_deployed" in result.out, f"{words} {strict}: {result.text}")
+    unverified = subprocess.run(["tally", "check", place, "--strict", "--quiet", "kept"], env=untrusting, check=False)
+    check(unverified.returncode == WARNING, "a check without a trust file accepts a mismatch")
+    check(run("tally", "exec", place, "--strict", "kept", "--", "true").status == WARNING, "a mismatch is started")
+    good("tally", "check", place, "--strict", "next")
+    server.prints("has no deployment of this artifact")
+    server.process.terminate()
+    server.ends(FAMILY_STATUS)
+
+
 def replicas() -> set[str]:
     """Return the replicas that the ledger has observed."""
     rows = json.loads(run("tally", "status", "--json", LIVE).out)["serving"]
@@ -230,6 +284,19 @@ def records() -> None:
         until(lambda left=left: replicas() == left, "the stop is recorded")
 
 
+def successors() -> None:
+    """In a rolling update under one name, the server that stops does not hide the other."""
+    for artifact in ("kept", "next"):
+        servers = []
+        for served in ("kept", artifact):
+            servers.append(Server(CHAT, "--key=keys/server", "--replica=shared", served))
+            servers[-1].prints("recorded the start")
+        for server, left in zip(servers, ({"shared"}, set()), strict=True):
+            server.process.terminate()
+            server.ends(FAMILY_STATUS)
+            check(replicas() == left, f"{artifact}: {replicas()}")
+
+
 def outage(cluster: Cluster) -> None:
     """Silent nodes end a watch after --max-age, and an observation delays neither start nor stop."""
     patient = Server(LIVE, "kept")
@@ -257,7 +324,7 @@ def outage(cluster: Cluster) -> None:
 
 with ledger(nodes=1) as running, STACK:
     approve("kept")
-    for case in (starts, links, stops, signals, records):
+    for case in (starts, links, stops, signals, endings, mismatches, records, successors):
         case()
         print("ok:", case.__name__, flush=True)
     outage(running)

@@ -13,7 +13,7 @@ from pathlib import Path
 from runner.http_api import Client, sandbox, serve, token
 from support import check, good, run
 
-INVALID, NOT_APPROVED, REVOKED, UNKNOWN = 1, 20, 21, 23
+INVALID, NOT_APPROVED, REVOKED, UNKNOWN, WARNING = 1, 20, 21, 23, 30
 TUNED = "openai:ft:gpt-4o-mini:acme::abc"
 OTHER = "openai:ft:gpt-4o-mini:acme::xyz"
 REGISTER = "register --key=alice --base=mini"
@@ -129,6 +129,23 @@ def the_api_agrees():
         gate.ask("/v1/check", {**question, "hosted": "gpt-4o"}, 400)
 
 
+def an_endpoint_knows_what_is_deployed():
+    place, plain = "--endpoint=support", "openai:ft:gpt-4o-mini:acme::plain"
+    tally(f"endpoint register --key=alice {place} --environment=production --kind=online")
+    tally(f"{REGISTER} --model=scorer --version=plain --hosted={plain}")
+    approve("scorer/plain")
+    tally(f"deploy start --key=carol {place} --version=scorer/1")
+    for status, identifier, files in ((0, TUNED, "never"), (WARNING, plain, "")):
+        for prompts in (files, "--any-prompt"):
+            expect(status, f"check {place} --strict --hosted={identifier} {prompts}")
+    secret = token("strict", "gate")
+    with serve("--tokens=tokens") as address:
+        question = {"endpoint": "support", "hosted": plain}
+        for strict, status in ((False, 200), (True, 422)):
+            result = Client(address, secret).ask("/v1/check", {**question, "strict": strict}, status).json()
+            check([one["type"] for one in result["answer"]["warnings"]] == ["not_deployed"], result)
+
+
 def a_revocation_follows_the_identifier():
     tally(f"{REGISTER} --model=scorer --version=2 --hosted={TUNED} always")
     approve("scorer/2")
@@ -161,6 +178,7 @@ def main():
         approvers_are_warned()
         registrations_cannot_pose()
         the_api_agrees()
+        an_endpoint_knows_what_is_deployed()
         a_revocation_follows_the_identifier()
 
 

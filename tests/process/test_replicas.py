@@ -117,6 +117,9 @@ def mismatch(ledger: Ledger) -> None:
     ledger.by("deployer", "deploy activate --endpoint=e --root=v1")
     good("tally", "status", "--strict")
     ledger.by("deployer", "observe --endpoint=e --method=files --root=v2")
+    for version, status in (("1", 0), ("2", WARNING)):
+        result = run("tally", "check", "--endpoint=e", "--strict", "--version=m/" + version)
+        check(result.status == status, result.text)
     result = run("tally", "status", "--strict")
     check(result.status == WARNING and "not deployed there" in result.out, result.text)
 

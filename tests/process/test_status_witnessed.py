@@ -148,6 +148,9 @@ def test_endpoint_proof(log):
     good("tally", "verify", "--endpoint=scoring", "scoring.status", "one")
     verify(0, "scoring.status one")
     check(log.get(path.replace("scoring", "later")).status == 503, "an endpoint that is not registered yet")
+    record("deployer", "deploy start --endpoint=scoring --version=scorer/one")
+    expect(30, "--endpoint=scoring --strict --out=mismatch two")  # it waits for the tile server
+    check(run("tally", "verify", "--endpoint=scoring", "--strict", "mismatch", "two").status == 30, "a strict yes")
 
 
 def test_node_without_proof(cluster):

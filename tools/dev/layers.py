@@ -33,11 +33,11 @@ MAY = {
     "lib/governance/proof": {"crypto", "state_tree", "event", "record", "policy", "receipt", "note", "state", "authority", "eligibility"},
     "lib/governance/rules": {"crypto", "event", "record", "policy", "receipt", "state", "authority", "eligibility"},
     "lib/wire": {"crypto", "merkle", "note"},
-    "lib/client": {"crypto", "merkle", "note", "event", "record", "receipt", "proof", "wire"},
+    "lib/client": {"crypto", "merkle", "note", "event", "record", "receipt", "eligibility", "proof", "wire"},
     "lib/client/documents": {"crypto", "note", "event", "wire"},
     "lib/client/workflow": {"documents", "crypto", "merkle", "note", "artifact", "event", "record", "policy", "client"},
     "lib/client/recorder": {"crypto", "note", "event", "record", "receipt", "client"},
-    "lib/client/gate": {"crypto", "note", "artifact", "event", "receipt", "proof", "wire", "client", "workflow"},
+    "lib/client/gate": {"crypto", "note", "artifact", "event", "receipt", "eligibility", "proof", "wire", "client", "workflow"},
     "lib/client/watch": {"crypto", "note", "event", "receipt", "wire", "client", "gate"},
     "lib/config": {"policy", "event"},  # a policy as YAML
     "lib/include": set(),

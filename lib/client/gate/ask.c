@@ -9,6 +9,7 @@
 #include "client/gate/witnessed.h"
 #include "formats/event/level.h"
 #include "formats/receipt/trust_memo.h"
+#include "governance/eligibility/mismatch.h"
 
 enum {
     PAUSE_MS_FIRST = 10, /* between rounds; it doubles each time */
@@ -260,6 +261,11 @@ static enum tally_err take_witnessed_yes(const struct asking *asking, struct rou
     if (memory->is_reversed != NULL && memory->is_reversed(memory->context, witnessed))
         return witnessed_not_yet(asking->trust,
                                  "the newest cosigned checkpoint is older than a cached no",
+                                 &round->why);
+    if (asking->asked->strict &&
+        mismatch_is_warned(&witnessed->answer) != mismatch_is_warned(round->reply.answer))
+        return witnessed_not_yet(asking->trust,
+                                 "the tile server disagrees on whether it is deployed there",
                                  &round->why);
     if (!asking->keeps_proof) gate_result_add_details(witnessed, &round->reply);
     return TALLY_OK;

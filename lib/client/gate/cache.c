@@ -14,6 +14,7 @@
 #include "base/os/file.h"
 #include "crypto/hash.h"
 #include "formats/receipt/receipt.h"
+#include "governance/eligibility/mismatch.h"
 
 enum {
     HEX_SIZE = 2 * TALLY_HASH_BYTES + 1,
@@ -287,8 +288,10 @@ static enum tally_err store(struct slot *slot, struct gate_result *live,
     if (yes && superseded == NEWER &&
         check_not_reversed(slot, slot->superseded, live, diag) != TALLY_OK)
         return TALLY_E_STALE;
-    /* An unusable file may have been a no. */
-    if (!yes || newest == UNUSABLE) err = remove_each_yes(slot, why);
+    /* An unusable file may have been a no, and the caller of a strict check gets one. */
+    if (!yes || newest == UNUSABLE ||
+        (slot->question->strict && mismatch_is_warned(&live->answer)))
+        err = remove_each_yes(slot, why);
     if (err == TALLY_OK && !outdated) err = file_write(slot->newest, proof, 0644, why);
     if (err == TALLY_OK && !outdated && yes) err = file_write(slot->yes, proof, 0644, why);
     if (err == TALLY_OK && !outdated && !yes && slot->question->weights_count > 0)

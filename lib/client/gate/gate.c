@@ -78,9 +78,9 @@ static enum tally_err decide(const void *context, const struct tally_gate *gate,
                                : gate_ask(cluster, gate, question, &none, ret_result, diag);
 }
 
-enum tally_err gate_check(struct cluster cluster, const struct tally_gate *gate,
-                          const struct tally_question *question,
-                          struct tally_gate_result **ret_result, struct tally_diag *diag)
+enum tally_err gate_confirm(struct cluster cluster, const struct tally_gate *gate,
+                            const struct tally_question *question,
+                            struct tally_gate_result **ret_result, struct tally_diag *diag)
 {
     const struct gate_source source = {decide, &cluster, .has_nodes = true};
     struct tally_question asked = *question;
@@ -94,6 +94,16 @@ enum tally_err gate_check(struct cluster cluster, const struct tally_gate *gate,
 
     if (err == TALLY_OK) err = gate_prompts_decide(source, gate, &asked, &result, diag);
     if (err == TALLY_OK) *ret_result = &result->public;
+    return err;
+}
+
+enum tally_err gate_check(struct cluster cluster, const struct tally_gate *gate,
+                          const struct tally_question *question,
+                          struct tally_gate_result **ret_result, struct tally_diag *diag)
+{
+    const enum tally_err err = gate_confirm(cluster, gate, question, ret_result, diag);
+
+    if (err == TALLY_OK) gate_result_refuse_mismatch((struct gate_result *)*ret_result);
     return err;
 }
 

@@ -12,6 +12,12 @@ TALLY_NODISCARD enum tally_err gate_check(struct cluster cluster, const struct t
                                           const struct tally_question *question,
                                           struct tally_gate_result **ret_result,
                                           struct tally_diag *diag);
+/* The same for a running watch, to which a mismatch is only a warning even if it is strict. */
+TALLY_NODISCARD enum tally_err gate_confirm(struct cluster cluster,
+                                            const struct tally_gate *gate,
+                                            const struct tally_question *question,
+                                            struct tally_gate_result **ret_result,
+                                            struct tally_diag *diag);
 
 /* Turns a no from tally_client_answer() into an unverified result, and removes every cached yes
  * for its artifact and environment. It takes over `no`, even if it fails. Errors: TALLY_E_IO (a

@@ -34,6 +34,8 @@ enum tally_err tally_gate_verify(const struct tally_gate *gate, const void *proo
         gate_prompts_decide((struct gate_source){.decide = decide, .context = &bytes}, gate,
                             question, &result, diag);
 
-    if (err == TALLY_OK) *ret_result = &result->public;
-    return err;
+    if (err != TALLY_OK) return err;
+    gate_result_refuse_mismatch(result);
+    *ret_result = &result->public;
+    return TALLY_OK;
 }

@@ -6,6 +6,7 @@
 #include "base/text/inert.h"
 #include "formats/event/level.h"
 #include "formats/receipt/receipt.h"
+#include "governance/eligibility/mismatch.h"
 #include "governance/proof/status_members.h"
 
 void gate_reply_free(struct gate_reply *reply)
@@ -114,6 +115,13 @@ void gate_result_doubt(struct gate_result *result, enum tally_err defect, const 
     (void)inert_copy(bytes_of(text, strlen(text)), false, text);
 }
 
+void gate_result_refuse_mismatch(struct gate_result *result)
+{
+    if (!result->question.strict) return;
+    mismatch_refuse(&result->answer);
+    if (result->status != NULL) status_refuse_mismatch(result->status);
+}
+
 static void take_reply(struct gate_result *result, struct gate_reply *reply)
 {
     gate_reply_free(&result->reply);
@@ -183,11 +191,15 @@ enum tally_err gate_result_of_proof(const struct tally_question *question,
     if (err != TALLY_OK) return err;
     err = gate_result_keep_proof(to, proof);
     if (err == TALLY_OK) err = verify(to, reply, trust, memo, now_ms, diag);
+    if (err == TALLY_OK) to->answer = *to->status->details;
+    /* Like the endpoint's lookups, a mismatch is the node's statement below this level. */
+    if (err == TALLY_OK && to->status->feature_level < LEVEL_ENDPOINTS && reply != NULL &&
+        to->question.check.endpoint != NULL && mismatch_is_warned(reply))
+        err = mismatch_warn(to->question.check.endpoint, NULL, to->arena, &to->answer);
     if (err != TALLY_OK) {
         gate_result_free(to);
         return err;
     }
-    to->answer = *to->status->details;
     to->public.status = to->status;
     to->public.age_ms = now_ms > to->status->time_ms ? now_ms - to->status->time_ms : 0;
     if (question->check.manifest_root == NULL && !gate_is_yes(to) &&

@@ -69,6 +69,8 @@ TALLY_NODISCARD enum tally_err gate_result_of_proof(const struct tally_question 
 
 /* Marks a result as unverified. */
 void gate_result_doubt(struct gate_result *result, enum tally_err defect, const char *why);
+/* If the question is strict, applies mismatch_refuse() to the answer and its proven status. */
+void gate_result_refuse_mismatch(struct gate_result *result);
 /* Attaches a copy of a proof. Errors: TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err gate_result_keep_proof(struct gate_result *result,
                                                       struct bytes proof);

@@ -1,6 +1,6 @@
 /* The threads of a watch. A turn at a node has three steps:
  *   1. Ask for the answer in the node's own state.
- *   2. Confirm the yes with tally_gate_check().
+ *   2. Confirm the yes with gate_confirm().
  *   3. Have the node hold a check until the turn ends.
  * The first and the last step can only end the watch; their yes confirms nothing. */
 #include <stdlib.h>
@@ -195,7 +195,8 @@ static bool confirm(struct turns *turns)
 
     client_set_terms(turns->client, (struct client_terms){LEASE_TURN_MS, true});
     const enum tally_err err =
-        tally_gate_check(turns->client, &gate, &watch->question, &result, &why);
+        gate_confirm((struct cluster){&cluster_client_calls, turns->client}, &gate,
+                     &watch->question, &result, &why);
 
     uncache_if_ended(watch, &gate);
     buffer_release(trust);
@@ -272,7 +273,7 @@ static void ask_own_state(struct turns *turns)
 
     question.check.proof = false;
     client_set_terms(turns->client, (struct client_terms){ANSWER_MS, false});
-    if (tally_client_answer(turns->client, &question, &answer, NULL) != TALLY_OK) return;
+    if (client_answer(turns->client, &question, &answer, NULL) != TALLY_OK) return;
     pthread_mutex_lock(&watch->lock);
     const bool later = lease_precedes(&watch->lease, answer->check.size);
 
@@ -323,7 +324,7 @@ static void listen_once(struct turns *turns, uint32_t wait_ms)
             learn_members(turns, result->response.member_urls);
     } else if (err == TALLY_E_MALFORMED) {
         turns->has_others = true;
-        err = tally_client_answer(turns->client, &request.question, &answer, NULL);
+        err = client_answer(turns->client, &request.question, &answer, NULL);
     }
     if (err != TALLY_OK) return;
     if (answer->check.answer != TALLY_OK) take_no(turns->watch, answer);

@@ -2,6 +2,14 @@
 
 #include <stdio.h>
 
+#include "formats/event/hosted.h"
+#include "formats/event/level.h"
+#include "governance/eligibility/hosted.h"
+#include "governance/state/endpoint_index.h"
+#include "governance/state/governance.h"
+#include "governance/state/hosted_index.h"
+#include "governance/state/registration.h"
+
 bool mismatch_is(const struct endpoint *endpoint, bool ever_deployed, const struct served *item)
 {
     return ever_deployed && item->how == SERVED_OBSERVED &&
@@ -9,21 +17,91 @@ bool mismatch_is(const struct endpoint *endpoint, bool ever_deployed, const stru
            endpoint_find(endpoint, SERVED_ROLLOUT, &item->manifest_root) == NULL;
 }
 
+/* Any prompt stands for the approved versions of its hosted model. */
+static enum tally_err find_deployed_prompt(const struct entries *entries,
+                                           const struct eligibility_question *question,
+                                           const char **ret_model)
+{
+    struct names versions = {.count = 0};
+    enum tally_err err = hosted_index_get(entries, &question->hosted[HOSTED_ASKS_DIGEST],
+                                          question->environment, &versions);
+
+    for (uint32_t i = 0; i < versions.count && err == TALLY_OK && *ret_model == NULL; i++) {
+        struct registration version;
+
+        err = registration_get(entries, versions.items[i], &version);
+        if (err == TALLY_OK)
+            err = endpoint_index_model(entries, question->endpoint, &version.root, ret_model);
+    }
+    return err;
+}
+
+enum tally_err mismatch_would_be(const struct entries *entries,
+                                 const struct eligibility_question *question,
+                                 bool *ret_mismatch)
+{
+    const struct eligibility_question read = hosted_question(question);
+    const struct served item = {.how = SERVED_OBSERVED, .manifest_root = read.root};
+    const char *model = NULL;
+    struct governance governance;
+    struct endpoint endpoint;
+
+    *ret_mismatch = false;
+    if (read.endpoint == NULL) return TALLY_OK;
+    enum tally_err err = governance_get(entries, &governance);
+
+    if (err != TALLY_OK) return err;
+    if (governance.level < LEVEL_ENDPOINTS) {
+        err = endpoint_get(entries, read.endpoint, &endpoint);
+        *ret_mismatch = err == TALLY_OK && mismatch_is(&endpoint, true, &item);
+        return err;
+    }
+    /* The index has a model exactly for the artifacts that are live or being rolled out. */
+    err = read.any_prompt ? find_deployed_prompt(entries, &read, &model)
+                          : endpoint_index_model(entries, read.endpoint, &read.root, &model);
+    *ret_mismatch = err == TALLY_OK && model == NULL;
+    return err;
+}
+
 enum tally_err mismatch_warn(const char *endpoint, const struct served *item,
                              struct arena *arena, struct tally_answer *answer)
 {
+    if (item == NULL && answer->check.answer != TALLY_OK &&
+        answer->check.answer != TALLY_E_WARNING)
+        return TALLY_OK;
+    const char *text = item != NULL ? MISMATCH_TEXT
+                                    : " has no deployment of this artifact; check the "
+                                      "artifact, or run 'tally deploy start'";
     const char *earlier = answer->check.warning, *separator = earlier[0] == '\0' ? "" : "; ";
     const size_t at = strlen(earlier) + strlen(separator), count = answer->warnings_count;
-    const size_t size = at + strlen(endpoint) + sizeof MISMATCH_TEXT;
+    const size_t size = at + strlen(endpoint) + strlen(text) + 1;
     struct tally_warning *warnings = arena_zalloc(arena, count + 1, sizeof *warnings);
     char *joined = arena_alloc(arena, size);
 
     if (warnings == NULL || joined == NULL) return TALLY_E_NO_MEMORY;
-    (void)snprintf(joined, size, "%s%s%s" MISMATCH_TEXT, earlier, separator, endpoint);
+    (void)snprintf(joined, size, "%s%s%s%s", earlier, separator, endpoint, text);
     for (size_t i = 0; i < count; i++) warnings[i] = answer->warnings[i];
-    warnings[count] = (struct tally_warning){MISMATCH_WARNING, joined + at, item->index};
+    warnings[count] =
+        (struct tally_warning){MISMATCH_WARNING, joined + at, item == NULL ? 0 : item->index};
     answer->warnings = warnings;
     answer->warnings_count = count + 1;
     answer->check.warning = joined;
     return TALLY_OK;
+}
+
+bool mismatch_is_warned(const struct tally_answer *answer)
+{
+    for (size_t i = 0; i < answer->warnings_count; i++)
+        if (strcmp(answer->warnings[i].type, MISMATCH_WARNING) == 0) return true;
+    return false;
+}
+
+void mismatch_refuse(struct tally_answer *answer)
+{
+    if (answer->check.answer != TALLY_OK || !mismatch_is_warned(answer)) return;
+    answer->check.answer = TALLY_E_WARNING;
+    answer->check.why = "the artifact is approved, but it is not deployed at this endpoint, "
+                        "which fails a strict check";
+    answer->reason = "warning";
+    answer->valid_until_ms = 0;
 }

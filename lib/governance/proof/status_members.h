@@ -12,14 +12,16 @@
 #include "formats/receipt/trust_memo.h"
 #include "governance/state/entry.h"
 
-/* As tally_status_verify_at(), but with outside witnesses assumed present. `memo` only saves
- * time, and may be NULL. */
+/* As tally_status_verify_at(), but with outside witnesses assumed present, and without
+ * status_refuse_mismatch(). `memo` only saves time, and may be NULL. */
 TALLY_NODISCARD enum tally_err status_verify_members(struct trust_memo *memo,
                                                      struct bytes trust, struct bytes proof,
                                                      const struct tally_question *question,
                                                      uint64_t now_ms,
                                                      struct tally_status **ret_status,
                                                      struct tally_diag *diag);
+/* Applies mismatch_refuse() to the answer of a verified proof. */
+void status_refuse_mismatch(struct tally_status *status);
 /* The entries of a verified proof. They borrow from `status`; reading one that the proof lacks
  * is TALLY_E_PROOF. */
 struct entries status_proven_entries(struct tally_status *status, struct tally_diag *diag);

@@ -5,8 +5,10 @@
 #include "crypto/hash.h"
 #include "formats/receipt/receipt.h"
 #include "formats/record/record.h"
+#include "governance/eligibility/mismatch.h"
 #include "governance/proof/status.h"
 #include "governance/proof/status_members.h"
+#include "governance/state/endpoint_index.h"
 #include "governance/state/governance.h"
 #include "governance/state/shown.h"
 #include "governance/state/subject.h"
@@ -187,6 +189,30 @@ static enum tally_err not_covered(const struct entries *entries,
     return TALLY_E_MISMATCH;
 }
 
+/* The marker is only the prover's statement, so the entries must confirm it. */
+static enum tally_err warn_of_mismatch(struct entries entries,
+                                       const struct eligibility_question *question,
+                                       struct tally_answer *answer)
+{
+    bool mismatch = false;
+
+    if (question->endpoint == NULL) return TALLY_OK;
+    entries.diag = NULL;
+    enum tally_err err = endpoint_index_read_marker(&entries, question->endpoint);
+
+    if (err == TALLY_E_PROOF) return TALLY_OK;
+    if (err == TALLY_OK) err = mismatch_would_be(&entries, question, &mismatch);
+    return mismatch ? mismatch_warn(question->endpoint, NULL, entries.arena, answer) : err;
+}
+
+void status_refuse_mismatch(struct tally_status *status)
+{
+    struct tally_answer *answer = &((struct checked *)status)->found.eligibility.answer;
+
+    mismatch_refuse(answer);
+    status->answer = answer->check;
+}
+
 static enum tally_err answer(struct checked *checked, const struct tally_question *asked,
                              uint64_t now_ms, struct tally_diag *diag)
 {
@@ -207,6 +233,7 @@ static enum tally_err answer(struct checked *checked, const struct tally_questio
     if (err == TALLY_OK) err = check_members(checked, governance.members, diag);
     if (err == TALLY_OK) err = status_resolve(&entries, &question);
     if (err == TALLY_OK) err = status_find(&entries, &question, found);
+    if (err == TALLY_OK) err = warn_of_mismatch(entries, &question, &found->eligibility.answer);
     if (err == TALLY_E_PROOF) return not_covered(&entries, question);
     if (err == TALLY_OK) err = check_not_ended(&entries, question, found, now_ms);
     if (err != TALLY_OK) return err == TALLY_E_CORRUPT ? TALLY_E_MALFORMED : err;
@@ -285,8 +312,12 @@ enum tally_err tally_status_verify_at(const void *trust, size_t trust_size, cons
                                       uint64_t now_ms, struct tally_status **ret_status,
                                       struct tally_diag *diag)
 {
-    return verify((struct receipt_verifier){.trust = bytes_of(trust, trust_size)},
-                  bytes_of(proof, proof_size), question, now_ms, ret_status, diag);
+    const enum tally_err err =
+        verify((struct receipt_verifier){.trust = bytes_of(trust, trust_size)},
+               bytes_of(proof, proof_size), question, now_ms, ret_status, diag);
+
+    if (err == TALLY_OK && question->strict) status_refuse_mismatch(*ret_status);
+    return err;
 }
 
 enum tally_err tally_status_verify(const void *trust, size_t trust_size, const void *proof,

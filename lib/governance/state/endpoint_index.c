@@ -65,6 +65,19 @@ enum tally_err endpoint_index_model(const struct entries *entries, const char *e
     return err;
 }
 
+enum tally_err endpoint_index_read_marker(const struct entries *entries, const char *endpoint)
+{
+    static const struct tally_hash zeros;
+    const char *unused;
+
+    return get(entries, endpoint, &zeros, &unused);
+}
+
+void endpoint_index_artifacts_prefix(const char *endpoint, struct entry_key *ret_key)
+{
+    entry_key_make('E', endpoint, strlen(endpoint) + 1, ret_key);
+}
+
 enum tally_err endpoint_index_register(const struct entries *entries, const char *endpoint,
                                        const char *environment)
 {

@@ -185,7 +185,7 @@ struct tally_same_weights {
 /* Asks a node whether an artifact may run. A no is a result, not an error. Use a `fresh` client
  * to be sure that the answer reflects the latest events. A question about an endpoint at which
  * the artifact is deployed is limited to the deployed model, unless it names a model or a
- * version.
+ * version. If the artifact would be a mismatch there, a yes has the warning "not_deployed".
  *
  * Errors:
  *   TALLY_E_NOT_FOUND  The environment, endpoint or version is not registered.

@@ -53,6 +53,8 @@ tally_watch_open(const struct tally_watch_options *options, const struct tally_g
  * with tally_gate_result_free(). With TALLY_OK, `diag` is "" or a note for the operator: the
  * yes cannot be confirmed at the moment, a node misbehaves, or that has ended.
  *
+ * The warning "not_deployed" never ends a watch, even if its question is strict.
+ *
  * Errors:
  *   TALLY_E_STALE    The yes has reached its `valid_until_ms`, and no node answered within
  *                    two more seconds.

@@ -148,3 +148,10 @@ def test_versions_are_added_to_an_endpoint_and_removed(people, ledger, tmp_path)
         tally_ledger.check_proof(proof, folders["left"], endpoint="other")
     people.deployer.remove_version("left/1", endpoint="shared")
     assert deployed() == ["", "model/right"]
+    assert ledger.check(folders["right"], endpoint="shared", strict=True).approved
+    answer = ledger.check(folders["left"], endpoint="shared", proof=True)
+    assert answer.approved
+    assert [one.type for one in answer.warnings] == ["not_deployed"]
+    strict = {"endpoint": "shared", "strict": True}
+    assert ledger.check(folders["left"], **strict).reason == "warning"
+    assert tally_ledger.check_proof(answer.proof, folders["left"], **strict).reason == "warning"

@@ -1,8 +1,11 @@
 /* Answers a client's question whether an artifact may run, with or without a status proof. */
 #include "ledger/answers/check.h"
 
+#include "formats/event/event_types.h"
 #include "formats/event/level.h"
+#include "governance/eligibility/mismatch.h"
 #include "governance/proof/status.h"
+#include "governance/state/endpoint_index.h"
 #include "governance/state/governance.h"
 #include "governance/state/serving.h"
 #include "ledger/answers/consistent.h"
@@ -92,9 +95,56 @@ static enum tally_err resolve(const struct entries *entries, const struct entrie
     return err == TALLY_OK ? eligibility_environment(entries, to->environment) : err;
 }
 
+/* ---- mismatches ---- */
+
+enum tally_err check_ever_deployed(struct store *store, const struct entries *stored,
+                                   const char *endpoint, bool *ret_ever)
+{
+    enum tally_err err = TALLY_OK;
+    uint64_t from = 0;
+
+    *ret_ever = false;
+    while (!*ret_ever && err == TALLY_OK) {
+        struct locator locator;
+        uint64_t index = 0;
+        uint32_t count = 0;
+
+        err = ledger_read_list(store, endpoint, EVENT_DEPLOYMENT_STARTED, from, UINT64_MAX, 1,
+                               &index, &count, &from, stored->diag);
+        if (err != TALLY_OK || count == 0) break;
+        err = locators_get(stored, index, &locator);
+        *ret_ever = err == TALLY_OK && locator.allowed;
+    }
+    return err;
+}
+
+/* Whatever a verifier needs for the same warning is read through `provable`. */
+static enum tally_err warn_of_mismatch(struct store *store, const struct entries *entries,
+                                       const struct entries *provable,
+                                       const struct eligibility_question *question,
+                                       struct tally_answer *answer)
+{
+    struct governance governance;
+    bool mismatch = false;
+
+    if (question->endpoint == NULL) return TALLY_OK;
+    enum tally_err err = governance_get(entries, &governance);
+
+    if (err != TALLY_OK) return err;
+    const bool indexed = governance.level >= LEVEL_ENDPOINTS;
+
+    err = mismatch_would_be(indexed ? provable : entries, question, &mismatch);
+    if (mismatch) err = check_ever_deployed(store, entries, question->endpoint, &mismatch);
+    if (!mismatch) return err;
+    if (indexed) err = endpoint_index_read_marker(provable, question->endpoint);
+    return err == TALLY_OK ? mismatch_warn(question->endpoint, NULL, entries->arena, answer)
+                           : err;
+}
+
 /* ---- without a proof ---- */
 
 struct asking {
+    struct store *store;
     const struct tally_question *asked; /* NULL: `question` is complete */
     struct eligibility_question question;
     uint64_t now_ms;
@@ -113,6 +163,8 @@ static enum tally_err read_answer(const struct entries *entries, const struct ap
     if (asking->asked != NULL) err = resolve(entries, entries, asking->asked, question);
     question->time_ms = asking->now_ms > applied->time_ms ? asking->now_ms : applied->time_ms;
     if (err == TALLY_OK) err = eligibility_answer(entries, question, &found);
+    if (err == TALLY_OK && asking->asked != NULL)
+        err = warn_of_mismatch(asking->store, entries, entries, question, &found.answer);
     if (err != TALLY_OK) return err;
     *asking->answer = found.answer;
     asking->answer->check.size = applied->size;
@@ -144,7 +196,8 @@ enum tally_err ledger_check_until(struct store *store, struct arena *arena,
                                   struct tally_answer *ret_answer, uint64_t *ret_changes_ms,
                                   struct tally_diag *diag)
 {
-    struct asking asking = {.asked = question, .now_ms = now_ms, .answer = ret_answer};
+    struct asking asking = {
+        .store = store, .asked = question, .now_ms = now_ms, .answer = ret_answer};
     const enum tally_err err = consistent_read(store, arena, read_answer, &asking, diag);
 
     *ret_changes_ms = asking.changes_ms;
@@ -154,6 +207,7 @@ enum tally_err ledger_check_until(struct store *store, struct arena *arena,
 /* ---- with a proof ---- */
 
 struct proving {
+    struct store *store;
     const struct tally_question *asked;
     uint64_t checkpoint_ms;
     struct status_notes notes;
@@ -175,6 +229,9 @@ static enum tally_err read_proven(const struct entries *stored, const struct app
     err = resolve(stored, &noted, proving->asked, &question);
     question.time_ms = proving->checkpoint_ms;
     if (err == TALLY_OK) err = status_find(&noted, &question, &proving->found);
+    if (err == TALLY_OK)
+        err = warn_of_mismatch(proving->store, stored, &noted, &question,
+                               &proving->found.eligibility.answer);
     /* A verifier that asks about the environment does not know the model that is deployed at
      * the endpoint, so the proof must also answer the question without it. */
     if (err == TALLY_OK && question.model != NULL &&
@@ -199,6 +256,7 @@ enum tally_err ledger_prove_check(struct store *store, struct state_tree *state_
 
     if (proving != NULL) err = locators_get(&stored, size - 1, &locator);
     if (err != TALLY_OK) return err;
+    proving->store = store;
     proving->asked = question;
     proving->checkpoint_ms = locator.time_ms;
     err = consistent_read(store, arena, read_proven, proving, diag);

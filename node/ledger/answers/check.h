@@ -25,6 +25,12 @@ TALLY_NODISCARD enum tally_err check_model_of(const struct entries *entries,
                                               const struct served *served,
                                               const char **ret_model);
 
+/* Does the endpoint have an allowed deployment.started event?
+ * Errors: those of ledger_read_list() and of the entries. */
+TALLY_NODISCARD enum tally_err check_ever_deployed(struct store *store,
+                                                   const struct entries *stored,
+                                                   const char *endpoint, bool *ret_ever);
+
 /* Answer from a consistent state, at question->time_ms or the time of the newest record,
  * whichever is later. The answer lives in `arena`. Errors: as consistent_read(). */
 TALLY_NODISCARD enum tally_err check_answer(struct store *store, struct arena *arena,

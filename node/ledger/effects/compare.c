@@ -167,7 +167,7 @@ static enum tally_err read_side(const struct sides *sides, const struct entry_ke
             options->ever_deployed(options->context, ret_side->place.subject);
         return TALLY_OK;
     }
-    return place_ever_deployed(pairs->store, &sides->stored, &ret_side->place,
+    return check_ever_deployed(pairs->store, &sides->stored, ret_side->place.subject,
                                &ret_side->ever_deployed);
 }
 

@@ -1,10 +1,7 @@
 #include "ledger/effects/place.h"
 
 #include "crypto/hash.h"
-#include "formats/event/event_types.h"
 #include "ledger/answers/check.h"
-#include "ledger/ledger.h"
-#include "ledger/storage/locators.h"
 
 /* `name` holds the model, the environment and the alias, each followed by a zero. */
 static enum tally_err read_alias(const struct entries *entries, struct bytes name,
@@ -68,25 +65,4 @@ const struct served *place_find(const struct place *place, const struct served *
             return item;
     }
     return NULL;
-}
-
-enum tally_err place_ever_deployed(struct store *store, const struct entries *stored,
-                                   const struct place *place, bool *ret_ever)
-{
-    enum tally_err err = TALLY_OK;
-    uint64_t from = 0;
-
-    *ret_ever = false;
-    while (!*ret_ever && err == TALLY_OK) {
-        struct locator locator;
-        uint64_t index = 0;
-        uint32_t count = 0;
-
-        err = ledger_read_list(store, place->subject, EVENT_DEPLOYMENT_STARTED, from,
-                               UINT64_MAX, 1, &index, &count, &from, stored->diag);
-        if (err != TALLY_OK || count == 0) break;
-        err = locators_get(stored, index, &locator);
-        *ret_ever = err == TALLY_OK && locator.allowed;
-    }
-    return err;
 }

@@ -6,7 +6,6 @@
 #include <tally/eligibility.h>
 
 #include "governance/state/serving.h"
-#include "store/store.h"
 
 /* The tags with which the keys of places begin. */
 static const char place_tags[] = "dj";
@@ -25,10 +24,5 @@ TALLY_NODISCARD enum tally_err place_read(const struct entries *entries,
 struct tally_serving place_item(const struct place *place, const struct served *served);
 /* The place's item with the state, the artifact and the label of `like`, or NULL. */
 const struct served *place_find(const struct place *place, const struct served *like);
-/* Does the endpoint have an allowed deployment.started event?
- * Errors: those of ledger_read_list() and of the entries. */
-TALLY_NODISCARD enum tally_err place_ever_deployed(struct store *store,
-                                                   const struct entries *stored,
-                                                   const struct place *place, bool *ret_ever);
 
 #endif

@@ -1,7 +1,9 @@
 /* Reports and proves how many records are about a subject, and which. */
 #include "crypto/hash.h"
 #include "formats/event/level.h"
+#include "governance/eligibility/mismatch.h"
 #include "governance/proof/status.h"
+#include "governance/state/endpoint_index.h"
 #include "governance/state/governance.h"
 #include "ledger/answers/proven.h"
 #include "ledger/replay/replay_internal.h"
@@ -72,6 +74,29 @@ enum tally_err replay_prove_stories(struct ledger_replay *replay, const char *co
     return err == TALLY_OK ? prove(replay, notes, arena, ret_extra, diag) : err;
 }
 
+static bool note_found(void *found, struct bytes key, struct bytes value)
+{
+    (void)key, (void)value;
+    *(bool *)found = true;
+    return false;
+}
+
+/* A replay has no lists of records. Every artifact that was deployed at LEVEL_ENDPOINTS keeps
+ * an entry in the endpoint's index, so only a history that ended before is missed. */
+static enum tally_err mark_mismatch(struct store *store, const struct entries *entries,
+                                    const struct eligibility_question *question)
+{
+    bool mismatch = false, ever_deployed = false;
+    struct entry_key prefix;
+    enum tally_err err = mismatch_would_be(entries, question, &mismatch);
+
+    if (!mismatch) return err;
+    endpoint_index_artifacts_prefix(question->endpoint, &prefix);
+    err = store_scan_back(store, STORE_STATE, bytes_of(prefix.data, prefix.size), note_found,
+                          &ever_deployed, entries->diag);
+    return ever_deployed ? endpoint_index_read_marker(entries, question->endpoint) : err;
+}
+
 enum tally_err replay_prove_answer(struct ledger_replay *replay,
                                    const struct eligibility_question *question,
                                    struct arena *arena, struct proof_extra *ret_extra,
@@ -91,6 +116,7 @@ enum tally_err replay_prove_answer(struct ledger_replay *replay,
     const struct entries entries = status_entries(notes, arena, diag);
     err = status_resolve(&entries, &now);
     if (err == TALLY_OK) err = status_find(&entries, &now, &answer);
+    if (err == TALLY_OK) err = mark_mismatch(replay->store, &entries, &now);
     /* The model may be that of an endpoint, which a verifier may not know. */
     if (err == TALLY_OK && now.model != NULL && now.version == NULL) {
         now.model = NULL;

@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "formats/event/level.h"
+#include "governance/eligibility/mismatch.h"
 #include "governance/proof/status.h"
 #include "governance/state/governance.h"
 #include "governance/state/serving.h"
@@ -29,6 +30,9 @@ static const char *const environments[ENDPOINTS] = {"production", "staging", "pr
 static struct stage_run run;
 static struct tally_hash roots[ROOTS], transitions[VERSIONS][2];
 
+/* The newest feature level at which something was deployed at each endpoint, or 0. */
+static uint32_t deployed_level[ENDPOINTS];
+
 static void must(struct fixture_spec spec)
 {
     ck_assert(ledger_run_event(&run.run, &spec, NULL)->allowed);
@@ -38,6 +42,7 @@ static void must(struct fixture_spec spec)
 static void open_level(uint32_t level)
 {
     stage_run_open_level(&run, level);
+    memset(deployed_level, 0, sizeof deployed_level);
     for (int i = 0; i < ROOTS; i++) roots[i] = fixture_hash(1 + (uint64_t)i);
     must((struct fixture_spec){
         .type = EVENT_MODEL_CREATED, .subject = "model/n", .who = FIXTURE_AUTHOR});
@@ -154,6 +159,29 @@ static const char *verify(struct bytes proof, struct tally_check_query query)
     return text;
 }
 
+/* Does the proof warn of a mismatch? A strict question must get a no exactly then. */
+static bool warns(struct bytes proof, struct tally_check_query query)
+{
+    const struct bytes trust = paper_trust_of(&run.run.fixture, 0);
+    bool warned = false;
+
+    for (int strict = 0; strict < 2; strict++) {
+        const struct tally_question question = {.check = query, .strict = strict == 1};
+        struct tally_status *status = NULL;
+
+        ck_assert_int_eq(tally_status_verify_at(trust.data, trust.size, proof.data, proof.size,
+                                                &question, run.run.result.time_ms, &status,
+                                                NULL),
+                         TALLY_OK);
+        if (strict == 0) warned = mismatch_is_warned(status->details);
+        ck_assert_int_eq(status->answer.answer,
+                         strict == 1 && warned ? TALLY_E_WARNING : TALLY_OK);
+        ck_assert_int_eq(status->details->check.answer, status->answer.answer);
+        tally_status_free(status);
+    }
+    return warned;
+}
+
 #define REFUSED(proof, query, err) ck_assert_str_eq(verify(proof, query), tally_err_text(err))
 
 START_TEST(the_deployed_model_limits_the_answer)
@@ -176,6 +204,28 @@ START_TEST(the_deployed_model_limits_the_answer)
     proof = prove(named);
     ck_assert_str_eq(verify(proof, named), "production model/n/version/1 0");
     REFUSED(proof, at(0, 0), TALLY_E_MISMATCH);
+    stage_run_close(&run);
+}
+END_TEST
+
+START_TEST(naming_a_model_or_version_does_not_hide_a_mismatch)
+{
+    struct tally_check_query queries[] = {at(0, 1), at(0, 1), at(0, 1)};
+
+    open_level(LEVEL_ENDPOINTS);
+    queries[1].model = "model/m";
+    queries[2].version = versions[1];
+    ck_assert(observe(0, &roots[0]));
+    for (int i = 0; i < 3; i++) ck_assert(!warns(prove(queries[i]), queries[i]));
+    ck_assert(start(0, 0));
+    for (int i = 0; i < 3; i++) {
+        const struct bytes proof = prove(queries[i]);
+
+        ck_assert(warns(proof, queries[i]));
+        queries[i].endpoint = NULL;
+        queries[i].environment = "production";
+        ck_assert(!warns(proof, queries[i]));
+    }
     stage_run_close(&run);
 }
 END_TEST
@@ -338,6 +388,7 @@ static void step(uint64_t *seed, int endpoint)
                          ", \"cause\": \"DEPLOYMENT_FAULT_HEALTH\""));
     else
         ck_assert(activate(endpoint, &rollout->manifest_root, may_add && choice > 4));
+    if (choice != 2) deployed_level[endpoint] = ledger_level(run.run.ledger);
 }
 
 /* `replay` may be NULL. */
@@ -353,17 +404,25 @@ static void compare(int endpoint, int root, struct ledger_replay *replay)
     char expected[128];
 
     ck_assert_int_eq(endpoint_model(&stored, &list, &roots[root], &model), TALLY_OK);
+    const bool mismatch =
+        mismatch_is(&list, deployed_level[endpoint] != 0,
+                    &(struct served){.how = SERVED_OBSERVED, .manifest_root = roots[root]});
+
     (void)snprintf(expected, sizeof expected, "%s %s/version/%d 0", environments[endpoint],
                    model == NULL ? "model/n" : model, root + 1);
     if (replay != NULL) {
         ck_assert_int_eq(replay_prove_answer(replay, &resolved, stored.arena, &extra, NULL),
                          TALLY_OK);
         ck_assert_str_eq(verify(status_run_file(&run.run, &extra), question.check), expected);
+        if (deployed_level[endpoint] % LEVEL_ENDPOINTS == 0 ||
+            endpoint_count(&list, SERVED_LIVE) > 0)
+            ck_assert(warns(status_run_file(&run.run, &extra), question.check) == mismatch);
         return;
     }
     ck_assert_int_eq(status_resolve(&stored, &resolved), TALLY_OK);
     ck_assert_pstr_eq(resolved.model, model);
     ck_assert_str_eq(verify(prove(question.check), question.check), expected);
+    ck_assert(warns(prove(question.check), question.check) == mismatch);
     tally_status_free(status_run_verify(&run.run, &question.check)); /* the node's answer */
 }
 
@@ -408,6 +467,7 @@ static Suite *make_suite(void)
     TCase *tcase = tcase_create("status_endpoint");
 
     tcase_add_test(tcase, the_deployed_model_limits_the_answer);
+    tcase_add_test(tcase, naming_a_model_or_version_does_not_hide_a_mismatch);
     tcase_add_test(tcase, a_proof_answers_for_no_other_endpoint);
     tcase_add_test(tcase, a_node_cannot_change_the_entries);
     tcase_add_loop_test(tcase, a_lower_level_is_reported, LEVEL_STATUS_PROOFS, LEVEL_ENDPOINTS);
