@@ -117,9 +117,12 @@ def mismatch(ledger: Ledger) -> None:
     ledger.by("deployer", "deploy activate --endpoint=e --root=v1")
     good("tally", "status", "--strict")
     ledger.by("deployer", "observe --endpoint=e --method=files --root=v2")
-    for version, status in (("1", 0), ("2", WARNING)):
-        result = run("tally", "check", "--endpoint=e", "--strict", "--version=m/" + version)
-        check(result.status == status, result.text)
+    lenient = pathlib.Path(ledger.cluster.path("lenient"))  # no proof covers an endpoint at this level
+    trust = pathlib.Path(os.environ["TALLY_TRUST"]).read_text()
+    lenient.write_text(trust.replace("# tally-require verified-answers\n", ""))
+    for version, strict, status in (("1", ["--strict"], 0), ("2", [], 0), ("2", ["--strict"], WARNING)):
+        result = run("tally", "check", "--endpoint=e", f"--trust={lenient}", "--version=m/" + version, *strict)
+        check(result.status == status and ("no deployment" in result.out) == (version == "2"), result.text)
     result = run("tally", "status", "--strict")
     check(result.status == WARNING and "not deployed there" in result.out, result.text)
 

@@ -11,7 +11,7 @@ from types import SimpleNamespace
 from unittest.mock import AsyncMock, MagicMock
 
 import pytest
-from support import until
+from support import digest, until
 from test_eligibility import PRODUCTION, approved_version, people  # noqa: F401
 
 from tally_ledger import _replica, _serving, _vllm, errors, manifest_root
@@ -234,6 +234,7 @@ def test_each_replica_records_its_changes(vllm, endpoint, people, cluster, tmp_p
     assert sum("deployment_observed" in event for event in events) == 6
 
 
+@pytest.mark.usefixtures("adapter")
 @pytest.mark.parametrize("stopped", [0, 1], ids=["predecessor", "successor"])
 def test_a_stop_hides_no_namesake(stopped, endpoint, people, cluster, monkeypatch):  # noqa: F811
     def records():
@@ -248,7 +249,7 @@ def test_a_stop_hides_no_namesake(stopped, endpoint, people, cluster, monkeypatc
     servers = [_replica.Replica(endpoint, os.environ["TALLY_KEY"], "one") for _ in range(2)]
     for server in servers:
         before = records()
-        server.serves(["ab" * 32])
+        server.serves([digest("served")])
         until(lambda before=before: records() != before, "the start is recorded")
     servers.pop(stopped).close()
     until(listed, "the remaining server is listed")

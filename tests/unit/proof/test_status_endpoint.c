@@ -159,7 +159,7 @@ static const char *verify(struct bytes proof, struct tally_check_query query)
     return text;
 }
 
-/* Does the proof warn of a mismatch? A strict question must get a no exactly then. */
+/* Does the proof warn of a mismatch? A strict question must fail on any warning. */
 static bool warns(struct bytes proof, struct tally_check_query query)
 {
     const struct bytes trust = paper_trust_of(&run.run.fixture, 0);
@@ -174,8 +174,10 @@ static bool warns(struct bytes proof, struct tally_check_query query)
                                                 NULL),
                          TALLY_OK);
         if (strict == 0) warned = mismatch_is_warned(status->details);
+        ck_assert(mismatch_is_warned(status->details) == warned);
         ck_assert_int_eq(status->answer.answer,
-                         strict == 1 && warned ? TALLY_E_WARNING : TALLY_OK);
+                         strict == 1 && status->details->warnings_count > 0 ? TALLY_E_WARNING
+                                                                            : TALLY_OK);
         ck_assert_int_eq(status->details->check.answer, status->answer.answer);
         tally_status_free(status);
     }
