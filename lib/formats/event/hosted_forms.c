@@ -395,8 +395,6 @@ const char *hosted_form_read(const char *text, struct hosted_form *ret_form)
     copy(id, text);
     const struct provider *known = drop_provider(id);
 
-    /* After a colon, this route of LiteLLM is part of a canonical identifier. */
-    if (begins(text, "openai/")) (void)drop(id, "chat_completions/");
     if (known == NULL) known = implied_provider(id);
     if (known != NULL) {
         char rest[HOSTED_TEXT_SIZE];

@@ -176,7 +176,7 @@ def test_the_identifier_is_that_of_the_call(proxy):
         ("bedrock/amazon.nova-pro-v1:0", {"model_id": arn}, f"bedrock:{arn}"),
         ("vertex_ai/gemini/34", vertex, "vertex:projects/12/locations/europe-west4/endpoints/34"),
         ("bedrock/us-east-1/amazon.nova-pro-v1:0", {}, "bedrock:amazon.nova-pro-v1:0"),
-        ("openai/chat_completions/gpt-4o", {}, "openai:gpt-4o"),
+        ("openai/chat_completions/gpt-4o", {}, "openai:chat_completions/gpt-4o"),
         ("vertex_ai/34", {}, "does not identify its model"),
         ("openai/renamed", {}, "model_alias_map"),
         (None, {}, "names no model"),

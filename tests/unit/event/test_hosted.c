@@ -30,7 +30,7 @@ static const struct {
     {" OpenAI:FT:GPT-4o-mini:acme::aBc\r\n", "openai:" TUNED, false},
     {"openai/" TUNED, "openai:" TUNED, false},
     {"openai:openai/responses/" TUNED, "openai:" TUNED, false},
-    {"openai/chat_completions/" TUNED, "openai:" TUNED, false},
+    {"openai/chat_completions/gpt-4o", "openai:chat_completions/gpt-4o", true},
     {"openai:GPT-4o", "openai:gpt-4o", true},
     {"openai:gpt-4o-2024-08-06", "openai:gpt-4o-2024-08-06", false},
     {"azure/Chat", "azure:chat", true},

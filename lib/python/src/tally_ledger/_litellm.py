@@ -87,13 +87,11 @@ def target_of(params: Params) -> Target:
         custom_llm_provider=params.get("custom_llm_provider"),
         api_base=api_base,
     )
-    if provider in ("openai", "text-completion-openai"):
-        provider, name = "openai", name.removeprefix("chat_completions/")
     location = params.get("vertex_location") or params.get("vertex_ai_location")
     if provider.startswith("sagemaker"):  # an endpoint's name is unique only in its region
         location = params.get("aws_region_name")
     return Target(
-        provider,
+        "openai" if provider == "text-completion-openai" else provider,
         name.removeprefix("responses/"),
         str(api_base or "").rstrip("/"),
         selectors_of(params, provider),
