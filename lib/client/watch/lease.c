@@ -103,8 +103,7 @@ enum lease_news lease_confirm(struct lease *lease, const struct lease_yes *yes,
  * so a timeout must hide no other failure. */
 static int rank(enum tally_err err)
 {
-    if (err == TALLY_OK || err == TALLY_E_TIMEOUT) return 0;
-    return err == TALLY_E_BUSY ? 1 : err == TALLY_E_ACCESS ? 3 : 2;
+    return err == TALLY_OK || err == TALLY_E_TIMEOUT ? 0 : err == TALLY_E_ACCESS ? 2 : 1;
 }
 
 /* Every outage gives one note. One faulty node fails once in each round, so its notes are
@@ -117,8 +116,10 @@ void lease_fail(struct lease *lease, enum tally_err err, const char *why, uint64
     if (why[0] == '\0') why = tally_err_text(err);
     if (err == TALLY_E_ACCESS)
         lease->until_ms = min_u64(lease->until_ms, sent_ms + LEASE_REFUSED_MS);
-    if (rank(err) >= rank(lease->failure)) {
-        lease->failure = err;
+    const enum tally_err failure = outage ? TALLY_E_TIMEOUT : err;
+
+    if (rank(failure) >= rank(lease->failure)) {
+        lease->failure = failure;
         tally_diag_set(&lease->why, "%s", why);
     }
     if (outage ? lease->outage_told : sent_ms < *quiet_until_ms) return;

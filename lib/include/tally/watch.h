@@ -61,7 +61,7 @@ tally_watch_open(const struct tally_watch_options *options, const struct tally_g
  *   TALLY_E_TIMEOUT  No node has confirmed the yes for `max_age_ms`. If nodes responded but
  *                    gave no acceptable yes, the error is that of tally_gate_check() instead.
  *   TALLY_E_ACCESS   A node or the tile server refused access, and no node confirmed the yes
- *                    within five more seconds. `max_age_ms` covers only outages.
+ *                    within five seconds of that request. `max_age_ms` covers only outages.
  *   TALLY_E_IO       The answer is a no, and a cached yes could not be removed.
  *   TALLY_E_INVALID  The watch has already returned a no. */
 TALLY_API TALLY_NODISCARD enum tally_err tally_watch_next(struct tally_watch *watch,

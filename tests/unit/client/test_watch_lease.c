@@ -103,7 +103,7 @@ START_TEST(the_last_error_is_the_most_specific_one)
 {
     lease_fail(&lease, TALLY_E_BUSY, "busy", START);
     lease_fail(&lease, TALLY_E_TIMEOUT, "silent", START);
-    ends_at(START + MAX_AGE, TALLY_E_BUSY);
+    ends_at(START + MAX_AGE, TALLY_E_TIMEOUT);
     lease_fail(&lease, TALLY_E_PROOF, "forged", START);
     lease_fail(&lease, TALLY_E_TIMEOUT, "silent", START);
     ends_at(START + MAX_AGE, TALLY_E_PROOF);
