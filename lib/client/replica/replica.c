@@ -97,9 +97,11 @@ static bool is_among(const uint8_t *root, const struct tally_hash *roots, size_t
 
 /* ---- the memory ---- */
 
+/* A server that stops before its start was recorded must not take the name from a successor. */
 static bool takes_over(const struct plan *plan)
 {
-    return plan->memory != NULL && !plan->memory->began && plan->level >= LEVEL_ENDPOINTS;
+    return plan->memory != NULL && !plan->memory->began && plan->level >= LEVEL_ENDPOINTS &&
+           (plan->replica->roots_count > 0 || !plan->memory->served);
 }
 
 /* Did this process record the observation? */
@@ -250,6 +252,7 @@ enum tally_err tally_replica_record_own(struct tally_client *client,
     enum tally_err err = check_arguments(&plan, diag);
 
     *ret_result = plan.result;
+    if (memory != NULL && replica->roots_count > 0) memory->served = true;
     if (err == TALLY_OK) err = read_ledger(client, &plan, diag);
     if (err == TALLY_OK) err = arena_open(0, &plan.arena);
     if (err == TALLY_OK) err = add_differences(&plan);

@@ -87,6 +87,8 @@ enum { TALLY_REPLICA_REPEAT_MS = 10000 };
 struct tally_replica_memory {
     /* Private. Whether a call has succeeded. */
     bool began;
+    /* Private. Until then, whether a call has named an artifact. */
+    bool served;
     /* Private. The first record that a failed call may have appended, or 0. */
     uint64_t unsure_from;
     /* Private. The number of `records`. */
