@@ -1,21 +1,8 @@
-/* The calls of tally/effects.h, and the timeout of a dry run. */
+/* The calls of tally/effects.h. */
 #include <tally/effects.h>
-#include <tally/event.h>
 
 #include "client/perform.h"
 #include "client/rpc/rpc.h"
-#include "client/terms.h"
-
-enum { STOP_DRY_RUN_MS = 5000 };
-
-uint32_t client_timeout_ms(const struct tally_client *client, const struct rpc_request *request)
-{
-    const uint32_t timeout_ms = client_terms(client).timeout_ms;
-    const bool delays_stop = (request->kind == RPC_ASK || request->kind == RPC_EFFECTS) &&
-                             tally_event_is_stop(request->event.data, request->event.size);
-
-    return delays_stop && timeout_ms > STOP_DRY_RUN_MS ? STOP_DRY_RUN_MS : timeout_ms;
-}
 
 enum tally_err tally_client_effects(struct tally_client *client, const uint8_t *event,
                                     size_t event_size,

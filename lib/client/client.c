@@ -437,7 +437,7 @@ enum tally_err client_perform(struct tally_client *client, const struct rpc_requ
         .client = client,
         .request = request,
         .began_ms = clock_monotonic_ms(),
-        .deadline_ms = clock_monotonic_ms() + client_timeout_ms(client, request) + wait_ms,
+        .deadline_ms = clock_monotonic_ms() + client->timeout_ms + wait_ms,
         .wait_ms = wait_ms,
         .pause_ms = PAUSE_MS_FIRST,
     };

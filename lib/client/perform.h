@@ -30,9 +30,6 @@ TALLY_NODISCARD enum tally_err client_perform(struct tally_client *client,
                                               const struct rpc_request *request,
                                               uint32_t wait_ms, struct result **ret_result,
                                               struct tally_diag *diag);
-/* Returns the client's timeout, which is shorter for the dry run of a stop. */
-uint32_t client_timeout_ms(const struct tally_client *client,
-                           const struct rpc_request *request);
 /* Returns the longest time that one attempt waits for a response: a quarter of the client's
  * timeout, but at least one second. */
 uint32_t client_attempt_ms(const struct tally_client *client);

@@ -1,5 +1,10 @@
 #include "client/workflow/cluster.h"
 
+#include <tally/event.h>
+
+/* One attempt gets a quarter of this, which covers a node's search for effects. */
+enum { STOP_DRY_RUN_MS = 10000 };
+
 /* A node can decode every query that it supports, so TALLY_E_MALFORMED means an older node. */
 static enum tally_err unheard(enum tally_err err, struct tally_diag *diag)
 {
@@ -87,6 +92,21 @@ enum tally_err cluster_level(struct cluster cluster, uint32_t *ret_level,
     *ret_level = status->feature_level;
     cluster.calls->free_result(status);
     return TALLY_OK;
+}
+
+enum tally_err cluster_foresee(struct cluster cluster, struct bytes event, bool with_effects,
+                               const struct tally_ask_result **ret_result,
+                               struct tally_diag *diag)
+{
+    const struct client_terms terms = cluster_terms(cluster);
+
+    if (terms.timeout_ms > STOP_DRY_RUN_MS && tally_event_is_stop(event.data, event.size))
+        cluster_set_terms(cluster, (struct client_terms){STOP_DRY_RUN_MS, terms.fresh});
+    const enum tally_err err = (with_effects ? cluster.calls->effects : cluster.calls->ask)(
+        cluster.client, event.data, event.size, ret_result, diag);
+
+    cluster_set_terms(cluster, terms);
+    return err;
 }
 
 enum tally_err cluster_refused(const struct command_context *context, enum tally_err err,

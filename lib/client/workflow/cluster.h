@@ -9,6 +9,7 @@
 #include <tally/eligibility.h>
 #include <tally/err.h>
 
+#include "base/bytes.h"
 #include "client/terms.h"
 #include "client/workflow/command_context.h"
 
@@ -86,6 +87,13 @@ struct trust_memo *cluster_trust_memo(struct cluster cluster);
  * tally_client_status(). */
 TALLY_NODISCARD enum tally_err cluster_level(struct cluster cluster, uint32_t *ret_level,
                                              struct tally_diag *diag);
+
+/* Perform the dry run of an event that is about to be sent, with or without its effects. A stop
+ * waits at most ten seconds for it. Errors: those of tally_client_ask(). */
+TALLY_NODISCARD enum tally_err cluster_foresee(struct cluster cluster, struct bytes event,
+                                               bool with_effects,
+                                               const struct tally_ask_result **ret_result,
+                                               struct tally_diag *diag);
 
 /* Report why a call failed, with a remedy if one is known. Returns `err`. */
 enum tally_err cluster_refused(const struct command_context *context, enum tally_err err,

@@ -191,7 +191,7 @@ static void tell_remarks(const struct workflow_run *run, const struct tally_work
     memcpy(ledger_id.bytes, status->ledger_id, sizeof ledger_id.bytes);
     calls->free_result(status);
     if (!encode(run, workflow, &ledger_id, &event) ||
-        calls->ask(run->cluster.client, event.data, event.size, &result, &diag) != TALLY_OK)
+        cluster_foresee(run->cluster, event, false, &result, &diag) != TALLY_OK)
         return;
     for (size_t i = 0; i < result->remarks_count; i++)
         context_note(run->context, "%s", result->remarks[i]);

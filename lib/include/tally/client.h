@@ -264,8 +264,7 @@ TALLY_API TALLY_NODISCARD enum tally_err tally_client_approvals(
  *
  * `event` is an encoded Event message of at most 48 KiB that names its signers, such as the
  * `data` of a struct tally_batch_event. The errors are those of tally_client_append(). An older
- * node that does not support dry runs returns TALLY_E_MALFORMED. The dry run of a stop times
- * out after at most five seconds, so that it does not delay the stop for longer. */
+ * node that does not support dry runs returns TALLY_E_MALFORMED. */
 TALLY_API TALLY_NODISCARD enum tally_err
 tally_client_ask(struct tally_client *client, const uint8_t *event, size_t event_size,
                  const struct tally_ask_result **ret_result, struct tally_diag *diag);

@@ -89,7 +89,9 @@ enum tally_err submit_ask(struct submit *submit)
     const struct tally_ask_result *result = NULL;
     struct tally_diag diag = {""};
     const enum tally_err asked =
-        cluster_calls->effects(submit->client, event.data, event.size, &result, &diag);
+        submit->options.dry_run
+            ? cluster_calls->effects(submit->client, event.data, event.size, &result, &diag)
+            : cluster_foresee(cluster_of(submit->client), event, true, &result, &diag);
     enum tally_err err = TALLY_OK;
 
     /* An append would probably time out too, but a stop must be tried. */

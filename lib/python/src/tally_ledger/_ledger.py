@@ -900,12 +900,14 @@ class Ledger:
         Unless `record_denial` is set, raise DeniedError if only preconditions would fail.
         """
         function = lib.tally_client_ask if skip_effects else lib.tally_client_effects
+        stop = lib.tally_event_is_stop(event.data, event.size)
         try:
-            expected = self._ask(dry_run_of, function, event.data, event.size)
+            with self._client(brief=stop) as client:
+                expected = ask(dry_run_of, function, client, event.data, event.size)
         except MalformedError:  # an older node does not support dry runs
             return None
         except TallyError as failure:
-            if not record_denial and not lib.tally_event_is_stop(event.data, event.size):
+            if not record_denial and not stop:
                 raise
             log.warning("the event's effects are unknown, because its dry run failed: %s", failure)
             return None

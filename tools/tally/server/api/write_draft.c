@@ -86,10 +86,8 @@ enum tally_err write_draft_make(struct write_draft *draft, const struct write_re
 
 enum tally_err write_draft_ask(struct write_draft *draft)
 {
-    const struct bytes event = draft->event.bytes;
-    const struct cluster_calls *calls = draft->cluster.calls;
-    const enum tally_err err = (draft->skip_effects ? calls->ask : calls->effects)(
-        draft->cluster.client, event.data, event.size, &draft->dry_run, draft->diag);
+    const enum tally_err err = cluster_foresee(
+        draft->cluster, draft->event.bytes, !draft->skip_effects, &draft->dry_run, draft->diag);
 
     draft->asked = true;
     for (size_t i = 0; err == TALLY_OK && i < draft->dry_run->remarks_count; i++) {

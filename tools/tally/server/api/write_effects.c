@@ -5,6 +5,7 @@
 
 #include "base/alloc.h"
 #include "base/os/clock.h"
+#include "log/cluster.h"
 #include "query/effects.h"
 
 enum { BATCH_MS = 2000 }; /* no further dry run of a batch starts after this time */
@@ -44,8 +45,8 @@ json_t *write_effects_find(struct call *call, const struct event *events, uint32
         const struct tally_ask_result *dry_run = NULL;
 
         asks = asks && (i == 0 || clock_monotonic_ms() < deadline_ms) &&
-               tally_client_effects(client, events[i].bytes.data, events[i].bytes.size,
-                                    &dry_run, NULL) == TALLY_OK;
+               cluster_foresee(cluster_of(client), events[i].bytes, true, &dry_run, NULL) ==
+                   TALLY_OK;
         ALLOCATED(json_array_append_new(list, write_effects_if_allowed(dry_run, i > 0)) == 0);
         tally_client_result_free(dry_run);
     }
