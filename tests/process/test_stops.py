@@ -28,8 +28,9 @@ from support import check, good, run
 
 IO, CONFLICT, REVOKED, SIGNERS, ACCESS = 11, 13, 21, 25, 32
 ADMINS, APPROVERS = "--key=alice --with=bob", "--key=bob --with=carol"
-RECIPE = """{models: [scorer], environment: production, service: robot#, expires: 9d, bases: [tiny-llama], code: [c#],
-  data: [d#], suites: [{category: quality, suite: holdout, tests: paper#, metrics: [{name: accuracy, at_least: 0.8}]}]}"""
+RECIPE = """{models: [scorer], environment: production, service: robot#, expires: 9d,
+  bases: [tiny-llama], code: [c#], data: [d#],
+  suites: [{category: quality, suite: holdout, tests: paper#, metrics: [{name: accuracy, at_least: 0.8}]}]}"""
 
 # In these commands, # is the number of a situation, which has subjects of its own.
 SET_UP = f"""\
@@ -74,6 +75,7 @@ key revoke {ADMINS} --principal=robot# --public-key=robot#.pub --compromised-sin
 
 deploy fail --key=carol --endpoint=f# --cause=health --comment=rollout#
 
+monitor --key=carol --endpoint=e# --kind=drift --from=-1h --outcome=breach --report=paper#
 deploy retire --key=carol --endpoint=e# --commit=paper#
 
 reject --key=bob --version=scorer/# --cause=safety --comment=reject#
@@ -253,7 +255,8 @@ def over_http(client, name, public, verdict):
     good("openssl", "pkeyutl", "-sign", "-rawin", "-inkey", "own.pem", "-in", "message", "-out", "signature")
     comment = {"salt": draft["salts"][0]["salt"], "content": base64.b64encode(f"{name}-draft".encode()).decode()}
     signature = {"public_key": public, "signature": Path("signature").read_bytes().hex()}
-    batch = client.ask("/v1/batches", {"events": [draft["event"]], "signatures": [signature], "documents": [comment]}).json()
+    signed = {"events": [draft["event"]], "signatures": [signature], "documents": [comment]}
+    batch = client.ask("/v1/batches", signed).json()
     for outcome, response in (recorded, recorded), (batch["outcomes"][0], batch):
         check(outcome["verdict"] == "allow" and not outcome["effects"]["known"], response)
         check(any("not stored" in note for note in response["notes"]), response)

@@ -35,6 +35,10 @@ bool event_is_stop(const struct event *event)
     case EVENT_EVALUATION_RECORDED: /* only the ledger knows whether a metric misses a limit */
         return event->judged.verdict == TALLY__RESULT__RESULT_FAILED ||
                event->metrics.count > 0;
+    case EVENT_MONITORING_REPORTED: /* likewise; a breach fails a strict check */
+        return event->monitoring.outcome ==
+                   TALLY__MONITORING_OUTCOME__MONITORING_OUTCOME_BREACH ||
+               event->metrics.count > 0;
     default:
         return false;
     }
