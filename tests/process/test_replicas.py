@@ -73,6 +73,8 @@ def changes(ledger: Ledger) -> None:
     check(ledger.serves("one", [A], 1, 0) == "", "a note at the newest level")
     ledger.serves("two", [A, B, A], 2, 0)
     ledger.serves("two", [B, A], 0, 0)  # a restart
+    unstarted = good("env", "UNSTARTED=1", "replica", ledger.cluster.key(ledger.signer), "e", "two", A)
+    check(unstarted.out.startswith("0 0 "), f"a server that never started ended its successor: {unstarted.out}")
     ledger.serves("one", [], 0, 1)
     ledger.expect(("two", A), ("two", B))
     ledger.serves("one", [], 0, 0)

@@ -3,6 +3,7 @@
  *   replica KEY ENDPOINT NAME [ROOT...]   records the set, and prints "STARTED STOPPED NOTE"
  *   replica ENDPOINT                      prints a default name, and holds it until stdin ends
  *
+ * With $UNSTARTED, the first form is a server whose start is not recorded, and which stops.
  * TALLY_CLUSTER and TALLY_CA select the nodes. The exit status is the function's error. */
 #include <stdio.h>
 #include <stdlib.h>
@@ -45,7 +46,18 @@ static enum tally_err record(char **words, size_t roots_count, struct tally_diag
     enum tally_err err = tally_signer_open(words[0], &signer, diag);
 
     if (err == TALLY_OK) err = tally_client_open(&options, &client, diag);
-    if (err == TALLY_OK) err = tally_replica_record(client, &replica, &result, diag);
+    if (err == TALLY_OK && getenv("UNSTARTED") != NULL) {
+        static struct tally_replica_memory memory;
+        struct tally_replica start = replica, stop = replica;
+
+        start.endpoint = "unregistered";
+        stop.roots_count = 0;
+        err = tally_replica_record_own(client, &start, &memory, &result, diag) == TALLY_OK
+                  ? TALLY_E_INVALID
+                  : tally_replica_record_own(client, &stop, &memory, &result, diag);
+    } else if (err == TALLY_OK) {
+        err = tally_replica_record(client, &replica, &result, diag);
+    }
     if (err == TALLY_OK)
         (void)printf("%u %u %s\n", result.started, result.stopped, result.note);
     tally_client_close(client);
