@@ -43,7 +43,7 @@ static enum tally_err ask_with_cache(struct cluster cluster, const struct tally_
 {
     struct cache cache = {gate, question};
     struct gate_memory memory = {.is_reversed = cache_is_reversed, .context = &cache};
-    struct tally_diag why = {"no node was asked"};
+    struct tally_diag why = {"the nodes are taken to be unreachable"};
     struct gate_result *result = NULL;
     enum tally_err err = gate->source == TALLY_CACHE_OFFLINE
                              ? TALLY_E_TIMEOUT

@@ -24,7 +24,11 @@ static enum tally_err open_trust(struct submit *submit, const char *path)
     enum tally_err err =
         disk_read_trust(path, LIMIT_TRUST_FILE_SIZE, submit->arena, &submit->trust, &diag);
 
-    if (err != TALLY_OK) return output_fail(submit->output, err, &diag);
+    if (err != TALLY_OK)
+        return output_failf(submit->output, err,
+                            "nothing was sent, because the trust file cannot be read: %s; "
+                            "correct --trust or TALLY_TRUST",
+                            diag.text);
     struct trust *trust = arena_alloc(submit->arena, sizeof *trust);
     if (trust == NULL) return output_fail(submit->output, TALLY_E_NO_MEMORY, NULL);
     err = trust_parse(submit->trust.data, submit->trust.size, trust, &diag);
@@ -179,10 +183,11 @@ static enum tally_err reserve_output(struct submit *submit)
             "nothing; run the command in one process only, or choose another --out",
             submit->out);
     if (err != TALLY_OK && event_is_stop(&submit->pending.event)) {
-        output_note(submit->output,
-                    "warning: the event is sent without a receipt, which cannot be saved: %s; "
-                    "get it later with 'tally prove'",
-                    diag.text);
+        output_note(
+            submit->output,
+            "warning: the command goes on without a receipt, which cannot be saved: %s; "
+            "get it later with 'tally prove', or give --out=FILE if a signer is absent",
+            diag.text);
         submit->out = NULL;
         submit->ack = TALLY_ACK_COMMITTED;
         return TALLY_OK;

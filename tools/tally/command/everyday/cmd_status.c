@@ -115,7 +115,8 @@ static void tell_mismatches(struct cli *cli, const json_t *rows)
         cli_note(
             cli,
             "observations that differ from what is deployed: %zu; stop the server or record "
-            "its deployment, or if it is gone, record a new observation with 'tally observe'",
+            "its deployment, or if it is gone, record a new observation with 'tally observe', "
+            "or for a replica with 'tally observe --replica=NAME --stopped'",
             count);
 }
 
