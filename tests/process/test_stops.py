@@ -221,6 +221,16 @@ def a_pending_stop_is_resumed(refusing):
     check(answer(5) == REVOKED and len(holding(b"five")) == 1, "the resumed revocation")
 
 
+def an_abandoned_stop_blocks_no_other():
+    serve_version(6)
+    line = "revoke --key=bob --version=scorer/6 --cause=safety --json"
+    abandoned = tally(f"{line} --with=carol.pub", SIGNERS).json()["pending"]
+    waiting = [tally(f"{line} --with=carol.pub --comment=other", SIGNERS).json()["pending"] for _ in range(2)]
+    check(abandoned != waiting[0] == waiting[1], f"the second event was not resumed: {waiting}")
+    check(abandoned in tally(f"{line} --with=carol --comment=six").err, "the abandoned event is not named")
+    check(answer(6) == REVOKED and Path(abandoned).exists(), "the third revocation")
+
+
 @contextlib.contextmanager
 def sidecar(url, *options):
     address = "127." + ".".join(str(1 + secrets.randbelow(250)) for _ in range(3)) + ":7800"
@@ -294,6 +304,7 @@ def main():
         commands(refusing)
         a_kept_comment_is_uploaded_unless_it_is_erased()
         a_pending_stop_is_resumed(refusing)
+        an_abandoned_stop_blocks_no_other()
         sidecars()
 
 

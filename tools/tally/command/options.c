@@ -87,7 +87,7 @@ enum tally_err options_open_log(struct cli *cli, struct source *ret_source)
 /* ---- submitting ---- */
 
 void options_name_receipt(struct cli *cli, const char *subject, enum event_type type,
-                          char to[DISK_PATH_MAX])
+                          uint32_t skip, char to[DISK_PATH_MAX])
 {
     const char *ack = cli_text(cli, "ack");
     char name[LIMIT_SUBJECT_SIZE + 1], pending[DISK_PATH_MAX + 16];
@@ -103,7 +103,7 @@ void options_name_receipt(struct cli *cli, const char *subject, enum event_type 
         (void)snprintf(to, DISK_PATH_MAX, "%s.%s%s.tlog-proof", name,
                        event_type_info(type)->name, number);
         (void)snprintf(pending, sizeof pending, "%s.pending", to);
-        if (disk_exists(pending) || !disk_exists(to)) break;
+        if (disk_exists(pending) ? skip-- == 0 : !disk_exists(to)) break;
     }
     cli_default(cli, "out", to);
 }

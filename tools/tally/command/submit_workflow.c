@@ -39,7 +39,7 @@ static void list_files(struct submit_workflow *made)
             "the artifact has too many files, so no file list is written next to the receipt");
 }
 
-enum tally_err submit_workflow_open(struct cli *cli, const struct workflow *row,
+enum tally_err submit_workflow_open(struct cli *cli, const struct workflow *row, uint32_t skip,
                                     struct submit_workflow *ret_made)
 {
     struct submit *submit = &ret_made->submit;
@@ -56,9 +56,10 @@ enum tally_err submit_workflow_open(struct cli *cli, const struct workflow *row,
     }
     enum tally_err err = workflow_begin(run);
     if (err != TALLY_OK) return err;
-    options_name_receipt(cli, run->subject, row->type, ret_made->out);
+    options_name_receipt(cli, run->subject, row->type, skip, ret_made->out);
     err = options_open_submit(cli, submit);
     if (err != TALLY_OK) return err;
+    submit->may_pass_over = submit->out == ret_made->out;
     ret_made->signer = (struct tally_signer){.name = submit->key.name,
                                              .public_key = submit->key.signer.public_key};
     run->cluster = cluster_of(submit->client);

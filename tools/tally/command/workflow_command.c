@@ -149,29 +149,40 @@ static enum tally_err send_event(struct cli *cli, struct submit_workflow *made,
     return err;
 }
 
-static enum tally_err run_workflow(struct cli *cli)
+static enum tally_err attempt(struct cli *cli, uint32_t skip, struct submit_workflow *made)
 {
     const struct workflow *row = workflow_row((size_t)(cli->command - commands));
-    struct submit_workflow made;
     struct signers signers = {0};
-    enum tally_err err = submit_workflow_open(cli, row, &made);
+    enum tally_err err = submit_workflow_open(cli, row, skip, made);
 
     if (err == TALLY_OK && cli_flag(cli, "draft") && cli_flag(cli, "dry-run"))
         err = cli_failf(cli, TALLY_E_INVALID,
                         "--draft prints the event and --dry-run prints its decision; give only "
                         "one of them");
-    if (err == TALLY_OK) err = signers_open(&made.submit, row->type, made.run.event, &signers);
-    if (err == TALLY_OK && cli_flag(cli, "draft") && made.run.staged != NULL)
+    if (err == TALLY_OK)
+        err = signers_open(&made->submit, row->type, made->run.event, &signers);
+    if (err == TALLY_OK && cli_flag(cli, "draft") && made->run.staged != NULL)
         cli_note(cli, "a draft stores no documents; if you record it with 'tally append', add "
                       "its files with 'tally documents add'");
     if (err == TALLY_OK && cli_flag(cli, "draft"))
-        err = out_json(cli->output, json_incref(made.run.event));
+        err = out_json(cli->output, json_incref(made->run.event));
     else if (err == TALLY_OK)
-        err = made.run.unchanged[0] != '\0' ? submit_workflow_unchanged(cli, &made.run)
-                                            : send_event(cli, &made, &signers);
+        err = made->run.unchanged[0] != '\0' ? submit_workflow_unchanged(cli, &made->run)
+                                             : send_event(cli, made, &signers);
     signers_close(&signers);
-    submit_workflow_close(&made);
+    submit_workflow_close(made);
     return err;
+}
+
+static enum tally_err run_workflow(struct cli *cli)
+{
+    struct submit_workflow made; /* --out points into it in every attempt */
+
+    for (uint32_t skip = 0;; skip++) {
+        const enum tally_err err = attempt(cli, skip, &made);
+
+        if (!made.submit.passed_over) return err;
+    }
 }
 
 /* ---- commands ------------------------------------------------------------------------ */

@@ -160,6 +160,14 @@ enum tally_err submit_ledger(struct submit *submit)
 static enum tally_err same_event(struct submit *submit, struct bytes event)
 {
     if (bytes_equal(event, submit->pending.event.bytes)) return TALLY_OK;
+    if (submit->may_pass_over && tally_event_is_stop(event.data, event.size)) {
+        output_note(submit->output,
+                    "warning: '%s' holds a different event, so this one gets another receipt; "
+                    "complete that event with the command that created it, or delete the file",
+                    submit->pending_path);
+        submit->passed_over = true;
+        return TALLY_E_CONFLICT;
+    }
     return output_failf(
         submit->output, TALLY_E_CONFLICT,
         "'%s' contains a different event, which may already have been recorded; "

@@ -150,7 +150,7 @@ enum tally_err change_run(struct cli *cli, const char *member,
     struct change change = {.cli = cli};
 
     (void)snprintf(subject, sizeof subject, "member/%s", member);
-    options_name_receipt(cli, subject, EVENT_LEDGER_MEMBER_CHANGED, receipt);
+    options_name_receipt(cli, subject, EVENT_LEDGER_MEMBER_CHANGED, 0, receipt);
     enum tally_err err = options_open_submit(cli, &change.submit);
     change.submit.quiet = true;
     if (err == TALLY_OK) err = submit_ledger(&change.submit);

@@ -229,7 +229,7 @@ static enum tally_err sign_and_upgrade(struct cli *cli, struct changes *changes)
     struct submit submit;
     struct members now;
 
-    options_name_receipt(cli, "ledger", EVENT_LEDGER_UPGRADED, receipt);
+    options_name_receipt(cli, "ledger", EVENT_LEDGER_UPGRADED, 0, receipt);
     enum tally_err err = options_open_submit(cli, &submit);
 
     submit.quiet = true;

@@ -336,7 +336,7 @@ static enum tally_err run(struct cli *cli)
     if (err == TALLY_OK && arena_open(0, &arena) != TALLY_OK)
         err = cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
     if (err != TALLY_OK) return err;
-    options_name_receipt(cli, cli_text(cli, "subject"), EVENT_ATTESTATION_ATTACHED, receipt);
+    options_name_receipt(cli, cli_text(cli, "subject"), EVENT_ATTESTATION_ATTACHED, 0, receipt);
     err = options_open_submit(cli, &submit);
     struct workflow_run staging = {.context = &cli->context, .arena = arena};
     submit.run = &staging;

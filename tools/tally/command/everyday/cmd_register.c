@@ -8,7 +8,7 @@
 static enum tally_err run(struct cli *cli)
 {
     struct submit_workflow made;
-    enum tally_err err = submit_workflow_open(cli, &workflow_register, &made);
+    enum tally_err err = submit_workflow_open(cli, &workflow_register, 0, &made);
 
     if (err == TALLY_OK)
         err = made.run.repeated != NULL

@@ -30,7 +30,7 @@ static enum tally_err begin(struct cli *cli, const char *name, enum event_type t
                             struct recording *recording)
 {
     recording->now.status = NULL;
-    options_name_receipt(cli, name, type, recording->receipt);
+    options_name_receipt(cli, name, type, 0, recording->receipt);
     enum tally_err err = options_open_submit(cli, &recording->submit);
 
     recording->submit.quiet = true;
