@@ -258,9 +258,7 @@ static bool take_answer(struct call *call, bool unknown_before, const struct res
         set_last(call, response->message[0] != '\0' ? response->message
                                                     : tally_err_text(response->code));
     call->busy |= response->code == TALLY_E_BUSY;
-    /* A node that shuts down is busy too, so an early refusal does not outlast an outage. */
-    const bool late = 2 * clock_monotonic_ms() >= call->began_ms + call->deadline_ms;
-    if (call->busy && late && call->request->kind == RPC_CHECK) call->refusal = TALLY_E_BUSY;
+    if (call->busy && call->request->kind == RPC_CHECK) call->refusal = TALLY_E_BUSY;
     switch (response->code) {
     case TALLY_OK:
         if (response->kind != call->request->kind) {
