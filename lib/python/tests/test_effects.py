@@ -122,9 +122,11 @@ def test_unknown_effects_are_not_none(ledger, monkeypatch):
 
 def test_a_stop_needs_no_dry_run_and_no_store(people, tmp_path, monkeypatch, caplog):  # noqa: F811
     folder = serve(people, "urgent", tmp_path)
-    broken = {name: getattr(_ledger.lib, name) for name in dir(_ledger.lib)}
-    broken["tally_client_effects"] = lambda *_: _ledger.lib.TALLY_E_TIMEOUT
-    monkeypatch.setattr(_ledger, "lib", SimpleNamespace(**broken))
+
+    def fail(_result):
+        raise tally_ledger.errors.DeadlineError("no node responded")
+
+    monkeypatch.setattr(_ledger, "dry_run_of", fail)
     with pytest.raises(tally_ledger.errors.DeadlineError):
         people.approver.command("annotate", subject="model/urgent", kind="minutes", file=__file__)
     options = {"version": "urgent/1", "cause": "safety", "comment": "It leaks."}
