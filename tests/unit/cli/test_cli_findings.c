@@ -3,9 +3,9 @@
  * policy; the node, a status proof and 'tally check' must give each answer. */
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/stat.h>
 
-#include "client/workflow/out_values.h"
 #include "formats/event/level.h"
 #include "support/check_main.h"
 #include "support/command/cli_people.h"
@@ -254,13 +254,15 @@ END_TEST
 
 START_TEST(a_release_reaches_as_far_as_its_signers)
 {
-    char again[160], hex[OUT_HEX_SIZE];
+    static const char member[] = "\"event_hash\": \"";
+    char again[160];
 
     team_do("oda", "register --model=other --version=1 --base=base/b a");
-    team_do("ria", "quarantine --version=other/1 --cause=security");
+    team_do("ria", "quarantine --version=other/1 --cause=security --json");
+    ck_assert_ptr_nonnull(strstr(cli_run_out, member));
     (void)snprintf(again, sizeof again,
-                   "release --version=other/1 --report=report --quarantine=%s",
-                   out_hex(ledger_cluster.run.result.events[0].event_hash.bytes, hex));
+                   "release --version=other/1 --report=report --quarantine=%.64s",
+                   strstr(cli_run_out, member) + strlen(member));
     team_do("oda+ole", "release --version=other/1 --report=report");
     team_answer("a", "quarantined");
     team_do("oda", REQUEST "other/1");
