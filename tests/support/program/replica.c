@@ -36,7 +36,7 @@ static enum tally_err record(char **words, size_t roots_count, struct tally_diag
                                           .roots = roots,
                                           .roots_count = roots_count,
                                           .signer = &signer};
-    struct tally_replica_result result;
+    struct tally_replica_result result = {0};
     struct tally_client *client = NULL;
 
     for (size_t i = 0; i < roots_count; i++)
