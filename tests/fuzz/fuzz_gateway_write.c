@@ -68,5 +68,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     ASSERT(err == TALLY_OK || problem_status(err) < 500);
     json_decref(body);
     arena_close(arena);
+    ledger_cluster_free_results();
     return 0;
 }

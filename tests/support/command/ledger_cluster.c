@@ -334,6 +334,11 @@ void ledger_cluster_open_level(uint32_t feature_level)
     cluster_calls = &calls;
 }
 
+void ledger_cluster_free_results(void)
+{
+    arena_reset(arena, ARENA_SIZE_MAX);
+}
+
 void ledger_cluster_close(void)
 {
     ledger_run_close(&ledger_cluster.run);

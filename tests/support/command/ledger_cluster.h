@@ -24,6 +24,7 @@ extern struct ledger_cluster ledger_cluster;
 /* Begin with a ledger right after genesis, and let commands talk to it. */
 void ledger_cluster_open(void);
 void ledger_cluster_open_level(uint32_t feature_level);
+void ledger_cluster_free_results(void); /* they otherwise last until the cluster is closed */
 void ledger_cluster_close(void);
 
 #endif
