@@ -17,7 +17,6 @@
 #include "client/workflow/workflow_documents.h"
 #include "crypto/secret.h"
 #include "crypto/sign.h"
-#include "formats/event/draft.h"
 #include "formats/event/roles.h"
 
 enum { ARENA_SIZE_MAX = 64 * 1024 * 1024 };
@@ -133,28 +132,12 @@ static enum tally_err name_repeated(struct workflow_run *run, char **ret_event)
     return *ret_event == NULL ? context_fail(run->context, TALLY_E_NO_MEMORY, NULL) : TALLY_OK;
 }
 
-/* Encodes a copy of the event for the given ledger. */
-static bool encode(const struct workflow_run *run, const struct tally_workflow *workflow,
-                   const struct tally_hash *ledger_id, struct bytes *ret_event)
-{
-    const struct draft_fill fill = {.ledger_id = ledger_id,
-                                    .signers = workflow->signers,
-                                    .signers_count = (uint32_t)workflow->signers_count,
-                                    .time_ms = run->now_ms};
-    struct tally_diag diag = {""};
-    json_t *draft = json_deep_copy(run->event);
-    const bool encoded =
-        draft != NULL && draft_encode(draft, &fill, run->arena, ret_event, &diag) == TALLY_OK;
-
-    json_decref(draft);
-    return encoded;
-}
-
 static bool is_stop(const struct workflow_run *run, const struct tally_workflow *workflow)
 {
+    struct tally_diag diag = {""};
     struct bytes event = {0};
 
-    return encode(run, workflow, &(struct tally_hash){{1}}, &event) &&
+    return workflow_encode(run, workflow->signers_count, NULL, &event, &diag) == TALLY_OK &&
            tally_event_is_stop(event.data, event.size);
 }
 
@@ -190,7 +173,7 @@ static void tell_remarks(const struct workflow_run *run, const struct tally_work
         return;
     memcpy(ledger_id.bytes, status->ledger_id, sizeof ledger_id.bytes);
     calls->free_result(status);
-    if (!encode(run, workflow, &ledger_id, &event) ||
+    if (workflow_encode(run, workflow->signers_count, &ledger_id, &event, &diag) != TALLY_OK ||
         cluster_foresee(run->cluster, event, false, &result, &diag) != TALLY_OK)
         return;
     for (size_t i = 0; i < result->remarks_count; i++)

@@ -6,7 +6,6 @@
 
 #include "client/workflow/find/find.h"
 #include "crypto/hash.h"
-#include "formats/event/draft.h"
 #include "formats/event/json/event_describe.h"
 #include "formats/event/json/event_json.h"
 #include "formats/event/level.h"
@@ -37,18 +36,10 @@ static json_t *json_of(struct bytes event, struct arena *arena)
 /* Converts run->event to the canonical form that recorded events have. */
 static enum tally_err canonical(struct workflow_run *run, json_t **ret_event)
 {
-    const struct tally_hash any_ledger = {{1}};
-    const struct draft_fill fill = {.ledger_id = &any_ledger,
-                                    .signers = run->signer,
-                                    .signers_count = 1,
-                                    .time_ms = run->now_ms};
     struct tally_diag diag = {""};
     struct bytes event = {0};
-    json_t *draft = json_deep_copy(run->event);
-    enum tally_err err = draft == NULL ? TALLY_E_NO_MEMORY
-                                       : draft_encode(draft, &fill, run->arena, &event, &diag);
+    enum tally_err err = workflow_encode(run, 1, NULL, &event, &diag);
 
-    json_decref(draft);
     *ret_event = err == TALLY_OK ? json_of(event, run->arena) : NULL;
     if (err == TALLY_OK && *ret_event == NULL) err = TALLY_E_NO_MEMORY;
     return err == TALLY_OK ? TALLY_OK : context_fail(run->context, err, &diag);

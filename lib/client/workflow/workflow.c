@@ -17,6 +17,7 @@
 #include "client/workflow/remote.h"
 #include "client/workflow/report_path.h"
 #include "client/workflow/workflow_documents.h"
+#include "formats/event/draft.h"
 #include "formats/event/json/event_describe.h"
 #include "formats/event/json/event_json.h"
 #include "formats/event/level.h"
@@ -270,6 +271,24 @@ enum tally_err workflow_make(struct workflow_run *run)
     if (err == TALLY_OK) err = once_find(run);
     if (err == TALLY_OK && run->row->type == EVENT_DATASET_REGISTERED && run->repeated == NULL)
         err = data_set_take(run);
+    return err;
+}
+
+enum tally_err workflow_encode(const struct workflow_run *run, size_t signers_count,
+                               const struct tally_hash *ledger_id, struct bytes *ret_event,
+                               struct tally_diag *diag)
+{
+    static const struct tally_hash any_ledger = {{1}};
+    const struct draft_fill fill = {.ledger_id = ledger_id == NULL ? &any_ledger : ledger_id,
+                                    .signers = run->signer,
+                                    .signers_count = (uint32_t)signers_count,
+                                    .time_ms = run->now_ms};
+    json_t *draft = json_deep_copy(run->event);
+    const enum tally_err err = draft == NULL
+                                   ? TALLY_E_NO_MEMORY
+                                   : draft_encode(draft, &fill, run->arena, ret_event, diag);
+
+    json_decref(draft);
     return err;
 }
 

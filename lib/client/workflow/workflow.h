@@ -113,6 +113,13 @@ TALLY_NODISCARD enum tally_err workflow_begin(struct workflow_run *run);
 /* Build run->event; nothing is signed or sent. Errors, reported: TALLY_E_INVALID,
  * TALLY_E_NOT_FOUND, TALLY_E_NO_MEMORY, and those of files and of the client. */
 TALLY_NODISCARD enum tally_err workflow_make(struct workflow_run *run);
+/* Encode a copy of run->event into the arena, with run->signer and the signers after it. A NULL
+ * `ledger_id` stands for any ledger. Errors, not reported: those of draft_encode(). */
+TALLY_NODISCARD enum tally_err workflow_encode(const struct workflow_run *run,
+                                               size_t signers_count,
+                                               const struct tally_hash *ledger_id,
+                                               struct bytes *ret_event,
+                                               struct tally_diag *diag);
 void workflow_end(struct workflow_run *run); /* also after an error, or if zeroed */
 
 /* ---- rows ---------------------------------------------------------------------------- */
