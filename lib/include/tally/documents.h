@@ -86,8 +86,8 @@ TALLY_API TALLY_NODISCARD enum tally_err tally_workflow_stage(
     struct tally_staged **ret_staged, struct tally_diag *diag);
 
 /* Puts staged documents into a store; call it before the event is sent. A file that is too
- * large, and a default store that cannot be written, cause only a warning. The errors are
- * TALLY_E_IO and TALLY_E_INVALID. */
+ * large, a default store that cannot be written, and any failure for the documents of a stop
+ * cause only a warning. The errors are TALLY_E_IO and TALLY_E_INVALID. */
 TALLY_API TALLY_NODISCARD enum tally_err tally_staged_store(const struct tally_documents *store,
                                                             const struct tally_staged *staged,
                                                             struct tally_diag *diag);
