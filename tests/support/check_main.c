@@ -8,8 +8,10 @@
 int check_main(Suite *suite)
 {
     SRunner *runner = srunner_create(suite);
+    const char *memory = getenv("TALLY_MEMORY_DIR");
     char data[PATH_MAX];
 
+    if (memory != NULL && memory[0] != '\0') (void)setenv("TMPDIR", memory, 1);
     /* The default document store must not be in the home folder. */
     folder_make(data, sizeof data);
     (void)setenv("XDG_DATA_HOME", data, 1);

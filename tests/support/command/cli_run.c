@@ -1,6 +1,6 @@
 #include "support/command/cli_run.h"
 
-#include <ftw.h>
+#include <limits.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,27 +12,20 @@
 #include "base/os/file.h"
 #include "cli/cli.h"
 #include "crypto/vkey.h"
+#include "support/folder.h"
 
 enum { LINE_SIZE = 4096, WORDS_MAX = 64, FILE_SIZE_MAX = 1024 * 1024 };
 
 char cli_run_out[512 * 1024], cli_run_err[64 * 1024];
 
-static char folder[64];
+static char folder[PATH_MAX];
 static uint8_t *last_read;
+static size_t out_size, err_size; /* the bytes that the last command printed */
 
 void cli_run_open(void)
 {
-    (void)snprintf(folder, sizeof folder, "/tmp/tally-test.XXXXXX");
-    ASSERT(mkdtemp(folder) != NULL);
+    folder_make(folder, sizeof folder);
     ASSERT(chdir(folder) == 0);
-}
-
-static int remove_one(const char *path, const struct stat *info, int type, struct FTW *position)
-{
-    (void)info;
-    (void)type;
-    (void)position;
-    return remove(path);
 }
 
 void cli_run_close(void)
@@ -40,7 +33,19 @@ void cli_run_close(void)
     free(last_read);
     last_read = NULL;
     ASSERT(chdir("/") == 0);
-    ASSERT(nftw(folder, remove_one, 16, FTW_DEPTH | FTW_PHYS) == 0);
+    folder_remove(folder);
+}
+
+const char *cli_run_folder(void)
+{
+    return folder;
+}
+
+static size_t used(FILE *stream, size_t capacity)
+{
+    const long position = ftell(stream);
+
+    return position < 0 || (size_t)position > capacity ? capacity : (size_t)position;
 }
 
 int cli_run(const char *format, ...)
@@ -59,12 +64,14 @@ int cli_run(const char *format, ...)
         ASSERT(count < WORDS_MAX);
         words[count++] = word;
     }
-    memset(cli_run_out, 0, sizeof cli_run_out);
-    memset(cli_run_err, 0, sizeof cli_run_err);
+    memset(cli_run_out, 0, out_size);
+    memset(cli_run_err, 0, err_size);
     FILE *out = fmemopen(cli_run_out, sizeof cli_run_out - 1, "w");
     FILE *err = fmemopen(cli_run_err, sizeof cli_run_err - 1, "w");
     ASSERT(out != NULL && err != NULL);
     const int status = cli_main(count, words, out, err);
+    out_size = used(out, sizeof cli_run_out);
+    err_size = used(err, sizeof cli_run_err);
     ASSERT(fclose(out) == 0 && fclose(err) == 0);
     return status;
 }

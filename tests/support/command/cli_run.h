@@ -17,6 +17,7 @@ extern char cli_run_out[512 * 1024], cli_run_err[64 * 1024];
 /* Make an empty folder and enter it; leave it and remove it with all files in it. */
 void cli_run_open(void);
 void cli_run_close(void);
+const char *cli_run_folder(void); /* its absolute path */
 
 /* Run "tally <line>", the line split at spaces. Returns the exit status. */
 int cli_run(const char *format, ...) __attribute__((format(printf, 1, 2)));

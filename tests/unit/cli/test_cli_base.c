@@ -9,6 +9,7 @@
 #include "support/check_main.h"
 #include "support/command/cli_people.h"
 #include "support/command/cli_run.h"
+#include "support/command/cli_shared.h"
 #include "support/command/cli_team.h"
 
 #define REGISTER "register --model=m --version=9 "
@@ -176,7 +177,7 @@ int main(void)
     Suite *suite = suite_create("cli base");
     TCase *all = tcase_create("all");
 
-    tcase_add_checked_fixture(all, setup, team_close);
+    cli_shared_fixture(all, setup, team_close);
     tcase_add_loop_test(all, register_finds_the_base, 0, (int)CLI_COUNT(registrations));
     tcase_add_test(all, register_reads_a_name_as_a_name);
     tcase_add_loop_test(all, register_refuses, 0, (int)CLI_COUNT(refusals));

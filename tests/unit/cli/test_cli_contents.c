@@ -17,6 +17,7 @@
 #include "support/check_main.h"
 #include "support/command/cli_people.h"
 #include "support/command/cli_run.h"
+#include "support/command/cli_shared.h"
 #include "support/command/cli_team.h"
 #include "support/weights.h"
 
@@ -327,7 +328,7 @@ int main(void)
     Suite *suite = suite_create("cli contents");
     TCase *all = tcase_create("all");
 
-    tcase_add_checked_fixture(all, setup, teardown);
+    cli_shared_fixture(all, setup, teardown);
     tcase_add_test(all, each_file_has_its_text_or_a_reason);
     tcase_add_test(all, credentials_stay_out);
     tcase_add_test(all, prompts_come_first_within_the_total);

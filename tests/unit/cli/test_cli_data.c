@@ -11,6 +11,7 @@
 #include "support/check_main.h"
 #include "support/command/cli_people.h"
 #include "support/command/cli_run.h"
+#include "support/command/cli_shared.h"
 #include "support/command/cli_team.h"
 #include "support/command/ledger_cluster.h"
 
@@ -320,7 +321,7 @@ int main(void)
     Suite *suite = suite_create("cli data");
     TCase *all = tcase_create("all"), *older = tcase_create("level 4");
 
-    tcase_add_checked_fixture(all, setup, team_close);
+    cli_shared_fixture(all, setup, team_close);
     tcase_add_loop_test(all, a_finding_reaches_a_later_data_set, 0, count);
     tcase_add_loop_test(all, a_later_finding_passes_in_both_directions, 0, 2 * count);
     tcase_add_loop_test(all, an_overlap_does_not_pass_a_finding_on, 0, 2);
@@ -334,7 +335,7 @@ int main(void)
     tcase_add_test(all, a_stricter_kind_warns_until_a_renewal);
     tcase_add_test(all, the_policy_sees_the_corrected_kind);
     suite_add_tcase(suite, all);
-    tcase_add_checked_fixture(older, setup_level_4, team_close);
+    cli_shared_fixture(older, setup_level_4, team_close);
     tcase_add_test(older, level_4_connects_nothing);
     suite_add_tcase(suite, older);
     return check_main(suite);

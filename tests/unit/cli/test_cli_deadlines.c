@@ -5,6 +5,7 @@
 #include "support/check_main.h"
 #include "support/command/cli_people.h"
 #include "support/command/cli_run.h"
+#include "support/command/cli_shared.h"
 #include "support/command/cli_team.h"
 #include "support/command/ledger_cluster.h"
 #include "support/ledger/policy_run.h"
@@ -177,7 +178,7 @@ static Suite *make_suite(void)
     Suite *suite = suite_create("cli deadlines");
     TCase *all = tcase_create("all"), *upgrade = tcase_create("upgrade");
 
-    tcase_add_checked_fixture(all, setup, team_close);
+    cli_shared_fixture(all, setup, team_close);
     tcase_add_test(all, grace_is_for_what_has_served);
     tcase_add_test(all, a_past_date_uses_up_the_grace);
     tcase_add_test(all, a_future_date_forbids_nothing_yet);

@@ -9,6 +9,7 @@
 #include "support/command/cli_evidence.h"
 #include "support/command/cli_people.h"
 #include "support/command/cli_run.h"
+#include "support/command/cli_shared.h"
 #include "support/command/cli_team.h"
 
 static void setup(void)
@@ -333,7 +334,7 @@ int main(void)
     Suite *suite = suite_create("cli_evidence");
     TCase *all = tcase_create("all"), *upgraded = tcase_create("upgraded");
 
-    tcase_add_checked_fixture(all, setup, team_close);
+    cli_shared_fixture(all, setup, team_close);
     tcase_add_test(all, an_approval_depends_on_a_late_pass);
     tcase_add_test(all, an_author_replaces_what_an_author_retracted);
     tcase_add_loop_test(all, an_author_does_not_clear_an_independent_failure, 0, 2);

@@ -10,6 +10,7 @@
 #include "support/check_main.h"
 #include "support/command/cli_people.h"
 #include "support/command/cli_run.h"
+#include "support/command/cli_shared.h"
 #include "support/command/cli_team.h"
 #include "support/command/ledger_cluster.h"
 
@@ -347,7 +348,7 @@ static Suite *make_suite(void)
     Suite *suite = suite_create("cli findings");
     TCase *all = tcase_create("all");
 
-    tcase_add_checked_fixture(all, setup, team_close);
+    cli_shared_fixture(all, setup, team_close);
     tcase_add_loop_test(all, a_finding_under_another_name_binds, 0, FINDINGS);
     tcase_add_loop_test(all, an_outsider_only_warns, 0, FINDINGS);
     tcase_add_loop_test(all, an_outsider_blocks_a_new_approval, 0, FINDINGS);

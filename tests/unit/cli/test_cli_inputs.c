@@ -10,6 +10,7 @@
 #include "support/check_main.h"
 #include "support/command/cli_people.h"
 #include "support/command/cli_run.h"
+#include "support/command/cli_shared.h"
 #include "support/command/cli_team.h"
 
 #define EVALUATE "evaluate --category=quality --suite=auc --result=passed --metrics=auc=0.51 "
@@ -324,7 +325,7 @@ int main(void)
     Suite *suite = suite_create("cli inputs");
     TCase *all = tcase_create("all"), *offline = tcase_create("offline");
 
-    tcase_add_checked_fixture(all, setup, team_close);
+    cli_shared_fixture(all, setup, team_close);
     tcase_add_loop_test(all, every_surface_flags_training_data, 0,
                         sizeof evaluations / sizeof evaluations[0]);
     tcase_add_test(all, the_warning_follows_sources_and_ends);

@@ -10,6 +10,7 @@
 #include "support/command/cli_evidence.h"
 #include "support/command/cli_people.h"
 #include "support/command/cli_run.h"
+#include "support/command/cli_shared.h"
 #include "support/command/cli_team.h"
 
 #define PROMOTED "promote --environment=production --version="
@@ -262,7 +263,7 @@ int main(void)
     Suite *suite = suite_create("cli measured");
     TCase *all = tcase_create("all"), *older = tcase_create("older");
 
-    tcase_add_checked_fixture(all, setup, team_close);
+    cli_shared_fixture(all, setup, team_close);
     tcase_add_test(all, a_result_counts_only_with_enough_samples);
     tcase_add_test(all, a_small_run_neither_stops_a_version_nor_clears_a_failure);
     tcase_add_test(all, a_small_monitoring_report_is_a_breach);

@@ -11,6 +11,7 @@
 #include "support/check_main.h"
 #include "support/command/cli_people.h"
 #include "support/command/cli_run.h"
+#include "support/command/cli_shared.h"
 #include "support/command/cli_team.h"
 #include "support/command/report_story.h"
 
@@ -199,7 +200,7 @@ int main(void)
     TCase *all = tcase_create("all");
     TCase *report = tcase_create("report");
 
-    tcase_add_checked_fixture(all, setup, team_close);
+    cli_shared_fixture(all, setup, team_close);
     tcase_add_loop_test(all, both_spellings_make_the_same_event, 0, (int)CLI_COUNT(spellings));
     tcase_add_loop_test(all, register_accepts_every_spelling, 0, (int)CLI_COUNT(registrations));
     tcase_add_loop_test(all, register_refuses_other_subjects, 0, (int)CLI_COUNT(refusals));

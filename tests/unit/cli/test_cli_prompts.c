@@ -11,6 +11,7 @@
 #include "formats/event/level.h"
 #include "support/check_main.h"
 #include "support/command/cli_run.h"
+#include "support/command/cli_shared.h"
 #include "support/command/cli_team.h"
 #include "support/weights.h"
 
@@ -365,14 +366,14 @@ int main(void)
     Suite *suite = suite_create("cli_prompts");
     TCase *prompts = tcase_create("prompts"), *files = tcase_create("files");
 
-    tcase_add_checked_fixture(prompts, setup_prompts, team_close);
+    cli_shared_fixture(prompts, setup_prompts, team_close);
     tcase_add_test(prompts, prompts_run_only_on_their_weights);
     tcase_add_loop_test(prompts, a_finding_against_the_weights_stops_the_prompts, 0, 3);
     tcase_add_test(prompts, prompts_have_the_tier_of_their_weights);
     tcase_add_test(prompts, revoking_prompts_stops_only_these_prompts);
     tcase_add_test(prompts, the_review_compares_the_weights_that_prompts_run_on);
     tcase_add_test(prompts, prompts_need_weights_and_have_none);
-    tcase_add_checked_fixture(files, setup_files, team_close);
+    cli_shared_fixture(files, setup_files, team_close);
     tcase_add_test(files, one_file_is_a_folder_with_only_that_file);
     tcase_add_test(files, a_stored_model_includes_its_prompt_and_shares_findings);
     tcase_add_test(files, a_stored_adapter_is_revoked_without_its_base);

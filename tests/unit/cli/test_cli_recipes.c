@@ -11,6 +11,7 @@
 #include "support/command/cli_fleet.h"
 #include "support/command/cli_people.h"
 #include "support/command/cli_run.h"
+#include "support/command/cli_shared.h"
 #include "support/command/cli_team.h"
 #include "support/command/ledger_cluster.h"
 
@@ -464,7 +465,7 @@ static Suite *make_suite(void)
     Suite *suite = suite_create("cli_recipes");
     TCase *tests = tcase_create("recipes"), *newest = tcase_create("level 5");
 
-    tcase_add_checked_fixture(tests, setup, team_close);
+    cli_shared_fixture(tests, setup, team_close);
     tcase_set_timeout(tests, 60);
     tcase_add_loop_test(tests, a_mismatch_is_denied_with_its_cause, 0,
                         sizeof mismatches / sizeof mismatches[0]);

@@ -8,6 +8,7 @@
 #include "support/check_main.h"
 #include "support/command/cli_people.h"
 #include "support/command/cli_run.h"
+#include "support/command/cli_shared.h"
 #include "support/command/cli_team.h"
 
 #define EVALUATE "evaluate --category=quality --suite=holdout --tests=report "
@@ -322,7 +323,7 @@ int main(void)
     Suite *suite = suite_create("cli thresholds");
     TCase *all = tcase_create("all"), *older = tcase_create("older");
 
-    tcase_add_checked_fixture(all, setup, team_close);
+    cli_shared_fixture(all, setup, team_close);
     tcase_add_test(all, a_typed_pass_does_not_override_a_threshold);
     tcase_add_test(all, easier_tests_do_not_remove_a_miss);
     tcase_add_test(all, a_measured_result_needs_thresholds);

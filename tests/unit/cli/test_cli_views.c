@@ -7,6 +7,7 @@
 #include "support/check_main.h"
 #include "support/command/cli_people.h"
 #include "support/command/cli_run.h"
+#include "support/command/cli_shared.h"
 #include "support/command/cli_team.h"
 
 #define ADMINS   "admin+everyone"
@@ -242,7 +243,7 @@ int main(void)
     Suite *suite = suite_create("cli_views");
     TCase *all = tcase_create("all");
 
-    tcase_add_checked_fixture(all, setup, team_close);
+    cli_shared_fixture(all, setup, team_close);
     tcase_add_loop_test(all, a_miss_is_shown_as_a_failure, 0, 4);
     tcase_add_loop_test(all, a_result_that_does_not_count_hides_nothing, 0, 3);
     tcase_add_test(all, the_pass_of_a_copy_is_named_as_such);
