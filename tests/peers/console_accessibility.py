@@ -13,7 +13,7 @@ import shutil
 import sys
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "process"))
-from runner.browser import Browser
+from runner.browser import CHROMIUM, Browser
 from support import SOURCE, check, good
 
 sys.path.insert(0, SOURCE + "/cluster")
@@ -92,7 +92,7 @@ def main():
     parser.add_argument("--pictures", metavar="FOLDER", help="write a screenshot of each page to this folder")
     parser.add_argument("pages", nargs="*", metavar="PAGE", help="an address without '#/' (default: every page)")
     arguments = parser.parse_args()
-    if not (shutil.which("chromium") and shutil.which("npm")):
+    if not (CHROMIUM and shutil.which("npm")):
         print("skipped: this test needs Chromium and npm")
         sys.exit(77)
     pictures = arguments.pictures

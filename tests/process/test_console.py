@@ -15,7 +15,7 @@ import socket
 import sys
 import urllib.request
 
-from runner.browser import Browser
+from runner.browser import CHROMIUM, Browser
 from runner.console import console
 from support import SOURCE, Cluster, check, good, model, run
 
@@ -506,7 +506,7 @@ def verifier_takes_all(browser: Browser, cluster: Cluster) -> None:
 
 
 def main() -> None:
-    if shutil.which("chromium") is None:
+    if CHROMIUM is None:
         print("skipped: there is no Chromium")
         sys.exit(77)
     pictures = sys.argv[1] if len(sys.argv) > 1 else None

@@ -16,7 +16,7 @@ import tempfile
 import urllib.request
 from pathlib import Path
 
-from runner.browser import Browser
+from runner.browser import CHROMIUM, Browser
 from runner.console import console
 from runner.histories import Histories
 from runner.tile_server import free_address
@@ -190,7 +190,7 @@ def main():
         histories = Histories(cluster)
         trust = Path(histories.trust).read_text()
         stack.enter_context(console(ADDRESS, URL))
-        browser = stack.enter_context(Browser()) if shutil.which("chromium") else None
+        browser = stack.enter_context(Browser()) if CHROMIUM else None
         rollback_and_fork(histories, trust)
         snapshot = recovery(histories, trust, browser)
         if browser:

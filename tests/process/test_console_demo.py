@@ -6,7 +6,6 @@ import json
 import os
 import random
 import re
-import shutil
 import signal
 import subprocess
 import sys
@@ -17,7 +16,7 @@ import zipfile
 from pathlib import Path
 
 from runner import passkeys
-from runner.browser import Browser
+from runner.browser import CHROMIUM, Browser
 from support import BIN, SOURCE, check, good, run, until
 
 sys.path.insert(0, SOURCE + "/cluster")
@@ -199,7 +198,7 @@ def own_passkey(browser, ledger, url, demo):
 
 
 def pages(ledger, url, demo):
-    if shutil.which("chromium") is None:
+    if CHROMIUM is None:
         print("skipped the pages: there is no Chromium")
         return
     with Browser() as browser:

@@ -7,13 +7,12 @@ import hashlib
 import http.client
 import os
 import random
-import shutil
 import socket
 import ssl
 import struct
 from typing import NamedTuple
 
-from runner.browser import Browser
+from runner.browser import CHROMIUM, Browser
 from runner.console import console
 from support import Cluster, check, good, run, until
 
@@ -236,7 +235,7 @@ def main() -> None:
             slow_answers(site)
         with console(*where, *options, "--links-by=%s.pub" % cluster.key("admin")):
             links(site, cluster)
-            if shutil.which("chromium"):
+            if CHROMIUM:
                 page(site, cluster)
         behind_proxy(site, cluster)
         site.renew(names="DNS:*.acme.example")

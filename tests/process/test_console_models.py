@@ -13,7 +13,7 @@ import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from runner.browser import Browser
+from runner.browser import CHROMIUM, Browser
 from support import SOURCE, check
 
 sys.path.insert(0, SOURCE + "/cluster")
@@ -345,7 +345,7 @@ def queries(url):
 
 
 def main():
-    if shutil.which("chromium") is None:
+    if CHROMIUM is None:
         print("skipped: there is no Chromium")
         sys.exit(77)
     with tempfile.TemporaryDirectory(prefix="tally-models.") as folder:

@@ -14,7 +14,7 @@ from decimal import Decimal, localcontext
 from pathlib import Path
 
 from runner import console_diff
-from runner.browser import Browser
+from runner.browser import CHROMIUM, Browser
 from runner.console import console
 from support import SOURCE, Cluster, check, good, run
 
@@ -531,7 +531,7 @@ def withheld(browser, story, address):
 
 
 def main():
-    if not shutil.which("chromium"):
+    if not CHROMIUM:
         print("skipped: Chromium is not installed")
         sys.exit(77)
     address = f"127.{random.randint(20, 219)}.{random.randint(2, 251)}.9:7700"

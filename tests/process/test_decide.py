@@ -17,7 +17,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-from runner.browser import Browser
+from runner.browser import CHROMIUM, Browser
 from runner.console import console
 from runner.http_api import Client, sandbox
 from runner.passkeys import EDDSA, ES256, Authenticator, enrol, localhost
@@ -580,7 +580,7 @@ def other_sites_cannot_post():
 
 
 def main():
-    if shutil.which("chromium") is None:
+    if CHROMIUM is None:
         print("skipped: there is no Chromium")
         sys.exit(77)
     pictures = str(Path(sys.argv[1]).resolve()) if len(sys.argv) > 1 else None

@@ -7,11 +7,10 @@ import hashlib
 import json
 import os
 import random
-import shutil
 import sys
 from pathlib import Path
 
-from runner.browser import Browser
+from runner.browser import CHROMIUM, Browser
 from runner.console import console
 from runner.http_api import sandbox
 from runner.passkeys import Authenticator, enrol, localhost
@@ -145,7 +144,7 @@ def export_the_inventory(person):
 
 
 def main():
-    if shutil.which("chromium") is None:
+    if CHROMIUM is None:
         print("skipped: there is no Chromium")
         sys.exit(77)
     pictures = str(Path(sys.argv[1]).resolve()) if len(sys.argv) > 1 else None

@@ -10,11 +10,10 @@ import os
 import pathlib
 import random
 import re
-import shutil
 import sys
 
 from runner import passkeys
-from runner.browser import Browser
+from runner.browser import CHROMIUM, Browser
 from runner.console import console
 from support import SOURCE, Cluster, check, good, run
 
@@ -292,7 +291,7 @@ def all_agree(page, cluster, receipts):
 
 
 def main():
-    if shutil.which("chromium") is None:
+    if CHROMIUM is None:
         print("skipped: there is no Chromium")
         sys.exit(77)
     pictures = os.path.abspath(sys.argv[1]) if len(sys.argv) > 1 else None

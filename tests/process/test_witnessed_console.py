@@ -11,7 +11,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-from runner.browser import Browser
+from runner.browser import CHROMIUM, Browser
 from runner.console import console
 from runner.http_api import sandbox
 from runner.mock_witness import MockWitness
@@ -62,7 +62,7 @@ def reloaded(person, index):
 
 
 def main():
-    if shutil.which("chromium") is None:
+    if CHROMIUM is None:
         print("skipped: there is no Chromium")
         sys.exit(77)
     with sandbox():

@@ -13,6 +13,8 @@ from collections.abc import Callable, Iterator
 from typing import Any
 
 Message = dict[str, Any]
+# The headless shell is the same engine without the browser's windows, and needs a third of the processor time.
+CHROMIUM = shutil.which("chromium-headless-shell") or shutil.which("chromium")
 # No sandbox: tests may run as root. No requests of its own.
 OPTIONS = ["--headless=new", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage", "--no-first-run",
            "--disable-background-networking", "--disable-component-update", "--disable-sync", "--disable-extensions",
@@ -32,7 +34,7 @@ class Browser:
         self.source, to_write = os.pipe()
         # It reads from the descriptor 3, and writes to 4.
         script = 'exec "$0" "$@" 3<&%d 4>&%d' % (to_read, to_write)
-        program = shutil.which("chromium") or "chromium"
+        program = CHROMIUM or "chromium"
         self.process = subprocess.Popen(["bash", "-c", script, program, *OPTIONS, *options, "--user-data-dir=" + self.home, "about:blank"],
                                         pass_fds=(to_read, to_write), stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
                                         stderr=subprocess.DEVNULL, start_new_session=True)

@@ -3,12 +3,11 @@
 import base64
 import contextlib
 import hashlib
-import shutil
 from collections.abc import Iterator
 from pathlib import Path
 
 from runner import passkeys
-from runner.browser import Browser
+from runner.browser import CHROMIUM, Browser
 from runner.installation import ADMINS, Installation, tally
 from runner.person import Person
 from support import check, good, run
@@ -114,7 +113,7 @@ class BrowsingOfficer(Officer):
 @contextlib.contextmanager
 def officer_of(system: Installation) -> Iterator[Officer]:
     """Yield the approver, with a browser if there is one."""
-    if shutil.which("chromium") is None:
+    if CHROMIUM is None:
         print("skipped: the browser and its passkey, because there is no Chromium; a key file approves instead")
         yield Officer()
         return
