@@ -92,9 +92,15 @@ def findings(text):
     return kept
 
 
-def analyze(path, build, in_database):
+def badly_formatted(paths):
+    """These paths if the layout of one of them is wrong, else none. To start clang-format takes longer than to check a file."""
+    done = subprocess.run([FORMAT, "--dry-run", "-Werror", *paths], capture_output=True, check=False)
+    return paths if done.returncode != 0 else []
+
+
+def analyze(path, build, in_database, with_layout):
     """What the tools say about one file; empty when nothing."""
-    commands = [[FORMAT, "--dry-run", "-Werror", str(path)]]
+    commands = [[FORMAT, "--dry-run", "-Werror", str(path)]] if with_layout else []
     if path.suffix == ".h":
         compilers = [GNU] + (STRICT if path.parent == PUBLIC else [])
         commands += [words + ALONE + ["-isystem", f"{build}/proto", "-include", str(path), os.devnull] for words in compilers]
@@ -131,7 +137,10 @@ def main():
 
     failed = 0
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
-        for (path, key), said in zip(todo, pool.map(lambda item: analyze(item[0], build, item[0] in commands), todo)):
+        batches = [[path for path, _ in todo[start:start + 50]] for start in range(0, len(todo), 50)]
+        suspects = {path for batch in pool.map(badly_formatted, batches) for path in batch}
+        results = pool.map(lambda item: analyze(item[0], build, item[0] in commands, item[0] in suspects), todo)
+        for (path, key), said in zip(todo, results):
             if said:
                 print(said, flush=True)
                 failed += 1
