@@ -29,16 +29,21 @@ foreach(need ${needs})
   endif()
 endforeach()
 
-set(TALLY_LIBRARY_ONLY ON)
-add_subdirectory(../.. tally EXCLUDE_FROM_ALL)
+set(TALLY_ARCHIVE "" CACHE FILEPATH "a libtally.a of these sources, which saves compiling them again")
+if(TALLY_ARCHIVE)
+  list(PREPEND archives ${TALLY_ARCHIVE})
+else()
+  set(TALLY_LIBRARY_ONLY ON)
+  add_subdirectory(../.. tally EXCLUDE_FROM_ALL)
+  set(objects $<TARGET_OBJECTS:tally_objects> $<TARGET_OBJECTS:tally_proto>)
+endif()
 set(library ${CMAKE_CURRENT_SOURCE_DIR}/..)
 file(GLOB headers CONFIGURE_DEPENDS ${library}/include/tally/*.h)
 add_custom_command(OUTPUT _tally.c
   COMMAND ${Python_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/declare.py ${CMAKE_C_COMPILER} ${library}/include _tally.c
   DEPENDS declare.py ${headers} VERBATIM)
 
-add_library(_tally MODULE _tally.c archives.c
-  $<TARGET_OBJECTS:tally_objects> $<TARGET_OBJECTS:tally_proto>)
+add_library(_tally MODULE _tally.c archives.c ${objects})
 target_compile_definitions(_tally PRIVATE _GNU_SOURCE Py_LIMITED_API=0x030a0000)
 target_include_directories(_tally PRIVATE ${library} ${library}/include)
 target_link_libraries(_tally PRIVATE Python::Module ${archives})

@@ -1,10 +1,11 @@
 #!/usr/bin/env python3
-"""Goal: `pip install` of lib/python gives a package that records and gates on real nodes. Method: an sdist is made of it and installed;
-then its own tests, types and style, with tools of an environment that is made once for all trees of this user. Without a package
+"""Goal: `pip install` of lib/python gives a package that records and gates on real nodes. Method: it is installed with the libtally.a
+of the build, and the tests of its main parts run, with tools of an environment that is made once for all trees of this user. Without a package
 registry nothing is tested, which is said.
 
-`test_python.py mlflow` is for .ci/run: it starts a server of MLflow, whose packages take minutes to install.
-`test_python.py litellm` is for .ci/run too: it starts a LiteLLM proxy, in a network namespace that has only loopback.
+`test_python.py sdist` installs an sdist instead, which compiles libtally, checks the types and the style, and runs all tests.
+`test_python.py mlflow` starts a server of MLflow, whose packages take minutes to install.
+`test_python.py litellm` starts a LiteLLM proxy, in a network namespace that has only loopback.
 `test_python.py pipeline` runs only the test of recipes; TALLY_ADAPTERS sets its size."""
 import fcntl
 import hashlib
@@ -15,10 +16,14 @@ import subprocess
 import sys
 import venv
 
-from support import SOURCE, check, good
+from support import BIN, SOURCE, check, good
 
 PACKAGE = pathlib.Path(SOURCE, "lib/python")
-BUILD = pathlib.Path(os.environ.get("TALLY_BUILD_DIR") or os.path.join(SOURCE, "build"), "python")
+TESTS = PACKAGE / "tests"
+MAIN_PARTS = ["test_%s.py" % name for name in (
+    "files", "gate", "ledger", "litellm", "pages", "reports", "serving", "trainer", "transformers", "truth", "vllm", "watch")]
+FILES = {"package": MAIN_PARTS, "sdist": ["."], "litellm": ["real_litellm/check_proxy.py"]}
+BUILD = pathlib.Path(BIN).resolve().parent
 CACHE = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache", "tally")
 PIP = ["-m", "pip", "--disable-pip-version-check", "install", "--quiet", "--no-compile"]
 ISOLATED = ["unshare", "--net", "--map-root-user", "sh", "-c", 'ip link set lo up && exec "$@"', "sh"]
@@ -50,29 +55,39 @@ def isolation() -> list[str]:
     return ISOLATED
 
 
+def make_sdist(programs, folder):
+    """Return the unpacked sdist. It is always in the same place, so that only what changed is compiled."""
+    shutil.rmtree(folder, ignore_errors=True)
+    good(programs / "python", "-m", "build", "--sdist", "--no-isolation", "--outdir", folder, PACKAGE)
+    [archive] = folder.glob("*.tar.gz")
+    shutil.unpack_archive(archive, folder)
+    return str(archive).removesuffix(".tar.gz")
+
+
+def install(programs, source, folder, *settings):
+    """Install the package below this folder, and let later commands import it."""
+    shutil.rmtree(folder / "installed", ignore_errors=True)
+    settings = ("build-dir=%s" % (folder / "build"), "cmake.build-type=Debug", *settings)  # in half the time
+    good(programs / "python", *PIP, "--no-build-isolation", "--no-deps", *("--config-settings=" + each for each in settings),
+         "--target", folder / "installed", source, timeout=900)
+    os.environ["PYTHONPATH"] = str(folder / "installed")
+
+
 def main():
-    with_server = sys.argv[1:]  # "litellm", "mlflow", "pipeline", "trainer", or none
-    isolated = isolation() if with_server == ["litellm"] else []
-    extra = [name for name in with_server if name != "pipeline"]
-    programs = tools(PACKAGE / "tests" / ("-".join(["requirements", *extra]) + ".txt"))
-    installed = BUILD / "installed"
-    shutil.rmtree(installed, ignore_errors=True)
-    sdist = BUILD / "sdist"  # unpacked in one place, so that only what changed is compiled
-    shutil.rmtree(sdist, ignore_errors=True)
-    good(programs / "python", "-m", "build", "--sdist", "--no-isolation", "--outdir", sdist, PACKAGE)
-    [archive] = sdist.glob("*.tar.gz")
-    shutil.unpack_archive(archive, sdist)
-    settings = ("build-dir=%s" % (BUILD / "build"), "cmake.build-type=Debug")  # in half the time
-    good(programs / "python", *PIP, "--no-build-isolation", *("--config-settings=" + setting for setting in settings),
-         "--target", installed, str(archive).removesuffix(".tar.gz"), timeout=500)
-    os.environ["PYTHONPATH"] = str(installed)
-    good(programs / "ruff", "check", "--no-cache", PACKAGE)
-    good(programs / "ruff", "format", "--no-cache", "--check", PACKAGE)
-    good(programs / "mypy", "--cache-dir", BUILD / "mypy", "src", "declare.py", cwd=PACKAGE)
-    files = [PACKAGE / "tests" / ("test_%s.py" % name) for name in with_server] or [PACKAGE / "tests"]
-    if isolated:
-        files = [PACKAGE / "tests/real_litellm/check_proxy.py"]
-    tests = subprocess.run([*isolated, programs / "python", "-m", "pytest", "-q", "-p", "no:cacheprovider", *files], check=False)
+    part = sys.argv[1] if len(sys.argv) > 1 else "package"
+    isolated = isolation() if part == "litellm" else []
+    programs = tools(TESTS / ("requirements.txt" if part in ("package", "pipeline") else "requirements-%s.txt" % part))
+    folder = BUILD / "python" / part
+    if part == "sdist":
+        install(programs, make_sdist(programs, folder / "source"), folder)
+        good(programs / "ruff", "check", "--no-cache", PACKAGE)
+        good(programs / "ruff", "format", "--no-cache", "--check", PACKAGE)
+        good(programs / "mypy", "--cache-dir", folder / "mypy", "src", "declare.py", cwd=PACKAGE, timeout=600)
+    else:
+        install(programs, PACKAGE, folder, "cmake.define.TALLY_ARCHIVE=%s" % (BUILD / "lib/libtally.a"))
+    files = FILES.get(part, ["test_%s.py" % part])
+    pytest = [*isolated, programs / "python", "-m", "pytest", "-q", "-p", "no:cacheprovider"]
+    tests = subprocess.run([*pytest, *(TESTS / name for name in files)], check=False)
     check(tests.returncode == 0, "the tests of lib/python")
 
 
