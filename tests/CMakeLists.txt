@@ -1,359 +1,231 @@
-# Every test is a ctest test with a label (its tier) and a TIMEOUT; docs/internals/testing.md explains the tiers.
-pkg_check_modules(CHECK REQUIRED IMPORTED_TARGET check)
+# Every test is a ctest test with a TIMEOUT and a label, which is its tier; docs/internals/testing.md explains the tiers.
+#
+# `tests/run` runs the tests of build/release that lack the label `thorough`. `tests/run --thorough` runs those of build/asan
+# that have it. That build sets TALLY_OTHER_BUILDS, so its tests also use the release and a thread-sanitized build.
+option(TALLY_OTHER_BUILDS "also test the programs of build/release and of a thread-sanitized build" OFF)
+set(release ${PROJECT_SOURCE_DIR}/build/release)
+set(threads ${CMAKE_BINARY_DIR}/threads) # by clang, with the thread sanitizer
 include(ProcessorCount)
 ProcessorCount(processors)
-option(TALLY_OTHER_BUILDS "also test a release and a thread-sanitized build" OFF)
-set(release ${PROJECT_SOURCE_DIR}/build/release) # that of cluster/demo and tests/sim/run
-set(threads ${CMAKE_BINARY_DIR}/threads) # by clang, with the thread sanitizer
+include(programs.cmake)
 
 set(shared "$ENV{TALLY_SHARED}")
 if(shared STREQUAL "")
   get_filename_component(shared ${PROJECT_SOURCE_DIR}/../shared ABSOLUTE)
 endif()
-# Some two hundred programs are linked: with lld in a third of the time.
-find_program(LLD ld.lld)
-if(LLD)
-  add_link_options(-fuse-ld=lld)
-endif()
-
 set(environment CK_DEFAULT_TIMEOUT=150 "TALLY_SHARED=${shared}" "TALLY_BIN_DIR=${CMAKE_BINARY_DIR}/bin"
   "TALLY_SOURCE_DIR=${PROJECT_SOURCE_DIR}" "TALLY_BUILD_DIR=${CMAKE_BINARY_DIR}"
   "XDG_DATA_HOME=${CMAKE_BINARY_DIR}/data" TALLY_DOCUMENTS= # no test writes to the home folder
   "TSAN_OPTIONS=ignore_noninstrumented_modules=1 halt_on_error=1"
   "UBSAN_OPTIONS=print_stacktrace=1" ASAN_OPTIONS=handle_abort=1)
 
-# Programs that start threads; they run under the thread sanitizer too.
-set(threaded test_audit_files test_client test_client_connect test_dialer test_documents test_listener test_manifest test_state_tree test_state_tree_keeper test_peer_net test_queue
-  test_index_buffer test_memory_budget test_schedule test_service test_sidecar_state test_store_threads test_tile_folder test_mirror test_watch)
-
-# tests/support is linked to all test programs, without support/program.
-file(GLOB support CONFIGURE_DEPENDS support/*.c support/ledger/*.c support/command/*.c support/net/*.c)
-add_library(tally_support STATIC ${support})
-target_include_directories(tally_support PUBLIC ${CMAKE_CURRENT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/node ${PROJECT_SOURCE_DIR}/tools/tally)
-target_link_libraries(tally_support PUBLIC tally_internal PkgConfig::CHECK m)
-
-# A program is linked to those folders of the node, and to the command line, whose headers it includes itself or through
-# a file of tests/support: a test of lib/ then shows that lib/ needs no more.
-set(folders fastpath raft store ledger net core run)
-foreach(folder ${folders})
-  set(include_${folder} "#include \"${folder}/")
-  foreach(source ${support})
-    string(REGEX REPLACE "\\.c$" ".h" header ${source})
-    get_filename_component(name ${source} NAME_WE)
-    file(STRINGS ${source} found REGEX "#include \"${folder}/")
-    set(found_in_header)
-    if(EXISTS ${header})
-      file(STRINGS ${header} found_in_header REGEX "#include \"${folder}/")
-    endif()
-    if(found OR found_in_header)
-      string(APPEND include_${folder} "|#include \"support/([a-z]+/)?${name}\\.h")
-    endif()
-  endforeach()
-endforeach()
-
-# tally_program(name source library...)
-function(tally_program name source)
-  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${source})
-  add_executable(${name} ${source})
-  target_link_libraries(${name} PRIVATE ${ARGN} tally_support)
-  file(STRINGS ${source} found REGEX "#include \"((cli|log|explain|query|submit|report|evidence|server|command)/|support/[a-z]+/(cli_run|log_dir|audit_rows|report_parity)\\.h)")
-  if(found)
-    target_link_libraries(${name} PRIVATE tally_cli tally_node_ledger tally_internal ${POPT})
+# tally_test(NAME TIMEOUT [THOROUGH | ONCE] [FIRST] [RELEASE] [LOCK name] COMMAND word...)
+#
+# The first part of NAME is the tier. By default both commands run the test, the second with sanitizers.
+#   THOROUGH  Only `tests/run --thorough` runs it.
+#   ONCE      Only `tests/run` runs it, because sanitizers would add nothing.
+#   FIRST     It is long, so it starts early and the run ends evenly.
+#   RELEASE   It always uses the programs of the release build.
+#   LOCK      Tests with the same lock run one at a time. Those with `processors` use all processors; with ctest's property
+#             PROCESSORS they would start only at the end of the run. Those with `hurry` have short time-outs.
+# Tests that compute have a lower priority than real nodes, whose elections must not be delayed.
+function(tally_test name timeout)
+  cmake_parse_arguments(PARSE_ARGV 2 test "THOROUGH;ONCE;FIRST;RELEASE" LOCK COMMAND)
+  string(REGEX MATCH "^[a-z]+" tier ${name})
+  set(labels ${tier})
+  if(test_THOROUGH OR (TALLY_OTHER_BUILDS AND NOT test_ONCE))
+    list(APPEND labels thorough)
   endif()
-  foreach(folder ${folders})
-    file(STRINGS ${source} found REGEX "${include_${folder}}")
-    if(found)
-      target_link_libraries(${name} PRIVATE tally_node_${folder})
-    endif()
-  endforeach()
-endfunction()
 
-# tally_test(name label timeout command...): what computes gives way to the real processes, whose elections are in a hurry.
-# Tests with the lock `processors` use all of them, one at a time. They do not set PROCESSORS: ctest would start them only
-# when that many slots are free at once, which is at the end of the run.
-function(tally_test name label timeout)
-  list(POP_FRONT ARGN program)
+  list(POP_FRONT test_COMMAND program)
   if(TARGET ${program})
     set_property(GLOBAL PROPERTY targets_of_${name} ${program})
-    set(program $<TARGET_FILE:${program}>)
+    set(program ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/${program})
   else()
     set_property(GLOBAL PROPERTY targets_of_${name} tally tallyd)
   endif()
-  if(NOT label MATCHES "^(process|threads)")
-    set(program nice ${program})
+
+  set(priority nice)
+  set(cost 0) # ctest starts the most costly tests first
+  if(tier MATCHES "^(process|released|peers)$")
+    set(priority nice -n 5)
+    set(cost 4000)
   endif()
-  add_test(NAME ${name} COMMAND ${program} ${ARGN} WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
-  set_tests_properties(${name} PROPERTIES TIMEOUT ${timeout} LABELS "${label}" ENVIRONMENT "${environment}")
+  if(test_LOCK STREQUAL hurry)
+    set(priority)
+    set(cost 6000)
+  elseif(test_FIRST)
+    set(cost 5000)
+  endif()
+
+  add_test(NAME ${name} COMMAND ${priority} ${program} ${test_COMMAND} WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
+  set_tests_properties(${name} PROPERTIES TIMEOUT ${timeout} LABELS "${labels}" ENVIRONMENT "${environment}" COST ${cost}
+    RESOURCE_LOCK "${test_LOCK}" SKIP_RETURN_CODE 77)
+  if(test_RELEASE AND TALLY_OTHER_BUILDS)
+    set_property(TEST ${name} APPEND PROPERTY ENVIRONMENT TALLY_BIN_DIR=${release}/bin TALLY_BUILD_DIR=${release})
+  endif()
 endfunction()
 
-if(EXISTS ${PROJECT_SOURCE_DIR}/tools/dev/check)
-  # With an empty cache, the analysis needs half an hour of processor time, and it yields to the process tests.
-  tally_test(gate gate 3600 ${PROJECT_SOURCE_DIR}/tools/dev/check ${CMAKE_BINARY_DIR})
-  set_tests_properties(gate PROPERTIES COST 4900 RESOURCE_LOCK processors)
-endif()
-tally_test(gate/layers gate 60 ${CMAKE_CURRENT_SOURCE_DIR}/gate/test_layers.py)
-tally_test(gate/lint_scripts gate 600 ${CMAKE_CURRENT_SOURCE_DIR}/gate/test_lint_scripts.py)
-tally_test(gate/retired_words gate 60 ${CMAKE_CURRENT_SOURCE_DIR}/gate/test_retired_words.py)
+set(here ${CMAKE_CURRENT_SOURCE_DIR})
 
-# One Check program per test_*.c, there or in a room.
-function(tally_tier tier timeout)
-  file(GLOB sources CONFIGURE_DEPENDS ${tier}/test_*.c ${tier}/*/test_*.c)
-  foreach(source ${sources})
-    get_filename_component(name ${source} NAME_WE)
-    tally_program(${name} ${source} ${ARGN})
-    if(tier STREQUAL unit)
-      target_compile_options(${name} PRIVATE -O0) # run once: to compile them is what costs
-    endif()
-    set(labels ${tier})
-    if(name IN_LIST threaded)
-      list(APPEND labels threads)
-    endif()
-    tally_test(${tier}/${name} "${labels}" ${timeout} ${name})
-    if(TALLY_OTHER_BUILDS AND name IN_LIST threaded)
-      tally_test(threads/${name} threads 600 ${threads}/bin/${name})
-      set_tests_properties(threads/${name} PROPERTIES FIXTURES_REQUIRED threads RESOURCE_LOCK hurry COST 5500)
-    endif()
-  endforeach()
-endfunction()
+# ---- static checks ----
 
-tally_tier(unit 900) # they yield to the process tests, and can then take ten times as long as alone
+# With an empty cache, the analysis needs a quarter of an hour of processor time, and it yields to the process tests.
+tally_test(gate 3600 THOROUGH FIRST COMMAND ${PROJECT_SOURCE_DIR}/tools/dev/check ${CMAKE_BINARY_DIR})
+tally_test(gate/layers 60 THOROUGH COMMAND ${here}/gate/test_layers.py)
+tally_test(gate/lint_scripts 600 THOROUGH COMMAND ${here}/gate/test_lint_scripts.py)
+tally_test(gate/retired_words 60 THOROUGH COMMAND ${here}/gate/test_retired_words.py)
+
+# Every mutant applies and compiles; tests/mutation/run without --check shows that the tests kill them.
+tally_test(mutation/format 60 THOROUGH COMMAND ${here}/mutation/test_mutants.py)
+tally_test(mutation/mutants 900 THOROUGH FIRST COMMAND ${here}/mutation/run --check=${CMAKE_BINARY_DIR})
+
+# ---- Check suites ----
+
+set(options_test_ledger_random THOROUGH) # long histories
+set(options_test_store_beside THOROUGH) # a search for a race
+set(options_test_store_damage THOROUGH) # a campaign of faults
+foreach(name test_client test_client_reach test_listener test_peer_net test_service test_tls)
+  set(options_${name} FIRST) # it waits for time-outs that are constants of the product
+endforeach()
+foreach(source ${suites})
+  get_filename_component(name ${source} NAME_WE)
+  string(REGEX MATCH "^[a-z]+" tier ${source})
+  # They yield to the process tests, and can then take ten times as long as alone.
+  tally_test(${tier}/${name} 900 ${options_${name}} COMMAND ${name})
+  if(name IN_LIST threaded)
+    set_property(TEST ${tier}/${name} APPEND PROPERTY LABELS threads)
+  endif()
+  if(name IN_LIST threaded AND TALLY_OTHER_BUILDS)
+    tally_test(threads/${name} 600 LOCK hurry COMMAND ${threads}/bin/${name})
+  endif()
+endforeach()
+# Their subject is what reaches a disk, so they do not get a folder in memory.
+set_property(TEST store/test_safety_file store/test_store_kill store/test_store_sync APPEND PROPERTY ENVIRONMENT
+  TALLY_MEMORY_DIR=)
 if(TALLY_OTHER_BUILDS)
   set_property(TEST threads/test_mirror APPEND PROPERTY ENVIRONMENT CK_RUN_CASE=threads)
 endif()
-target_link_options(test_no_memory PRIVATE
-  -Wl,--wrap=malloc,--wrap=calloc,--wrap=realloc,--wrap=arena_alloc,--wrap=arena_zalloc,--wrap=arena_copy,--wrap=arena_grow)
-target_link_options(test_client_connect PRIVATE
-  -Wl,--wrap=getaddrinfo,--wrap=nng_aio_abort,--wrap=nng_aio_result,--wrap=nng_sleep_aio)
-target_link_options(test_gate PRIVATE -Wl,--wrap=gate_fetch)
+
 # The policies that are installed, with their own cases and persons.
 set(policies ${PROJECT_SOURCE_DIR}/tools/policies)
 foreach(pack default small pipeline)
-  set(pack_path ${policies}/${pack})
-  tally_test(unit/${pack}_policy unit 60 tally policy test --every-rule ${pack_path}.yaml ${pack_path}.cases.yaml)
-  tally_test(unit/${pack}_policy_persons unit 60 tally policy check --persons=${pack_path}.persons.yaml ${pack_path}.yaml)
+  set(path ${policies}/${pack})
+  tally_test(unit/${pack}_policy 60 COMMAND tally policy test --every-rule ${path}.yaml ${path}.cases.yaml)
+  tally_test(unit/${pack}_policy_persons 60 COMMAND tally policy check --persons=${path}.persons.yaml ${path}.yaml)
 endforeach()
-tally_test(unit/small_policy_one_away unit 60 tally policy check --one-away --persons=${policies}/small.persons.yaml
-  ${policies}/small.yaml)
-tally_test(unit/shared_policy_rules unit 60 ${CMAKE_CURRENT_SOURCE_DIR}/unit/policy/shared_rules.py ${policies})
+tally_test(unit/small_policy_one_away 60
+  COMMAND tally policy check --one-away --persons=${policies}/small.persons.yaml ${policies}/small.yaml)
+tally_test(unit/shared_policy_rules 60 COMMAND ${here}/unit/policy/shared_rules.py ${policies})
 
 # The tables in docs/ are those that tally prints.
-tally_test(unit/tables unit 60 ${PROJECT_SOURCE_DIR}/tools/dev/tables --check $<TARGET_FILE:tally>)
+tally_test(unit/tables 60 COMMAND ${PROJECT_SOURCE_DIR}/tools/dev/tables --check $<TARGET_FILE:tally>)
 
-file(GLOB raft_sources CONFIGURE_DEPENDS scenario/raft_*.c)
-add_library(tally_scenario STATIC ${raft_sources})
-target_link_libraries(tally_scenario PUBLIC tally_support tally_node_raft)
-tally_tier(scenario 300 tally_scenario)
-tally_tier(store 300)
-# Its fdatasync takes the place of libc's for librocksdb, too.
-set_target_properties(test_store_sync PROPERTIES ENABLE_EXPORTS ON)
+# What is installed is what was promised: names, dependencies, headers, both package files.
+tally_test(conformance/own_names 60 COMMAND own_names)
+tally_test(conformance/exports 180 COMMAND ${here}/conformance/exports.sh ${TALLY_SANITIZE})
+tally_test(conformance/install 180 COMMAND ${here}/conformance/install.sh ${TALLY_SANITIZE})
 
-# tests/sim: the simulator as a library, its Check programs, and `sim`, which runs given seeds.
-file(GLOB sim_sources CONFIGURE_DEPENDS sim/*.c)
-list(FILTER sim_sources EXCLUDE REGEX "/(test_[^/]*|main)\\.c$")
-if(sim_sources)
-  add_library(tally_sim STATIC ${sim_sources})
-  target_link_libraries(tally_sim PUBLIC tally_support tally_node)
-  target_link_options(tally_sim PUBLIC -Wl,--wrap=sign_verify,--wrap=sign_detached -Wl,--undefined=__wrap_sign_verify) # verify_once.c
-  if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/sim/main.c)
-    add_executable(sim sim/main.c)
-    target_link_libraries(sim PRIVATE tally_sim)
-    # Seeds in a build that is fast, twice as many as the hardest mutant needs, and some with sanitizers.
-    # Every failure names the seed that repeats it.
-    set(seeds --seeds=500 --seconds=200 --jobs=${processors})
-    if(TALLY_OTHER_BUILDS)
-      tally_test(sim/seeds sim 900 ${release}/bin/sim ${seeds})
-      tally_test(sim/replay sim 300 ${CMAKE_CURRENT_SOURCE_DIR}/sim/replay ${release}/bin ${threads}/bin)
-      set_tests_properties(sim/seeds PROPERTIES FIXTURES_REQUIRED release)
-      set_tests_properties(sim/replay PROPERTIES FIXTURES_REQUIRED "release;threads")
-    else()
-      tally_test(sim/seeds sim 900 sim ${seeds})
-    endif()
-    set_tests_properties(sim/seeds PROPERTIES RESOURCE_LOCK processors COST 4800)
-    tally_test(sim/sanitized sim 300 sim --first-seed=100001 --seeds=30 --seconds=60)
-  endif()
-  tally_tier(sim 600 tally_sim)
+# ---- generated inputs ----
+
+# Every failure names the seed that repeats it. 500 seeds are twice as many as the hardest mutant needs.
+tally_test(sim/sample 300 COMMAND sim --first-seed=100001 --seeds=30 --seconds=60)
+tally_test(eligibility/sample 300 ONCE FIRST COMMAND ${here}/eligibility/run --first-seed=100001 --histories=10)
+tally_test(eligibility/histories 900 THOROUGH FIRST COMMAND ${here}/eligibility/run)
+if(TALLY_OTHER_BUILDS)
+  tally_test(sim/seeds 900 FIRST LOCK processors COMMAND ${release}/bin/sim --seeds=500 --seconds=200 --jobs=${processors})
+  tally_test(sim/replay 300 COMMAND ${here}/sim/replay ${release}/bin ${threads}/bin)
 endif()
 
-# tests/eligibility: a reference model and the real ledger play the same generated histories.
-tally_program(eligibility_driver ${CMAKE_CURRENT_SOURCE_DIR}/eligibility/driver.c
-  tally_cli tally_node_ledger tally_node_store tally_internal ${POPT})
-target_sources(eligibility_driver PRIVATE eligibility/disclosure.c eligibility/programs.c eligibility/surfaces.c)
-target_link_options(eligibility_driver PRIVATE -Wl,--wrap=clock_wall_ms)
-tally_test(eligibility/histories eligibility 900 ${CMAKE_CURRENT_SOURCE_DIR}/eligibility/run)
-
-# Every mutant applies and compiles; tests/mutation/run without --check shows that the tests kill them.
-tally_test(mutation/format mutation 60 ${CMAKE_CURRENT_SOURCE_DIR}/mutation/test_mutants.py)
-tally_test(mutation/mutants mutation 300 ${CMAKE_CURRENT_SOURCE_DIR}/mutation/run --check=${CMAKE_BINARY_DIR})
-
-# Fuzz targets: libFuzzer where TALLY_FUZZ is on; else a main() that gives the target every file
-# of its corpus and seeded mutations of them.
-# Mutations of inputs that take long: a whole ledger each, or signatures.
+# The numbers of mutations of inputs that take long: a whole ledger each, or signatures.
 set(mutations_apply 500)
 set(mutations_attest 1000)
 set(mutations_status 1000)
 set(mutations_edwards 1000)
 set(mutations_fork 3000)
-file(GLOB fuzz_sources CONFIGURE_DEPENDS fuzz/fuzz_*.c)
 foreach(source ${fuzz_sources})
-  get_filename_component(name ${source} NAME_WE)
-  string(REGEX REPLACE "^fuzz_" "" stem ${name})
-  set(corpus ${CMAKE_CURRENT_SOURCE_DIR}/fuzz/corpus/${stem})
+  string(REGEX REPLACE ".*/fuzz_(.*)\\.c$" "\\1" stem ${source})
+  set(arguments)
   if(TALLY_FUZZ)
-    tally_program(${name} ${source})
-    target_link_options(${name} PRIVATE -fsanitize=fuzzer)
     file(MAKE_DIRECTORY ${CMAKE_BINARY_DIR}/fuzz/${stem})
     set(arguments -runs=20000 -seed=1 -max_len=65536 ${CMAKE_BINARY_DIR}/fuzz/${stem})
-  else()
-    tally_program(${name} ${source})
-    target_sources(${name} PRIVATE fuzz/replay_main.c)
-    set(arguments)
   endif()
-  tally_test(fuzz/${stem} fuzz 180 ${name} ${arguments} ${corpus} ${mutations_${stem}})
+  tally_test(fuzz/${stem} 180 COMMAND fuzz_${stem} ${arguments} ${here}/fuzz/corpus/${stem} ${mutations_${stem}})
 endforeach()
 
-# Measuring programs: built, so that they stay right, and run by hand.
-file(GLOB bench_sources CONFIGURE_DEPENDS bench/bench_*.c)
-foreach(source ${bench_sources})
-  get_filename_component(name ${source} NAME_WE)
-  tally_program(${name} ${source})
-endforeach()
+# ---- real processes ----
 
-# What is installed is what was promised: names, dependencies, headers, both package files.
-tally_tier(conformance 180)
-foreach(user own_names record_event record_command gate_loader follow_log)
-  add_executable(${user} conformance/${user}.c)
-  target_include_directories(${user} PRIVATE ${PROJECT_SOURCE_DIR}/lib/include)
-  target_link_libraries(${user} PRIVATE ${CMAKE_BINARY_DIR}/lib/libtally.a PkgConfig::SODIUM PkgConfig::SSL PkgConfig::CRYPTO
-    PkgConfig::JANSSON PkgConfig::PROTOBUF_C PkgConfig::ZLIB PkgConfig::ZSTD PkgConfig::EVENT nng::nng Threads::Threads)
-  add_dependencies(${user} tally_archive)
-endforeach()
-tally_test(conformance/own_names conformance 60 own_names)
-foreach(source exports install)
-  if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/conformance/${source}.sh)
-    tally_test(conformance/${source} conformance 180
-      ${CMAKE_CURRENT_SOURCE_DIR}/conformance/${source}.sh "${TALLY_SANITIZE}")
-  endif()
-endforeach()
-
-# Real processes mostly wait, so they run beside each other and beside what computes: each of them was seen to pass on a
-# machine with a load of 18. Where a disk or a reader is in a hurry, one at a time and before the others.
-# They run what ships; where bytes of strangers come in, and where commands are tried, the sanitized build.
-# tallyd_faults is tallyd whose disk and clock obey the test.
-# Two stories have nodes of the thread-sanitized build, which are ten times as slow and still have to elect a leader.
-set(sanitized test_bad_input test_serve test_console test_console_https test_disk_fault test_halt test_hostile test_http test_library test_recorder test_root test_stop test_story
-  test_workflow test_http_client test_everything)
-set(threaded_nodes test_damage_running test_members)
+# `tests/run` has a test of every feature. These are the further ones:
+set(further
+  # campaigns of faults and of hostile input,
+  bad_input chaos chaos_checks chaos_logs check damage damage_running hostile lying_node power_cut restored witness_kill9
+  # long histories with many features,
+  alerts console_changes everything followers gate_compatibility gates guides lost members pipeline_guide routine_operations
+  story
+  # the console's other pages and its verifier,
+  console console_demo console_https console_models console_review decide passkeys verifier witnessed_console
+  # and more cases of a feature that another test has.
+  bare_seed catch_up gateway_lists keys missing_links partitioned recover remote_log replicas result_tools sandbox
+  serve_rolling supervisor tool_runs witness_members witness_resume)
+# Process tests run what ships. Those that try commands, or input from strangers, also run with sanitizers.
+set(sanitized bad_input console console_https disk_fault everything halt hostile http http_client library recorder root
+  serve stop story workflow)
+# These have thread-sanitized nodes, which are ten times as slow and still have to elect a leader.
+set(threaded_nodes damage_running members)
 # Where nodes are what is tested, commands come from the release: a sanitized one takes ten times as long to start.
-set(nodes_alone ${threaded_nodes} test_disk_fault test_halt test_hostile test_recorder test_stop)
-set(long test_chaos test_damage test_hostile test_python test_routine_operations test_story) # these first, so that the end is even
-set(arguments_test_routine_operations lost-node recovery) # all steps take minutes
+set(nodes_alone ${threaded_nodes} disk_fault halt hostile recorder stop)
+set(long alerts chaos console_changes damage everything exec gate_files hostile log_key_change lost notify officer_week python
+  readers review routine_operations story watchers)
+set(arguments_routine_operations lost-node recovery) # all steps take minutes
+
 file(GLOB scripts CONFIGURE_DEPENDS process/test_*.sh process/test_*.py)
 foreach(script ${scripts})
-  get_filename_component(name ${script} NAME_WE)
-  set(priority nice -n 5)
-  set(order COST 4000)
-  if(name STREQUAL test_disk_fault OR name IN_LIST threaded_nodes)
-    set(priority)
-    set(order COST 6000 RESOURCE_LOCK hurry)
-  elseif(name IN_LIST long)
-    set(order COST 5000)
+  string(REGEX REPLACE ".*/test_(.*)\\.[a-z]+$" "\\1" stem ${script})
+  set(name process/test_${stem})
+  set(options)
+  if(NOT stem IN_LIST sanitized AND NOT stem IN_LIST threaded_nodes)
+    list(APPEND options RELEASE ONCE)
   endif()
-  tally_test(process/${name} process 900 ${priority} ${script} ${arguments_${name}})
-  set_tests_properties(process/${name} PROPERTIES SKIP_RETURN_CODE 77 ${order})
-  set(bin ${CMAKE_BINARY_DIR}/bin)
-  set(needs)
-  if(TALLY_OTHER_BUILDS AND name IN_LIST threaded_nodes)
-    set(bin ${threads}/bin)
-    set(needs threads)
-    set_tests_properties(process/${name} PROPERTIES LABELS "process;threads")
-  elseif(TALLY_OTHER_BUILDS AND NOT name IN_LIST sanitized)
-    set(bin ${release}/bin)
-    set(needs release)
+  if(stem IN_LIST further)
+    list(APPEND options THOROUGH)
   endif()
-  set(commands)
-  if(TALLY_OTHER_BUILDS AND name IN_LIST nodes_alone)
-    set(commands ${release}/commands)
-    list(APPEND needs release)
+  if(stem STREQUAL disk_fault OR stem IN_LIST threaded_nodes)
+    list(APPEND options LOCK hurry)
+  elseif(stem IN_LIST long)
+    list(APPEND options FIRST)
   endif()
-  set_tests_properties(process/${name} PROPERTIES FIXTURES_REQUIRED "${needs}"
-    ENVIRONMENT "${environment};TALLY_BIN_DIR=${bin};TALLY_COMMANDS=${commands}")
+  tally_test(${name} 900 ${options} COMMAND ${script} ${arguments_${stem}})
+  if(TALLY_OTHER_BUILDS AND stem IN_LIST nodes_alone)
+    set_property(TEST ${name} APPEND PROPERTY ENVIRONMENT TALLY_COMMANDS=${CMAKE_BINARY_DIR}/commands)
+  endif()
+  if(TALLY_OTHER_BUILDS AND stem IN_LIST threaded_nodes)
+    set_property(TEST ${name} APPEND PROPERTY ENVIRONMENT TALLY_BIN_DIR=${threads}/bin)
+    set_property(TEST ${name} APPEND PROPERTY LABELS threads)
+  endif()
 endforeach()
-if(TARGET tallyd AND EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/support/program/fault_io.c)
-  add_executable(tallyd_faults ${PROJECT_SOURCE_DIR}/node/main.c support/program/fault_io.c)
-  target_include_directories(tallyd_faults PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
-  target_link_libraries(tallyd_faults PRIVATE tally_build_id tally_node ${POPT})
-  target_link_options(tallyd_faults PRIVATE -rdynamic)
+if(TALLY_OTHER_BUILDS)
+  file(MAKE_DIRECTORY ${CMAKE_BINARY_DIR}/commands)
+  file(CREATE_LINK ${release}/bin/tally ${CMAKE_BINARY_DIR}/commands/tally SYMBOLIC)
 endif()
+tally_test(process/python_sdist 1200 THOROUGH FIRST RELEASE COMMAND ${here}/process/test_python.py sdist)
 
 # What was released keeps working.
-file(GLOB scripts CONFIGURE_DEPENDS released/test_*)
-foreach(script ${scripts})
-  get_filename_component(name ${script} NAME_WE)
-  tally_test(released/${name} released 900 ${script})
-  set_tests_properties(released/${name} PROPERTIES SKIP_RETURN_CODE 77)
+tally_test(released/test_lists 900 COMMAND ${here}/released/test_lists.py)
+tally_test(released/test_services 900 COMMAND ${here}/released/test_services.py)
+tally_test(released/test_ledger 900 THOROUGH FIRST COMMAND ${here}/released/test_ledger.py)
+tally_test(released/test_shared 900 THOROUGH FIRST COMMAND ${here}/released/test_shared.sh)
+
+# Other people's programs, which are downloaded on first use. A test is skipped if it cannot get or run them.
+tally_test(peers/kubernetes 1800 THOROUGH FIRST RELEASE COMMAND ${here}/kubernetes/run)
+foreach(peer litellm mlflow)
+  tally_test(peers/${peer} 1800 THOROUGH FIRST RELEASE COMMAND ${here}/process/test_python.py ${peer})
+endforeach()
+foreach(peer examples open_log witnesses)
+  tally_test(peers/${peer} 1800 THOROUGH RELEASE COMMAND ${here}/peers/${peer}.py)
 endforeach()
 
-# network_faults: the network of tests/process/chaos.
-add_executable(network_faults support/program/network_faults.c support/program/network_faults_line.c)
-target_include_directories(network_faults PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
-target_link_libraries(network_faults PRIVATE tally_flags)
-
-# impostor: a member's name and, or not, its key, for process/hostile.
-tally_program(impostor ${CMAKE_CURRENT_SOURCE_DIR}/support/program/impostor.c)
-target_link_libraries(impostor PRIVATE PkgConfig::SODIUM)
-
-# http_peer: the HTTP server and client without a ledger, for process/test_http.
-tally_program(http_peer ${CMAKE_CURRENT_SOURCE_DIR}/support/program/http_peer.c)
-
-# steady: clients that stay, for process/chaos.
-tally_program(steady ${CMAKE_CURRENT_SOURCE_DIR}/support/program/steady.c)
-
-# watchers: watches of libtally, for process/test_watchers and bench/run.
-tally_program(watchers ${CMAKE_CURRENT_SOURCE_DIR}/support/program/watchers.c)
-
-# grow: a client that makes the state tree large, for bench/large and bench/server.
-tally_program(grow ${CMAKE_CURRENT_SOURCE_DIR}/support/program/grow.c)
-
-# parity: compares the reports of an export with and without --state.
-tally_program(parity ${CMAKE_CURRENT_SOURCE_DIR}/support/program/parity.c)
-
-# chain_vectors: receipts with good and damaged chains, for process/test_verifier.
-tally_program(chain_vectors ${CMAKE_CURRENT_SOURCE_DIR}/support/program/chain_vectors.c)
-
-# client_data_forms: parses the client data of passkeys, for process/test_verifier.
-tally_program(client_data_forms ${CMAKE_CURRENT_SOURCE_DIR}/support/program/client_data_forms.c)
-
-# recorder: many threads that record through one service, for process/test_recorder.
-tally_program(recorder ${CMAKE_CURRENT_SOURCE_DIR}/support/program/recorder.c)
-
-# replica: the functions of tally/replica.h, for process/test_replicas.
-tally_program(replica ${CMAKE_CURRENT_SOURCE_DIR}/support/program/replica.c)
-
-# signed_logs and tally_killed: false logs and crashes, for the auditor's witness.
-tally_program(signed_logs ${CMAKE_CURRENT_SOURCE_DIR}/support/program/signed_logs.c)
-tally_program(tally_killed ${CMAKE_CURRENT_SOURCE_DIR}/support/program/tally_killed.c)
-
-# supervise: the supervisor of `tally exec` without a ledger, for process/test_supervisor.
-tally_program(supervise ${CMAKE_CURRENT_SOURCE_DIR}/support/program/supervise.c)
-
-# member: what released/mixed asks of members.
-tally_program(member ${CMAKE_CURRENT_SOURCE_DIR}/support/program/member.c)
-
-# The other builds, each with its own tree. clang makes the threaded one; of the rest clang-tidy says what clang would.
-if(TALLY_OTHER_BUILDS)
-  file(MAKE_DIRECTORY ${release}/commands)
-  file(CREATE_LINK ../bin/tally ${release}/commands/tally SYMBOLIC)
-  tally_test(build/release other 1200 ${PROJECT_SOURCE_DIR}/tools/dev/build ${release} -DCMAKE_BUILD_TYPE=RelWithDebInfo
-    -DTALLY_TESTS=ON -- tally tallyd tallyd_faults tally-signer-pkcs11 sim network_faults steady impostor record_event
-    signed_logs tally_killed tally-static record_command watchers replica supervise parity chain_vectors
-    client_data_forms)
-  tally_test(build/threads other 1200 ${PROJECT_SOURCE_DIR}/tools/dev/build ${threads} -DCMAKE_C_COMPILER=clang
-    -DCMAKE_CXX_COMPILER=clang++ -DCMAKE_BUILD_TYPE=Debug -DTALLY_SANITIZE=thread
-    -- tallyd tallyd_faults sim ${threaded})
-  foreach(build release threads)
-    set_tests_properties(build/${build} PROPERTIES FIXTURES_SETUP ${build} RESOURCE_LOCK processors)
-  endforeach()
-  set_tests_properties(build/threads PROPERTIES DEPENDS build/release) # more tests wait for that one
-endif()
+# The thread-sanitized build has what its tests need. clang makes it; of the rest, clang-tidy says what clang would.
+add_custom_target(threaded_programs)
+add_dependencies(threaded_programs tallyd tallyd_faults sim ${threaded})
 
 include(areas.cmake)

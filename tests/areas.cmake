@@ -42,12 +42,12 @@ tally_area(artifacts
     "fuzz/(adapter|attest|results|safetensors|weights)" process/test_result_files
     process/test_tool_runs process/test_result_tools)
 tally_area(rules
-  TESTS unit/rules/ unit/policy/ unit/proof/ "unit/[a-z]+_policy(_persons|_one_away|_rules)?" eligibility/histories
+  TESTS unit/rules/ unit/policy/ unit/proof/ "unit/[a-z]+_policy(_persons|_one_away|_rules)?" eligibility/sample
     "fuzz/(apply|policy|policy_yaml|status)" "process/test_(delegation|events|hosted|p256|policy_report|prompts|replicas|root|workflow)"
   PROGRAMS eligibility_driver replica)
 
 tally_area(consensus
-  TESTS unit/raft/ unit/core/ unit/net/ "scenario/.*" "sim/(sanitized|test_.*)" "fuzz/(peer|raft)"
+  TESTS unit/raft/ unit/core/ unit/net/ "scenario/.*" "sim/(sample|test_.*)" "fuzz/(peer|raft)"
     "process/test_(bench_report|catch_up|follower|kill9|restored|single)"
   PROGRAMS steady)
 tally_area(storage
@@ -79,7 +79,7 @@ tally_area(everything
   TESTS process/test_everything)
 tally_area(python
   TESTS process/test_python
-  PROGRAMS record_command tally-signer-pkcs11)
+  PROGRAMS record_command tally_archive tally-signer-pkcs11)
 tally_area(cli
   TESTS unit/cli/ "process/test_(bare_seed|documents.*|review|sandbox|signers|stops)"
   PROGRAMS tally-signer-pkcs11)
@@ -115,7 +115,8 @@ tally_area(released
   TESTS "released/.*" process/test_build_id
   PROGRAMS parity tally_shared)
 
-# Only a full run has the gate, the other builds and the long simulations.
-list(FILTER tests_without_area EXCLUDE REGEX "^(gate|build/|threads/|mutation/|sim/(seeds|replay)$)")
-tally_test(gate/areas gate 60 sh -c "[ $# = 0 ] || ! echo \"add these tests to an area in tests/areas.cmake: $*\""
-  sh ${tests_without_area})
+# Only `tests/run --thorough` has the static checks, the other builds, the long simulations and the peers.
+list(FILTER tests_without_area EXCLUDE
+  REGEX "^(gate|threads/|mutation/|peers/|(sim/seeds|sim/replay|eligibility/histories|process/python_sdist)$)")
+tally_test(gate/areas 60 ONCE
+  COMMAND sh -c "[ $# = 0 ] || ! echo \"add these tests to an area in tests/areas.cmake: $*\"" sh ${tests_without_area})

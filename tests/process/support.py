@@ -17,7 +17,7 @@ import time
 from collections.abc import Iterator
 
 SOURCE = os.environ.get("TALLY_SOURCE_DIR") or os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-BIN = os.environ.get("TALLY_BIN_DIR") or os.path.join(SOURCE, "build", "asan", "bin")
+BIN = os.environ.get("TALLY_BIN_DIR") or os.path.join(SOURCE, "build", "release", "bin")
 # Where the nodes are sanitized and commands are not what is tested, TALLY_COMMANDS has a `tally` that starts faster.
 os.environ["PATH"] = os.pathsep.join([*filter(None, [os.environ.get("TALLY_COMMANDS")]), BIN, os.environ["PATH"]])
 # The default document store must not be in the home folder.
@@ -102,9 +102,6 @@ class Cluster:
     def __exit__(self, kind=None, *_):
         if kind is not None:
             self.logs()
-        for n in range(1, self.nodes + 1):  # a stopped process ends only after SIGCONT
-            if os.path.exists(self.path("n%d.pid" % n)):
-                run(os.path.join(SOURCE, "cluster/local"), "resume", "--dir=" + self.dir, "--node=n%d" % n)
         run(os.path.join(SOURCE, "cluster/local"), "stop", "--dir=" + self.dir)
         shutil.rmtree(self.dir, ignore_errors=True)
 

@@ -17,7 +17,7 @@ import python_names
 
 HERE = pathlib.Path(__file__).resolve().parent
 SOURCE = pathlib.Path(os.environ.get("TALLY_SOURCE_DIR") or HERE.parent.parent)
-BUILD = pathlib.Path(os.environ.get("TALLY_BUILD_DIR") or SOURCE / "build/asan")
+BUILD = pathlib.Path(os.environ.get("TALLY_BUILD_DIR") or SOURCE / "build/release")
 INCLUDE = SOURCE / "lib/include"
 
 

@@ -1,0 +1,185 @@
+# The programs that the tests run. CMakeLists.txt registers the tests.
+pkg_check_modules(CHECK REQUIRED IMPORTED_TARGET check)
+find_program(LLD ld.lld) # links in a third of the time
+if(LLD)
+  add_link_options(-fuse-ld=lld)
+endif()
+
+# tests/support is linked to all test programs, without support/program.
+file(GLOB support CONFIGURE_DEPENDS support/*.c support/ledger/*.c support/command/*.c support/net/*.c)
+add_library(tally_support STATIC ${support})
+target_include_directories(tally_support PUBLIC ${CMAKE_CURRENT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/node ${PROJECT_SOURCE_DIR}/tools/tally)
+target_link_libraries(tally_support PUBLIC tally_internal PkgConfig::CHECK m)
+
+# A program is linked to those folders of the node, and to the command line, whose headers it includes itself or through
+# a file of tests/support: a test of lib/ then shows that lib/ needs no more.
+set(folders fastpath raft store ledger net core run)
+foreach(folder ${folders})
+  set(include_${folder} "\"${folder}/")
+endforeach()
+foreach(source ${support})
+  string(REGEX REPLACE "\\.c$" ".h" header ${source})
+  get_filename_component(name ${source} NAME_WE)
+  file(STRINGS ${source} includes REGEX "^#include \"")
+  if(EXISTS ${header})
+    file(STRINGS ${header} more REGEX "^#include \"")
+    list(APPEND includes ${more})
+  endif()
+  foreach(folder ${folders})
+    if(includes MATCHES "\"${folder}/")
+      string(APPEND include_${folder} "|\"support/([a-z]+/)?${name}\\.h")
+    endif()
+  endforeach()
+endforeach()
+set(include_cli "\"(cli|log|explain|query|submit|report|evidence|server|command)/")
+string(APPEND include_cli "|\"support/[a-z]+/(cli_run|log_dir|audit_rows|report_parity)\\.h")
+
+# tally_program(name sources library...)
+function(tally_program name sources)
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${sources})
+  add_executable(${name} ${sources})
+  target_link_libraries(${name} PRIVATE ${ARGN} tally_support)
+  set(includes)
+  foreach(source ${sources})
+    file(STRINGS ${source} more REGEX "^#include \"")
+    list(APPEND includes ${more})
+  endforeach()
+  if(includes MATCHES "${include_cli}")
+    target_link_libraries(${name} PRIVATE tally_cli tally_node_ledger tally_internal ${POPT})
+  endif()
+  foreach(folder ${folders})
+    if(includes MATCHES "${include_${folder}}")
+      target_link_libraries(${name} PRIVATE tally_node_${folder})
+    endif()
+  endforeach()
+endfunction()
+
+# ---- Check suites ----
+
+# These start threads, and run under the thread sanitizer too. They share a program, so that build compiles no others.
+set(threaded test_audit_files test_client test_client_connect test_dialer test_documents test_index_buffer test_listener
+  test_manifest test_memory_budget test_mirror test_peer_net test_queue test_schedule test_service test_sidecar_state
+  test_state_tree test_state_tree_keeper test_store_threads test_tile_folder test_watch)
+# These replace functions or start themselves again, so each is a program of its own.
+set(separate test_client_connect test_gate test_memory_budget test_no_memory test_state_tree_keeper test_store_kill
+  test_store_sync test_tile_folder)
+
+# tally_suites(program sources library...) links several test_NAME.c into one program. Each gets the target test_NAME, and
+# the symbolic link bin/test_NAME that runs it.
+function(tally_suites program sources)
+  set(declarations)
+  set(rows)
+  tally_program(${program} "${sources}" ${ARGN})
+  foreach(source ${sources})
+    get_filename_component(name ${source} NAME_WE)
+    set_property(SOURCE ${source} PROPERTY COMPILE_DEFINITIONS main=${name}_main)
+    string(APPEND declarations "int ${name}_main(void);\n")
+    string(APPEND rows "    {\"${name}\", ${name}_main},\n")
+    file(CREATE_LINK ${program} ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/${name} SYMBOLIC)
+    add_custom_target(${name})
+    add_dependencies(${name} ${program})
+  endforeach()
+  configure_file(support/suites.c.in ${program}.c @ONLY)
+  target_sources(${program} PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/${program}.c)
+endfunction()
+
+file(GLOB sources CONFIGURE_DEPENDS scenario/raft_*.c)
+add_library(tally_scenario STATIC ${sources})
+target_link_libraries(tally_scenario PUBLIC tally_support tally_node_raft)
+
+# tests/sim: the simulator as a library, and `sim`, which runs given seeds.
+file(GLOB sources CONFIGURE_DEPENDS sim/*.c)
+list(FILTER sources EXCLUDE REGEX "/(test_[^/]*|main)\\.c$")
+add_library(tally_sim STATIC ${sources})
+target_link_libraries(tally_sim PUBLIC tally_support tally_node)
+target_link_options(tally_sim PUBLIC -Wl,--wrap=sign_verify,--wrap=sign_detached -Wl,--undefined=__wrap_sign_verify) # verify_once.c
+add_executable(sim sim/main.c)
+target_link_libraries(sim PRIVATE tally_sim)
+
+# The suites of one folder share a program.
+file(MAKE_DIRECTORY ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+file(GLOB suites CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} unit/*/test_*.c scenario/test_*.c store/test_*.c
+  sim/test_*.c conformance/test_*.c)
+set(libraries_of_suites_scenario tally_scenario)
+set(libraries_of_suites_sim tally_sim)
+set(programs)
+foreach(source ${suites})
+  get_filename_component(name ${source} NAME_WE)
+  get_filename_component(folder ${source} DIRECTORY)
+  if(folder MATCHES "^unit/")
+    set_property(SOURCE ${source} PROPERTY COMPILE_OPTIONS -O0) # they take longer to compile than to run
+  endif()
+  if(name IN_LIST separate)
+    tally_program(${name} ${source})
+    continue()
+  elseif(name IN_LIST threaded)
+    set(folder threads)
+  endif()
+  string(MAKE_C_IDENTIFIER suites_${folder} program)
+  list(APPEND programs ${program})
+  list(APPEND sources_of_${program} ${source})
+endforeach()
+list(REMOVE_DUPLICATES programs)
+foreach(program ${programs})
+  tally_suites(${program} "${sources_of_${program}}" ${libraries_of_${program}})
+endforeach()
+target_link_options(test_no_memory PRIVATE
+  -Wl,--wrap=malloc,--wrap=calloc,--wrap=realloc,--wrap=arena_alloc,--wrap=arena_zalloc,--wrap=arena_copy,--wrap=arena_grow)
+target_link_options(test_client_connect PRIVATE
+  -Wl,--wrap=getaddrinfo,--wrap=nng_aio_abort,--wrap=nng_aio_result,--wrap=nng_sleep_aio)
+target_link_options(test_gate PRIVATE -Wl,--wrap=gate_fetch)
+set_target_properties(test_store_sync PROPERTIES ENABLE_EXPORTS ON) # librocksdb then calls its fdatasync, too
+
+# ---- other programs ----
+
+tally_program(eligibility_driver eligibility/driver.c tally_cli tally_node_ledger tally_node_store tally_internal ${POPT})
+target_sources(eligibility_driver PRIVATE eligibility/disclosure.c eligibility/programs.c eligibility/surfaces.c)
+target_link_options(eligibility_driver PRIVATE -Wl,--wrap=clock_wall_ms)
+
+# Fuzz targets: libFuzzer where TALLY_FUZZ is on; else a main() that gives the target every file of its corpus and seeded
+# mutations of them.
+add_library(tally_fuzz_replay OBJECT fuzz/replay_main.c)
+target_link_libraries(tally_fuzz_replay PRIVATE tally_support)
+file(GLOB fuzz_sources CONFIGURE_DEPENDS fuzz/fuzz_*.c)
+foreach(source ${fuzz_sources})
+  get_filename_component(name ${source} NAME_WE)
+  if(TALLY_FUZZ)
+    tally_program(${name} ${source} -fsanitize=fuzzer)
+  else()
+    tally_program(${name} ${source} tally_fuzz_replay)
+  endif()
+endforeach()
+
+# Measuring programs are run by hand. They are built, so that they keep compiling.
+file(GLOB sources CONFIGURE_DEPENDS bench/bench_*.c)
+foreach(source ${sources})
+  get_filename_component(name ${source} NAME_WE)
+  tally_program(${name} ${source})
+endforeach()
+
+# Users of the static libtally.
+foreach(user own_names record_event record_command gate_loader follow_log)
+  add_executable(${user} conformance/${user}.c)
+  target_include_directories(${user} PRIVATE ${PROJECT_SOURCE_DIR}/lib/include)
+  target_link_libraries(${user} PRIVATE ${CMAKE_BINARY_DIR}/lib/libtally.a PkgConfig::SODIUM PkgConfig::SSL PkgConfig::CRYPTO
+    PkgConfig::JANSSON PkgConfig::PROTOBUF_C PkgConfig::ZLIB PkgConfig::ZSTD PkgConfig::EVENT nng::nng Threads::Threads)
+  add_dependencies(${user} tally_archive)
+endforeach()
+
+# Programs that scripts start. The opening comment of each source file says what it does.
+foreach(name chain_vectors client_data_forms grow http_peer impostor member parity recorder replica signed_logs steady
+    supervise tally_killed watchers)
+  tally_program(${name} support/program/${name}.c)
+endforeach()
+target_link_libraries(impostor PRIVATE PkgConfig::SODIUM)
+
+# tallyd_faults is tallyd whose disk and clock obey the test.
+add_executable(tallyd_faults ${PROJECT_SOURCE_DIR}/node/main.c support/program/fault_io.c)
+target_include_directories(tallyd_faults PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
+target_link_libraries(tallyd_faults PRIVATE tally_build_id tally_node ${POPT})
+target_link_options(tallyd_faults PRIVATE -rdynamic)
+
+# network_faults is the network of tests/process/chaos.
+add_executable(network_faults support/program/network_faults.c support/program/network_faults_line.c)
+target_include_directories(network_faults PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
+target_link_libraries(network_faults PRIVATE tally_flags)
