@@ -69,13 +69,14 @@ def lint_python(files: list[Path]) -> str:
         return [[sys.executable, "-m", "venv", folder], [*pip, "--requirement", "requirements.txt"]]
 
     folder = installed(["requirements.txt"], install)
+    ruff: Command = [folder / "bin/ruff", "check", "--no-cache", "--config", SETTINGS / "ruff.toml"]
+    mypy: Command = [folder / "bin/mypy", "--strict", "--scripts-are-modules", "--cache-dir", folder / "mypy"]
     findings = ""
     for parent in sorted({path.parent for path in files}):  # a script imports its neighbours
-        ruff: Command = [folder / "bin/ruff", "check", "--no-cache", "--config", SETTINGS / "ruff.toml"]
-        findings += findings_of([*ruff, *(path for path in files if path.parent == parent)], parent)
-    for path in files:
-        if not path.is_relative_to(ROOT / "tests"):
-            findings += findings_of([folder / "bin/mypy", "--strict", "--cache-dir", folder / "mypy", path])
+        neighbours = [path for path in files if path.parent == parent]
+        findings += findings_of([*ruff, *neighbours], parent)
+        if not parent.is_relative_to(ROOT / "tests"):
+            findings += findings_of([*mypy, *neighbours])
     return findings
 
 
@@ -90,16 +91,14 @@ def lint_javascript(files: list[Path]) -> str:
 
     folder = installed(["package.json", "eslint.config.js"], install)
     programs = folder / "node_modules/.bin"
-    findings = ""
-    for parent in sorted({path.parent for path in files}):
-        names = [path.name for path in files if path.parent == parent]
-        options = "--allowJs --checkJs --noEmit --strict --target es2022 --module es2022".split()
-        findings += findings_of([programs / "eslint", "--config", folder / "eslint.config.js", *names], parent)
-        types = findings_of([programs / "tsc", *options, *names], parent)
-        # tsc also reports on the older modules that these import.
-        checked = "|".join(map(re.escape, names))
-        findings += re.sub(rf"(?m)^(?!(?:{checked})\()\S+\.js\(\d+,\d+\): .*\n(?: .*\n)*", "", types)
-    return findings
+    top = Path(os.path.commonpath([path.parent for path in files]))
+    names = [str(path.relative_to(top)) for path in files]
+    options = "--allowJs --checkJs --noEmit --strict --target es2022 --module es2022".split()
+    findings = findings_of([programs / "eslint", "--config", folder / "eslint.config.js", *names], top)
+    types = findings_of([programs / "tsc", *options, *names], top)
+    # tsc also reports on the older modules that these import.
+    checked = "|".join(map(re.escape, names))
+    return findings + re.sub(rf"(?m)^(?!(?:{checked})\()\S+\.js\(\d+,\d+\): .*\n(?: .*\n)*", "", types)
 
 
 def main(arguments: list[str]) -> int:
