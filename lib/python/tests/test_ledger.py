@@ -281,7 +281,8 @@ ledger.close()
 @pytest.mark.usefixtures("cluster")
 def test_ctrl_c_ends_a_wait():
     program = """
-import tally_ledger
+import signal, tally_ledger
+signal.signal(signal.SIGINT, signal.default_int_handler)  # a shell's background job ignores it
 for record in tally_ledger.connect().follow():
     print(record["index"], flush=True)
 """
