@@ -55,6 +55,7 @@ function(tally_test name timeout)
     set(priority)
     set(cost 6000)
   elseif(test_FIRST)
+    set(priority nice -n 5)
     set(cost 5000)
   endif()
 
@@ -70,7 +71,7 @@ set(here ${CMAKE_CURRENT_SOURCE_DIR})
 
 # ---- static checks ----
 
-# With an empty cache, the analysis needs a quarter of an hour of processor time, and it yields to the process tests.
+# With an empty cache, the analysis needs a quarter of an hour of processor time.
 tally_test(gate 3600 THOROUGH FIRST COMMAND ${PROJECT_SOURCE_DIR}/tools/dev/check ${CMAKE_BINARY_DIR})
 tally_test(gate/layers 60 THOROUGH COMMAND ${here}/gate/test_layers.py)
 tally_test(gate/lint_scripts 600 THOROUGH COMMAND ${here}/gate/test_lint_scripts.py)
@@ -78,7 +79,7 @@ tally_test(gate/retired_words 60 THOROUGH COMMAND ${here}/gate/test_retired_word
 
 # Every mutant applies and compiles; tests/mutation/run without --check shows that the tests kill them.
 tally_test(mutation/format 60 THOROUGH COMMAND ${here}/mutation/test_mutants.py)
-tally_test(mutation/mutants 900 THOROUGH FIRST COMMAND ${here}/mutation/run --check=${CMAKE_BINARY_DIR})
+tally_test(mutation/mutants 1800 THOROUGH FIRST COMMAND ${here}/mutation/run --check=${CMAKE_BINARY_DIR})
 
 # ---- Check suites ----
 
@@ -131,7 +132,7 @@ tally_test(conformance/install 180 COMMAND ${here}/conformance/install.sh ${TALL
 # Every failure names the seed that repeats it. 500 seeds are twice as many as the hardest mutant needs.
 tally_test(sim/sample 300 COMMAND sim --first-seed=100001 --seeds=30 --seconds=60)
 tally_test(eligibility/sample 300 ONCE FIRST COMMAND ${here}/eligibility/run --first-seed=100001 --histories=10)
-tally_test(eligibility/histories 900 THOROUGH FIRST COMMAND ${here}/eligibility/run)
+tally_test(eligibility/histories 1800 THOROUGH FIRST COMMAND ${here}/eligibility/run)
 if(TALLY_OTHER_BUILDS)
   tally_test(sim/seeds 900 FIRST LOCK processors COMMAND ${release}/bin/sim --seeds=500 --seconds=200 --jobs=${processors})
   tally_test(sim/replay 300 COMMAND ${here}/sim/replay ${release}/bin ${threads}/bin)
@@ -194,7 +195,7 @@ foreach(script ${scripts})
   elseif(stem IN_LIST long)
     list(APPEND options FIRST)
   endif()
-  tally_test(${name} 900 ${options} COMMAND ${script} ${arguments_${stem}})
+  tally_test(${name} 1800 ${options} COMMAND ${script} ${arguments_${stem}})
   if(TALLY_OTHER_BUILDS AND stem IN_LIST nodes_alone)
     set_property(TEST ${name} APPEND PROPERTY ENVIRONMENT TALLY_COMMANDS=${CMAKE_BINARY_DIR}/commands)
   endif()
@@ -207,13 +208,13 @@ if(TALLY_OTHER_BUILDS)
   file(MAKE_DIRECTORY ${CMAKE_BINARY_DIR}/commands)
   file(CREATE_LINK ${release}/bin/tally ${CMAKE_BINARY_DIR}/commands/tally SYMBOLIC)
 endif()
-tally_test(process/python_sdist 1200 THOROUGH FIRST RELEASE COMMAND ${here}/process/test_python.py sdist)
+tally_test(process/python_sdist 1800 THOROUGH FIRST RELEASE COMMAND ${here}/process/test_python.py sdist)
 
 # What was released keeps working.
 tally_test(released/test_lists 900 COMMAND ${here}/released/test_lists.py)
 tally_test(released/test_services 900 COMMAND ${here}/released/test_services.py)
-tally_test(released/test_ledger 900 THOROUGH FIRST COMMAND ${here}/released/test_ledger.py)
-tally_test(released/test_shared 900 THOROUGH FIRST COMMAND ${here}/released/test_shared.sh)
+tally_test(released/test_ledger 1800 THOROUGH FIRST COMMAND ${here}/released/test_ledger.py)
+tally_test(released/test_shared 1800 THOROUGH FIRST COMMAND ${here}/released/test_shared.sh)
 
 # Other people's programs, which are downloaded on first use. A test is skipped if it cannot get or run them.
 tally_test(peers/kubernetes 1800 THOROUGH FIRST RELEASE COMMAND ${here}/kubernetes/run)

@@ -100,7 +100,13 @@ tally_area(gateway
   TESTS unit/gateway/ fuzz/gateway_write "process/test_(curl_example|followers|gateway.*|http.*|passkey_api|serve.*)"
   PROGRAMS http_peer)
 tally_area(console
-  TESTS "unit/test_(cli_console|console_link)" "process/test_(console.*|decide|officer_week|passkeys|verifier|witnessed_console)"
+  TESTS "unit/test_(cli_console|console_link)" "process/test_(console|console_(demo|https|models)|witnessed_console)"
+  PROGRAMS parity)
+tally_area(approvals
+  TESTS "process/test_(console_review|decide|officer_week|passkeys)"
+  PROGRAMS parity)
+tally_area(verifier
+  TESTS "process/test_(console_changes|verifier)"
   PROGRAMS parity chain_vectors client_data_forms)
 tally_area(notify
   TESTS unit/delivery/ unit/notify/ process/test_notify)
