@@ -156,7 +156,7 @@ endforeach()
 
 # ---- real processes ----
 
-# `tests/run` has a test of every feature. These are the further ones:
+# `tests/run` has a test of every feature that needs no peer. These are the further ones:
 set(further
   # campaigns of faults and of hostile input,
   bad_input chaos chaos_checks chaos_logs check damage damage_running hostile lying_node power_cut restored witness_kill9
@@ -164,10 +164,10 @@ set(further
   alerts console_changes everything followers gate_compatibility gates guides lost members pipeline_guide routine_operations
   story
   # the console's other pages and its verifier,
-  console console_demo console_https console_models console_review decide passkeys verifier witnessed_console
+  console console_models console_review decide passkeys verifier witnessed_console
   # and more cases of a feature that another test has.
-  bare_seed catch_up gateway_lists keys missing_links partitioned recover remote_log replicas result_tools sandbox
-  serve_rolling supervisor tool_runs witness_members witness_resume)
+  bare_seed catch_up gateway_lists keys missing_links partitioned remote_log replicas sandbox serve_rolling supervisor
+  tool_runs witness_members witness_resume)
 # Process tests run what ships. Those that try commands, or input from strangers, also run with sanitizers.
 set(sanitized bad_input console console_https disk_fault everything halt hostile http http_client library recorder root
   serve stop story workflow)
@@ -175,8 +175,8 @@ set(sanitized bad_input console console_https disk_fault everything halt hostile
 set(threaded_nodes damage_running members)
 # Where nodes are what is tested, commands come from the release: a sanitized one takes ten times as long to start.
 set(nodes_alone ${threaded_nodes} disk_fault halt hostile recorder stop)
-set(long alerts chaos console_changes damage everything exec gate_files hostile log_key_change lost notify officer_week python
-  readers review routine_operations story watchers)
+set(long alerts chaos console_changes console_demo console_https damage everything exec gate_files hostile log_key_change lost
+  notify officer_week python readers review routine_operations story watchers)
 set(arguments_routine_operations lost-node recovery) # all steps take minutes
 
 file(GLOB scripts CONFIGURE_DEPENDS process/test_*.sh process/test_*.py)

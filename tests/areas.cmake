@@ -121,7 +121,7 @@ tally_area(released
   TESTS "released/.*" process/test_build_id
   PROGRAMS parity tally_shared)
 
-# Only `tests/run --thorough` has the static checks, the other builds, the long simulations and the peers.
+# Only `tests/run --thorough` has the static checks, the thread sanitizer, the long simulations and the peers.
 list(FILTER tests_without_area EXCLUDE
   REGEX "^(gate|threads/|mutation/|peers/|(sim/seeds|sim/replay|eligibility/histories|process/python_sdist)$)")
 tally_test(gate/areas 60 ONCE

@@ -56,7 +56,7 @@ endfunction()
 
 # ---- Check suites ----
 
-# These start threads, and run under the thread sanitizer too. They share a program, so that build compiles no others.
+# These start threads, and run under the thread sanitizer too. They share two programs, so that build compiles no others.
 set(threaded test_audit_files test_client test_client_connect test_dialer test_documents test_index_buffer test_listener
   test_manifest test_memory_budget test_mirror test_peer_net test_queue test_schedule test_service test_sidecar_state
   test_state_tree test_state_tree_keeper test_store_threads test_tile_folder test_watch)
@@ -114,6 +114,9 @@ foreach(source ${suites})
     continue()
   elseif(name IN_LIST threaded)
     set(folder threads)
+    if(source MATCHES "^unit/(artifact|base|client|recorder|state_tree|wire)/")
+      set(folder threads_of_lib)
+    endif()
   endif()
   string(MAKE_C_IDENTIFIER suites_${folder} program)
   list(APPEND programs ${program})

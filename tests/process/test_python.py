@@ -11,6 +11,7 @@ import fcntl
 import hashlib
 import os
 import pathlib
+import re
 import shutil
 import subprocess
 import sys
@@ -68,9 +69,17 @@ def install(programs, source, folder, *settings):
     """Install the package below this folder, and let later commands import it."""
     shutil.rmtree(folder / "installed", ignore_errors=True)
     settings = ("build-dir=%s" % (folder / "build"), "cmake.build-type=Debug", *settings)  # in half the time
-    good(programs / "python", *PIP, "--no-build-isolation", "--no-deps", *("--config-settings=" + each for each in settings),
+    good(programs / "python", *PIP, "--no-build-isolation", *("--config-settings=" + each for each in settings),
          "--target", folder / "installed", source, timeout=900)
     os.environ["PYTHONPATH"] = str(folder / "installed")
+
+
+def built_archive():
+    """The libtally.a that was built for this run of ctest, unless it is instrumented; otherwise "", and pip compiles one."""
+    if "TALLY_BUILD_DIR" not in os.environ:
+        return ""
+    instrumented = re.search(r"TALLY_SANITIZE:STRING=\w|TALLY_COVERAGE:BOOL=ON", (BUILD / "CMakeCache.txt").read_text())
+    return "" if instrumented else str(BUILD / "lib/libtally.a")
 
 
 def main():
@@ -84,7 +93,7 @@ def main():
         good(programs / "ruff", "format", "--no-cache", "--check", PACKAGE)
         good(programs / "mypy", "--cache-dir", folder / "mypy", "src", "declare.py", cwd=PACKAGE, timeout=600)
     else:
-        install(programs, PACKAGE, folder, "cmake.define.TALLY_ARCHIVE=%s" % (BUILD / "lib/libtally.a"))
+        install(programs, PACKAGE, folder, "cmake.define.TALLY_ARCHIVE=" + built_archive())
     files = FILES.get(part, ["test_%s.py" % part])
     pytest = [*isolated, programs / "python", "-m", "pytest", "-q", "-p", "no:cacheprovider"]
     tests = subprocess.run([*pytest, *(TESTS / name for name in files)], check=False)

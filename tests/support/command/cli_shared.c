@@ -54,7 +54,7 @@ void cli_shared_fixture(TCase *tests, SFun setup, SFun teardown)
         return;
     }
     (void)setenv("CK_FORK", "yes", 1);
-    tcase_set_timeout(tests, 0); /* ctest has the limit */
+    if (getenv("CK_DEFAULT_TIMEOUT") == NULL) tcase_set_timeout(tests, 0); /* instead of 4 s */
     /* Check runs set-ups in the order of their addition, and teardowns in the reverse order. */
     tcase_add_unchecked_fixture(tests, setup, teardown);
     tcase_add_unchecked_fixture(tests, save, restore_finally);

@@ -466,7 +466,6 @@ static Suite *make_suite(void)
     TCase *tests = tcase_create("recipes"), *newest = tcase_create("level 5");
 
     cli_shared_fixture(tests, setup, team_close);
-    tcase_set_timeout(tests, 60);
     tcase_add_loop_test(tests, a_mismatch_is_denied_with_its_cause, 0,
                         sizeof mismatches / sizeof mismatches[0]);
     tcase_add_test(tests, only_the_service_uses_a_recipe_within_its_scope);
@@ -481,7 +480,6 @@ static Suite *make_suite(void)
     tcase_add_test(tests, a_faulty_recipe_is_refused);
     tcase_add_loop_test(tests, a_pack_shows_the_recipe_and_the_delegation, 0, 2);
     suite_add_tcase(suite, tests);
-    tcase_set_timeout(newest, 60);
     tcase_add_loop_test(newest, an_export_has_only_permitted_data, 0,
                         sizeof exports / sizeof exports[0]);
     suite_add_tcase(suite, newest);
