@@ -230,7 +230,7 @@ def go_on(archive):
             editions()
             good("tally", "export", "upgraded-log")
             good("tally", "audit", "--from-log=upgraded-log")
-            good("parity", "upgraded-log", os.environ["TALLY_TRUST"], 8)
+            good("parity", "upgraded-log", os.environ["TALLY_TRUST"], 8, timeout=1200)  # slow with sanitizers
         good("tallyd", "check", "--data=n1.data")
         os.chdir(HERE)
 
