@@ -18,6 +18,9 @@ set(environment CK_DEFAULT_TIMEOUT=150 "TALLY_SHARED=${shared}" "TALLY_BIN_DIR=$
   "XDG_DATA_HOME=${CMAKE_BINARY_DIR}/data" TALLY_DOCUMENTS= # no test writes to the home folder
   "TSAN_OPTIONS=ignore_noninstrumented_modules=1 halt_on_error=1"
   "UBSAN_OPTIONS=print_stacktrace=1" ASAN_OPTIONS=handle_abort=1)
+if(NOT TALLY_SANITIZE AND NOT TALLY_COVERAGE) # Python cannot load an instrumented library, so pip then compiles one
+  list(APPEND environment TALLY_ARCHIVE=${CMAKE_BINARY_DIR}/lib/libtally.a)
+endif()
 
 # tally_test(NAME TIMEOUT [THOROUGH | ONCE] [FIRST] [RELEASE] [LOCK name] COMMAND word...)
 #
@@ -26,8 +29,7 @@ set(environment CK_DEFAULT_TIMEOUT=150 "TALLY_SHARED=${shared}" "TALLY_BIN_DIR=$
 #   ONCE      Only `tests/run` runs it, because sanitizers would add nothing.
 #   FIRST     It is long, so it starts early and the run ends evenly.
 #   RELEASE   It always uses the programs of the release build.
-#   LOCK      Tests with the same lock run one at a time. Those with `processors` use all processors; with ctest's property
-#             PROCESSORS they would start only at the end of the run. Those with `hurry` have short time-outs.
+#   LOCK      Tests with the same lock run one at a time. Those with `hurry` have short time-outs.
 # Tests that compute have a lower priority than real nodes, whose elections must not be delayed.
 function(tally_test name timeout)
   cmake_parse_arguments(PARSE_ARGV 2 test "THOROUGH;ONCE;FIRST;RELEASE" LOCK COMMAND)
@@ -63,7 +65,8 @@ function(tally_test name timeout)
   set_tests_properties(${name} PROPERTIES TIMEOUT ${timeout} LABELS "${labels}" ENVIRONMENT "${environment}" COST ${cost}
     RESOURCE_LOCK "${test_LOCK}" SKIP_RETURN_CODE 77)
   if(test_RELEASE AND TALLY_OTHER_BUILDS)
-    set_property(TEST ${name} APPEND PROPERTY ENVIRONMENT TALLY_BIN_DIR=${release}/bin TALLY_BUILD_DIR=${release})
+    set_property(TEST ${name} APPEND PROPERTY ENVIRONMENT TALLY_BIN_DIR=${release}/bin TALLY_BUILD_DIR=${release}
+      TALLY_ARCHIVE=${release}/lib/libtally.a)
   endif()
 endfunction()
 
@@ -134,7 +137,7 @@ tally_test(sim/sample 300 COMMAND sim --first-seed=100001 --seeds=30 --seconds=6
 tally_test(eligibility/sample 300 ONCE FIRST COMMAND ${here}/eligibility/run --first-seed=100001 --histories=10)
 tally_test(eligibility/histories 1800 THOROUGH FIRST COMMAND ${here}/eligibility/run)
 if(TALLY_OTHER_BUILDS)
-  tally_test(sim/seeds 900 FIRST LOCK processors COMMAND ${release}/bin/sim --seeds=500 --seconds=200 --jobs=${processors})
+  tally_test(sim/seeds 900 FIRST COMMAND ${release}/bin/sim --seeds=500 --seconds=200 --jobs=${processors})
   tally_test(sim/replay 300 COMMAND ${here}/sim/replay ${release}/bin ${threads}/bin)
 endif()
 

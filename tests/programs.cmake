@@ -1,5 +1,4 @@
 # The programs that the tests run. CMakeLists.txt registers the tests.
-pkg_check_modules(CHECK REQUIRED IMPORTED_TARGET check)
 find_program(LLD ld.lld) # links in a third of the time
 if(LLD)
   add_link_options(-fuse-ld=lld)

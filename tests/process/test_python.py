@@ -11,7 +11,6 @@ import fcntl
 import hashlib
 import os
 import pathlib
-import re
 import shutil
 import subprocess
 import sys
@@ -74,14 +73,6 @@ def install(programs, source, folder, *settings):
     os.environ["PYTHONPATH"] = str(folder / "installed")
 
 
-def built_archive():
-    """The libtally.a that was built for this run of ctest, unless it is instrumented; otherwise "", and pip compiles one."""
-    if "TALLY_BUILD_DIR" not in os.environ:
-        return ""
-    instrumented = re.search(r"TALLY_SANITIZE:STRING=\w|TALLY_COVERAGE:BOOL=ON", (BUILD / "CMakeCache.txt").read_text())
-    return "" if instrumented else str(BUILD / "lib/libtally.a")
-
-
 def main():
     part = sys.argv[1] if len(sys.argv) > 1 else "package"
     isolated = isolation() if part == "litellm" else []
@@ -93,7 +84,7 @@ def main():
         good(programs / "ruff", "format", "--no-cache", "--check", PACKAGE)
         good(programs / "mypy", "--cache-dir", folder / "mypy", "src", "declare.py", cwd=PACKAGE, timeout=600)
     else:
-        install(programs, PACKAGE, folder, "cmake.define.TALLY_ARCHIVE=" + built_archive())
+        install(programs, PACKAGE, folder, "cmake.define.TALLY_ARCHIVE=" + os.environ.get("TALLY_ARCHIVE", ""))
     files = FILES.get(part, ["test_%s.py" % part])
     pytest = [*isolated, programs / "python", "-m", "pytest", "-q", "-p", "no:cacheprovider"]
     tests = subprocess.run([*pytest, *(TESTS / name for name in files)], check=False)
