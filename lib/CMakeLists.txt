@@ -29,11 +29,16 @@ foreach(payload ${payloads})
 endforeach()
 file(CONFIGURE OUTPUT ${generated}/event/event_type_table.h CONTENT "${table}\n" @ONLY)
 
-file(GLOB_RECURSE sources CONFIGURE_DEPENDS base/*.c crypto/*.c formats/*.c artifact/*.c governance/*.c wire/*.c client/*.c)
-# Only the programs need these; libtally does not have them.
-file(GLOB_RECURSE inner_sources CONFIGURE_DEPENDS config/*.c formats/state_tree/*.c governance/rules/*.c)
-list(FILTER inner_sources EXCLUDE REGEX "/(state_tree/state_tree_proof|rules/record|rules/rules(_lookup)?)\\.c$")
-list(REMOVE_ITEM sources ${inner_sources})
+# tally_sources(variable folder...) lists the C files in and below the folders.
+function(tally_sources variable)
+  list(TRANSFORM ARGN APPEND /*.c)
+  file(GLOB_RECURSE found CONFIGURE_DEPENDS ${ARGN})
+  set(${variable} ${found} PARENT_SCOPE)
+endfunction()
+
+# The folders of libtally. Only the programs need the others.
+tally_sources(sources base crypto formats artifact wire client governance/policy governance/state governance/authority
+  governance/eligibility governance/proof governance/rule_table)
 add_library(tally_objects OBJECT ${sources})
 target_include_directories(tally_objects PUBLIC ${CMAKE_CURRENT_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR}/include)
 target_include_directories(tally_objects SYSTEM PUBLIC ${generated})
@@ -44,10 +49,21 @@ add_dependencies(tally_objects tally_proto)
 
 # For node, tools and tests: the same objects, and the others.
 if(NOT TALLY_LIBRARY_ONLY)
-  add_library(tally_internal STATIC ${inner_sources}
+  tally_sources(sources config governance/rules)
+  add_library(tally_internal STATIC ${sources}
     $<TARGET_OBJECTS:tally_objects>
     $<TARGET_OBJECTS:tally_proto>)
   target_link_libraries(tally_internal PUBLIC tally_objects PkgConfig::YAML)
+
+  # The state machine, with which nodes apply blocks and `tally` replays a log.
+  tally_sources(sources store ledger)
+  add_library(tally_ledger STATIC ${sources})
+  target_link_libraries(tally_ledger PUBLIC tally_internal ${STATIC_sqlite3} m)
+
+  include(llhttp.cmake)
+  tally_sources(sources http_server)
+  add_library(tally_http_server STATIC ${sources})
+  target_link_libraries(tally_http_server PUBLIC tally_internal PRIVATE tally_llhttp)
 
   # The build identifier is one object, and a new commit changes only the programs that link it.
   set(build_id ${CMAKE_CURRENT_BINARY_DIR}/build_id.c)

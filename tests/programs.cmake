@@ -8,11 +8,11 @@ endif()
 file(GLOB support CONFIGURE_DEPENDS support/*.c support/ledger/*.c support/command/*.c support/net/*.c)
 add_library(tally_support STATIC ${support})
 target_include_directories(tally_support PUBLIC ${CMAKE_CURRENT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/node ${PROJECT_SOURCE_DIR}/tools/tally)
-target_link_libraries(tally_support PUBLIC tally_internal PkgConfig::CHECK m)
+target_link_libraries(tally_support PUBLIC tally_ledger tally_http_server PkgConfig::CHECK m)
 
 # A program is linked to those folders of the node, and to the command line, whose headers it includes itself or through
-# a file of tests/support: a test of lib/ then shows that lib/ needs no more.
-set(folders fastpath raft store ledger net core run)
+# a file of tests/support: a test of lib then shows that lib needs no more.
+set(folders fastpath raft store net core run)
 foreach(folder ${folders})
   set(include_${folder} "\"${folder}/")
 endforeach()
@@ -44,7 +44,7 @@ function(tally_program name sources)
     list(APPEND includes ${more})
   endforeach()
   if(includes MATCHES "${include_cli}")
-    target_link_libraries(${name} PRIVATE tally_cli tally_node_ledger tally_internal ${POPT})
+    target_link_libraries(${name} PRIVATE tally_cli tally_ledger tally_http_server tally_internal ${POPT})
   endif()
   foreach(folder ${folders})
     if(includes MATCHES "${include_${folder}}")
@@ -134,7 +134,7 @@ set_target_properties(test_store_sync PROPERTIES ENABLE_EXPORTS ON) # librocksdb
 
 # ---- other programs ----
 
-tally_program(eligibility_driver eligibility/driver.c tally_cli tally_node_ledger tally_node_store tally_internal ${POPT})
+tally_program(eligibility_driver eligibility/driver.c tally_cli tally_ledger tally_http_server tally_node_store tally_internal ${POPT})
 target_sources(eligibility_driver PRIVATE eligibility/disclosure.c eligibility/programs.c eligibility/surfaces.c)
 target_link_options(eligibility_driver PRIVATE -Wl,--wrap=clock_wall_ms)
 

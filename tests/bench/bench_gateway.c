@@ -15,7 +15,7 @@
 
 #include "base/os/clock.h"
 #include "formats/event/event.h"
-#include "server/http/allocated.h"
+#include "http_server/allocated.h"
 
 enum { CLIENTS_MAX = 1024, WARM_UP_US = 1000000 };
 

@@ -12,7 +12,7 @@
 #include "formats/event/level.h"
 #include "formats/record/genesis.h"
 #include "governance/policy/policy.h"
-#include "governance/rules/rules.h"
+#include "governance/rule_table/rules.h"
 #include "support/ledger/policy_run.h"
 
 enum { PEOPLE_MAX = 64, ROLES_MAX = 8, STEPS_MAX = 4096, NAME_SIZE = 16, HEX_SIZE = 65 };

@@ -1,4 +1,4 @@
-/* The contract of node/store/store.h, the same cases on both stores; what only one of them can
+/* The contract of lib/store/store.h, the same cases on both stores; what only one of them can
  * do is at the end. Each case starts with an empty store in a folder of its own. */
 #include <check.h>
 #include <stdio.h>

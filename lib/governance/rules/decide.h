@@ -15,6 +15,7 @@
 #define GOVERN_DECIDE_H
 
 #include "governance/policy/policy_decide.h"
+#include "governance/rule_table/rules.h"
 #include "governance/rules/artifacts/artifacts.h"
 #include "governance/rules/artifacts/endings.h"
 #include "governance/rules/erasures.h"
@@ -28,7 +29,6 @@
 #include "governance/rules/release/deployments.h"
 #include "governance/rules/release/emergencies.h"
 #include "governance/rules/release/stages.h"
-#include "governance/rules/rules.h"
 #include "governance/rules/subjects.h"
 #include "governance/state/people.h"
 

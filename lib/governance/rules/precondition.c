@@ -1,7 +1,7 @@
 #include "governance/rules/precondition.h"
 
 #include "base/assert.h"
-#include "governance/rules/rules.h"
+#include "governance/rule_table/rules.h"
 
 static bool is_precondition_failure(enum policy_lack lack, const struct policy_view *view)
 {

@@ -1,5 +1,5 @@
 /* precondition - Determines whether a denial consists only of precondition failures
- * (governance/rules/rules.h). */
+ * (governance/rule_table/rules.h). */
 #ifndef RULES_PRECONDITION_H
 #define RULES_PRECONDITION_H
 

@@ -1,5 +1,5 @@
 /* shown - Defines the state entries that a status proof can contain. Each is a leaf of the
- * state tree (formats/state_tree/state_tree.h).
+ * state tree (ledger/state_tree/state_tree.h).
  *
  * From feature level 3 on, the root of that tree is in the ledger's records. A key or a value
  * with another encoding therefore needs a new level; docs/internals/status-proofs.md describes

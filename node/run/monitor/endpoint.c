@@ -8,7 +8,7 @@
 #include "base/alloc.h"
 #include "base/os/clock.h"
 #include "base/os/disk.h"
-#include "formats/state_tree/state_tree.h"
+#include "ledger/state_tree/state_tree.h"
 #include "net/monitor_http.h"
 #include "run/memory.h"
 #include "run/run_internal.h"

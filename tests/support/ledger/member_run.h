@@ -6,7 +6,7 @@
 
 #include "formats/event/ledger_config.h"
 #include "formats/record/record.h"
-#include "governance/rules/rules.h"
+#include "governance/rule_table/rules.h"
 #include "support/ledger/ledger_run.h"
 
 enum { MEMBER_RUN_BLOCKS = 32 };

@@ -8,7 +8,7 @@
 #include "base/assert.h"
 #include "config/policy_config.h"
 #include "formats/event/level.h"
-#include "governance/rules/rules.h"
+#include "governance/rule_table/rules.h"
 
 static struct bytes compiled(struct arena *arena, struct config *config)
 {

@@ -7,7 +7,7 @@
 #include "base/assert.h"
 #include "formats/event/level.h"
 #include "governance/policy/policy.h"
-#include "governance/rules/rules.h"
+#include "governance/rule_table/rules.h"
 
 static const char policy[] =
     "name: test\n"

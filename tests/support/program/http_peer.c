@@ -13,7 +13,7 @@
 #include <sys/stat.h>
 
 #include "base/text/text.h"
-#include "server/http/server.h"
+#include "http_server/server.h"
 #include "wire/http/client.h"
 
 enum { BODY_MAX = 8 * 1024 * 1024, CONNECTIONS = 48, REPLY_MAX = 1000 };

@@ -13,7 +13,7 @@
 #include "cli/cli.h"
 #include "crypto/hash.h"
 #include "formats/record/record_json.h"
-#include "governance/rules/rules.h"
+#include "governance/rule_table/rules.h"
 #include "support/check_main.h"
 #include "support/command/cli_run.h"
 #include "support/command/fake_cluster.h"

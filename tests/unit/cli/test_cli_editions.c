@@ -10,7 +10,7 @@
 #include "cli/out.h"
 #include "explain/builtin_policies.h"
 #include "formats/event/level.h"
-#include "governance/rules/rules.h"
+#include "governance/rule_table/rules.h"
 #include "support/check_main.h"
 #include "support/command/cli_people.h"
 #include "support/command/cli_run.h"

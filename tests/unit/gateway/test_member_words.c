@@ -3,7 +3,7 @@
 #include <jansson.h>
 #include <string.h>
 
-#include "governance/rules/rules.h"
+#include "governance/rule_table/rules.h"
 #include "server/api/member_words.h"
 #include "support/check_main.h"
 

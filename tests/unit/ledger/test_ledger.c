@@ -6,7 +6,7 @@
 #include "crypto/hash.h"
 #include "formats/record/genesis.h"
 #include "formats/record/record.h"
-#include "governance/rules/rules.h"
+#include "governance/rule_table/rules.h"
 #include "ledger/ledger.h"
 #include "store/store_mem.h"
 #include "support/check_main.h"

@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "governance/rules/rules.h"
+#include "governance/rule_table/rules.h"
 #include "support/check_main.h"
 #include "support/command/audit_rows.h"
 #include "support/command/cli_run.h"

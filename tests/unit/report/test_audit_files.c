@@ -9,7 +9,7 @@
 
 #include "crypto/hash.h"
 #include "formats/merkle/merkle.h"
-#include "governance/rules/rules.h"
+#include "governance/rule_table/rules.h"
 #include "log/tiles.h"
 #include "support/check_main.h"
 #include "support/command/cli_run.h"

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "crypto/hash.h"
-#include "governance/rules/rules.h"
+#include "governance/rule_table/rules.h"
 #include "ledger.pb-c.h"
 #include "support/check_main.h"
 #include "support/command/audit_rows.h"

@@ -4,8 +4,8 @@
 #include <check.h>
 
 #include "formats/event/roles.h"
+#include "governance/rule_table/rules.h"
 #include "governance/rules/decide.h"
-#include "governance/rules/rules.h"
 #include "support/check_main.h"
 #include "support/ledger/decide_expect.h"
 #include "support/ledger/ledger_fixture.h"

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "formats/record/record.h"
-#include "governance/rules/rules.h"
+#include "governance/rule_table/rules.h"
 #include "ledger/ledger.h"
 #include "support/check_main.h"
 #include "support/ledger/policy_run.h"

@@ -2,7 +2,7 @@
 #include <check.h>
 #include <stdio.h>
 
-#include "governance/rules/rules.h"
+#include "governance/rule_table/rules.h"
 #include "ledger/ledger.h"
 #include "support/check_main.h"
 #include "support/ledger/stage_run.h"

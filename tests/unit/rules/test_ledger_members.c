@@ -10,7 +10,7 @@
 #include "formats/event/ledger_config.h"
 #include "formats/event/level.h"
 #include "formats/record/record.h"
-#include "governance/rules/rules.h"
+#include "governance/rule_table/rules.h"
 #include "ledger/ledger.h"
 #include "store/store_mem.h"
 #include "support/check_main.h"

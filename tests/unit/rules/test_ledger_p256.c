@@ -4,7 +4,7 @@
 
 #include "formats/event/level.h"
 #include "formats/record/record.h"
-#include "governance/rules/rules.h"
+#include "governance/rule_table/rules.h"
 #include "governance/state/people.h"
 #include "ledger/ledger.h"
 #include "support/check_main.h"

@@ -5,8 +5,8 @@
 
 #include "formats/event/event_types.h"
 #include "formats/event/level.h"
+#include "governance/rule_table/rules.h"
 #include "governance/rules/people/passkeys.h"
-#include "governance/rules/rules.h"
 #include "ledger/ledger.h"
 #include "support/authenticator.h"
 #include "support/check_main.h"

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "formats/event/level.h"
-#include "governance/rules/rules.h"
+#include "governance/rule_table/rules.h"
 #include "ledger/ledger.h"
 #include "support/authenticator.h"
 #include "support/check_main.h"

@@ -5,7 +5,7 @@
 
 #include "formats/record/record.h"
 #include "governance/policy/policy.h"
-#include "governance/rules/rules.h"
+#include "governance/rule_table/rules.h"
 #include "ledger/ledger.h"
 #include "support/check_main.h"
 #include "support/ledger/ledger_run.h"

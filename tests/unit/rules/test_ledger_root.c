@@ -6,7 +6,7 @@
 #include "base/assert.h"
 #include "formats/event/level.h"
 #include "formats/record/genesis.h"
-#include "governance/rules/rules.h"
+#include "governance/rule_table/rules.h"
 #include "governance/state/auth_chain.h"
 #include "ledger/ledger.h"
 #include "ledger/replay/replay.h"

@@ -3,7 +3,7 @@
 #include <check.h>
 #include <string.h>
 
-#include "governance/rules/rules.h"
+#include "governance/rule_table/rules.h"
 #include "ledger/ledger.h"
 #include "support/check_main.h"
 #include "support/ledger/policy_run.h"

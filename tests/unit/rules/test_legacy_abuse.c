@@ -7,7 +7,7 @@
 #include <tally/client.h>
 
 #include "formats/event/level.h"
-#include "governance/rules/rules.h"
+#include "governance/rule_table/rules.h"
 #include "ledger/ledger.h"
 #include "support/check_main.h"
 #include "support/ledger/legacy_run.h"

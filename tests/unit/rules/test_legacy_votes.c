@@ -4,7 +4,7 @@
 
 #include "crypto/hash.h"
 #include "formats/event/level.h"
-#include "governance/rules/rules.h"
+#include "governance/rule_table/rules.h"
 #include "governance/state/stage.h"
 #include "ledger/ledger.h"
 #include "support/check_main.h"

@@ -2,8 +2,8 @@
  * that allows an event, with one thing changed in each case. */
 #include <check.h>
 
+#include "governance/rule_table/rules.h"
 #include "governance/rules/precondition.h"
-#include "governance/rules/rules.h"
 #include "support/check_main.h"
 #include "support/ledger/policy_story.h"
 

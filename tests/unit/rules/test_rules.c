@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/os/file.h"
-#include "governance/rules/rules.h"
+#include "governance/rule_table/rules.h"
 #include "support/check_main.h"
 
 enum { HEADER_SIZE_MAX = 64 * 1024 };

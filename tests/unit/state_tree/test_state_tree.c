@@ -1,7 +1,7 @@
 /* Goal: a map has the root that its rules give, and a proof says what is so and nothing else.
  * Method: the rules as recursive definitions are the reference for random histories; every byte
  * of proofs, and what they are said to prove, is changed; a known answer of another program. */
-#include "formats/state_tree/state_tree.h"
+#include "ledger/state_tree/state_tree.h"
 
 #include <check.h>
 #include <pthread.h>

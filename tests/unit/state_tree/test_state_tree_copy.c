@@ -1,7 +1,7 @@
 /* Goal: an attached copy equals its source, and holds only what the file lacks.
  * Method: seeded sequences of changes, saves and evictions, beside a tree that stays in memory.
  * The root is copied, so only proofs of all leaves show that the nodes below it are right. */
-#include "formats/state_tree/state_tree.h"
+#include "ledger/state_tree/state_tree.h"
 
 #include <check.h>
 #include <stdio.h>

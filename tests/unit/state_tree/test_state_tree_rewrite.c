@@ -1,7 +1,7 @@
 /* Goal: a large state tree file is rewritten in steps, and then has exactly the current tree.
  * Method: a tree changes, is saved and is loaded again in turns, beside one that stays in
  * memory. The sizes of the files show how much each save has written. */
-#include "formats/state_tree/state_tree.h"
+#include "ledger/state_tree/state_tree.h"
 
 #include <check.h>
 #include <stdio.h>

@@ -7,7 +7,7 @@
 #include <tally/client.h>
 
 #include "base/text/inert.h"
-#include "governance/rules/rules.h"
+#include "governance/rule_table/rules.h"
 
 enum { LINE_SIZE = 4096 };
 

@@ -14,7 +14,7 @@
 #include "explain/rule_text.h"
 #include "explain/saved_audit.h"
 #include "formats/event/draft.h"
-#include "governance/rules/rules.h"
+#include "governance/rule_table/rules.h"
 #include "log/audit/audit.h"
 
 enum { FILE_SIZE_MAX = 4 * LIMIT_EVENT_SIZE }; /* as 'tally append' reads it */

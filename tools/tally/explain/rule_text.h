@@ -6,7 +6,7 @@
 #include "ledger/replay/replay.h"
 
 /* Describe the facts behind a failed rule, such as the expected and the actual head. The text
- * is "" if there is nothing to add to the rule's own description (governance/rules/rules.h).
+ * is "" if there is nothing to add to the rule's own description (governance/rule_table/rules.h).
  * Returns `to`. */
 const char *rule_text_found(const struct replay_decision *why, uint16_t rule,
                             char to[POLICY_TEXT_SIZE]);

@@ -8,7 +8,7 @@
 #include "cli/out.h"
 #include "client/workflow/delegations_text.h"
 #include "governance/policy/policy_text.h"
-#include "governance/rules/rules.h"
+#include "governance/rule_table/rules.h"
 #include "governance/rules/subjects.h"
 #include "log/cluster.h"
 

@@ -12,7 +12,7 @@
 #include "crypto/x509/authority.h"
 #include "formats/event/json/event_describe.h"
 #include "formats/event/json/event_json.h"
-#include "governance/rules/rules.h"
+#include "governance/rule_table/rules.h"
 #include "log/recoveries.h"
 
 enum { SIGNERS_SIZE = LIMIT_GENESIS_SIGNERS * 112, RULES_SIZE = 2048 };

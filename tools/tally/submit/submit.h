@@ -6,7 +6,7 @@
  * interruption, the same command produces one record and one receipt.
  *
  * Before the first signature, a node evaluates the event in a dry run. An event that would fail
- * only a precondition (governance/rules/rules.h) is neither signed nor sent; any other denial
+ * only a precondition (governance/rule_table/rules.h) is neither signed nor sent; any other denial
  * is recorded. The effects that the dry run reports are printed before the event is sent.
  * A stop (event_is_stop()) is sent even if its dry run, its documents or OUT.pending fail.
  *

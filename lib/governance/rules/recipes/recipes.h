@@ -12,7 +12,7 @@
 #include <stdint.h>
 #include <tally/err.h>
 
-#include "governance/rules/rules.h"
+#include "governance/rule_table/rules.h"
 
 struct event;
 struct facts;

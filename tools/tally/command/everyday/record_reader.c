@@ -5,7 +5,7 @@
 #include "formats/event/event_types.h"
 #include "formats/record/record.h"
 #include "formats/record/record_json.h"
-#include "governance/rules/rules.h"
+#include "governance/rule_table/rules.h"
 #include "log/confirm.h"
 
 enum { TEXT_SIZE = 2048 };

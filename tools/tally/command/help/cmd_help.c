@@ -10,7 +10,7 @@
 #include "command/commands.h"
 #include "command/workflow_table.h"
 #include "explain/policy_load.h"
-#include "governance/rules/rules.h"
+#include "governance/rule_table/rules.h"
 
 enum { LINE_SIZE = 1024 };
 

@@ -14,7 +14,7 @@
 #include "crypto/keys/keyfile.h"
 #include "crypto/secret.h"
 #include "formats/note/trust.h"
-#include "server/http/tls.h"
+#include "http_server/tls.h"
 #include "wire/http/url.h"
 
 enum { COPY_SIZE_MAX = 1024 * 1024, YAML_SIZE = 64 * 1024, PATH_SIZE = DISK_PATH_MAX + 256 };

@@ -1,5 +1,5 @@
 /* `tally snapshot drill`: recovers a snapshot on a throw-away node, with a throw-away key in
- * place of the root keys (node/ledger/apply/drill.h). */
+ * place of the root keys (lib/ledger/apply/drill.h). */
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>

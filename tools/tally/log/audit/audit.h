@@ -1,7 +1,7 @@
 /* audit - Verifies a whole log from genesis: encoding, Merkle tree, signatures and decisions.
  *
  * The log is read in windows of pages, which pass through a three-stage pipeline: decoding and
- * hashing (all cores), replay in order (node/ledger/replay/replay.h, one thread), and signature
+ * hashing (all cores), replay in order (lib/ledger/replay/replay.h, one thread), and signature
  * verification (all cores). One window is replayed while the next is decoded and the previous
  * one is verified, so memory use is three windows plus the ledger state.
  *

@@ -16,8 +16,8 @@
 #include "base/os/watched_file.h"
 #include "cli/output.h"
 #include "client/documents/documents.h"
+#include "http_server/server.h"
 #include "log/cluster.h"
-#include "server/http/server.h"
 
 enum { API_CLIENTS_MAX = 128, API_TIMEOUT_S = 10 };
 

@@ -9,8 +9,8 @@
 #include "cli/out.h"
 #include "client/documents/credential.h"
 #include "formats/event/draft.h"
-#include "governance/rules/rules.h"
-#include "server/http/bearer.h"
+#include "governance/rule_table/rules.h"
+#include "http_server/bearer.h"
 
 struct key_callers {
     pthread_mutex_t lock;

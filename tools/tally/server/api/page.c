@@ -5,7 +5,7 @@
 
 #include "formats/record/record.h"
 #include "formats/record/record_json.h"
-#include "governance/rules/rules.h"
+#include "governance/rule_table/rules.h"
 
 enum { PAGE_SIZE_MAX = 2 * 1024 * 1024, ARENA_SIZE_MAX = 32 * 1024 * 1024 };
 

@@ -5,8 +5,8 @@
 
 #include <tally/err.h>
 
+#include "http_server/message.h"
 #include "server/api/schema.h"
-#include "server/http/message.h"
 
 #define PROBLEM_TYPE "application/problem+json"
 
@@ -20,7 +20,7 @@ struct http_response json_response(unsigned status, struct json_t *object);
  * (NULL: none) is an object with further members, and is released. */
 struct http_response problem_response(unsigned status, enum tally_err err, const char *detail,
                                       struct json_t *members);
-/* Formats the HTTP server's own refusals; see `refuse` in server/http/server.h. */
+/* Formats the HTTP server's own refusals; see `refuse` in http_server/server.h. */
 struct http_response problem_refuse(void *context, unsigned status, const char *text);
 
 #endif

@@ -13,7 +13,7 @@
 #include "client/workflow/workflow.h"
 #include "explain/explain.h"
 #include "formats/record/record_json.h"
-#include "governance/rules/rules.h"
+#include "governance/rule_table/rules.h"
 #include "query/answer.h"
 #include "query/cluster_view.h"
 #include "server/api/api_mirror.h"

@@ -6,8 +6,8 @@
 #ifndef CONSOLE_ASK_H
 #define CONSOLE_ASK_H
 
+#include "http_server/message.h"
 #include "server/api/api.h"
-#include "server/http/message.h"
 
 /* Answers one request. */
 struct http_response ask(struct api *api, const struct http_request *request);

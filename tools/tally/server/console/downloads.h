@@ -15,8 +15,8 @@
 
 #include <stdbool.h>
 
+#include "http_server/message.h"
 #include "server/api/api.h"
-#include "server/http/message.h"
 
 /* Return whether the path belongs to these routes. */
 bool downloads_own(const char *path);

@@ -10,7 +10,7 @@
 
 #include "base/arena.h"
 #include "client/workflow/cluster.h"
-#include "server/http/message.h"
+#include "http_server/message.h"
 
 struct models_source {
     struct cluster cluster;

@@ -6,7 +6,7 @@
 #include "formats/event/event_types.h"
 #include "formats/record/record.h"
 #include "formats/record/record_json.h"
-#include "governance/rules/rules.h"
+#include "governance/rule_table/rules.h"
 #include "query/dossier.h"
 #include "query/model_scope.h"
 #include "query/newest.h"

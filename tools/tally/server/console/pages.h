@@ -5,7 +5,7 @@
 #include <tally/err.h>
 
 #include "base/bytes.h"
-#include "server/http/message.h"
+#include "http_server/message.h"
 
 struct page {
     const char *name; /* style.css */

@@ -9,8 +9,8 @@
 #include <stdbool.h>
 #include <tally/err.h>
 
+#include "http_server/message.h"
 #include "server/api/tokens.h"
-#include "server/http/message.h"
 
 enum { READERS_LINKERS_MAX = 16 }; /* keys that may sign links */
 

@@ -10,7 +10,7 @@
 #include <stdio.h>
 
 #include "cli/expiring.h"
-#include "server/http/server.h"
+#include "http_server/server.h"
 
 /* What the listener reports. It calls one function at a time. */
 struct monitored {

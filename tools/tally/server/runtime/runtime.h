@@ -13,7 +13,7 @@
 #include <stdnoreturn.h>
 
 #include "cli/output.h"
-#include "server/http/server.h"
+#include "http_server/server.h"
 #include "server/runtime/monitoring.h"
 
 /* The part of a runtime's options that its operator chooses. */

@@ -5,7 +5,7 @@
 #ifndef SERVE_CALLERS_H
 #define SERVE_CALLERS_H
 
-#include "server/http/bearer.h"
+#include "http_server/bearer.h"
 #include "server/serve/settings.h"
 
 struct callers {

@@ -4,8 +4,8 @@
 #include <pthread.h>
 
 #include "base/alloc.h"
+#include "http_server/server.h"
 #include "log/mirror/path.h"
-#include "server/http/server.h"
 
 enum {
     AHEAD_RECORDS = 64 * 1024, /* a tile that needs more new records gets status 404 at once */

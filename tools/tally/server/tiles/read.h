@@ -5,8 +5,8 @@
 #ifndef TILES_READ_H
 #define TILES_READ_H
 
+#include "http_server/message.h"
 #include "log/mirror/folder.h"
-#include "server/http/message.h"
 
 enum { TILES_CONNECTIONS = 512 }; /* some clients fetch 50 tiles at once */
 

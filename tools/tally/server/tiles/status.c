@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "base/os/clock.h"
+#include "http_server/server.h"
 #include "log/cluster.h"
-#include "server/http/server.h"
 #include "server/runtime/metrics.h"
 #include "server/tiles/read.h"
 #include "server/tiles/status_query.h"

@@ -6,7 +6,7 @@
 #ifndef TILES_STATUS_H
 #define TILES_STATUS_H
 
-#include "server/http/message.h"
+#include "http_server/message.h"
 #include "server/tiles/follow.h"
 
 enum { TILES_STATUS_QUEUE = 128 }; /* requests that may wait; further ones get status 503 */

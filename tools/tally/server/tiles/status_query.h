@@ -4,7 +4,7 @@
 
 #include "client/gate/fetch.h"
 #include "governance/eligibility/eligibility.h"
-#include "server/http/message.h"
+#include "http_server/message.h"
 
 /* Returns a static text that says what is wrong with the query, or NULL. The question borrows
  * from the request. An unknown parameter is refused, because the client may assume that it

@@ -6,8 +6,8 @@
 #define TILES_TILE_SERVER_H
 
 #include "cli/output.h"
+#include "http_server/message.h"
 #include "log/mirror/follow.h"
-#include "server/http/message.h"
 
 enum { TILES_INTERVAL_MS = 10 * 1000 };
 

@@ -5,7 +5,7 @@
 #ifndef WITNESS_COSIGN_H
 #define WITNESS_COSIGN_H
 
-#include "server/http/message.h"
+#include "http_server/message.h"
 #include "server/witness/witness.h"
 
 /* A request for a tree that has not been audited yet is parked for up to `wait_ms`. */

@@ -7,7 +7,7 @@
 #include "cli/out.h"
 #include "crypto/hash.h"
 #include "formats/note/add_checkpoint.h"
-#include "server/http/bearer.h"
+#include "http_server/bearer.h"
 #include "server/runtime/metrics.h"
 #include "server/tiles/read.h"
 #include "server/witness/cosign.h"

@@ -8,8 +8,8 @@
 #include "base/text/inert.h"
 #include "cli/out.h"
 #include "crypto/hash.h"
+#include "http_server/server.h"
 #include "log/mirror/folder.h"
-#include "server/http/server.h"
 #include "server/runtime/plain.h"
 
 enum { STEP_RECORDS = 256 * 1024 }; /* between two saves of a long audit */

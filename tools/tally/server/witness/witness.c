@@ -15,9 +15,9 @@
 #include "cli/out.h"
 #include "crypto/hash.h"
 #include "crypto/keys/keyfile.h"
+#include "http_server/server.h"
 #include "log/export_dir.h"
 #include "log/mirror/folder.h"
-#include "server/http/server.h"
 #include "server/witness/conflict.h"
 #include "server/witness/recovery.h"
 

@@ -1,0 +1,465 @@
+#include "http_server/connections.h"
+
+#include <event2/buffer.h>
+#include <event2/bufferevent.h>
+#include <event2/bufferevent_ssl.h>
+#include <event2/event.h>
+#include <openssl/err.h>
+#include <openssl/ssl.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/queue.h>
+#include <sys/socket.h>
+
+#include "base/assert.h"
+#include "base/os/clock.h"
+#include "http_server/allocated.h"
+#include "http_server/listener.h"
+#include "http_server/writer.h"
+
+enum {
+    LINGER_MS = 2000,
+    LAST_REQUEST_MS = 1000, /* how long an idle connection stays open after a stop */
+    PROBE_MS_FIRST = 10,    /* see probe_client() */
+    PROBE_MS_MAX = 1000,
+    WRITE_SIZE = 256 * 1024,
+};
+
+enum state {
+    FREE,
+    READING,   /* a request, or waiting for one */
+    HANDLING,  /* the server owes a response; the client may have left */
+    WRITING,   /* the response */
+    LINGERING, /* the last response has been sent, and further input is discarded */
+};
+
+struct http_connection {
+    struct http_connections *all;
+    enum state state;
+    struct bufferevent *stream; /* NULL after the client has left */
+    struct event *timer;
+    char peer[HTTP_PEER_SIZE];
+    bool ended; /* the client will send nothing more */
+    bool last;  /* it closes after this response */
+
+    /* These describe the present request. */
+    struct http_reader *reader; /* NULL until its first byte */
+    void *job;                  /* see http_connection_accept() */
+    uint64_t begun_ms;
+    size_t received; /* the bytes of its body that were read or discarded */
+    size_t reserved; /* of HTTP_BODIES_SIZE */
+    bool waiting;    /* it is in the list `waiting` */
+    bool complete;   /* its body has been read */
+    size_t started;  /* as in struct http_framing */
+    TAILQ_ENTRY(http_connection) link;
+};
+
+TAILQ_HEAD(connection_list, http_connection);
+
+struct http_connections {
+    struct event_base *base;
+    struct http_listener *listener; /* NULL once it has been closed */
+    const struct http_server_options *options;
+    const struct http_tls *tls;
+    struct http_connection_calls calls;
+    bool stopping;
+    size_t open, reserved;
+    struct connection_list waiting; /* for a reservation, the oldest first */
+    struct http_connection table[];
+};
+
+static void set_timer(struct http_connection *connection, uint64_t ms)
+{
+    const struct timeval time = {(time_t)(ms / 1000), (suseconds_t)(ms % 1000 * 1000)};
+
+    (void)evtimer_add(connection->timer, &time);
+}
+
+static size_t input_size(const struct http_connection *connection)
+{
+    return evbuffer_get_length(bufferevent_get_input(connection->stream));
+}
+
+/* Continue with the input that is buffered and with new input, in a later callback. */
+static void resume(struct http_connection *connection)
+{
+    if (!connection->ended) (void)bufferevent_enable(connection->stream, EV_READ);
+    if (connection->ended || input_size(connection) > 0)
+        bufferevent_trigger(connection->stream, EV_READ, BEV_TRIG_DEFER_CALLBACKS);
+}
+
+/* ---- memory -------------------------------------------------------------------------- */
+
+static bool reserve(struct http_connection *connection)
+{
+    struct http_connections *all = connection->all;
+    const size_t size = http_reader_state(connection->reader)->body_bound;
+
+    if (all->reserved > 0 && all->reserved + size > HTTP_BODIES_SIZE) return false;
+    connection->reserved = size;
+    all->reserved += size;
+    return true;
+}
+
+/* Returns false if the connection must wait before it reads more of its body. */
+static bool has_room(struct http_connection *connection)
+{
+    if (connection->waiting) return false;
+    if (connection->received <= HTTP_SMALL_BODY || connection->reserved > 0 ||
+        reserve(connection))
+        return true;
+    connection->waiting = true;
+    TAILQ_INSERT_TAIL(&connection->all->waiting, connection, link);
+    (void)bufferevent_disable(connection->stream, EV_READ);
+    return false;
+}
+
+static void stop_waiting(struct http_connection *connection)
+{
+    if (connection->waiting) TAILQ_REMOVE(&connection->all->waiting, connection, link);
+    connection->waiting = false;
+}
+
+/* Frees the request, and passes its reservation to those that wait. */
+static void end_request(struct http_connection *connection)
+{
+    struct http_connections *all = connection->all;
+    struct http_connection *next;
+
+    http_reader_close(connection->reader);
+    connection->reader = NULL;
+    connection->job = NULL;
+    if (connection->reserved == 0) return;
+    all->reserved -= connection->reserved;
+    connection->reserved = 0;
+    for (struct http_connection *other = TAILQ_FIRST(&all->waiting); other != NULL;
+         other = next) {
+        next = TAILQ_NEXT(other, link);
+        if (!reserve(other)) continue;
+        stop_waiting(other);
+        resume(other);
+    }
+}
+
+/* ---- closing ------------------------------------------------------------------------- */
+
+static void free_place(struct http_connection *connection)
+{
+    end_request(connection);
+    connection->state = FREE;
+    connection->all->open--;
+    http_connections_retry(connection->all);
+}
+
+/* An unanswered request keeps its place until its owner has finished with it. */
+static void cut(struct http_connection *connection)
+{
+    bufferevent_free(connection->stream);
+    ERR_clear_error();
+    connection->stream = NULL;
+    (void)evtimer_del(connection->timer);
+    stop_waiting(connection);
+    if (connection->job == NULL)
+        free_place(connection);
+    else
+        connection->all->calls.on_left(connection->job);
+}
+
+static uint64_t request_end_ms(const struct http_connection *connection)
+{
+    const struct http_server_options *options = connection->all->options;
+    const size_t size =
+        connection->received < options->body_max ? connection->received : options->body_max;
+
+    return connection->begun_ms + options->request_ms + size / HTTP_UPLOAD_RATE;
+}
+
+/* Closing a socket with unread input resets it, and the client could lose a refusal. */
+static void linger(struct http_connection *connection)
+{
+    SSL *ssl = bufferevent_openssl_get_ssl(connection->stream);
+
+    if (ssl != NULL) (void)SSL_shutdown(ssl);
+    ERR_clear_error();
+    (void)shutdown(bufferevent_getfd(connection->stream), SHUT_WR);
+    connection->state = LINGERING;
+    set_timer(connection, LINGER_MS);
+    resume(connection);
+}
+
+/* Many clients send their whole body before they read, so they get the time that it needs. */
+static void discard(struct http_connection *connection)
+{
+    const size_t size = input_size(connection);
+
+    (void)evbuffer_drain(bufferevent_get_input(connection->stream), size);
+    connection->received += size;
+    if (connection->ended)
+        cut(connection);
+    else if (clock_monotonic_ms() < request_end_ms(connection))
+        set_timer(connection, LINGER_MS);
+}
+
+/* A client that has closed its socket looks like one that has only finished sending, until it
+ * is sent something: then it resets the connection. Every response has the same first bytes, so
+ * these are sent early, one at a time and at growing intervals. */
+static void probe_client(struct http_connection *connection)
+{
+    struct pollfd socket = {.fd = bufferevent_getfd(connection->stream)};
+
+    if (poll(&socket, 1, 0) > 0) { /* POLLERR or POLLHUP */
+        cut(connection);
+        return;
+    }
+    if (connection->started < strlen(HTTP_RESPONSE_START)) {
+        ALLOCATED(bufferevent_write(connection->stream,
+                                    &HTTP_RESPONSE_START[connection->started++], 1) == 0);
+        (void)bufferevent_enable(connection->stream, EV_WRITE);
+    }
+    const uint64_t ms = (uint64_t)PROBE_MS_FIRST << connection->started;
+    set_timer(connection, ms < PROBE_MS_MAX ? ms : PROBE_MS_MAX);
+}
+
+/* ---- requests ------------------------------------------------------------------------ */
+
+static void begin_reading(struct http_connection *connection)
+{
+    const struct http_connections *all = connection->all;
+
+    connection->state = READING;
+    connection->begun_ms = clock_monotonic_ms();
+    connection->received = connection->started = 0;
+    connection->complete = false;
+    set_timer(connection, all->stopping ? LAST_REQUEST_MS : all->options->request_ms);
+    resume(connection);
+}
+
+static void pass_request(struct http_connection *connection)
+{
+    const struct http_reading *reading = http_reader_state(connection->reader);
+
+    connection->state = HANDLING;
+    connection->complete = reading->refusal.status == 0;
+    if (connection->ended)
+        set_timer(connection, PROBE_MS_FIRST);
+    else
+        (void)evtimer_del(connection->timer);
+    connection->all->calls.on_request(connection->job, reading);
+}
+
+static void pass_head(struct http_connection *connection)
+{
+    const struct http_connections *all = connection->all;
+    struct http_reading *reading = http_reader_state(connection->reader);
+
+    connection->complete = reading->refusal.status == 0 && !reading->request.has_body;
+    reading->request.peer = connection->peer;
+    if (all->tls != NULL)
+        http_tls_client_names(all->tls, bufferevent_openssl_get_ssl(connection->stream),
+                              reading->arena, &reading->request);
+    all->calls.on_head(all->calls.context, connection, reading);
+}
+
+void http_connection_accept(struct http_connection *connection, void *job, size_t limit)
+{
+    static const char proceed[] = HTTP_RESPONSE_START "100 Continue\r\n\r\n";
+
+    connection->job = job;
+    if (connection->complete || !http_reader_allow(connection->reader, limit))
+        pass_request(connection);
+    else if (http_reader_state(connection->reader)->expects_continue)
+        ALLOCATED(bufferevent_write(connection->stream, proceed, strlen(proceed)) == 0);
+}
+
+static void read_request(struct http_connection *connection)
+{
+    struct evbuffer *input = bufferevent_get_input(connection->stream);
+
+    while (connection->state == READING && has_room(connection)) {
+        const size_t size = input_size(connection);
+
+        if (size > 0 && connection->reader == NULL) connection->reader = http_reader_open();
+        const enum http_progress progress =
+            size == 0 ? HTTP_READ_MORE : http_reader_feed(connection->reader, input);
+        if (size > 0)
+            connection->received = http_reader_state(connection->reader)->request.body.size;
+        if (progress == HTTP_READ_ENDLESS) {
+            cut(connection);
+        } else if (progress != HTTP_READ_MORE) {
+            (connection->job == NULL ? pass_head : pass_request)(connection);
+        } else if (input_size(connection) == size) {
+            if (connection->ended) cut(connection);
+            return;
+        }
+    }
+}
+
+void http_connection_respond(struct http_connection *connection, struct http_response *response)
+{
+    const struct http_connections *all = connection->all;
+    const struct http_reading *reading = http_reader_state(connection->reader);
+
+    if (connection->stream == NULL) {
+        http_response_free(response);
+        return;
+    }
+    connection->state = WRITING;
+    connection->last = !connection->complete || !reading->keep_alive || all->stopping;
+    http_write_response(
+        bufferevent_get_output(connection->stream), response,
+        (struct http_framing){.head_only = strcmp(reading->request.method, "HEAD") == 0,
+                              .last = connection->last,
+                              .started = connection->started});
+    (void)bufferevent_enable(connection->stream, EV_WRITE);
+    set_timer(connection, all->options->response_ms + response->size / HTTP_DOWNLOAD_RATE);
+}
+
+void http_connection_release(struct http_connection *connection)
+{
+    (connection->stream == NULL ? free_place : end_request)(connection);
+}
+
+/* ---- libevent's callbacks ------------------------------------------------------------ */
+
+/* Reading continues during a request, to notice when the client leaves. A high watermark cannot
+ * limit it: libevent 2.1.12 spins while a buffer is at that mark. */
+static void on_input(struct bufferevent *stream, void *argument)
+{
+    struct http_connection *connection = argument;
+
+    if (connection->state == READING)
+        read_request(connection);
+    else if (connection->state == LINGERING)
+        discard(connection);
+    else if (input_size(connection) > HTTP_HEAD_SIZE)
+        (void)bufferevent_disable(stream, EV_READ);
+}
+
+static void on_sent(struct bufferevent *stream, void *argument)
+{
+    struct http_connection *connection = argument;
+
+    if (connection->state != WRITING || evbuffer_get_length(bufferevent_get_output(stream)) > 0)
+        return;
+    (connection->last ? linger : begin_reading)(connection);
+}
+
+static void on_event(struct bufferevent *stream, short what, void *argument)
+{
+    struct http_connection *connection = argument;
+
+    if ((what & (BEV_EVENT_EOF | BEV_EVENT_ERROR)) == 0) return;
+    if ((what & (BEV_EVENT_ERROR | BEV_EVENT_WRITING)) != 0) {
+        cut(connection);
+        return;
+    }
+    connection->ended = true;
+    (void)bufferevent_disable(stream, EV_READ);
+    (void)bufferevent_enable(stream, EV_WRITE); /* a TLS stream has stopped writing too */
+    if (connection->state == HANDLING) set_timer(connection, PROBE_MS_FIRST);
+    on_input(stream, connection);
+}
+
+static void on_timer(evutil_socket_t fd, short what, void *argument)
+{
+    struct http_connection *connection = argument;
+    const uint64_t now_ms = clock_monotonic_ms(), end_ms = request_end_ms(connection);
+
+    (void)fd;
+    (void)what;
+    if (connection->state == HANDLING)
+        probe_client(connection);
+    else if (connection->state == READING && now_ms < end_ms &&
+             (connection->reader != NULL || input_size(connection) > 0))
+        set_timer(connection, end_ms - now_ms);
+    else
+        cut(connection);
+}
+
+static void on_accept(void *context, int fd, const char *peer)
+{
+    const int flags = BEV_OPT_CLOSE_ON_FREE | BEV_OPT_DEFER_CALLBACKS;
+    struct http_connections *all = context;
+    struct http_connection *connection = all->table;
+
+    ASSERT(all->open < all->options->connections);
+    while (connection->state != FREE) connection++;
+    if (++all->open == all->options->connections) http_listener_enable(all->listener, false);
+    (void)snprintf(connection->peer, sizeof connection->peer, "%s", peer);
+    connection->ended = false;
+    connection->stream =
+        allocated(all->tls == NULL ? bufferevent_socket_new(all->base, fd, flags)
+                                   : bufferevent_openssl_socket_new(
+                                         all->base, fd, allocated(http_tls_accept(all->tls)),
+                                         BUFFEREVENT_SSL_ACCEPTING, flags));
+    (void)bufferevent_set_max_single_write(connection->stream, WRITE_SIZE);
+    bufferevent_setcb(connection->stream, on_input, on_sent, on_event, connection);
+    begin_reading(connection);
+}
+
+/* ---- the table ----------------------------------------------------------------------- */
+
+struct http_connections *http_connections_open(struct event_base *base, int listener,
+                                               const struct http_server_options *options,
+                                               const struct http_tls *tls,
+                                               struct http_connection_calls calls)
+{
+    struct http_connections *all =
+        allocated(calloc(1, sizeof *all + options->connections * sizeof all->table[0]));
+
+    all->base = base;
+    all->options = options;
+    all->tls = tls;
+    all->calls = calls;
+    TAILQ_INIT(&all->waiting);
+    for (size_t i = 0; i < options->connections; i++) {
+        all->table[i].all = all;
+        all->table[i].timer = allocated(evtimer_new(base, on_timer, &all->table[i]));
+    }
+    all->listener = http_listener_open(base, listener, on_accept, all);
+    return all;
+}
+
+void http_connections_retry(struct http_connections *all)
+{
+    if (all->listener != NULL && all->open < all->options->connections)
+        http_listener_enable(all->listener, true);
+}
+
+void http_connections_stop(struct http_connections *all)
+{
+    all->stopping = true;
+    http_listener_stop(all->listener);
+    for (size_t i = 0; i < all->options->connections; i++)
+        if (all->table[i].state == READING && all->table[i].reader == NULL)
+            set_timer(&all->table[i], LAST_REQUEST_MS);
+}
+
+static void close_listener(struct http_connections *all)
+{
+    http_listener_close(all->listener);
+    all->listener = NULL;
+}
+
+bool http_connections_drained(struct http_connections *all)
+{
+    if (all->listener != NULL && http_listener_drained(all->listener)) close_listener(all);
+    return all->listener == NULL && all->open == 0;
+}
+
+void http_connections_cut(struct http_connections *all)
+{
+    close_listener(all);
+    for (size_t i = 0; i < all->options->connections; i++)
+        if (all->table[i].stream != NULL) cut(&all->table[i]);
+}
+
+void http_connections_close(struct http_connections *all)
+{
+    if (all == NULL) return;
+    http_connections_cut(all);
+    for (size_t i = 0; i < all->options->connections; i++) event_free(all->table[i].timer);
+    free(all);
+}

@@ -1,0 +1,245 @@
+#include "http_server/reader.h"
+
+#include <event2/buffer.h>
+#include <llhttp.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "base/arena.h"
+#include "http_server/allocated.h"
+#include "http_server/head.h"
+#include "wire/http/url.h"
+
+enum {
+    SLICE_SIZE = 16 * 1024,
+    METHOD_SIZE = 32,
+    RAW_HEAD_SIZE = HTTP_HEAD_SIZE + HTTP_HEAD_SIZE / 2, /* so that most clients see 431 */
+};
+
+struct http_reader {
+    struct http_reading state;
+    llhttp_t parser;
+    bool begun, in_body, other_method;
+    const char *checked; /* in the present slice: the end of what check_framing() has seen */
+    char previous;       /* the last byte that it has seen */
+    size_t framing_size; /* the bytes of the request that are not its body */
+    size_t limit;
+    struct evbuffer *body;
+    char too_large[96];
+    size_t texts_size;
+    char texts[]; /* the URL, then names and values in turn, each with a NUL */
+};
+
+static const struct http_refusal malformed = {
+    400, "the request is not valid HTTP/1.1, or the length of its body is ambiguous"};
+
+static int refuse(struct http_reader *reader, struct http_refusal refusal)
+{
+    if (reader->state.refusal.status == 0) reader->state.refusal = refusal;
+    return -1;
+}
+
+static int refuse_size(struct http_reader *reader)
+{
+    (void)snprintf(reader->too_large, sizeof reader->too_large,
+                   "the body is longer than the limit of %zu bytes", reader->limit);
+    return refuse(reader, (struct http_refusal){413, reader->too_large});
+}
+
+/* Outside the body, CR and LF must occur only as a pair, and no line may begin with white
+ * space. Before 9.2.1, llhttp accepts some other line ends and folded headers. */
+static int check_framing(struct http_reader *reader, const char *end)
+{
+    for (; reader->checked < end; reader->checked++) {
+        const char byte = *reader->checked;
+
+        if ((reader->previous == '\r') != (byte == '\n') || byte == '\0' ||
+            (reader->previous == '\n' && (byte == ' ' || byte == '\t')))
+            return refuse(reader, malformed);
+        reader->previous = byte;
+        reader->framing_size++;
+    }
+    return 0;
+}
+
+/* ---- llhttp's callbacks -------------------------------------------------------------- */
+
+static int on_text(llhttp_t *parser, const char *text, size_t size)
+{
+    struct http_reader *reader = parser->data;
+
+    if (reader->in_body) return 0;
+    if (size > RAW_HEAD_SIZE - reader->texts_size)
+        return refuse(reader,
+                      (struct http_refusal){400, "the request headers are longer than 16 KiB"});
+    memcpy(reader->texts + reader->texts_size, text, size);
+    reader->texts_size += size;
+    return 0;
+}
+
+static int on_text_end(llhttp_t *parser)
+{
+    return on_text(parser, "", 1);
+}
+
+static int on_body(llhttp_t *parser, const char *data, size_t size)
+{
+    struct http_reader *reader = parser->data;
+
+    if (check_framing(reader, data) != 0) return -1;
+    if (reader->previous != '\n') return refuse(reader, malformed);
+    reader->checked = data + size;
+    if (size > reader->limit - reader->state.request.body.size) return refuse_size(reader);
+    ALLOCATED(evbuffer_add(reader->body, data, size) == 0);
+    reader->state.request.body.size += size;
+    return 0;
+}
+
+static int on_end(llhttp_t *parser)
+{
+    (void)parser;
+    return HPE_PAUSED;
+}
+
+static const llhttp_settings_t callbacks = {
+    .on_url = on_text,
+    .on_url_complete = on_text_end,
+    .on_header_field = on_text,
+    .on_header_field_complete = on_text_end,
+    .on_header_value = on_text,
+    .on_header_value_complete = on_text_end,
+    .on_headers_complete = on_end,
+    .on_body = on_body,
+    .on_message_complete = on_end,
+};
+
+/* ---- reading ------------------------------------------------------------------------- */
+
+static bool is_standard(const char *method)
+{
+    static const char *const names[] = {"GET",     "POST",  "HEAD",  "PUT",    "DELETE",
+                                        "OPTIONS", "TRACE", "PATCH", "CONNECT"};
+
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+        if (strcmp(method, names[i]) == 0) return true;
+    return false;
+}
+
+/* llhttp refuses a method that it does not know, but a handler answers it with status 405. The
+ * parser therefore gets an ordinary method in its place. Returns false to wait for input. */
+static bool begin(struct http_reader *reader, struct evbuffer *input)
+{
+    char method[METHOD_SIZE] = "";
+    const ev_ssize_t available = evbuffer_copyout(input, method, sizeof method - 1);
+    const size_t size = strspn(method, HTTP_ALPHANUMERIC "-_");
+
+    if ((ev_ssize_t)size == available && size < sizeof method - 1) return false;
+    reader->begun = true;
+    if (size == 0 || method[size] != ' ') return true;
+    method[size] = '\0';
+    if (is_standard(method)) return true;
+    reader->other_method = true;
+    ALLOCATED(evbuffer_drain(input, size) == 0 && evbuffer_prepend(input, "PUT", 3) == 0);
+    return true;
+}
+
+static enum http_progress end_head(struct http_reader *reader)
+{
+    llhttp_t *parser = &reader->parser;
+    struct http_reading *state = &reader->state;
+    struct http_request *request = &state->request;
+    const char *method = llhttp_method_name((llhttp_method_t)llhttp_get_method(parser));
+    const bool chunked = (parser->flags & F_CHUNKED) != 0;
+    const bool old = llhttp_get_http_minor(parser) == 0;
+
+    reader->in_body = true;
+    request->method = reader->other_method || !is_standard(method) ? "OTHER" : method;
+    state->refusal =
+        http_head_convert(reader->texts, reader->texts_size, state->arena, request);
+    if (llhttp_get_http_major(parser) != 1 || reader->previous != '\n' || (chunked && old) ||
+        chunked != (http_header(request, "Transfer-Encoding") != NULL))
+        (void)refuse(reader, malformed);
+    request->has_body = chunked || parser->content_length > 0;
+    state->keep_alive = llhttp_should_keep_alive(parser) != 0;
+    const char *expect = http_header(request, "Expect");
+    state->expects_continue = expect != NULL && request->has_body && !old;
+    if (state->expects_continue && strcasecmp(expect, "100-continue") != 0)
+        (void)refuse(reader, (struct http_refusal){417, "Expect can only be 100-continue"});
+    return state->refusal.status == 0 ? HTTP_READ_HEAD : HTTP_READ_REFUSED;
+}
+
+static enum http_progress end_body(struct http_reader *reader)
+{
+    struct bytes *body = &reader->state.request.body;
+
+    if (body->size > 0) body->data = allocated(evbuffer_pullup(reader->body, -1));
+    return HTTP_READ_BODY;
+}
+
+enum http_progress http_reader_feed(struct http_reader *reader, struct evbuffer *input)
+{
+    if (evbuffer_get_length(input) == 0 || (!reader->begun && !begin(reader, input)))
+        return HTTP_READ_MORE;
+    const size_t length = evbuffer_get_length(input);
+    const size_t size = length < SLICE_SIZE ? length : SLICE_SIZE;
+    const char *data = allocated(evbuffer_pullup(input, (ev_ssize_t)size));
+
+    reader->checked = data;
+    const llhttp_errno_t result = llhttp_execute(&reader->parser, data, size);
+    if (result != HPE_OK && result != HPE_PAUSED) {
+        (void)refuse(reader, malformed);
+        return HTTP_READ_REFUSED;
+    }
+    const char *end = result == HPE_OK ? data + size : llhttp_get_error_pos(&reader->parser);
+    if (check_framing(reader, end) != 0) return HTTP_READ_REFUSED;
+    (void)evbuffer_drain(input, (size_t)(end - data));
+    if (!reader->in_body && reader->framing_size > RAW_HEAD_SIZE) {
+        (void)refuse(reader,
+                     (struct http_refusal){400, "the request headers are longer than 16 KiB"});
+        return HTTP_READ_REFUSED;
+    }
+    if (reader->framing_size + reader->state.request.body.size >
+        HTTP_SMALL_BODY + reader->limit + reader->limit / 8)
+        return HTTP_READ_ENDLESS;
+    if (result == HPE_OK) return HTTP_READ_MORE;
+    return reader->in_body ? end_body(reader) : end_head(reader);
+}
+
+bool http_reader_allow(struct http_reader *reader, size_t limit)
+{
+    const bool chunked = (reader->parser.flags & F_CHUNKED) != 0;
+
+    reader->limit = limit;
+    if (!chunked && reader->parser.content_length > limit) return refuse_size(reader) == 0;
+    reader->state.body_bound = chunked ? limit : (size_t)reader->parser.content_length;
+    reader->body = allocated(evbuffer_new());
+    llhttp_resume(&reader->parser);
+    return true;
+}
+
+struct http_reader *http_reader_open(void)
+{
+    struct http_reader *reader = allocated(malloc(sizeof *reader + RAW_HEAD_SIZE));
+
+    *reader = (struct http_reader){
+        .state.request = {.method = "-", .path = "-", .host = "", .body = bytes_of("", 0)}};
+    ALLOCATED(arena_open(0, &reader->state.arena) == TALLY_OK);
+    llhttp_init(&reader->parser, HTTP_REQUEST, &callbacks);
+    reader->parser.data = reader;
+    return reader;
+}
+
+void http_reader_close(struct http_reader *reader)
+{
+    if (reader == NULL) return;
+    if (reader->body != NULL) evbuffer_free(reader->body);
+    arena_close(reader->state.arena);
+    free(reader);
+}
+
+struct http_reading *http_reader_state(struct http_reader *reader)
+{
+    return &reader->state;
+}

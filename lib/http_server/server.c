@@ -1,0 +1,457 @@
+#include "http_server/server.h"
+
+#include <errno.h>
+#include <event2/event.h>
+#include <signal.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/eventfd.h>
+#include <sys/queue.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include "base/assert.h"
+#include "base/os/clock.h"
+#include "base/queue.h"
+#include "base/text/address.h"
+#include "http_server/allocated.h"
+#include "http_server/connections.h"
+#include "http_server/site.h"
+#include "http_server/workers.h"
+
+enum { LINE_SIZE = 512, STATUS_LEFT = 499, STOP_CHECK_MS = 20, HANDLER_GRACE_MS = 2000 };
+
+enum stage {
+    ARRIVING, /* its body is being read */
+    WORKING,  /* the workers, another thread or `done` have it */
+    ASLEEP,   /* it is in `asleep` */
+};
+
+/* A request and its response. The server's thread owns it, except while it is WORKING. */
+struct job {
+    struct http_task task; /* must be first */
+    struct http_server *server;
+    struct http_connection *connection;
+    struct http_request request;
+    struct http_response response;
+    char caller_name[HTTP_CALLER_SIZE];
+    enum stage stage;
+    uint64_t begun_ms;
+    uint64_t wakes;      /* the server's count when the job was last queued */
+    struct event *timer; /* ends the wait; NULL until the job is first parked */
+    bool late;           /* its wait has ended */
+    bool deferred;       /* http_answer() supplies the response */
+    _Atomic int holders; /* of a deferred job: its worker and the thread that answers */
+    _Atomic bool abandoned;
+    TAILQ_ENTRY(job) link;
+};
+
+TAILQ_HEAD(job_list, job);
+
+struct http_server {
+    struct http_server_options options;
+    struct http_site site;
+    struct event_base *base;
+    struct http_connections *connections;
+    struct http_workers *workers;
+    struct queue *done; /* has room for a job from every connection */
+    int signal;         /* an eventfd: `done` or `wakes` has changed */
+    _Atomic uint64_t wakes;
+    struct event *signalled, *tick;
+    _Atomic bool stop_wanted;
+    uint64_t stop_end_ms; /* 0 until the stop begins */
+    size_t jobs;
+    size_t parked; /* the jobs that have a timer */
+    struct job_list asleep;
+};
+
+/* ---- jobs ---------------------------------------------------------------------------- */
+
+static void complete(struct job *job)
+{
+    const struct http_server *server = job->server;
+    const bool queued = queue_push(server->done, job);
+
+    ASSERT(queued);
+    (void)eventfd_write(server->signal, 1);
+}
+
+static struct job *job_of(const struct http_request *request)
+{
+    return (struct job *)((uintptr_t)request - offsetof(struct job, request));
+}
+
+void http_defer(const struct http_request *request)
+{
+    job_of(request)->deferred = true;
+    job_of(request)->holders = 2;
+}
+
+void http_answer(const struct http_request *request, struct http_response response)
+{
+    struct job *job = job_of(request);
+
+    job->response = response;
+    if (--job->holders == 0) complete(job);
+}
+
+static void work(struct http_task *task, unsigned worker)
+{
+    struct job *job = (struct job *)task;
+    const struct http_server_options *options = &job->server->options;
+
+    job->request.worker = worker;
+    struct http_response response = options->handle(options->context, &job->request);
+    if (job->deferred)
+        http_response_free(&response);
+    else
+        job->response = response;
+    if (!job->deferred || --job->holders == 0) complete(job);
+}
+
+static void dispatch(struct job *job)
+{
+    struct http_server *server = job->server;
+
+    if (job->stage == ASLEEP) TAILQ_REMOVE(&server->asleep, job, link);
+    job->stage = WORKING;
+    job->wakes = server->wakes;
+    job->request.expired = job->late;
+    http_workers_add(server->workers, &job->task);
+}
+
+static void finish(struct job *job)
+{
+    struct http_server *server = job->server;
+    const struct http_server_options *options = &server->options;
+
+    http_connection_respond(job->connection, &job->response);
+    if (job->abandoned) job->response = (struct http_response){.status = STATUS_LEFT};
+    if (options->access != NULL)
+        options->access(options->context, &job->request, job->response.status,
+                        job->response.size, clock_monotonic_ms() - job->begun_ms);
+    http_connection_release(job->connection);
+    if (job->timer != NULL) {
+        event_free(job->timer);
+        server->parked--;
+    }
+    server->jobs--;
+    free(job);
+}
+
+static void on_left(void *argument)
+{
+    struct job *job = argument;
+    struct http_server *server = job->server;
+
+    job->abandoned = true;
+    if (job->stage == ASLEEP) TAILQ_REMOVE(&server->asleep, job, link);
+    if (job->stage != WORKING || http_workers_withdraw(server->workers, &job->task))
+        finish(job);
+}
+
+static void on_wait_end(evutil_socket_t fd, short what, void *argument)
+{
+    struct job *job = argument;
+
+    (void)fd;
+    (void)what;
+    job->late = true;
+    if (job->stage == ASLEEP) dispatch(job);
+}
+
+static void park(struct job *job)
+{
+    struct http_server *server = job->server;
+    const uint32_t ms = job->response.park_ms;
+    const struct timeval wait = {ms / 1000, (suseconds_t)(ms % 1000) * 1000};
+
+    if (server->stop_end_ms != 0) {
+        job->late = true;
+    } else if (job->timer == NULL && server->parked >= server->options.connections / 2) {
+        job->late = job->request.crowded = true;
+    } else if (job->timer == NULL) {
+        job->timer = allocated(evtimer_new(server->base, on_wait_end, job));
+        (void)evtimer_add(job->timer, &wait);
+        server->parked++;
+    }
+    if (job->late) {
+        dispatch(job);
+        return;
+    }
+    job->stage = ASLEEP;
+    TAILQ_INSERT_TAIL(&server->asleep, job, link);
+}
+
+static void begin_stop(struct http_server *server)
+{
+    const struct timeval often = {.tv_usec = (suseconds_t)STOP_CHECK_MS * 1000};
+
+    server->stop_end_ms = clock_monotonic_ms() + server->options.stop_ms;
+    http_connections_stop(server->connections);
+    (void)event_add(server->tick, &often);
+    while (!TAILQ_EMPTY(&server->asleep)) on_wait_end(-1, 0, TAILQ_FIRST(&server->asleep));
+}
+
+static void on_signal(evutil_socket_t fd, short what, void *argument)
+{
+    struct http_server *server = argument;
+    struct job *job, *next;
+    eventfd_t count;
+
+    (void)what;
+    (void)eventfd_read(fd, &count);
+    if (server->stop_wanted && server->stop_end_ms == 0) begin_stop(server);
+    while (queue_count(server->done) > 0) {
+        job = queue_pop(server->done, 0);
+        if (job->response.park_ms > 0 && !job->request.expired && !job->abandoned)
+            park(job);
+        else
+            finish(job);
+    }
+    for (job = TAILQ_FIRST(&server->asleep); job != NULL; job = next) {
+        next = TAILQ_NEXT(job, link);
+        if (job->wakes != server->wakes) dispatch(job);
+    }
+}
+
+void http_server_wake(struct http_server *server)
+{
+    server->wakes++;
+    (void)eventfd_write(server->signal, 1);
+}
+
+void http_server_stop(struct http_server *server)
+{
+    server->stop_wanted = true;
+    (void)eventfd_write(server->signal, 1);
+}
+
+/* ---- new requests -------------------------------------------------------------------- */
+
+static struct http_response refuse(const struct http_server *server,
+                                   struct http_refusal refusal)
+{
+    char line[LINE_SIZE];
+
+    if (server->options.refuse != NULL)
+        return server->options.refuse(server->options.context, refusal.status, refusal.text);
+    (void)snprintf(line, sizeof line, "%s\n", refusal.text);
+    return http_response_text(refusal.status, line);
+}
+
+/* The query is not logged, because it can contain an access link. */
+static void log_user(const struct http_server *server, const struct http_request *request)
+{
+    char line[LINE_SIZE];
+
+    if (request->user == NULL || server->options.log == NULL) return;
+    (void)snprintf(line, sizeof line, "user %.200s: %s %.200s", request->user, request->method,
+                   request->path);
+    for (char *at = line; *at != '\0'; at++)
+        if (*at < ' ' || *at > '~') *at = '?';
+    server->options.log(server->options.context, line);
+}
+
+/* Returns true after setting the response to a request that needs no body and no worker. */
+static bool answer_head(struct job *job, struct http_refusal refusal)
+{
+    const struct http_server *server = job->server;
+    const struct http_server_options *options = &server->options;
+
+    if (refusal.status == 0) {
+        http_site_locate(&server->site, &job->request);
+        if (options->probe != NULL &&
+            options->probe(options->context, &job->request, &job->response))
+            return true;
+        refusal = (struct http_refusal){403, http_site_admit(&server->site, &job->request)};
+    }
+    if (refusal.text != NULL) {
+        job->response = refuse(server, refusal);
+        return true;
+    }
+    log_user(server, &job->request);
+    if (job->request.path[0] == '\0') { /* relative URLs in pages need the final slash */
+        job->response = http_response_text(308, "");
+        http_response_header(&job->response, "Location", job->request.base);
+        return true;
+    }
+    return options->screen != NULL &&
+           options->screen(options->context, &job->request, &job->response);
+}
+
+static void on_head(void *context, struct http_connection *connection,
+                    const struct http_reading *reading)
+{
+    struct http_server *server = context;
+    const struct http_server_options *options = &server->options;
+    struct job *job = allocated(malloc(sizeof *job));
+
+    *job = (struct job){.server = server,
+                        .connection = connection,
+                        .request = reading->request,
+                        .begun_ms = clock_monotonic_ms()};
+    job->request.caller_name = job->caller_name;
+    job->request.abandoned = &job->abandoned;
+    server->jobs++;
+    if (answer_head(job, reading->refusal)) {
+        finish(job);
+        return;
+    }
+    job->response = (struct http_response){0};
+    const size_t limit = options->body_limit == NULL || !job->request.has_body
+                             ? SIZE_MAX
+                             : options->body_limit(options->context, &job->request);
+    http_connection_accept(connection, job,
+                           limit < options->body_max ? limit : options->body_max);
+}
+
+static void on_request(void *argument, const struct http_reading *reading)
+{
+    struct job *job = argument;
+
+    if (reading->refusal.status != 0) {
+        job->response = refuse(job->server, reading->refusal);
+        finish(job);
+        return;
+    }
+    job->request.body = reading->request.body;
+    dispatch(job);
+}
+
+/* ---- the server ---------------------------------------------------------------------- */
+
+static void on_tick(evutil_socket_t fd, short what, void *argument)
+{
+    struct http_server *server = argument;
+    struct tally_diag diag = {""};
+    char line[LINE_SIZE + sizeof diag.text];
+
+    (void)fd;
+    (void)what;
+    http_connections_retry(server->connections);
+    if (server->stop_end_ms != 0) {
+        const uint64_t now_ms = clock_monotonic_ms();
+
+        if (now_ms >= server->stop_end_ms) http_connections_cut(server->connections);
+        if (http_connections_drained(server->connections) ||
+            now_ms >= server->stop_end_ms + HANDLER_GRACE_MS)
+            (void)event_base_loopbreak(server->base);
+        return;
+    }
+    if (server->site.tls == NULL || http_tls_renew(server->site.tls, &diag) == TALLY_OK) return;
+    (void)snprintf(line, sizeof line,
+                   "cannot reload the certificate, so the previous one stays in use: %s",
+                   diag.text);
+    if (server->options.log != NULL) server->options.log(server->options.context, line);
+}
+
+/* Each connection may need a socket and a file, and the usual soft limit is 1024. */
+static void allow_files(unsigned connections)
+{
+    const rlim_t wanted = 2 * (rlim_t)connections + 1024;
+    struct rlimit files;
+
+    if (getrlimit(RLIMIT_NOFILE, &files) != 0 || files.rlim_cur >= wanted) return;
+    files.rlim_cur = wanted < files.rlim_max ? wanted : files.rlim_max;
+    (void)setrlimit(RLIMIT_NOFILE, &files);
+}
+
+static enum tally_err start(struct http_server *server, int listener)
+{
+    const struct timeval second = {.tv_sec = 1};
+    struct http_server_options *options = &server->options;
+
+    if (options->workers == 0) options->workers = HTTP_WORKERS;
+    if (options->connections == 0) options->connections = HTTP_CONNECTIONS;
+    if (options->request_ms == 0) options->request_ms = HTTP_REQUEST_MS;
+    if (options->response_ms == 0) options->response_ms = HTTP_RESPONSE_MS;
+    if (options->stop_ms == 0) options->stop_ms = HTTP_STOP_MS;
+    allow_files(options->connections);
+    (void)signal(SIGPIPE, SIG_IGN); /* a disconnecting client must not end the process */
+    server->signal = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    server->base = event_base_new();
+    if (server->signal < 0 || server->base == NULL ||
+        queue_open(options->connections, &server->done) != TALLY_OK)
+        return TALLY_E_NO_MEMORY;
+    server->signalled = allocated(
+        event_new(server->base, server->signal, EV_READ | EV_PERSIST, on_signal, server));
+    server->tick = allocated(event_new(server->base, -1, EV_PERSIST, on_tick, server));
+    (void)event_add(server->signalled, NULL);
+    (void)event_add(server->tick, &second);
+    server->connections = http_connections_open(
+        server->base, listener, options, server->site.tls,
+        (struct http_connection_calls){on_head, on_request, on_left, server});
+    return http_workers_open(options->workers, work, &server->workers);
+}
+
+enum tally_err http_server_open(const struct http_server_options *options,
+                                struct http_server **ret_server, struct tally_diag *diag)
+{
+    struct address address;
+
+    if (!address_parse(options->address, &address)) {
+        tally_diag_set(
+            diag, "cannot listen on '%.80s': expected ADDRESS:PORT, such as 127.0.0.1:7700",
+            options->address);
+        return TALLY_E_INVALID;
+    }
+    struct http_server *server = calloc(1, sizeof *server);
+    if (server == NULL) return TALLY_E_NO_MEMORY;
+    server->options = *options;
+    TAILQ_INIT(&server->asleep);
+    enum tally_err err = http_site_open(options, &server->site, diag);
+    const int listener = err == TALLY_OK ? address_listen(&address, SOMAXCONN) : -1;
+    if (err == TALLY_OK && listener < 0) {
+        tally_diag_set(diag, "cannot listen on %s: %s", options->address, strerror(errno));
+        err = TALLY_E_IO;
+    }
+    if (err != TALLY_OK) {
+        http_site_close(&server->site);
+        free(server);
+        return err;
+    }
+    *ret_server = server;
+    return start(server, listener);
+}
+
+const char *http_server_url(const struct http_server *server)
+{
+    return server->site.url;
+}
+
+enum tally_err http_server_run(struct http_server *server, struct tally_diag *diag)
+{
+    if (event_base_dispatch(server->base) != 0) {
+        tally_diag_set(diag, "the HTTP server cannot wait for connections: %s",
+                       strerror(errno));
+        return TALLY_E_IO;
+    }
+    if (server->jobs > 0) {
+        tally_diag_set(diag, "the HTTP server stopped with %zu unfinished requests",
+                       server->jobs);
+        return TALLY_E_IO;
+    }
+    http_workers_close(server->workers);
+    server->workers = NULL;
+    return TALLY_OK;
+}
+
+void http_server_close(struct http_server *server)
+{
+    if (server == NULL) return;
+    http_workers_close(server->workers);
+    http_connections_close(server->connections);
+    if (server->signalled != NULL) event_free(server->signalled);
+    if (server->tick != NULL) event_free(server->tick);
+    if (server->base != NULL) {
+        (void)event_base_loop(server->base, EVLOOP_NONBLOCK); /* frees the closed streams */
+        event_base_free(server->base);
+    }
+    if (server->signal >= 0) (void)close(server->signal);
+    queue_free(server->done);
+    http_site_close(&server->site);
+    free(server);
+}

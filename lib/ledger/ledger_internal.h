@@ -1,0 +1,98 @@
+/* ledger_internal - The state of an open ledger, for the code that changes it: apply, replay
+ * and the state tree. Code that only reads flushed data includes read/read.h instead. */
+#ifndef LEDGER_LEDGER_INTERNAL_H
+#define LEDGER_LEDGER_INTERNAL_H
+
+#include <stdatomic.h>
+
+#include "formats/merkle/merkle.h"
+#include "formats/record/batch.h"
+#include "formats/record/block.h"
+#include "formats/record/body.h"
+#include "formats/record/record.h"
+#include "governance/rules/govern.h"
+#include "ledger/apply/batch_cache.h"
+#include "ledger/ledger.h"
+#include "ledger/state_tree/keeper.h"
+#include "ledger/state_tree/state_tree.h"
+#include "ledger/storage/codec.h"
+#include "ledger/storage/entries.h"
+#include "ledger/storage/locators.h"
+#include "ledger/storage/state.h"
+
+/* The version of the derived data: 1 in the first release, which does not store it; 7 in the
+ * second; 8 with the state of feature level 4. */
+enum { LEDGER_DERIVED_VERSION = 8 };
+
+/* Which versions of the state tree a ledger has. */
+enum ledger_tree {
+    LEDGER_TREE_BOUNDARIES, /* it retains one at each StateRoot */
+    LEDGER_TREE_CHOSEN,     /* its owner calls state_tree_keep() */
+    LEDGER_TREE_NONE,       /* it has no tree, and cannot compute a StateRoot */
+};
+
+/* Owned by the apply thread. */
+struct ledger {
+    struct store *store;
+    struct ledger_state *state;
+    struct batch_cache *batch_cache;
+    struct arena *results;           /* results for callers, until the next flush */
+    struct arena *block;             /* the decoded block that is being applied */
+    struct arena *scratch;           /* one event or record */
+    struct merkle_frontier frontier; /* frontier.size == applied.size */
+    struct locators locators;
+    struct applied applied;
+    uint64_t flushed;       /* the applied index in the store */
+    uint32_t level;         /* the feature level that the store is for; 0: none yet */
+    struct tally_hash leaf; /* hash of the newest leaf that was added */
+    struct bytes expected;  /* the predicted next leaf; empty if there is none */
+    const struct tally_hash *expected_hash; /* its hash */
+    struct govern govern; /* its ledger id is zeros until genesis is applied */
+    enum ledger_tree tree;
+    struct state_tree *state_tree;    /* the state tree; readers use it for proofs */
+    struct state_tree_keeper *keeper; /* persists the state tree */
+    bool mapped;                      /* the tree is populated (feature level 3 and up) */
+    uint32_t state_tree_level;        /* feature level whose entries the tree contains */
+    struct ledger_mapping *mapping;   /* background load; it owns the four fields above */
+    atomic_bool reading;              /* the background load is running */
+};
+
+/* Like ledger_open(), for a store without tree nodes and locators. `frontier` is that of its
+ * last flush; with NULL, it is read from the store. */
+TALLY_NODISCARD enum tally_err ledger_open_at(struct store *store,
+                                              const struct merkle_frontier *frontier,
+                                              enum ledger_tree tree, struct ledger **ret_ledger,
+                                              struct tally_diag *diag);
+/* Like ledger_write(), but also if no block was applied since the last write. */
+TALLY_NODISCARD enum tally_err ledger_write_now(struct ledger *ledger, struct tally_diag *diag);
+
+/* Return the governance context for the next record. */
+struct govern *ledger_govern(struct ledger *ledger, struct tally_diag *diag);
+
+/* Add a leaf: its hash to the tree, its locator to the records. `locator` is `size` encoded
+ * bytes, into which the leaf hash is filled here. */
+TALLY_NODISCARD enum tally_err ledger_add_leaf(struct ledger *ledger, struct bytes leaf,
+                                               uint8_t *locator, size_t size);
+/* Add a StateRoot with this root of the state tree, which ends block number `block`. */
+TALLY_NODISCARD enum tally_err ledger_add_boundary(struct ledger *ledger, uint64_t block,
+                                                   const struct tally_hash *map_root);
+/* Add a record that is not an event. This function fills in its index and time. */
+TALLY_NODISCARD enum tally_err ledger_add_record(struct ledger *ledger, struct record *record);
+
+/* ledger_level.c: mark the store as requiring this feature level. Returns TALLY_E_LEVEL if this
+ * program does not support it. */
+TALLY_NODISCARD enum tally_err level_need(struct ledger *ledger, uint32_t level,
+                                          struct tally_diag *diag);
+/* Check that this program supports the store's feature level. Errors: TALLY_E_LEVEL, and those
+ * of reading. */
+TALLY_NODISCARD enum tally_err level_check(struct ledger *ledger, struct tally_diag *diag);
+
+/* Apply block 1 of a store in which nothing was applied, and flush. */
+TALLY_NODISCARD enum tally_err ledger_apply_first(struct store *store, struct bytes block,
+                                                  struct tally_diag *diag);
+
+/* ledger_renew.c: record with each flush that this version of the program derived the data up
+ * to the applied index. */
+TALLY_NODISCARD enum tally_err renew_record_progress(struct ledger *ledger);
+
+#endif

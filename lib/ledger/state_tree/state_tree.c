@@ -1,0 +1,346 @@
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/alloc.h"
+#include "base/assert.h"
+#include "crypto/hash.h"
+#include "ledger/state_tree/state_tree_internal.h"
+
+struct state_tree *state_tree_open(void)
+{
+    struct state_tree *state_tree = calloc(1, sizeof *state_tree);
+
+    ALLOCATED(state_tree != NULL);
+    (void)pthread_mutex_init(&state_tree->lock, NULL);
+    state_tree->file.fd = -1;
+    return state_tree;
+}
+
+size_t state_tree_node_size(uint32_t leaves_count)
+{
+    return leaves_count == 0
+               ? sizeof(struct fork)
+               : sizeof(struct bucket) + leaves_count * sizeof(struct state_tree_leaf);
+}
+
+/* Return the bytes that a node occupies, including the allocator's header. */
+static size_t node_cost(const struct node *node)
+{
+    return state_tree_node_size(node->leaves_count) + 2 * sizeof(size_t);
+}
+
+struct node *state_tree_node_new(struct state_tree *state_tree, uint32_t leaves_count)
+{
+    struct node *node = alloc_or_stop(state_tree_node_size(leaves_count));
+
+    *node = (struct node){.generation = state_tree->generation,
+                          .leaves_count = (uint8_t)leaves_count,
+                          .fresh = true};
+    atomic_fetch_add_explicit(&state_tree->current_size, node_cost(node), memory_order_relaxed);
+    return node;
+}
+
+static void free_tree(const struct side *side)
+{
+    const struct fork *fork = (const struct fork *)side->node;
+
+    if (side->node != NULL && side->node->leaves_count == 0) {
+        free_tree(&fork->sides[0]);
+        free_tree(&fork->sides[1]);
+    }
+    free(side->node);
+}
+
+static void free_version(const struct version *version)
+{
+    for (size_t i = 0; i < version->old.count; i++) free(version->old.items[i]);
+    free(version->old.items);
+    if (!version->owns_rest) return;
+    free_tree(&version->rest);
+    if (version->fd >= 0) (void)close(version->fd);
+}
+
+void state_tree_close(struct state_tree *state_tree)
+{
+    if (state_tree == NULL) return;
+    free_tree(&state_tree->root);
+    for (uint32_t i = 0; i < state_tree->versions_count; i++)
+        free_version(&state_tree->versions[i]);
+    free(state_tree->merge);
+    if (state_tree->file.fd >= 0) (void)close(state_tree->file.fd);
+    (void)pthread_mutex_destroy(&state_tree->lock);
+    free(state_tree);
+}
+
+/* Retire a node that left the current tree. Only retained versions can still read it. */
+static void replaced(struct state_tree *state_tree, struct node *node)
+{
+    const size_t cost = node_cost(node);
+
+    atomic_fetch_sub_explicit(&state_tree->current_size, cost, memory_order_relaxed);
+    if (node->fresh || !state_tree->shared) {
+        free(node);
+        return;
+    }
+    struct version *newest = &state_tree->versions[state_tree->versions_count - 1];
+    struct nodes *old = &newest->old;
+
+    newest->size += cost;
+    atomic_fetch_add_explicit(&state_tree->retained_size, cost, memory_order_relaxed);
+    if (old->count == old->capacity) {
+        old->capacity = old->capacity == 0 ? 64 : 2 * old->capacity;
+        old->items = realloc(old->items, old->capacity * sizeof *old->items);
+        ALLOCATED(old->items != NULL);
+    }
+    old->items[old->count++] = node;
+}
+
+/* ---- making trees ---- */
+
+void state_tree_hash_leaves(const struct state_tree_leaf *leaves, size_t count, uint32_t depth,
+                            struct tally_hash *ret_hash)
+{
+    const size_t left = count > 1 ? state_tree_part(leaves, count, depth) : 0;
+    struct tally_hash right;
+
+    if (count == 0) {
+        *ret_hash = (struct tally_hash){{0}};
+    } else if (count == 1) {
+        state_tree_hash_leaf(leaves, ret_hash);
+    } else {
+        state_tree_hash_leaves(leaves, left, depth + 1, ret_hash);
+        state_tree_hash_leaves(leaves + left, count - left, depth + 1, &right);
+        state_tree_hash_sides(ret_hash, &right, ret_hash);
+    }
+}
+
+static struct side make_fork(struct state_tree *state_tree, const struct side *left,
+                             const struct side *right)
+{
+    struct fork *fork = (struct fork *)state_tree_node_new(state_tree, 0);
+    struct side side = {.node = NULL};
+
+    fork->sides[0] = *left;
+    fork->sides[1] = *right;
+    side.node = &fork->node;
+    state_tree_hash_sides(&left->hash, &right->hash, &side.hash);
+    return side;
+}
+
+static struct side make_tree(struct state_tree *state_tree,
+                             const struct state_tree_leaf *leaves, size_t count, uint32_t depth)
+{
+    struct side side = {.node = NULL};
+
+    if (count > BUCKET_MAX) {
+        const size_t middle = state_tree_part(leaves, count, depth);
+        const struct side left = make_tree(state_tree, leaves, middle, depth + 1);
+        const struct side right =
+            make_tree(state_tree, leaves + middle, count - middle, depth + 1);
+
+        return make_fork(state_tree, &left, &right);
+    }
+    if (count > 0) {
+        struct bucket *bucket =
+            (struct bucket *)state_tree_node_new(state_tree, (uint32_t)count);
+
+        memcpy(bucket->leaves, leaves, count * sizeof *leaves);
+        state_tree_hash_leaves(leaves, count, depth, &side.hash);
+        side.node = &bucket->node;
+    }
+    return side;
+}
+
+/* Builds a large tree on several threads, which speeds up startup. */
+struct half {
+    struct state_tree *state_tree;
+    const struct state_tree_leaf *leaves;
+    size_t count;
+    uint32_t depth;
+    struct side side;
+};
+
+static struct side make_wide(struct state_tree *state_tree,
+                             const struct state_tree_leaf *leaves, size_t count,
+                             uint32_t depth);
+
+static void *make_half(void *context)
+{
+    struct half *half = context;
+
+    half->side = make_wide(half->state_tree, half->leaves, half->count, half->depth);
+    return NULL;
+}
+
+static struct side make_wide(struct state_tree *state_tree,
+                             const struct state_tree_leaf *leaves, size_t count, uint32_t depth)
+{
+    enum { WIDE = 1 << 16, DEPTH = 2 }; /* at most four threads */
+    struct half left = {.state_tree = state_tree, .leaves = leaves, .depth = depth + 1},
+                right = left;
+    pthread_t thread;
+
+    if (count < WIDE || depth == DEPTH) return make_tree(state_tree, leaves, count, depth);
+    left.count = state_tree_part(leaves, count, depth);
+    right.leaves += left.count;
+    right.count = count - left.count;
+    const bool beside = pthread_create(&thread, NULL, make_half, &right) == 0;
+
+    (void)make_half(&left);
+    if (beside)
+        (void)pthread_join(thread, NULL);
+    else
+        (void)make_half(&right);
+    return make_fork(state_tree, &left.side, &right.side);
+}
+
+/* Merge a bucket's leaves with `changes` into state_tree->merge. Both must be sorted. */
+static size_t merge(struct state_tree *state_tree, const struct bucket *bucket,
+                    const struct state_tree_leaf *changes, size_t changes_count)
+{
+    size_t leaf = 0, change = 0, count = 0;
+
+    while (leaf < bucket->node.leaves_count || change < changes_count) {
+        const int order = leaf == bucket->node.leaves_count ? 1
+                          : change == changes_count
+                              ? -1
+                              : state_tree_compare(&bucket->leaves[leaf], &changes[change]);
+
+        if (order == 0) leaf++; /* the change replaces this leaf */
+        state_tree->merge[count++] = order < 0 ? bucket->leaves[leaf++] : changes[change++];
+    }
+    return count;
+}
+
+static struct side change_tree(struct state_tree *state_tree, const struct side *side,
+                               const struct state_tree_leaf *changes, size_t count,
+                               uint32_t depth)
+{
+    const struct fork *fork = (const struct fork *)side->node;
+    struct side left, right, changed;
+
+    if (count == 0) return *side;
+    ASSERT(side->node != NULL || hash_is_zero(&side->hash)); /* it was fetched */
+    if (side->node == NULL) return make_wide(state_tree, changes, count, depth);
+    if (side->node->leaves_count > 0) {
+        const size_t merged =
+            merge(state_tree, (const struct bucket *)side->node, changes, count);
+
+        changed = make_tree(state_tree, state_tree->merge, merged, depth);
+    } else {
+        const size_t middle = state_tree_part(changes, count, depth);
+
+        left = change_tree(state_tree, &fork->sides[0], changes, middle, depth + 1);
+        right = change_tree(state_tree, &fork->sides[1], changes + middle, count - middle,
+                            depth + 1);
+        changed = make_fork(state_tree, &left, &right);
+    }
+    replaced(state_tree, side->node);
+    return changed;
+}
+
+bool state_tree_put(struct state_tree *state_tree, struct state_tree_leaf *leaves, size_t count)
+{
+    size_t kept = 0;
+
+    if (count == 0) return state_tree_fetch(state_tree, leaves, 0);
+    qsort(leaves, count, sizeof *leaves, state_tree_compare);
+    for (size_t i = 1; i < count; i++) {
+        if (state_tree_compare(&leaves[kept], &leaves[i]) != 0) leaves[++kept] = leaves[i];
+    }
+    count = kept + 1;
+    if (!state_tree_fetch(state_tree, leaves, count)) return false;
+    if (state_tree->merge_capacity < count + BUCKET_MAX) {
+        state_tree->merge_capacity = count + BUCKET_MAX;
+        free(state_tree->merge);
+        state_tree->merge = malloc(state_tree->merge_capacity * sizeof *state_tree->merge);
+        ALLOCATED(state_tree->merge != NULL);
+    }
+    state_tree->root = change_tree(state_tree, &state_tree->root, leaves, count, 0);
+    return true;
+}
+
+void state_tree_root(const struct state_tree *state_tree, struct tally_hash *ret_root)
+{
+    *ret_root = state_tree->root.hash;
+}
+
+/* ---- versions ---- */
+
+/* The parent of a fresh node is fresh too, so this visits no others. */
+static void share(struct node *node)
+{
+    if (node == NULL || !node->fresh) return;
+    node->fresh = false;
+    if (node->leaves_count > 0) return;
+    share(((struct fork *)node)->sides[0].node);
+    share(((struct fork *)node)->sides[1].node);
+}
+
+static void drop_oldest(struct state_tree *state_tree)
+{
+    const struct version oldest = state_tree->versions[0];
+
+    (void)pthread_mutex_lock(&state_tree->lock);
+    memmove(&state_tree->versions[0], &state_tree->versions[1],
+            --state_tree->versions_count * sizeof state_tree->versions[0]);
+    (void)pthread_mutex_unlock(&state_tree->lock);
+    free_version(&oldest);
+    state_tree->retained_size -= oldest.size;
+}
+
+void state_tree_keep(struct state_tree *state_tree, uint64_t number)
+{
+    ASSERT(state_tree->versions_count == 0 ||
+           number > state_tree->versions[state_tree->versions_count - 1].number);
+    if (state_tree->versions_count == STATE_TREE_KEPT) drop_oldest(state_tree);
+    share(state_tree->root.node);
+    state_tree->shared = true;
+    (void)pthread_mutex_lock(&state_tree->lock);
+    state_tree->versions[state_tree->versions_count++] =
+        (struct version){.number = number, .root = state_tree->root, .fd = state_tree->file.fd};
+    (void)pthread_mutex_unlock(&state_tree->lock);
+}
+
+/* ---- memory ---- */
+
+struct state_tree_memory state_tree_memory(const struct state_tree *state_tree)
+{
+    return (struct state_tree_memory){state_tree->current_size, state_tree->retained_size};
+}
+
+void state_tree_trim(struct state_tree *state_tree, size_t retained_max)
+{
+    while (state_tree->retained_size > retained_max &&
+           state_tree->versions_count > STATE_TREE_KEPT_MIN)
+        drop_oldest(state_tree);
+}
+
+void state_tree_replace(struct state_tree *state_tree, struct state_tree *other)
+{
+    const struct side root = state_tree->root;
+    const struct state_tree_file file = other->file;
+    const size_t size = atomic_exchange(&state_tree->current_size, other->current_size);
+
+    ASSERT(hash_equal(&root.hash, &other->root.hash) && other->versions_count == 0);
+    state_tree->root = other->root;
+    (void)pthread_mutex_lock(&state_tree->lock);
+    other->root = root;
+    other->file = state_tree->file;
+    state_tree->file = file;
+    state_tree->file.damaged = other->file.damaged; /* it may be the same file */
+    if (state_tree->shared) {
+        struct version *newest = &state_tree->versions[state_tree->versions_count - 1];
+
+        newest->owns_rest = true;
+        newest->rest = root;
+        newest->size += size;
+        state_tree->retained_size += size;
+        other->root.node = NULL;
+        other->file.fd = -1;
+    }
+    (void)pthread_mutex_unlock(&state_tree->lock);
+    state_tree->shared = false;
+    state_tree_close(other);
+}
