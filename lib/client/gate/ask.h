@@ -7,7 +7,7 @@
 #define GATE_ASK_H
 
 #include "client/gate/result.h"
-#include "client/workflow/cluster.h"
+#include "client/read/cluster.h"
 
 /* How a caller that remembers earlier answers takes part in a call. */
 struct gate_memory {

@@ -5,7 +5,7 @@
 
 #include <tally/status.h>
 
-#include "client/workflow/cluster.h"
+#include "client/read/cluster.h"
 #include "formats/receipt/trust_chain.h"
 
 /* A node's yes, and what came of its proof. */

@@ -1,7 +1,7 @@
 #include "client/gate/folder.h"
 
 #include "artifact/leftovers.h"
-#include "client/workflow/register/prompts.h"
+#include "client/build/register/prompts.h"
 #include "formats/event/content_key.h"
 #include "formats/event/prompts.h"
 

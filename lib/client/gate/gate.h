@@ -5,7 +5,7 @@
 
 #include <tally/gate.h>
 
-#include "client/workflow/cluster.h"
+#include "client/read/cluster.h"
 
 /* Works like tally_gate_check(). */
 TALLY_NODISCARD enum tally_err gate_check(struct cluster cluster, const struct tally_gate *gate,

@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "client/workflow/register/prompts.h"
+#include "client/build/register/prompts.h"
 #include "formats/event/hosted.h"
 #include "formats/event/prompts.h"
 

@@ -6,7 +6,7 @@
 #include <tally/manifest.h>
 
 #include "base/os/clock.h"
-#include "client/workflow/out_values.h"
+#include "base/text/out_values.h"
 #include "formats/event/level.h"
 #include "support/check_main.h"
 #include "support/command/cli_people.h"

@@ -6,7 +6,7 @@
 
 #include "cli/cli_common.h"
 #include "cli/cli_sections.h"
-#include "client/workflow/workflow.h"
+#include "client/build/workflow.h"
 #include "support/check_main.h"
 #include "support/command/cli_run.h"
 

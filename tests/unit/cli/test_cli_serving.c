@@ -4,7 +4,7 @@
 #include <string.h>
 #include <tally/eligibility.h>
 
-#include "client/workflow/out_values.h"
+#include "base/text/out_values.h"
 #include "crypto/hash.h"
 #include "formats/event/level.h"
 #include "governance/state/serving.h"

@@ -6,8 +6,8 @@
 #include <stdint.h>
 
 #include "base/bytes.h"
+#include "base/text/out_values.h"
 #include "cli/output.h"
-#include "client/workflow/out_values.h"
 
 struct json_t;
 struct tally_subject_result;

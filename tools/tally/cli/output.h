@@ -12,7 +12,7 @@
 #include <tally/err.h>
 
 #include "cli/progress.h"
-#include "client/workflow/command_context.h"
+#include "client/command_context.h"
 
 enum { OUTPUT_MESSAGE_SIZE = 1024 }; /* in bytes; a longer message is truncated */
 

@@ -1,6 +1,6 @@
 #include "command/commands.h"
 
-#include "client/workflow/workflow.h"
+#include "client/build/workflow.h"
 #include "command/workflow_command.h"
 
 /* The commands before and after those of workflow_command.h. The order in the help text comes

@@ -5,8 +5,8 @@
 
 #include "artifact/file_list.h"
 #include "cli/out.h"
-#include "client/workflow/history.h"
-#include "client/workflow/register/register_hosted.h"
+#include "client/build/register/register_hosted.h"
+#include "client/read/history.h"
 #include "command/options.h"
 #include "explain/builtin_policies.h"
 #include "log/cluster.h"

@@ -4,8 +4,8 @@
 #define COMMAND_SUBMIT_WORKFLOW_H
 
 #include "cli/cli.h"
-#include "client/workflow/once.h"
-#include "client/workflow/workflow.h"
+#include "client/build/once.h"
+#include "client/build/workflow.h"
 #include "submit/submit.h"
 
 #define WORKFLOW_ONCE {.name = "once", .type = CLI_FLAG, .text = ONCE_TEXT}

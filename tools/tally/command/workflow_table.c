@@ -4,7 +4,7 @@
 
 #include "base/assert.h"
 #include "cli/cli.h"
-#include "client/workflow/workflow.h"
+#include "client/build/workflow.h"
 #include "formats/event/event.h"
 
 enum { TEXT_SIZE = 512 };

@@ -6,7 +6,7 @@
 #ifndef EXPLAIN_BUILTIN_POLICIES_H
 #define EXPLAIN_BUILTIN_POLICIES_H
 
-#include "client/workflow/history.h"
+#include "client/read/history.h"
 #include "explain/policy_load.h"
 
 struct json_t;

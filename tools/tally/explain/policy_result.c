@@ -7,8 +7,8 @@
 
 #include "base/text/text.h"
 #include "cli/out.h"
-#include "client/workflow/report_path.h"
-#include "client/workflow/result_values.h"
+#include "client/build/report_path.h"
+#include "client/build/result_values.h"
 #include "formats/event/level.h"
 
 enum { PATHS_SIZE_MAX = 16 * 1024 * 1024, HINT_SIZE = 3 * LIMIT_METRIC_NAME_SIZE };

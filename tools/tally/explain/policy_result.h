@@ -7,7 +7,7 @@
 #define EXPLAIN_POLICY_RESULT_H
 
 #include "cli/output.h"
-#include "client/workflow/command_context.h"
+#include "client/command_context.h"
 #include "governance/policy/policy.h"
 
 struct json_t;

@@ -9,7 +9,7 @@
 #include <tally/err.h>
 
 #include "cli/output.h"
-#include "client/workflow/cluster.h"
+#include "client/read/cluster.h"
 
 enum { CLUSTER_TIMEOUT_S = 30 };
 

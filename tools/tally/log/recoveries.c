@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "cli/out.h"
-#include "client/workflow/history.h"
+#include "client/read/history.h"
 
 /* A recovery's record follows the records that it kept. */
 enum tally_err recoveries_add(json_t *list, uint64_t size, uint64_t time_ms)

@@ -8,7 +8,7 @@
 
 #include <stdio.h>
 
-#include "client/workflow/cluster.h"
+#include "client/read/cluster.h"
 #include "formats/event/event.h"
 
 struct json_t;

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "cli/out.h"
-#include "client/workflow/history.h"
+#include "client/read/history.h"
 #include "crypto/hash.h"
 
 enum { ARENA_SIZE_MAX = 64 * 1024 * 1024 };

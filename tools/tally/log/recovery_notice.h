@@ -5,7 +5,7 @@
 #define LOG_RECOVERY_NOTICE_H
 
 #include "cli/output.h"
-#include "client/workflow/cluster.h"
+#include "client/read/cluster.h"
 
 struct json_t;
 

@@ -5,7 +5,7 @@
 #define QUERY_DELEGATIONS_H
 
 #include "cli/output.h"
-#include "client/workflow/delegations_text.h"
+#include "client/read/delegations_text.h"
 
 struct entries;
 struct json_t;

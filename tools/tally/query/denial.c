@@ -6,7 +6,7 @@
 
 #include "cli/count.h"
 #include "cli/out.h"
-#include "client/workflow/delegations_text.h"
+#include "client/read/delegations_text.h"
 #include "governance/policy/policy_text.h"
 #include "governance/rule_table/rules.h"
 #include "governance/rules/subjects.h"

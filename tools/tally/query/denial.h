@@ -6,7 +6,7 @@
 
 #include "base/arena.h"
 #include "cli/output.h"
-#include "client/workflow/history.h"
+#include "client/read/history.h"
 #include "formats/record/record.h"
 
 struct json_t;

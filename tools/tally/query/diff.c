@@ -5,7 +5,7 @@
 
 #include "cli/out.h"
 #include "client/documents/documents_client.h"
-#include "client/workflow/history.h"
+#include "client/read/history.h"
 #include "crypto/hash.h"
 #include "formats/event/prompts.h"
 #include "log/cluster.h"

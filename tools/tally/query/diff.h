@@ -61,7 +61,7 @@
 #include <tally/err.h>
 
 #include "base/arena.h"
-#include "client/workflow/cluster.h"
+#include "client/read/cluster.h"
 
 struct documents;
 struct documents_client;

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "cli/out.h"
-#include "client/workflow/history.h"
+#include "client/read/history.h"
 #include "formats/event/prompts.h"
 
 static const struct event_artifact *artifact_of(const struct event *event)

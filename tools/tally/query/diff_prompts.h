@@ -3,7 +3,7 @@
 #ifndef QUERY_DIFF_PROMPTS_H
 #define QUERY_DIFF_PROMPTS_H
 
-#include "client/workflow/cluster.h"
+#include "client/read/cluster.h"
 #include "query/diff_side.h"
 
 struct tally_client;

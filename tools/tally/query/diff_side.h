@@ -5,7 +5,7 @@
 #ifndef QUERY_DIFF_SIDE_H
 #define QUERY_DIFF_SIDE_H
 
-#include "client/workflow/register/contents.h"
+#include "client/build/register/contents.h"
 #include "formats/event/event.h"
 #include "query/diff_text.h"
 

@@ -7,9 +7,9 @@
 #include "base/text/inert.h"
 #include "base/text/lines.h"
 #include "cli/out.h"
-#include "client/workflow/names.h"
-#include "client/workflow/notes.h"
-#include "client/workflow/register/model_card.h"
+#include "client/build/notes.h"
+#include "client/build/register/model_card.h"
+#include "client/read/names.h"
 
 enum { COLUMNS_MAX = 100 }; /* characters of a text on one line */
 

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "cli/out.h"
-#include "client/workflow/history.h"
+#include "client/read/history.h"
 #include "crypto/hash.h"
 #include "formats/event/event_types.h"
 #include "formats/event/event_values.h"

@@ -47,7 +47,7 @@
 #include <tally/err.h>
 
 #include "base/arena.h"
-#include "client/workflow/cluster.h"
+#include "client/read/cluster.h"
 
 struct documents;
 struct event;

@@ -5,7 +5,7 @@
 
 #include <tally/client.h>
 
-#include "client/workflow/history.h"
+#include "client/read/history.h"
 #include "query/dossier.h"
 
 enum { DOSSIER_SCAN_MAX = 2000 }; /* records that one search reads */

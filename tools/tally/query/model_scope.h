@@ -8,7 +8,7 @@
 #ifndef QUERY_MODEL_SCOPE_H
 #define QUERY_MODEL_SCOPE_H
 
-#include "client/workflow/history.h"
+#include "client/read/history.h"
 
 struct model_scope {
     const char *subject;  /* of the model or the version; not owned */

@@ -7,7 +7,7 @@
 #define QUERY_NEWEST_H
 
 #include "base/bytes.h"
-#include "client/workflow/cluster.h"
+#include "client/read/cluster.h"
 
 enum { NEWEST_FILTERS_MAX = 32 };
 

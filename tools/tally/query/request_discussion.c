@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "cli/out.h"
-#include "client/workflow/discussion.h"
+#include "client/build/discussion.h"
 #include "query/document_view.h"
 
 enum { TEXT_LINES_MAX = 40 };

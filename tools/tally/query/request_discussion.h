@@ -4,7 +4,7 @@
 #define QUERY_REQUEST_DISCUSSION_H
 
 #include "cli/output.h"
-#include "client/workflow/cluster.h"
+#include "client/read/cluster.h"
 
 struct arena;
 struct json_t;

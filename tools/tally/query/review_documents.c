@@ -4,10 +4,10 @@
 #include <string.h>
 
 #include "cli/out.h"
-#include "client/workflow/discussion.h"
-#include "client/workflow/names.h"
-#include "client/workflow/notes.h"
-#include "client/workflow/register/model_card.h"
+#include "client/build/discussion.h"
+#include "client/build/notes.h"
+#include "client/build/register/model_card.h"
+#include "client/read/names.h"
 #include "query/document_view.h"
 #include "query/dossier.h"
 

@@ -6,7 +6,7 @@
 #define QUERY_REVIEW_DOCUMENTS_H
 
 #include "client/documents/documents.h"
-#include "client/workflow/cluster.h"
+#include "client/read/cluster.h"
 
 struct json_t;
 

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "cli/out.h"
-#include "client/workflow/history.h"
+#include "client/read/history.h"
 #include "governance/eligibility/mismatch.h"
 #include "log/cluster.h"
 #include "query/serving_list.h"

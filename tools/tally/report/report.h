@@ -14,7 +14,7 @@
 #include "base/arena.h"
 #include "base/limits.h"
 #include "cli/output.h"
-#include "client/workflow/history.h"
+#include "client/read/history.h"
 #include "ledger/replay/replay.h"
 #include "report/report_documents.h"
 #include "report/spool.h"

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "cli/out.h"
-#include "client/workflow/delegations_text.h"
+#include "client/read/delegations_text.h"
 #include "crypto/sign.h"
 #include "query/delegations.h"
 #include "report/report.h"

@@ -6,7 +6,7 @@
 #define REPORT_REPORT_DOCUMENTS_H
 
 #include "client/documents/documents_client.h"
-#include "client/workflow/names.h"
+#include "client/read/names.h"
 
 struct json_t;
 struct replay_item;

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "cli/out.h"
-#include "client/workflow/register/model_card.h"
+#include "client/build/register/model_card.h"
 #include "log/audit/audit.h"
 #include "log/recoveries.h"
 #include "query/document_view.h"

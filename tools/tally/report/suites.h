@@ -3,7 +3,7 @@
 #ifndef REPORT_SUITES_H
 #define REPORT_SUITES_H
 
-#include "client/workflow/history.h"
+#include "client/read/history.h"
 #include "report/report.h"
 
 struct suite {

@@ -7,7 +7,7 @@
 
 #include "cli/count.h"
 #include "cli/out.h"
-#include "client/workflow/find/find.h"
+#include "client/build/defaults/find.h"
 #include "config/recipe_config.h"
 #include "formats/event/level.h"
 

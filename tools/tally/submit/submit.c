@@ -6,7 +6,7 @@
 #include "base/limits.h"
 #include "base/os/clock.h"
 #include "cli/out.h"
-#include "client/workflow/workflow_documents.h"
+#include "client/build/workflow_documents.h"
 #include "crypto/hash.h"
 #include "formats/event/draft.h"
 #include "formats/note/trust.h"

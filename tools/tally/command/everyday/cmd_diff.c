@@ -2,8 +2,8 @@
 #include <jansson.h>
 
 #include "cli/out.h"
+#include "client/build/workflow.h"
 #include "client/documents/documents_client.h"
-#include "client/workflow/workflow.h"
 #include "command/commands.h"
 #include "command/options.h"
 #include "crypto/keys/keyfile.h"

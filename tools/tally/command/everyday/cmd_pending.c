@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "cli/out.h"
+#include "client/build/workflow.h"
 #include "client/documents/documents_client.h"
-#include "client/workflow/workflow.h"
 #include "command/commands.h"
 #include "command/everyday/request_print.h"
 #include "command/options.h"

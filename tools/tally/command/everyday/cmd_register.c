@@ -1,5 +1,5 @@
-#include "client/workflow/register/contents_take.h"
-#include "client/workflow/register/prompts.h"
+#include "client/build/register/contents_take.h"
+#include "client/build/register/prompts.h"
 #include "command/commands.h"
 #include "command/options.h"
 #include "command/submit_workflow.h"

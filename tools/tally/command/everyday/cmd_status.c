@@ -6,7 +6,7 @@
 #include "artifact/weights.h"
 #include "base/text/text.h"
 #include "cli/out.h"
-#include "client/workflow/workflow.h"
+#include "client/build/workflow.h"
 #include "command/commands.h"
 #include "command/everyday/question.h"
 #include "command/options.h"

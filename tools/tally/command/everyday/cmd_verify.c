@@ -8,7 +8,7 @@
 #include "base/text/duration.h"
 #include "cli/folder_differences.h"
 #include "cli/out.h"
-#include "client/workflow/register/folder.h"
+#include "client/build/register/folder.h"
 #include "command/commands.h"
 #include "command/everyday/question.h"
 #include "command/everyday/receipt_output.h"

@@ -7,8 +7,8 @@
 
 #include "artifact/location.h"
 #include "base/os/disk.h"
-#include "client/workflow/register/folder.h"
-#include "client/workflow/workflow.h"
+#include "client/build/register/folder.h"
+#include "client/build/workflow.h"
 #include "log/cluster.h"
 
 /* The subject that an option names; *ret_subject stays NULL if the option was not given. */

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "cli/out.h"
-#include "client/workflow/measured_run.h"
+#include "client/build/measured_run.h"
 #include "query/diff_print.h"
 #include "query/document_view.h"
 #include "query/dossier_print.h"

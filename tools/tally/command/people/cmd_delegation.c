@@ -3,8 +3,8 @@
 
 #include "base/os/clock.h"
 #include "cli/out.h"
-#include "client/workflow/delegations_text.h"
-#include "client/workflow/workflow.h"
+#include "client/build/workflow.h"
+#include "client/read/delegations_text.h"
 #include "command/commands.h"
 #include "command/options.h"
 #include "log/cluster.h"

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "cli/out.h"
-#include "client/workflow/workflow.h"
+#include "client/build/workflow.h"
 #include "command/commands.h"
 #include "crypto/keys/keyfile.h"
 #include "crypto/keys/public_file.h"

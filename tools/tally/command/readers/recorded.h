@@ -5,7 +5,7 @@
 #define READERS_RECORDED_H
 
 #include "cli/output.h"
-#include "client/workflow/history.h"
+#include "client/read/history.h"
 #include "command/readers/reader_folder.h"
 #include "log/cluster.h"
 

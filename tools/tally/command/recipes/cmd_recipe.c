@@ -4,8 +4,8 @@
 
 #include "base/os/clock.h"
 #include "cli/out.h"
-#include "client/workflow/history.h"
-#include "client/workflow/workflow.h"
+#include "client/build/workflow.h"
+#include "client/read/history.h"
 #include "command/commands.h"
 #include "command/options.h"
 #include "crypto/hash.h"

@@ -4,8 +4,8 @@
 #include "base/arena.h"
 #include "cli/adapter_print.h"
 #include "cli/out.h"
-#include "client/workflow/register/adapter_text.h"
-#include "client/workflow/register/folder.h"
+#include "client/build/register/adapter_text.h"
+#include "client/build/register/folder.h"
 #include "command/commands.h"
 
 static enum tally_err show(struct cli *cli, const struct tally_manifest *manifest,

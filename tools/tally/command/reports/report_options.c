@@ -4,7 +4,7 @@
 
 #include "base/text/duration.h"
 #include "cli/count.h"
-#include "client/workflow/workflow.h"
+#include "client/build/workflow.h"
 #include "formats/event/event_types.h"
 #include "report/moment.h"
 

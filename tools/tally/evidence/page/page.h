@@ -5,7 +5,7 @@
 #ifndef PAGE_PAGE_H
 #define PAGE_PAGE_H
 
-#include "client/workflow/out_values.h"
+#include "base/text/out_values.h"
 #include "evidence/pack/pack.h"
 #include "evidence/page/page_edition.h"
 #include "formats/event/event.h"

@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/workflow/names.h"
-#include "client/workflow/register/contents.h"
-#include "client/workflow/register/model_card.h"
+#include "client/build/register/contents.h"
+#include "client/build/register/model_card.h"
+#include "client/read/names.h"
 #include "evidence/pack/pack_documents.h"
 #include "evidence/page/html.h"
 #include "evidence/page/page.h"

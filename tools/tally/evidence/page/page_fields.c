@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "cli/count.h"
-#include "client/workflow/workflow.h"
+#include "client/build/workflow.h"
 #include "evidence/page/html.h"
 #include "evidence/page/page.h"
 #include "formats/event/event_fields.h"

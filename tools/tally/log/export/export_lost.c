@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-#include "client/workflow/history.h"
+#include "client/read/history.h"
 #include "crypto/hash.h"
 #include "formats/record/record.h"
 #include "log/cluster.h"

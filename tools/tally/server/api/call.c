@@ -7,7 +7,7 @@
 
 #include "base/alloc.h"
 #include "base/assert.h"
-#include "client/workflow/workflow.h"
+#include "client/build/workflow.h"
 #include "server/api/response.h"
 
 enum { ARENA_SIZE_MAX = 64 * 1024 * 1024 };

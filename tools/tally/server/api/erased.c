@@ -6,7 +6,7 @@
 #include "base/alloc.h"
 #include "cli/out.h"
 #include "client/documents/inventory.h"
-#include "client/workflow/history.h"
+#include "client/read/history.h"
 #include "crypto/hash.h"
 #include "server/api/api_mirror.h"
 #include "server/api/response.h"

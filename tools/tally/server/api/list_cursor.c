@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/os/clock.h"
-#include "client/workflow/out_values.h"
+#include "base/text/out_values.h"
 #include "crypto/hash.h"
 
 /* A cursor is the hex of its size, time and position, a digest of those and the query, and the

@@ -2,8 +2,8 @@
 #include <tally/receipt.h>
 
 #include "base/limits.h"
+#include "client/read/cursor.h"
 #include "client/receipt_renew.h"
-#include "client/workflow/cursor.h"
 #include "log/cluster.h"
 #include "server/api/log_watch.h"
 #include "server/api/page.h"

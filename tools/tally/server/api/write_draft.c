@@ -6,8 +6,8 @@
 #include <unistd.h>
 
 #include "base/text/inert.h"
-#include "client/workflow/out_values.h"
-#include "client/workflow/workflow_documents.h"
+#include "base/text/out_values.h"
+#include "client/build/workflow_documents.h"
 #include "formats/event/draft.h"
 #include "server/api/erased.h"
 #include "server/api/member_words.h"

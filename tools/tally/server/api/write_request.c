@@ -9,7 +9,7 @@
 #include "artifact/manifest.h"
 #include "base/os/clock.h"
 #include "base/text/base64.h"
-#include "client/workflow/out_values.h"
+#include "base/text/out_values.h"
 #include "crypto/hash.h"
 #include "crypto/pubkey.h"
 #include "crypto/secret.h"

@@ -7,8 +7,8 @@
 #ifndef API_WRITE_REQUEST_H
 #define API_WRITE_REQUEST_H
 
+#include "client/build/remote.h"
 #include "client/documents/document.h"
-#include "client/workflow/remote.h"
 
 enum { WRITE_NAME_SIZE = 48 };
 

@@ -5,8 +5,8 @@
 #include <tally/receipt.h>
 
 #include "base/alloc.h"
+#include "base/text/out_values.h"
 #include "client/recorder/recorder_post.h"
-#include "client/workflow/out_values.h"
 #include "crypto/hash.h"
 #include "formats/record/batch.h"
 #include "query/denial.h"

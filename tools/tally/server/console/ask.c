@@ -10,7 +10,7 @@
 #include "base/text/decimal.h"
 #include "base/text/inert.h"
 #include "cli/count.h"
-#include "client/workflow/workflow.h"
+#include "client/build/workflow.h"
 #include "explain/explain.h"
 #include "formats/record/record_json.h"
 #include "governance/rule_table/rules.h"

@@ -9,7 +9,7 @@
 #include <stdio.h>
 
 #include "base/arena.h"
-#include "client/workflow/cluster.h"
+#include "client/read/cluster.h"
 #include "http_server/message.h"
 
 struct models_source {

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/limits.h"
-#include "client/workflow/history.h"
+#include "client/read/history.h"
 #include "formats/event/event_types.h"
 #include "query/answer.h"
 #include "query/dossier.h"

@@ -8,8 +8,8 @@
 #include "base/os/clock.h"
 #include "base/os/disk.h"
 #include "base/os/watched_file.h"
+#include "base/text/out_values.h"
 #include "base/text/text.h"
-#include "client/workflow/out_values.h"
 #include "crypto/keys/keyfile.h"
 #include "server/console/link.h"
 

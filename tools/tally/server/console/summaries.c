@@ -4,8 +4,8 @@
 #include <stdio.h>
 
 #include "base/os/clock.h"
-#include "client/workflow/history.h"
-#include "client/workflow/names.h"
+#include "client/read/history.h"
+#include "client/read/names.h"
 #include "log/cluster.h"
 #include "query/deadlines.h"
 #include "query/review.h"

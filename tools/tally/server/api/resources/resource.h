@@ -7,7 +7,7 @@
 #ifndef API_RESOURCES_RESOURCE_H
 #define API_RESOURCES_RESOURCE_H
 
-#include "client/workflow/out_values.h"
+#include "base/text/out_values.h"
 #include "ledger/answers/gate.h"
 #include "server/api/list_cursor.h"
 

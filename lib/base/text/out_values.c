@@ -1,0 +1,78 @@
+#include "base/text/out_values.h"
+
+#include <jansson.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "base/bytes.h"
+#include "crypto/hash.h"
+
+const char *out_time_s(uint64_t time_s, char to[OUT_TIME_SIZE])
+{
+    const time_t time = (time_t)time_s;
+    struct tm parts;
+
+    if (time_s > INT64_MAX / 2000 || gmtime_r(&time, &parts) == NULL ||
+        strftime(to, OUT_TIME_SIZE, "%Y-%m-%dT%H:%M:%SZ", &parts) == 0)
+        (void)snprintf(to, OUT_TIME_SIZE, "%llu s", (unsigned long long)time_s);
+    return to;
+}
+
+const char *out_time_ms(uint64_t time_ms, char to[OUT_TIME_SIZE])
+{
+    const size_t size = strlen(out_time_s(time_ms / 1000, to));
+
+    if (size > 0 && to[size - 1] == 'Z' && size + 5 <= OUT_TIME_SIZE)
+        (void)snprintf(to + size - 1, OUT_TIME_SIZE - size + 1, ".%03uZ",
+                       (unsigned)(time_ms % 1000));
+    return to;
+}
+
+const char *out_hex(const uint8_t bytes[32], char to[OUT_HEX_SIZE])
+{
+    bytes_hex(bytes, 32, to);
+    return to;
+}
+
+const char *out_actor(const char *actor)
+{
+    return actor[0] == '\0' ? "root keys" : actor;
+}
+
+struct json_t *out_json_hex(const void *data, size_t size)
+{
+    char *hex = malloc(2 * size + 1);
+
+    if (hex == NULL) return NULL;
+    bytes_hex(data, size, hex);
+    json_t *text = json_string(hex);
+
+    free(hex);
+    return text;
+}
+
+struct json_t *out_json_number(uint64_t value)
+{
+    char text[24];
+
+    if (value <= INT64_MAX) return json_integer((json_int_t)value);
+    (void)snprintf(text, sizeof text, "%llu", (unsigned long long)value);
+    return json_string(text);
+}
+
+struct json_t *out_json_time(uint64_t time_ms)
+{
+    char text[OUT_TIME_SIZE];
+
+    return json_string(out_time_ms(time_ms, text));
+}
+
+bool out_hash_in(const struct json_t *object, const char *key, struct tally_hash *ret_hash)
+{
+    const char *hex = json_string_value(json_object_get(object, key));
+
+    return hex != NULL &&
+           bytes_unhex(hex, strlen(hex), ret_hash->bytes, sizeof ret_hash->bytes);
+}

@@ -1,0 +1,33 @@
+/* out_values - Formats times, hashes and numbers as text and as JSON, and reads hashes back.
+ * Thread-safe. */
+#ifndef TEXT_OUT_VALUES_H
+#define TEXT_OUT_VALUES_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+struct json_t;
+struct tally_hash;
+
+enum { OUT_TIME_SIZE = 32, OUT_HEX_SIZE = 65 };
+
+/* Milliseconds or seconds since 1970 as "2026-03-01T12:00:00.000Z" (without the fraction for
+ * seconds). Returns `to`. */
+const char *out_time_ms(uint64_t time_ms, char to[OUT_TIME_SIZE]);
+const char *out_time_s(uint64_t time_s, char to[OUT_TIME_SIZE]);
+/* 32 bytes as hex. Returns `to`. */
+const char *out_hex(const uint8_t bytes[32], char to[OUT_HEX_SIZE]);
+
+/* Return an event's actor for display: "root keys" if the event has none. */
+const char *out_actor(const char *actor);
+
+/* New JSON values; NULL without memory, which jansson's setters turn into an error. */
+struct json_t *out_json_hex(const void *data, size_t size);
+struct json_t *out_json_number(uint64_t value); /* above 2^63 - 1: a string, as in events */
+struct json_t *out_json_time(uint64_t time_ms);
+
+/* Read an object's member as a hash. False if it is absent or is not 64 hex digits. */
+bool out_hash_in(const struct json_t *object, const char *key, struct tally_hash *ret_hash);
+
+#endif

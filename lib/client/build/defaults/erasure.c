@@ -1,0 +1,171 @@
+/* Looks up the event and the documents that an erasure is about. */
+#include <jansson.h>
+#include <string.h>
+
+#include "base/text/out_values.h"
+#include "client/build/defaults/find.h"
+#include "client/build/notes.h"
+#include "client/build/option_words.h"
+#include "client/build/register/contents.h"
+#include "client/build/register/model_card.h"
+#include "client/build/workflow_documents.h"
+#include "client/read/names.h"
+#include "crypto/hash.h"
+#include "formats/event/level.h"
+
+/* The kinds of the commitments that commands add themselves. */
+static const char own_kinds[] =
+    NOTES_REASON " " NOTES_COMMENT " " NAMES_KIND " " MODEL_CARD_KIND " " MODEL_CARD_FILES
+                 " " CONTENTS_TEXTS " " CONTENTS_TENSORS;
+
+/* How well an event fits a request. Only the events of the best rank are candidates. */
+enum rank {
+    RANK_NONE,
+    RANK_DOCUMENT,  /* it has a document */
+    RANK_COMMITTED, /* it has a commitment that is not one of own_kinds */
+    RANK_LISTED,    /* it has the first document of --commitments */
+};
+
+static enum rank rank_of(const struct workflow_run *run, const struct event_documents *named,
+                         bool with_plain)
+{
+    const char *listed =
+        json_string_value(json_array_get(json_object_get(run->payload, "commitments"), 0));
+    enum rank rank = RANK_NONE;
+    char hex[OUT_HEX_SIZE];
+
+    for (uint32_t i = 0; i < named->count; i++) {
+        const struct event_document *one = &named->items[i];
+
+        if (!one->id.salted && !with_plain) continue;
+        if (listed != NULL && strcmp(listed, out_hex(one->id.hash.bytes, hex)) == 0)
+            return RANK_LISTED;
+        if (one->id.salted && !workflow_word_in(own_kinds, one->role)) rank = RANK_COMMITTED;
+        if (rank == RANK_NONE) rank = RANK_DOCUMENT;
+    }
+    return rank;
+}
+
+static enum tally_err find_target(struct workflow_run *run, bool with_plain,
+                                  const struct history_event **ret_found)
+{
+    const char *chosen = json_string_value(json_object_get(run->payload, "target"));
+    struct find_choice choice = {0};
+    enum rank best = RANK_DOCUMENT;
+    char hex[OUT_HEX_SIZE];
+    struct history history;
+    const enum tally_err err = find_history(run, run->subject, 0, &history);
+
+    if (err != TALLY_OK) return err;
+    for (uint32_t i = 0; i < history.count; i++) {
+        const struct event *event = &history.events[i].event;
+        struct event_documents named;
+
+        if (strcmp(event->subject, run->subject) != 0 ||
+            (chosen != NULL && strcmp(chosen, out_hex(event->hash.bytes, hex)) != 0))
+            continue;
+        if (event_documents(event, run->arena, &named) != TALLY_OK)
+            return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
+        const enum rank rank = rank_of(run, &named, with_plain);
+        if (rank < best) continue;
+        if (rank > best) choice = (struct find_choice){0};
+        best = rank;
+        find_add(&choice, &history.events[i]);
+    }
+    return find_choose(run, &choice, "target",
+                       with_plain
+                           ? "no matching event has commitments (which --commit records) or "
+                             "other documents, so there is nothing to erase"
+                           : "no matching event has commitments (which --commit records), so "
+                             "there is nothing to erase; other documents can be erased from "
+                             "feature level 4 on, after 'tally cluster upgrade'",
+                       ret_found);
+}
+
+/* Returns whether the store shows that one of the event's commitments has this SHA-256. */
+static bool is_committed_too(struct workflow_run *run, const struct event_documents *named,
+                             const struct tally_hash *digest)
+{
+    struct documents store;
+    bool same = false;
+
+    if (workflow_store(run, &store, NULL) != TALLY_OK) return false;
+    for (uint32_t i = 0; i < named->count && !same; i++) {
+        struct document document;
+        struct tally_hash hash;
+
+        if (!named->items[i].id.salted ||
+            documents_get(&store, &named->items[i].id, &document, NULL) != TALLY_OK)
+            continue;
+        hash_sha256(document.data, (size_t)document.size, &hash);
+        same = hash_equal(&hash, digest);
+        document_free(&document);
+    }
+    return same;
+}
+
+/* Selects the event's commitments. A document that is named by its SHA-256 is selected if there
+ * is no commitment, or if it is a second copy of one. */
+static enum tally_err set_documents(struct workflow_run *run, const struct event *event,
+                                    bool with_plain)
+{
+    const struct tally_hash *hashes[LIMIT_REPEATED];
+    struct event_documents named;
+    char hex[OUT_HEX_SIZE];
+    uint32_t count = 0;
+
+    if (event_documents(event, run->arena, &named) != TALLY_OK)
+        return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
+    for (uint32_t i = 0; i < named.count; i++) {
+        const struct document_id *id = &named.items[i].id;
+
+        if (count < LIMIT_REPEATED &&
+            (id->salted || (with_plain && (event->commitments_count == 0 ||
+                                           is_committed_too(run, &named, &id->hash)))))
+            hashes[count++] = &id->hash;
+        else
+            context_note(run->context, "the request does not cover the event's %s, %s%s",
+                         named.items[i].role, out_hex(id->hash.bytes, hex),
+                         with_plain ? OPTION_WORDS(run->context, "; --commitments selects it")
+                                    : "");
+    }
+    const enum tally_err err = workflow_store_failure(run);
+    return err == TALLY_OK ? find_set_hashes(run, "commitments", hashes, count) : err;
+}
+
+enum tally_err find_committed(struct workflow_run *run)
+{
+    const struct history_event *found = NULL;
+    struct tally_diag diag = {""};
+    uint32_t level = 0;
+    enum tally_err err = cluster_level(run->cluster, &level, &diag);
+
+    if (err != TALLY_OK) return cluster_refused(run->context, err, &diag);
+    err = find_target(run, level >= LEVEL_ELIGIBILITY, &found);
+    if (err == TALLY_OK) err = workflow_set_hash(run, "target", found->event.hash.bytes);
+    return err != TALLY_OK || workflow_has(run, "commitments")
+               ? err
+               : set_documents(run, &found->event, level >= LEVEL_ELIGIBILITY);
+}
+
+enum tally_err find_requested(struct workflow_run *run)
+{
+    const struct tally_hash *hashes[LIMIT_REPEATED];
+    const char *request = json_string_value(json_object_get(run->payload, "request"));
+    const struct history_event *found = NULL;
+    struct tally_hash hash;
+    struct history history;
+
+    if (workflow_has(run, "commitments")) return TALLY_OK;
+    const enum tally_err err = find_history(run, run->subject, 0, &history);
+    if (err != TALLY_OK) return err;
+    if (bytes_unhex(request, strlen(request), hash.bytes, sizeof hash.bytes))
+        found = history_find(&history, &hash);
+    if (found == NULL || found->event.type != EVENT_ERASURE_REQUESTED)
+        return context_failf(run->context, TALLY_E_NOT_FOUND,
+                             "--request is not the hash of an erasure.requested event of %s",
+                             run->subject);
+    const uint32_t count = found->event.erasure.commitments_count;
+    for (uint32_t i = 0; i < count; i++) hashes[i] = &found->event.erasure.commitments[i];
+    return find_set_hashes(run, "commitments", hashes, count);
+}

@@ -1,0 +1,178 @@
+/* find - The `find` callbacks of workflow rows, which look up fields in the ledger.
+ *
+ * Each callback fills in the fields that the command's options left unset. Errors, reported:
+ * those of the client, TALLY_E_NOT_FOUND, TALLY_E_INVALID, TALLY_E_NO_MEMORY. */
+#ifndef DEFAULTS_FIND_H
+#define DEFAULTS_FIND_H
+
+#include "client/build/workflow.h"
+#include "client/read/history.h"
+
+/* The kind of an organisation, from the form of its subject. */
+enum tally_err find_organisation_kind(struct workflow_run *run);
+/* The principal's current unit, site and responsible person. */
+enum tally_err find_principal_facts(struct workflow_run *run);
+/* The key that a rotation replaces: the key of --key. */
+enum tally_err find_own_key(struct workflow_run *run);
+/* The credential id, if --public-key is the file of a passkey. It refuses a file that was made
+ * for another principal or ledger. */
+enum tally_err take_passkey(struct workflow_run *run);
+/* The event that set the present root keys. */
+enum tally_err find_root_keys(struct workflow_run *run);
+/* The ledger's newest recovery. */
+enum tally_err find_recovery(struct workflow_run *run);
+/* The display name: the last segment of the subject. */
+enum tally_err find_name(struct workflow_run *run);
+/* The time of an observation or a withdrawal: the current time. */
+enum tally_err find_now(struct workflow_run *run);
+/* The registrations of the data sets of --tested-on. */
+enum tally_err find_tested_on(struct workflow_run *run);
+/* Warn if the evaluation in `run` used training data. A failed look-up is ignored. */
+void find_warn_of_training_data(struct workflow_run *run);
+/* The evaluation that --suite or --event selects. */
+enum tally_err find_retracted(struct workflow_run *run);
+/* The kind of an override, from --for and --entirely; and the finding that it names. */
+enum tally_err take_override(struct workflow_run *run);
+enum tally_err find_objection(struct workflow_run *run);
+/* A withdrawal or a quarantine in the history of one data set that has not ended, or NULL. */
+const struct history_event *find_open_data_finding(const struct history *history);
+/* The field that --licence or --kind corrects; and the registration of the subject. */
+enum tally_err take_correction(struct workflow_run *run);
+enum tally_err find_corrected(struct workflow_run *run);
+/* The registrations of what a run uses: --base, --trained-on, --code. */
+enum tally_err find_run_inputs(struct workflow_run *run);
+/* The compute that a run used: --flop, --energy, --duration. */
+enum tally_err find_effort(struct workflow_run *run);
+/* The compiled policy of --file, its version number and the digest of its predecessor. */
+enum tally_err find_policy(struct workflow_run *run);
+
+/* ---- requests and stages: stage.c ---- */
+
+/* The fields that a request is bound to: artifact, stages, results and the policy in force. */
+enum tally_err find_request(struct workflow_run *run);
+/* The open request that is approved or rejected, and the fields that are copied from it. */
+enum tally_err find_approved(struct workflow_run *run);
+enum tally_err find_rejected(struct workflow_run *run);
+/* Set the field `request` to the only request that can still be completed, and return it. */
+enum tally_err find_open_request(struct workflow_run *run,
+                                 const struct tally_approval **ret_row);
+/* The caller's own vote or request; with --approval, the transition that approved the
+ * version. */
+enum tally_err find_withdrawn(struct workflow_run *run);
+/* The open request, if there is one, with its approvals. */
+enum tally_err find_promoted(struct workflow_run *run);
+/* The event that approved a version for the endpoint's environment, and its manifest root. */
+enum tally_err find_transition(struct workflow_run *run, const char *version);
+
+/* ---- questions and answers: question.c ---- */
+
+/* The open request that a question is about; for an answer, also the question. */
+enum tally_err find_asked(struct workflow_run *run);
+enum tally_err find_question(struct workflow_run *run);
+
+/* ---- recipes: recipe.c ---- */
+
+/* The terms of a recipe, from --file. */
+enum tally_err find_recipe(struct workflow_run *run);
+/* The event that proposed the recipe. */
+enum tally_err find_proposal(struct workflow_run *run);
+
+/* ---- deployments and aliases: deploy.c ---- */
+
+enum tally_err find_started(struct workflow_run *run);
+/* The deployment that is in progress. */
+enum tally_err find_under_way(struct workflow_run *run);
+enum tally_err find_alias(struct workflow_run *run);
+/* The previous segment of the same kind of log. The period ends at the current time. */
+enum tally_err find_previous_segment(struct workflow_run *run);
+
+/* Set to_ms to the present time, unless an option gives it. */
+enum tally_err find_end_now(struct workflow_run *run);
+/* Set the deployment's name, and its root in `field`, unless options give them. */
+enum tally_err find_set_deployment(struct workflow_run *run, const char *deployment,
+                                   const char *field, const uint8_t manifest_root[32]);
+
+/* ---- one of the live versions: live.c ---- */
+
+/* The manifest root of the version of --version. */
+enum tally_err take_version(struct workflow_run *run);
+/* The live deployment that the options name, or the only one; else an observed artifact. */
+enum tally_err find_retired(struct workflow_run *run);
+/* The live deployment that the options name, or the only one; and what was live before it. */
+enum tally_err find_rolled_back(struct workflow_run *run);
+/* The only live artifact. The period ends at the current time. */
+enum tally_err find_monitored(struct workflow_run *run);
+
+/* ---- observations: observed.c ---- */
+
+/* Check that the options fit together, and that the feature level supports them. */
+enum tally_err take_observed(struct workflow_run *run);
+/* The current time. Sets run->unchanged if a stop or a replica's event changes nothing. */
+enum tally_err find_observed(struct workflow_run *run);
+
+/* ---- delegations: delegation.c ---- */
+
+/* The scopes of --scope and the event types of --events. */
+enum tally_err take_delegation(struct workflow_run *run);
+/* The service's only current delegation. */
+enum tally_err find_delegation(struct workflow_run *run);
+
+/* ---- emergencies: emergency.c ---- */
+
+/* Name the emergency of --emergency, which this principal opened, as the cause of the event. */
+enum tally_err find_emergency(struct workflow_run *run);
+/* How often the emergency that is closed was used. */
+enum tally_err find_uses(struct workflow_run *run);
+
+/* ---- records: find.c ---- */
+
+/* The event that names the documents to be destroyed, and their hashes. */
+enum tally_err find_committed(struct workflow_run *run);
+/* The commitments that an erasure.requested event lists. */
+enum tally_err find_requested(struct workflow_run *run);
+/* The size and root of the log in the directory of --log. */
+enum tally_err find_exported(struct workflow_run *run);
+
+/* ---- helpers of the callbacks ---- */
+
+/* The candidate events, of which the command must select one. */
+enum { FIND_CHOICES_MAX = 32 };
+struct find_choice {
+    uint32_t count;
+    const struct history_event *items[FIND_CHOICES_MAX]; /* the first ones */
+};
+void find_add(struct find_choice *choice, const struct history_event *item);
+/* Is `name` the event's hash in hexadecimal, or the index of its record? */
+bool find_is_named(const struct history_event *item, const char *name);
+/* Select the only candidate. If there are several, list each as a value of `option` and return
+ * TALLY_E_INVALID. If there is none, return TALLY_E_NOT_FOUND with the message `nothing`. */
+enum tally_err find_choose(struct workflow_run *run, const struct find_choice *choice,
+                           const char *option, const char *nothing,
+                           const struct history_event **ret_item);
+/* Read the history of a subject, for one event type (0: all), into the run's arena. */
+enum tally_err find_history(struct workflow_run *run, const char *subject, uint32_t type,
+                            struct history *ret_history);
+/* The manifest root that a subject is registered with. */
+enum tally_err find_root(struct workflow_run *run, const char *subject,
+                         struct tally_hash *ret_root);
+/* The first record at or after a time. */
+enum tally_err find_since(struct workflow_run *run, uint64_t time_ms, uint64_t *ret_index);
+/* The feature level of the ledger. */
+enum tally_err find_level(struct workflow_run *run, uint32_t *ret_level);
+/* TALLY_E_LEVEL if the ledger is below the level that `option` needs. */
+enum tally_err find_require_level(struct workflow_run *run, uint32_t level, const char *option);
+/* "credit-scorer/7" for model/credit-scorer/version/7, as people type it. Returns `to`. */
+const char *find_short_version(const char *subject, char to[LIMIT_SUBJECT_SIZE + 1]);
+/* Append a reference to the event that registered a subject. */
+enum tally_err find_refer(struct workflow_run *run, const char *rel, const char *subject,
+                          struct json_t *refs);
+/* A reference to an event, as JSON. */
+struct json_t *find_ref(const char *rel, const uint8_t event_hash[32]);
+/* Put the references into the event, taking ownership of `refs`. If `err` is an error, only
+ * release them and return it. */
+enum tally_err find_set_refs(struct workflow_run *run, enum tally_err err, struct json_t *refs);
+/* Set a list of `count` hashes, ascending. */
+enum tally_err find_set_hashes(struct workflow_run *run, const char *field,
+                               const struct tally_hash *const *hashes, uint32_t count);
+
+#endif

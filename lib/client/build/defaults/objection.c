@@ -1,0 +1,204 @@
+/* Selects the finding that `tally override` applies to, and the kind of the override. */
+#include <jansson.h>
+#include <string.h>
+
+#include "base/text/out_values.h"
+#include "client/build/defaults/find.h"
+#include "client/build/workflow.h"
+#include "client/read/history.h"
+#include "crypto/hash.h"
+#include "formats/event/level.h"
+
+static bool is_finding(const struct event *event)
+{
+    enum { RESULT_FAILED = 2, NOT_VERIFIED = 3, STATUS_NONE = 0 };
+
+    switch (event->type) {
+    case EVENT_DATASET_QUARANTINED:
+    case EVENT_DATASET_CONSENT_WITHDRAWN:
+    case EVENT_VERSION_QUARANTINED:
+    case EVENT_VERSION_REVOKED:
+        return true;
+    case EVENT_BASE_MODEL_STATUS:
+        return event->bytes_changed.status != STATUS_NONE;
+    case EVENT_EVALUATION_RECORDED:
+        return event->judged.verdict == RESULT_FAILED;
+    case EVENT_ATTESTATION_ATTACHED:
+        return event->judged.verdict == NOT_VERIFIED;
+    default:
+        return false;
+    }
+}
+
+/* From feature level 4 on, these can be overridden although they are not findings. */
+static bool is_warning(const struct event *event)
+{
+    return event->type == EVENT_APPROVAL_REJECTED || event->type == EVENT_RISK_ASSESSED ||
+           event->type == EVENT_VERSION_DEPRECATED;
+}
+
+/* Only the ledger knows whether an evaluation missed a threshold, so --event must name it. */
+static bool may_miss(const struct event *event)
+{
+    return event->type == EVENT_EVALUATION_RECORDED && event->metrics.count > 0;
+}
+
+static bool is_override(const struct event *event, const char *kind)
+{
+    return event->type == EVENT_CORRECTION_RECORDED &&
+           strcmp(event->correction_recorded.field, kind) == 0;
+}
+
+/* How much of a finding is still in effect, in ascending order. */
+enum remainder { NOTHING_LEFT, PARTLY_LEFT, ALL_LEFT };
+
+static enum remainder left_by(const struct event *later, const struct event *finding,
+                              uint32_t level)
+{
+    const struct event_ref *corrects = event_ref(later, REL_CORRECTS);
+
+    if (later->type == EVENT_DATASET_RELEASED || later->type == EVENT_VERSION_RELEASED)
+        return hash_equal(&later->bytes_changed.quarantine, &finding->hash) ? NOTHING_LEFT
+                                                                            : ALL_LEFT;
+    if (corrects == NULL || !hash_equal(&corrects->event_hash, &finding->hash)) return ALL_LEFT;
+    if (level < LEVEL_ELIGIBILITY || is_override(later, EVENT_OVERRIDE_ENTIRELY))
+        return NOTHING_LEFT;
+    if (is_override(later, EVENT_OVERRIDE))
+        return finding->type == EVENT_DATASET_CONSENT_WITHDRAWN ? PARTLY_LEFT : NOTHING_LEFT;
+    /* A retraction counts only if it comes from the principal that recorded the failure. */
+    return later->type != EVENT_CORRECTION_RECORDED && strcmp(later->actor, finding->actor) == 0
+               ? NOTHING_LEFT
+               : ALL_LEFT;
+}
+
+static enum remainder left_of(const struct history *history, const struct event *finding,
+                              uint32_t level)
+{
+    enum remainder left = ALL_LEFT;
+
+    for (uint32_t i = 0; i < history->count; i++) {
+        const enum remainder one = left_by(&history->events[i].event, finding, level);
+
+        if (one < left) left = one;
+    }
+    return left;
+}
+
+const struct history_event *find_open_data_finding(const struct history *history)
+{
+    for (uint32_t i = 0; i < history->count; i++) {
+        const struct event *event = &history->events[i].event;
+
+        if ((event->type == EVENT_DATASET_QUARANTINED ||
+             event->type == EVENT_DATASET_CONSENT_WITHDRAWN) &&
+            left_of(history, event, LEVEL_ELIGIBILITY) != NOTHING_LEFT)
+            return &history->events[i];
+    }
+    return NULL;
+}
+
+/* Lists the events that match the options. Findings take precedence over other events. */
+static void list_candidates(const struct workflow_run *run, const struct history *history,
+                            uint32_t level, struct find_choice *ret_choice)
+{
+    const char *wanted = context_text(run->context, "event");
+    const bool plain =
+        !context_flag(run->context, "entirely") && context_text(run->context, "for") == NULL;
+    struct find_choice others = {0};
+
+    for (uint32_t i = 0; i < history->count; i++) {
+        const struct history_event *item = &history->events[i];
+        const struct event *event = &item->event;
+
+        if (strcmp(event->subject, run->subject) != 0 ||
+            !(is_finding(event) ||
+              (level >= LEVEL_ELIGIBILITY &&
+               (is_warning(event) || (wanted != NULL && may_miss(event))))))
+            continue;
+        if (wanted != NULL) { /* also one that was ended with a compromised key */
+            if (find_is_named(item, wanted)) find_add(ret_choice, item);
+            continue;
+        }
+        const enum remainder left = left_of(history, event, level);
+        if (left == NOTHING_LEFT) continue;
+        find_add(is_warning(event) || (plain && left == PARTLY_LEFT) ? &others : ret_choice,
+                 item);
+    }
+    if (ret_choice->count == 0) *ret_choice = others;
+}
+
+/* Append the reference to the registration of the subject of --for, if that is given. */
+static enum tally_err refer_to_version(struct workflow_run *run, json_t *refs)
+{
+    const char *text = context_text(run->context, "for");
+    char subject[LIMIT_SUBJECT_SIZE + 1];
+
+    if (text == NULL) return TALLY_OK;
+    const bool data = event_subject_kind(text, NULL) == SUBJECT_DATASET &&
+                      event_subject_kind(run->subject, NULL) == SUBJECT_DATASET;
+    enum tally_err err = workflow_subject(
+        run->context, "for", data ? SUBJECT_DATASET : SUBJECT_VERSION, text, subject);
+
+    if (err == TALLY_OK && data)
+        err = find_require_level(run, LEVEL_EVIDENCE, "--for with a data set");
+    return err == TALLY_OK ? find_refer(run, "REL_APPROVES", subject, refs) : err;
+}
+
+/* Discards an earlier attempt for another version, whose references must not be reused. */
+static enum tally_err forget_other_version(struct workflow_run *run)
+{
+    const json_t *earlier = json_object_get(run->earlier, "refs");
+    json_t *refs = json_array();
+    const enum tally_err err = refer_to_version(run, refs);
+    bool same = false;
+
+    for (size_t i = 0; i < json_array_size(earlier) && !same; i++)
+        same = json_equal(json_array_get(earlier, i), json_array_get(refs, 0)) != 0;
+    json_decref(refs);
+    if (!same) {
+        json_decref(run->earlier);
+        run->earlier = NULL;
+    }
+    return err;
+}
+
+enum tally_err take_override(struct workflow_run *run)
+{
+    const bool entirely = context_flag(run->context, "entirely");
+    const bool for_version = context_text(run->context, "for") != NULL;
+    enum tally_err err = TALLY_OK;
+
+    if (entirely && for_version)
+        return context_failf(
+            run->context, TALLY_E_INVALID,
+            "--for limits the override to one version, and --entirely applies it "
+            "to everything: give only one of them");
+    if (entirely || for_version)
+        err = find_require_level(run, LEVEL_ELIGIBILITY, entirely ? "--entirely" : "--for");
+    if (err == TALLY_OK && for_version && run->earlier != NULL) err = forget_other_version(run);
+    if (err != TALLY_OK) return err;
+    return workflow_set(run, "field",
+                        json_string(entirely      ? EVENT_OVERRIDE_ENTIRELY
+                                    : for_version ? EVENT_OVERRIDE_FOR_VERSION
+                                                  : EVENT_OVERRIDE));
+}
+
+enum tally_err find_objection(struct workflow_run *run)
+{
+    const struct history_event *found = NULL;
+    struct find_choice choice = {0};
+    struct history history;
+    uint32_t level = 0;
+    enum tally_err err = find_level(run, &level);
+
+    if (err == TALLY_OK) err = find_history(run, run->subject, 0, &history);
+    if (err != TALLY_OK) return err;
+    list_candidates(run, &history, level, &choice);
+    err = find_choose(run, &choice, "event",
+                      "no finding is open under this subject; 'tally check' names the subject "
+                      "under which a finding was recorded",
+                      &found);
+    if (err != TALLY_OK) return err;
+    json_t *refs = json_pack("[o]", find_ref("REL_CORRECTS", found->event.hash.bytes));
+    return find_set_refs(run, refer_to_version(run, refs), refs);
+}

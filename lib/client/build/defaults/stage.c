@@ -1,0 +1,465 @@
+/* Looks up approval requests, votes and stage transitions by querying a node. */
+#include <jansson.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "base/limits.h"
+#include "base/text/out_values.h"
+#include "client/build/defaults/find.h"
+#include "client/build/readable.h"
+#include "crypto/hash.h"
+#include "formats/event/level.h"
+
+/* The two stages that a version can have in an environment. */
+static const char registered[] = "registered", approved[] = "approved";
+
+const char *find_short_version(const char *subject, char to[LIMIT_SUBJECT_SIZE + 1])
+{
+    const char *model = subject + strlen("model/"), *end = strchr(model, '/');
+
+    (void)snprintf(to, LIMIT_SUBJECT_SIZE + 1, "%.*s/%s", (int)(end - model), model,
+                   strrchr(subject, '/') + 1);
+    return to;
+}
+
+static const char *own_name(const struct workflow_run *run, char to[LIMIT_NAME_SIZE + 16])
+{
+    (void)snprintf(to, LIMIT_NAME_SIZE + 16, "principal/%s", run->signer->name);
+    return to;
+}
+
+/* Set run->approvals to the version's open requests. If an environment is given, a last row
+ * describes promotion without a request. */
+static enum tally_err ask(struct workflow_run *run, const char *version,
+                          const char *environment)
+{
+    char person[LIMIT_NAME_SIZE + 16];
+    const struct tally_approvals_query query = {
+        .version = version, .environment = environment, .person = own_name(run, person)};
+    struct tally_diag diag = {""};
+    const enum tally_err err =
+        run->cluster.calls->approvals(run->cluster.client, &query, &run->approvals, &diag);
+
+    return err == TALLY_OK ? TALLY_OK : cluster_refused(run->context, err, &diag);
+}
+
+static bool is_none(const uint8_t hash[32])
+{
+    static const uint8_t none[32];
+
+    return memcmp(hash, none, sizeof none) == 0;
+}
+
+/* The row that describes promotion without a request is the last one. */
+static const struct tally_approval *without_request(const struct workflow_run *run)
+{
+    return &run->approvals->approvals[run->approvals->approvals_count - 1];
+}
+
+static enum tally_err set_text(struct workflow_run *run, const char *field, const char *text)
+{
+    return workflow_has(run, field) ? TALLY_OK : workflow_set(run, field, json_string(text));
+}
+
+/* Set the fields that every step repeats: manifest root, stages and, if there is one, the
+ * policy. */
+static enum tally_err set_bound(struct workflow_run *run, const uint8_t manifest_root[32],
+                                const uint8_t policy_digest[32])
+{
+    enum tally_err err = workflow_set_hash(run, "manifest_root", manifest_root);
+
+    if (err == TALLY_OK) err = set_text(run, "from_stage", registered);
+    if (err == TALLY_OK) err = set_text(run, "to_stage", approved);
+    return err == TALLY_OK && !is_none(policy_digest)
+               ? workflow_set_hash(run, "policy_digest", policy_digest)
+               : err;
+}
+
+/* ---- requesting approval ------------------------------------------------------------- */
+
+/* Suggest the next step, given the number of missing approvals. */
+static void tell_missing(struct workflow_run *run, const char *environment, uint32_t missing)
+{
+    char version[LIMIT_SUBJECT_SIZE + 1];
+
+    (void)find_short_version(run->subject, version);
+    if (missing == 0)
+        (void)snprintf(run->next, sizeof run->next,
+                       "tally promote --version=%s --environment=%s, once the policy's other "
+                       "requirements are met",
+                       version, environment);
+    else
+        (void)snprintf(run->next, sizeof run->next,
+                       "%u approval%s missing; an approver can review the request with 'tally "
+                       "pending' and then run: tally approve --version=%s --environment=%s",
+                       missing, missing == 1 ? " is" : "s are", version, environment);
+}
+
+/* The ledger would record a request that has already expired, and nobody could approve it. */
+static enum tally_err check_end(struct workflow_run *run)
+{
+    const json_int_t end_ms = json_integer_value(json_object_get(run->payload, "expires_ms"));
+
+    if (end_ms == 0 || (uint64_t)end_ms > run->now_ms) return TALLY_OK;
+    return context_failf(
+        run->context, TALLY_E_INVALID,
+        "--expires=%s is in the past; give a later time, or a duration such as 14d",
+        context_text(run->context, "expires"));
+}
+
+/* Bind the request to the version's results. */
+static enum tally_err set_results(struct workflow_run *run)
+{
+    const struct tally_hash *events[LIMIT_REPEATED];
+    uint32_t count = 0;
+
+    for (; count < run->approvals->results_count && count < LIMIT_REPEATED; count++)
+        events[count] = (const void *)run->approvals->results[count].data;
+    return find_set_hashes(run, "evidence", events, count);
+}
+
+/* Refer to the change request of --change, which must be about the version's model. */
+static enum tally_err set_change(struct workflow_run *run,
+                                 const struct history_event **ret_change)
+{
+    const char *text = context_text(run->context, "change");
+    char subject[LIMIT_SUBJECT_SIZE + 1];
+    struct history history;
+
+    if (text == NULL) return TALLY_OK;
+    enum tally_err err =
+        workflow_subject(run->context, "change", SUBJECT_REQUEST, text, subject);
+    if (err == TALLY_OK) err = find_history(run, subject, EVENT_CHANGE_REQUESTED, &history);
+    if (err != TALLY_OK) return err;
+    const struct history_event *change = history_newest(&history, EVENT_CHANGE_REQUESTED);
+    if (change == NULL)
+        return context_failf(
+            run->context, TALLY_E_NOT_FOUND,
+            "--change: %s is not recorded; record it with 'tally change request'", subject);
+    *ret_change = change;
+    json_t *payload = history_payload(&change->event, run->arena);
+    const char *model = json_string_value(json_object_get(payload, "model"));
+
+    if (model == NULL)
+        err = context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
+    else if (strncmp(run->subject, model, strlen(model)) != 0 ||
+             run->subject[strlen(model)] != '/')
+        err = context_failf(run->context, TALLY_E_INVALID,
+                            "--change: %s is about %s, which is not the model of %s", subject,
+                            model, run->subject);
+    json_decref(payload);
+    return find_set_refs(run, err,
+                         json_pack("[o]", find_ref("REL_CAUSED_BY", change->event.hash.bytes)));
+}
+
+/* From feature level 5 on, the event repeats a request that is open, which keeps its votes. */
+static enum tally_err count_missing(struct workflow_run *run, uint32_t *ret_missing)
+{
+    const struct tally_approval *row = &run->approvals->approvals[0];
+    uint32_t level = 0;
+
+    *ret_missing = without_request(run)->votes_needed;
+    if (is_none(row->request) || row->stuck[0] != '\0') return TALLY_OK;
+    const enum tally_err err = find_level(run, &level);
+    if (level >= LEVEL_EVIDENCE) *ret_missing = row->votes_missing;
+    return err;
+}
+
+enum tally_err find_request(struct workflow_run *run)
+{
+    const char *environment = workflow_environment(run->context);
+    const struct history_event *change = NULL;
+    uint32_t missing = 0;
+    enum tally_err err = check_end(run);
+
+    if (err == TALLY_OK) err = ask(run, run->subject, environment);
+    if (err == TALLY_OK)
+        err =
+            set_bound(run, without_request(run)->manifest_root, run->approvals->policy_digest);
+    if (err == TALLY_OK) err = set_results(run);
+    if (err == TALLY_OK) err = set_change(run, &change);
+    if (err == TALLY_OK) err = count_missing(run, &missing);
+    if (err == TALLY_OK) tell_missing(run, environment, missing);
+    if (err == TALLY_OK) readable_warn(run, change);
+    return err;
+}
+
+/* ---- approving and rejecting --------------------------------------------------------- */
+
+/* Did the event with this hash, in hexadecimal, repeat the request? A later request would have
+ * replaced it otherwise. */
+static bool is_repetition(struct workflow_run *run, const char *hex,
+                          const struct tally_approval *row)
+{
+    struct history_event first, later;
+    struct tally_hash hash, request;
+    struct tally_diag diag = {""};
+    uint32_t level = 0;
+
+    memcpy(request.bytes, row->request, sizeof request.bytes);
+    return bytes_unhex(hex, strlen(hex), hash.bytes, sizeof hash.bytes) &&
+           cluster_level(run->cluster, &level, &diag) == TALLY_OK && level >= LEVEL_EVIDENCE &&
+           history_event(run->cluster, &request, run->arena, &first, &diag) == TALLY_OK &&
+           history_event(run->cluster, &hash, run->arena, &later, &diag) == TALLY_OK &&
+           later.event.type == EVENT_APPROVAL_REQUESTED && later.index > first.index &&
+           strcmp(later.event.subject, run->subject) == 0 &&
+           strcmp(later.event.environment, row->environment) == 0;
+}
+
+/* Returns whether the request matches the options. */
+static bool is_meant(struct workflow_run *run, const struct tally_approval *row)
+{
+    const char *chosen =
+        json_string_value(json_object_get(run->payload, "request")); /* of --request */
+    char hex[OUT_HEX_SIZE];
+
+    return !is_none(row->request) &&
+           (chosen == NULL || strcmp(chosen, out_hex(row->request, hex)) == 0 ||
+            is_repetition(run, chosen, row));
+}
+
+/* Make a candidate for find_choose() from a request, or from a vote on it. */
+static struct history_event *item_of(struct workflow_run *run, const struct tally_approval *row,
+                                     const struct tally_vote *vote)
+{
+    struct history_event *item = arena_zalloc(run->arena, 1, sizeof *item);
+
+    if (item == NULL) return NULL;
+    item->event.type = vote == NULL ? EVENT_APPROVAL_REQUESTED : EVENT_APPROVAL_GRANTED;
+    item->event.environment = row->environment;
+    item->event.actor = vote == NULL ? row->by : vote->by;
+    item->time_ms = vote == NULL ? row->time_ms : vote->time_ms;
+    memcpy(item->event.hash.bytes, vote == NULL ? row->request : vote->event, 32);
+    return item;
+}
+
+/* A request that cannot be completed can still be rejected or withdrawn (`ends`) until it
+ * expires. */
+static bool is_open(const struct workflow_run *run, const struct tally_approval *row, bool ends)
+{
+    return ends ? row->expires_ms == 0 || run->now_ms < row->expires_ms : row->stuck[0] == '\0';
+}
+
+/* List the open requests that match the options. *ret_row is the last of them. */
+static enum tally_err list_open(struct workflow_run *run, bool ends, struct find_choice *choice,
+                                const struct tally_approval **ret_row)
+{
+    for (size_t i = 0; i < run->approvals->approvals_count; i++) {
+        const struct tally_approval *row = &run->approvals->approvals[i];
+        const struct history_event *item;
+
+        if (!is_meant(run, row)) continue;
+        if (!is_open(run, row, ends)) {
+            context_note(run->context, "the request for %s cannot be completed: %s",
+                         row->environment, row->stuck);
+            continue;
+        }
+        item = item_of(run, row, NULL);
+        if (item == NULL) return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
+        find_add(choice, item);
+        *ret_row = row;
+    }
+    return TALLY_OK;
+}
+
+/* Select the only open request. Errors, reported: TALLY_E_NOT_FOUND if there is none. */
+static enum tally_err find_open(struct workflow_run *run, bool ends,
+                                const struct tally_approval **ret_row)
+{
+    char version[LIMIT_SUBJECT_SIZE + 1], nothing[512];
+    const struct history_event *found = NULL;
+    struct find_choice choice = {0};
+    enum tally_err err = ask(run, run->subject, workflow_environment(run->context));
+
+    if (err == TALLY_OK) err = list_open(run, ends, &choice, ret_row);
+    if (err != TALLY_OK) return err;
+    (void)snprintf(
+        nothing, sizeof nothing,
+        "no request is open; 'tally request --version=%s --environment=NAME' opens one",
+        find_short_version(run->subject, version));
+    err = find_choose(run, &choice, "request", nothing, &found);
+    ASSERT(err != TALLY_OK || *ret_row != NULL);
+    return err;
+}
+
+/* The hash of --request stays, so that a retry builds the same event. */
+static enum tally_err set_request(struct workflow_run *run, const struct tally_approval *row)
+{
+    return workflow_has(run, "request") ? TALLY_OK
+                                        : workflow_set_hash(run, "request", row->request);
+}
+
+/* Copy the fields that an approval and a transition repeat from their request. */
+static enum tally_err repeat(struct workflow_run *run, const struct tally_approval *row)
+{
+    enum tally_err err = set_request(run, row);
+
+    if (err == TALLY_OK) err = set_text(run, "environment", row->environment);
+    return err == TALLY_OK ? set_bound(run, row->manifest_root, row->policy_digest) : err;
+}
+
+enum tally_err find_approved(struct workflow_run *run)
+{
+    const struct tally_approval *row = NULL;
+    enum tally_err err = find_open(run, false, &row);
+
+    if (err == TALLY_OK) err = repeat(run, row);
+    if (err == TALLY_OK) tell_missing(run, row->environment, row->votes_missing_then);
+    return err;
+}
+
+enum tally_err find_rejected(struct workflow_run *run)
+{
+    const struct tally_approval *row = NULL;
+    enum tally_err err = find_open(run, true, &row);
+
+    if (err == TALLY_OK) err = set_request(run, row);
+    return err == TALLY_OK ? workflow_set_hash(run, "manifest_root", row->manifest_root) : err;
+}
+
+enum tally_err find_open_request(struct workflow_run *run,
+                                 const struct tally_approval **ret_row)
+{
+    const enum tally_err err = find_open(run, false, ret_row);
+
+    return err == TALLY_OK ? set_request(run, *ret_row) : err;
+}
+
+/* ---- withdrawing --------------------------------------------------------------------- */
+
+/* Add the signer's vote on an open request, or else the request if the signer made it. */
+static enum tally_err add_given(struct workflow_run *run, const struct tally_approval *row,
+                                struct find_choice *choice)
+{
+    const struct tally_vote *vote = NULL;
+    char person[LIMIT_NAME_SIZE + 16];
+
+    (void)own_name(run, person);
+    for (size_t i = 0; i < row->votes_count; i++)
+        if (strcmp(row->votes[i].by, person) == 0) vote = &row->votes[i];
+    if (vote == NULL && strcmp(row->by, person) != 0) return TALLY_OK;
+    const struct history_event *item = item_of(run, row, vote);
+    if (item == NULL) return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
+    find_add(choice, item);
+    return TALLY_OK;
+}
+
+/* The transition that approved the version in the environment. */
+static enum tally_err find_approval(struct workflow_run *run)
+{
+    const char *environment = workflow_environment(run->context);
+
+    if (environment == NULL || workflow_has(run, "withdrawn"))
+        return context_failf(run->context, TALLY_E_INVALID,
+                             "--approval withdraws the approval for one environment: give "
+                             "--environment=NAME, and no --event");
+    enum tally_err err = find_require_level(run, LEVEL_ELIGIBILITY, "--approval");
+    if (err == TALLY_OK) err = ask(run, run->subject, environment);
+    if (err != TALLY_OK) return err;
+    if (is_none(without_request(run)->transition))
+        return context_failf(run->context, TALLY_E_NOT_FOUND,
+                             "%s is not approved for %s, so there is no approval to withdraw",
+                             run->subject, environment);
+    return workflow_set_hash(run, "withdrawn", without_request(run)->transition);
+}
+
+enum tally_err find_withdrawn(struct workflow_run *run)
+{
+    const struct history_event *found = NULL;
+    struct find_choice choice = {0};
+
+    if (context_flag(run->context, "approval")) return find_approval(run);
+    if (workflow_has(run, "withdrawn")) return TALLY_OK;
+    enum tally_err err = ask(run, run->subject, workflow_environment(run->context));
+    for (size_t i = 0; err == TALLY_OK && i < run->approvals->approvals_count; i++)
+        if (is_open(run, &run->approvals->approvals[i], true))
+            err = add_given(run, &run->approvals->approvals[i], &choice);
+    if (err == TALLY_OK)
+        err = find_choose(run, &choice, "event",
+                          "you have neither made nor approved an open request; to end an "
+                          "approval that is in force, add --approval --environment=NAME",
+                          &found);
+    return err == TALLY_OK ? workflow_set_hash(run, "withdrawn", found->event.hash.bytes) : err;
+}
+
+/* ---- promoting ----------------------------------------------------------------------- */
+
+static enum tally_err set_votes(struct workflow_run *run, const struct tally_approval *row)
+{
+    const struct tally_hash *events[LIMIT_REPEATED];
+    uint32_t count = 0;
+
+    for (; count < row->votes_count && count < LIMIT_REPEATED; count++)
+        events[count] = (const void *)row->votes[count].event;
+    return find_set_hashes(run, "approvals", events, count);
+}
+
+/* Promotion without a request is possible only if the policy requires no approvals. */
+static enum tally_err promote_unasked(struct workflow_run *run)
+{
+    const struct tally_approval *row = without_request(run);
+
+    if (row->votes_needed > 0)
+        context_note(
+            run->context,
+            "no request is open for this version, but the policy requires %u approval%s; "
+            "open one with 'tally request'",
+            row->votes_needed, row->votes_needed == 1 ? "" : "s");
+    return set_bound(run, row->manifest_root, run->approvals->policy_digest);
+}
+
+/* A recipe needs no request, and an open one is ignored. */
+static enum tally_err promote_by_recipe(struct workflow_run *run)
+{
+    const enum tally_err err = find_require_level(run, LEVEL_ELIGIBILITY, "--recipe");
+
+    if (err != TALLY_OK) return err;
+    return set_bound(run, without_request(run)->manifest_root, run->approvals->policy_digest);
+}
+
+enum tally_err find_promoted(struct workflow_run *run)
+{
+    const struct tally_approval *row = NULL;
+    struct find_choice choice = {0};
+    const struct history_event *found = NULL;
+    enum tally_err err = ask(run, run->subject, workflow_environment(run->context));
+
+    if (err == TALLY_OK && is_none(run->approvals->policy_digest))
+        err = context_failf(run->context, TALLY_E_NOT_FOUND,
+                            "cannot promote a version while no policy is in force; publish one "
+                            "with 'tally policy publish'");
+    if (err == TALLY_OK && workflow_has(run, "recipe")) return promote_by_recipe(run);
+    if (err == TALLY_OK) err = list_open(run, false, &choice, &row);
+    if (err != TALLY_OK) return err;
+    if (choice.count == 0) return promote_unasked(run);
+    err = find_choose(run, &choice, "request", "", &found);
+    if (err == TALLY_OK) err = repeat(run, row);
+    return err == TALLY_OK ? set_votes(run, row) : err;
+}
+
+/* ---- going live ---------------------------------------------------------------------- */
+
+enum tally_err find_transition(struct workflow_run *run, const char *version)
+{
+    const struct tally_check_query query = {.version = version, .endpoint = run->subject};
+    const struct tally_check_result *where = NULL;
+    const struct tally_approval *row;
+    struct tally_diag diag = {""};
+    enum tally_err err = run->cluster.calls->check(run->cluster.client, &query, &where, &diag);
+
+    if (err != TALLY_OK) return cluster_refused(run->context, err, &diag);
+    err = ask(run, version, where->environment);
+    if (err == TALLY_OK) {
+        row = without_request(run);
+        if (is_none(row->transition))
+            err = context_failf(run->context, TALLY_E_NOT_FOUND,
+                                "%s is not approved for %s, the environment of %s; request "
+                                "approval with 'tally request'",
+                                version, where->environment, run->subject);
+        if (err == TALLY_OK) err = workflow_set_hash(run, "transition", row->transition);
+        if (err == TALLY_OK) err = workflow_set_hash(run, "manifest_root", row->manifest_root);
+    }
+    run->cluster.calls->free_result(where);
+    return err;
+}

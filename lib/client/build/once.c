@@ -1,0 +1,207 @@
+#include "client/build/once.h"
+
+#include <jansson.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "client/build/defaults/find.h"
+#include "crypto/hash.h"
+#include "formats/event/json/event_describe.h"
+#include "formats/event/json/event_json.h"
+#include "formats/event/level.h"
+
+bool once_is_offered(enum event_type type)
+{
+    static const enum event_type types[] = {
+        EVENT_BASE_MODEL_REGISTERED, EVENT_DATASET_REGISTERED,  EVENT_CODE_REGISTERED,
+        EVENT_MODEL_CREATED,         EVENT_RUN_STARTED,         EVENT_RUN_COMPLETED,
+        EVENT_VERSION_REGISTERED,    EVENT_EVALUATION_RECORDED, EVENT_STAGE_TRANSITIONED,
+    };
+
+    for (size_t i = 0; i < sizeof types / sizeof types[0]; i++)
+        if (types[i] == type) return true;
+    return false;
+}
+
+/* Returns NULL if memory is short. */
+static json_t *json_of(struct bytes event, struct arena *arena)
+{
+    struct bytes text = {0};
+
+    return event_json_encode(event, false, arena, &text, NULL) == TALLY_OK
+               ? json_loadb((const char *)text.data, text.size, 0, NULL)
+               : NULL;
+}
+
+/* Converts run->event to the canonical form that recorded events have. */
+static enum tally_err canonical(struct workflow_run *run, json_t **ret_event)
+{
+    struct tally_diag diag = {""};
+    struct bytes event = {0};
+    enum tally_err err = workflow_encode(run, 1, NULL, &event, &diag);
+
+    *ret_event = err == TALLY_OK ? json_of(event, run->arena) : NULL;
+    if (err == TALLY_OK && *ret_event == NULL) err = TALLY_E_NO_MEMORY;
+    return err == TALLY_OK ? TALLY_OK : context_fail(run->context, err, &diag);
+}
+
+static bool agree(const json_t *a, const json_t *b, const char *key)
+{
+    const json_t *in_a = json_object_get(a, key), *in_b = json_object_get(b, key);
+
+    return in_a == in_b || json_equal(in_a, in_b) != 0;
+}
+
+/* Does the list `all` have every item of the list `some`? An absent list is empty. */
+static bool includes(const json_t *all, const json_t *some)
+{
+    for (size_t i = 0; i < json_array_size(some); i++) {
+        bool found = false;
+
+        for (size_t k = 0; k < json_array_size(all); k++)
+            found = found || json_equal(json_array_get(all, k), json_array_get(some, i)) != 0;
+        if (!found) return false;
+    }
+    return true;
+}
+
+/* Compares what the user stated, and not what the command looked up at the time. */
+static bool is_same_payload(enum event_type type, json_t *earlier, const json_t *wanted)
+{
+    static const char shares[] = "shares_files_with";
+
+    if (type == EVENT_STAGE_TRANSITIONED)
+        return agree(earlier, wanted, "environment") && agree(earlier, wanted, "recipe") &&
+               (json_object_get(wanted, "request") == NULL ||
+                agree(earlier, wanted, "request"));
+    if (type == EVENT_DATASET_REGISTERED &&
+        includes(json_object_get(earlier, shares), json_object_get(wanted, shares))) {
+        json_t *given = json_object_get(wanted, shares);
+
+        (void)(given == NULL ? json_object_del(earlier, shares)
+                             : json_object_set(earlier, shares, given));
+    }
+    return json_equal(earlier, wanted) != 0;
+}
+
+/* Commitments are not compared, because each attempt draws new salts. The manifest root covers
+ * a model card and a list of files. */
+static bool is_same(enum event_type type, const json_t *earlier, const json_t *wanted)
+{
+    char name[EVENT_PAYLOAD_NAME_SIZE];
+
+    (void)event_payload_name(type, name);
+    return agree(earlier, wanted, "subject") && agree(earlier, wanted, "actor") &&
+           agree(earlier, wanted, "refs") &&
+           agree(json_array_get(json_object_get(earlier, "artifacts"), 0),
+                 json_array_get(json_object_get(wanted, "artifacts"), 0), "manifest_root") &&
+           is_same_payload(type, json_object_get(earlier, name), json_object_get(wanted, name));
+}
+
+/* A promotion must not appear to succeed if its approval no longer lets the version run. */
+static enum tally_err check_approval(struct workflow_run *run)
+{
+    const struct tally_check_query query = {.version = run->subject,
+                                            .environment = run->repeated->event.environment};
+    const struct tally_check_result *result = NULL;
+    struct tally_diag diag = {""};
+    const enum tally_err err =
+        run->cluster.calls->check(run->cluster.client, &query, &result, &diag);
+
+    if (err != TALLY_OK) return cluster_refused(run->context, err, &diag);
+    if (result->answer != TALLY_OK) run->repeated = NULL;
+    run->cluster.calls->free_result(result);
+    return TALLY_OK;
+}
+
+/* A test can fail in the same way again after its failure was cleared or overridden. */
+static enum tally_err check_failure(struct workflow_run *run)
+{
+    const struct tally_approvals_query query = {.version = run->subject};
+    const uint64_t index = run->repeated->index;
+    const struct tally_approvals_result *version = NULL;
+    struct tally_diag diag = {""};
+    const enum tally_err err =
+        run->cluster.calls->approvals(run->cluster.client, &query, &version, &diag);
+
+    if (err != TALLY_OK) return cluster_refused(run->context, err, &diag);
+    for (size_t i = 0; i < version->judged_count; i++) {
+        const struct tally_version_result *result = &version->judged[i];
+
+        if (result->index == index && strcmp(result->outcome, "failed") == 0 && !result->blocks)
+            run->repeated = NULL;
+    }
+    run->cluster.calls->free_result(version);
+    return TALLY_OK;
+}
+
+/* Below feature level 5, a node does not tell which results are failures. */
+static enum tally_err check_newest(struct workflow_run *run, const struct history *history)
+{
+    const struct history_event *same = run->repeated;
+
+    for (const struct history_event *newer = same + 1; newer < history->events + history->count;
+         newer++)
+        if (newer->event.judged.kind == same->event.judged.kind &&
+            strcmp(newer->event.judged.suite, same->event.judged.suite) == 0)
+            return context_failf(run->context, TALLY_E_INVALID,
+                                 "record %llu has the same result, but record %llu has a newer "
+                                 "result of the suite; if you ran the test again, omit --once",
+                                 (unsigned long long)same->index,
+                                 (unsigned long long)newer->index);
+    return TALLY_OK;
+}
+
+/* Clears run->repeated if the ledger must decide about the event again. */
+static enum tally_err check_repeated(struct workflow_run *run, const struct history *history)
+{
+    struct tally_diag diag = {""};
+    uint32_t level = 0;
+
+    if (run->row->type == EVENT_STAGE_TRANSITIONED) return check_approval(run);
+    if (run->row->type != EVENT_EVALUATION_RECORDED) return TALLY_OK;
+    const enum tally_err err = cluster_level(run->cluster, &level, &diag);
+
+    if (err != TALLY_OK) return cluster_refused(run->context, err, &diag);
+    return level < LEVEL_EVIDENCE ? check_newest(run, history) : check_failure(run);
+}
+
+static enum tally_err find_same(struct workflow_run *run, const json_t *wanted)
+{
+    struct history history = {0};
+    const enum tally_err err = find_history(run, run->subject, run->row->type, &history);
+
+    for (uint32_t i = history.count; err == TALLY_OK && i > 0 && run->repeated == NULL; i--) {
+        json_t *earlier = json_of(history.events[i - 1].event.bytes, run->arena);
+
+        if (earlier == NULL) return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
+        /* cppcheck-suppress autoVariables ; the events are in the arena */
+        if (is_same(run->row->type, earlier, wanted)) run->repeated = &history.events[i - 1];
+        json_decref(earlier);
+    }
+    return run->repeated == NULL ? err : check_repeated(run, &history);
+}
+
+enum tally_err once_find(struct workflow_run *run)
+{
+    json_t *wanted = NULL;
+
+    if (!once_is_offered(run->row->type) || !context_flag(run->context, "once"))
+        return TALLY_OK;
+    if (context_text(run->context, "commit") != NULL)
+        return context_failf(run->context, TALLY_E_INVALID,
+                             "--once cannot compare the files of --commit; omit one of them");
+    enum tally_err err = canonical(run, &wanted);
+
+    if (err == TALLY_OK) err = find_same(run, wanted);
+    json_decref(wanted);
+    /* An interrupted attempt is completed, so that it gets its receipt. */
+    if (run->repeated != NULL && run->before != NULL &&
+        hash_equal(&run->before->hash, &run->repeated->event.hash))
+        run->repeated = NULL;
+    if (run->repeated != NULL)
+        (void)snprintf(
+            run->unchanged, sizeof run->unchanged, "record %llu has the same %s event",
+            (unsigned long long)run->repeated->index, event_type_info(run->row->type)->name);
+    return err;
+}

@@ -1,0 +1,260 @@
+#include "client/build/register/differences.h"
+
+#include <jansson.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "artifact/faults_internal.h"
+#include "artifact/file_list.h"
+#include "base/os/disk.h"
+#include "base/text/out_values.h"
+#include "base/text/text.h"
+#include "client/read/history.h"
+#include "crypto/hash.h"
+#include "formats/event/json/event_json.h"
+
+static const char alias_kind[] = "files";
+
+enum {
+    PER_ALIAS = 8, /* an alias holds 64 bytes */
+    NAMES_SHOWN = 5,
+    NAME_SHOWN_SIZE = 80,
+};
+
+struct checksum {
+    uint8_t path[4], content[4];
+};
+_Static_assert(sizeof(struct checksum) == 8, "checksums are recorded as they lie in memory");
+
+struct checksums {
+    struct checksum *items;
+    size_t count;
+};
+
+/* The root acts as a salt, so that equal paths and files of two artifacts cannot be matched. */
+static struct checksum checksum_of(const struct tally_hash *root,
+                                   const struct tally_manifest_file *file)
+{
+    struct tally_hash salted[2] = {*root, file->digest}, hash;
+    struct checksum checksum;
+
+    hash_tagged("tally/file-content/v1", salted, sizeof salted, &hash);
+    memcpy(checksum.content, hash.bytes, sizeof checksum.content);
+    hash_sha256(file->path, strlen(file->path), &salted[1]);
+    hash_tagged("tally/file-path/v1", salted, sizeof salted, &hash);
+    memcpy(checksum.path, hash.bytes, sizeof checksum.path);
+    return checksum;
+}
+
+bool differences_add_aliases(const struct tally_manifest *manifest, struct json_t *aliases)
+{
+    if (manifest->files_count > DIFFERENCES_FILES_MAX) return true;
+    for (size_t next = 0; next < manifest->files_count;) {
+        struct checksum part[PER_ALIAS];
+        size_t count = 0;
+
+        while (count < PER_ALIAS && next < manifest->files_count)
+            part[count++] = checksum_of(&manifest->root, &manifest->files[next++]);
+        if (json_array_append_new(aliases,
+                                  json_pack("{s:s, s:o}", "kind", alias_kind, "digest",
+                                            out_json_hex(part, count * sizeof *part))) != 0)
+            return false;
+    }
+    return true;
+}
+
+/* ---- the registered files ------------------------------------------------------------ */
+
+/* The checksums among the aliases of the event's artifact. */
+static enum tally_err read_aliases(const struct event *event,
+                                   const struct event_artifact *artifact, struct arena *arena,
+                                   struct checksums *ret_checksums, struct tally_diag *diag)
+{
+    struct bytes text = {0};
+    const enum tally_err err = event_json_encode(event->bytes, false, arena, &text, diag);
+
+    if (err != TALLY_OK) return err;
+    json_t *json = json_loadb((const char *)text.data, text.size, 0, NULL);
+    const json_t *aliases =
+        json_object_get(json_array_get(json_object_get(json, "artifacts"),
+                                       (size_t)(artifact - event->artifacts)),
+                        "aliases");
+    struct checksum *items =
+        arena_zalloc(arena, json_array_size(aliases), PER_ALIAS * sizeof *items);
+    size_t count = 0;
+
+    for (size_t i = 0; items != NULL && i < json_array_size(aliases); i++) {
+        const char *kind = "", *hex = "";
+
+        if (json_unpack(json_array_get(aliases, i), "{s:s, s:s}", "kind", &kind, "digest",
+                        &hex) != 0 ||
+            strcmp(kind, alias_kind) != 0)
+            continue;
+        const size_t more = strlen(hex) / (2 * sizeof *items);
+
+        if (more <= PER_ALIAS &&
+            bytes_unhex(hex, strlen(hex), items + count, more * sizeof *items))
+            count += more;
+    }
+    *ret_checksums = (struct checksums){items, count};
+    const bool failed = json == NULL || items == NULL;
+
+    json_decref(json);
+    return failed ? TALLY_E_NO_MEMORY : TALLY_OK;
+}
+
+/* Reads the checksums from a file list in the folder, if one has the registered root. */
+static void read_list(const char *directory, const struct tally_manifest *manifest,
+                      const struct tally_hash *root, struct arena *arena,
+                      struct checksums *checksums)
+{
+    for (size_t i = 0; i < manifest->ignored_count; i++) {
+        const struct tally_manifest_file *files = NULL;
+        char path[DISK_PATH_MAX];
+        size_t count = 0;
+
+        (void)snprintf(path, sizeof path, "%s/%s", directory, manifest->ignored[i]);
+        if (!faults_ends(path, ".tlog-proof.files") ||
+            file_list_read(path, root->bytes, arena, &files, &count, NULL) != TALLY_OK)
+            continue;
+        struct checksum *items = arena_zalloc(arena, count, sizeof *items);
+
+        if (items == NULL) return;
+        for (size_t j = 0; j < count; j++) items[j] = checksum_of(root, &files[j]);
+        *checksums = (struct checksums){items, count};
+        return;
+    }
+}
+
+/* ---- the comparison ------------------------------------------------------------------ */
+
+struct names {
+    const char *paths[NAMES_SHOWN];
+    size_t count;
+};
+
+static void add_name(struct names *names, const char *path)
+{
+    if (names->count < NAMES_SHOWN) names->paths[names->count] = path;
+    names->count++;
+}
+
+/* A long path is cut between two characters, and control characters are replaced. */
+static void put_path(struct text *text, const char *path)
+{
+    const uint8_t *at = (const uint8_t *)path;
+
+    for (size_t size = 0; *at != '\0' && (size < NAME_SHOWN_SIZE || (*at & 0xc0) == 0x80);
+         size++, at++) {
+        const bool c1 = at[0] == 0xc2 && at[1] >= 0x80 && at[1] < 0xa0;
+
+        text_put(text, "%c", c1 || *at < 0x20 || *at == 0x7f ? '?' : *at);
+        at += c1 ? 1 : 0;
+    }
+    if (*at != '\0') text_put(text, "...");
+}
+
+static void put_names(struct text *text, const char *label, const struct names *names)
+{
+    if (names->count == 0) return;
+    text_put(text, "%s%s: ", text->at > 0 ? "; " : "", label);
+    for (size_t i = 0; i < names->count && i < NAMES_SHOWN; i++) {
+        if (i > 0) text_put(text, ", ");
+        put_path(text, names->paths[i]);
+    }
+    if (names->count > NAMES_SHOWN) text_put(text, " and %zu more", names->count - NAMES_SHOWN);
+}
+
+static int compare_paths(const void *a, const void *b)
+{
+    const struct checksum *x = a, *y = b;
+
+    return memcmp(x->path, y->path, sizeof x->path);
+}
+
+static void compare(struct checksums *registered, const struct tally_hash *root,
+                    const struct tally_manifest *manifest, struct text *text)
+{
+    struct names added = {0}, changed = {0};
+
+    qsort(registered->items, registered->count, sizeof *registered->items, compare_paths);
+    for (size_t i = 0; i < manifest->files_count; i++) {
+        const struct checksum here = checksum_of(root, &manifest->files[i]);
+        const struct checksum *there =
+            bsearch(&here, registered->items, registered->count, sizeof here, compare_paths);
+
+        if (there == NULL)
+            add_name(&added, manifest->files[i].path);
+        else if (memcmp(there->content, here.content, sizeof here.content) != 0)
+            add_name(&changed, manifest->files[i].path);
+    }
+    const size_t found = manifest->files_count - added.count;
+
+    put_names(text, "added", &added);
+    put_names(text, "changed", &changed);
+    if (found < registered->count)
+        text_put(text, "%s%zu %s missing", text->at > 0 ? "; " : "", registered->count - found,
+                 registered->count - found == 1 ? "file is" : "files are");
+}
+
+static void compare_totals(const struct event_artifact *artifact,
+                           const struct tally_manifest *manifest, struct text *text)
+{
+    if (artifact->file_count == 0)
+        text_put(text, "the registration does not describe its files");
+    else
+        text_put(text,
+                 "the registration does not list its files; it has %llu files with %llu bytes, "
+                 "and this folder has %zu with %llu bytes",
+                 (unsigned long long)artifact->file_count, (unsigned long long)artifact->size,
+                 manifest->files_count, (unsigned long long)manifest->size);
+}
+
+static enum tally_err describe(const struct event *event, const char *directory,
+                               const struct tally_manifest *manifest, struct arena *arena,
+                               struct text *text, struct tally_diag *diag)
+{
+    const struct event_artifact *artifact = event_artifact(event, "adapter");
+    struct checksums registered = {0};
+
+    if (artifact == NULL) {
+        tally_diag_set(diag, "%s is not a version", event->subject);
+        return TALLY_E_NOT_FOUND;
+    }
+    if (hash_equal(&artifact->files_root, &manifest->root)) {
+        text_put(text, "no file differs");
+        return TALLY_OK;
+    }
+    const enum tally_err err = read_aliases(event, artifact, arena, &registered, diag);
+
+    if (err != TALLY_OK) return err;
+    if (registered.count == 0)
+        read_list(directory, manifest, &artifact->files_root, arena, &registered);
+    if (registered.count > 0) compare(&registered, &artifact->files_root, manifest, text);
+    if (text->at == 0) compare_totals(artifact, manifest, text);
+    return TALLY_OK;
+}
+
+enum tally_err differences_describe(struct cluster cluster, const char *version,
+                                    const char *directory,
+                                    const struct tally_manifest *manifest,
+                                    char to[DIFFERENCES_TEXT_SIZE], struct tally_diag *diag)
+{
+    struct text text = text_begin(to, DIFFERENCES_TEXT_SIZE);
+    const struct tally_subject_result *subject = NULL;
+    struct history_event registration;
+    struct arena *arena = NULL;
+    struct tally_hash hash;
+    enum tally_err err = cluster.calls->subject(cluster.client, version, &subject, diag);
+
+    if (err != TALLY_OK) return err;
+    memcpy(hash.bytes, subject->registered, sizeof hash.bytes);
+    cluster.calls->free_result(subject);
+    err = arena_open(0, &arena);
+    if (err == TALLY_OK) err = history_event(cluster, &hash, arena, &registration, diag);
+    if (err == TALLY_OK)
+        err = describe(&registration.event, directory, manifest, arena, &text, diag);
+    arena_close(arena);
+    return err;
+}

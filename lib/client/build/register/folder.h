@@ -1,0 +1,50 @@
+/* folder - Reads a model's directory and compares it with a recorded manifest root.
+ *
+ * Leftovers, the files that other programs leave in a directory (artifact/leftovers.h), are not
+ * part of the model and are ignored when it is recorded or compared. The first release included
+ * them, so a recorded root is also compared with the manifest that includes them. One
+ * thread. */
+#ifndef REGISTER_FOLDER_H
+#define REGISTER_FOLDER_H
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <tally/err.h>
+#include <tally/manifest.h>
+
+#include "artifact/claim.h"
+#include "client/command_context.h"
+
+/* Read the directory's manifest without its leftovers. `claims` holds third-party claims about
+ * its files, or is NULL. Errors, reported: as tally_manifest_read_model. */
+TALLY_NODISCARD enum tally_err folder_read(const struct command_context *context,
+                                           const char *directory, const struct claims *claims,
+                                           struct tally_manifest *ret_manifest);
+/* Like folder_read(), for the artifact of a receipt or a data set, which may be one file. */
+TALLY_NODISCARD enum tally_err folder_or_file_read(const struct command_context *context,
+                                                   const char *path,
+                                                   struct tally_manifest *ret_manifest);
+/* Print a note that lists the ignored leftovers. */
+void folder_tell(const struct command_context *context, const struct tally_manifest *manifest);
+
+/* Read the directory of `manifest` again, this time with its leftovers. Returns false if it has
+ * none, or if they could not have been recorded. */
+bool folder_with_leftovers(const char *directory, const struct tally_manifest *manifest,
+                           struct tally_manifest *ret_whole);
+/* Return the manifest whose root is `recorded` (32 bytes): `manifest`, or the manifest with
+ * leftovers, or NULL if neither matches. The manifest with leftovers is announced in a note and
+ * stored in *ret_whole, which the caller zeroes beforehand and frees afterwards. */
+const struct tally_manifest *folder_recorded(const struct command_context *context,
+                                             const char *directory,
+                                             const struct tally_manifest *manifest,
+                                             const uint8_t *recorded,
+                                             struct tally_manifest *ret_whole);
+
+/* Report the faults that make the directory an incomplete or damaged model or data set
+ * (artifact/faults.h), with their remedies. Returns the error that forbids recording it, or
+ * TALLY_OK. With `note`, faults are only printed as notes; a command that has already failed
+ * uses this to show a possible cause. `directory` may also be the one file of `manifest`. */
+enum tally_err folder_check(const struct command_context *context, const char *directory,
+                            const struct tally_manifest *manifest, bool note);
+
+#endif

@@ -1,0 +1,196 @@
+#include "client/build/register/prompts.h"
+
+#include <jansson.h>
+#include <string.h>
+
+#include "artifact/faults_internal.h"
+#include "artifact/formats/pickle.h"
+#include "base/text/out_values.h"
+#include "client/build/defaults/find.h"
+#include "client/build/option_words.h"
+#include "client/build/register/workflow_folder.h"
+#include "client/read/history.h"
+#include "formats/event/level.h"
+#include "formats/event/prompts.h"
+
+/* ---- the weights ---- */
+
+static enum tally_err check_options(const struct command_context *context)
+{
+    static const char *const others[] = {"base", "merges", "quantises",
+                                         "run",  "kind",   "hosted"};
+
+    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++)
+        if (context_text(context, others[i]) != NULL)
+            return context_failf(context, TALLY_E_INVALID,
+                                 "--%s describes weights, which --prompts-for already names; "
+                                 "omit one of the two",
+                                 others[i]);
+    return TALLY_OK;
+}
+
+static enum tally_err read_registration(struct workflow_run *run, const char *subject,
+                                        struct history_event *ret_registration)
+{
+    const struct tally_subject_result *result = NULL;
+    struct tally_diag diag = {""};
+    struct tally_hash hash;
+    enum tally_err err =
+        run->cluster.calls->subject(run->cluster.client, subject, &result, &diag);
+
+    if (err == TALLY_E_NOT_FOUND)
+        return context_failf(run->context, err,
+                             "--prompts-for: %s is not registered; register it first", subject);
+    if (err != TALLY_OK) return cluster_refused(run->context, err, &diag);
+    memcpy(hash.bytes, result->registered, sizeof hash.bytes);
+    run->cluster.calls->free_result(result);
+    err = history_event(run->cluster, &hash, run->arena, ret_registration, &diag);
+    return err == TALLY_OK ? TALLY_OK : cluster_refused(run->context, err, &diag);
+}
+
+enum tally_err prompts_find(struct workflow_run *run, struct prompts_weights *ret_weights)
+{
+    const struct command_context *context = run->context;
+    const char *text = context_text(context, PROMPTS_OPTION);
+    const bool is_base =
+        strchr(text, '/') == NULL || event_subject_kind(text, NULL) == SUBJECT_BASE;
+    struct history_event *found = arena_zalloc(run->arena, 1, sizeof *found);
+    char subject[LIMIT_SUBJECT_SIZE + 1];
+
+    if (found == NULL) return context_fail(context, TALLY_E_NO_MEMORY, NULL);
+    enum tally_err err = check_options(context);
+
+    if (err == TALLY_OK)
+        err = workflow_subject(context, PROMPTS_OPTION,
+                               is_base ? SUBJECT_BASE : SUBJECT_VERSION, text, subject);
+    if (err == TALLY_OK) err = find_require_level(run, LEVEL_EVIDENCE, "--prompts-for");
+    if (err == TALLY_OK) err = read_registration(run, subject, found);
+    if (err != TALLY_OK) return err;
+    const struct event *event = &found->event;
+
+    if (event->type != (is_base ? EVENT_BASE_MODEL_REGISTERED : EVENT_VERSION_REGISTERED) ||
+        strcmp(event->subject, subject) != 0)
+        return context_failf(context, TALLY_E_MALFORMED,
+                             "the node did not return the registration of %s", subject);
+    if (event_is_hosted(event) || event_is_prompts(event))
+        return context_failf(
+            context, TALLY_E_INVALID, "--prompts-for: %s has no weights of its own; %s",
+            subject,
+            event_is_hosted(event)
+                ? OPTION_WORDS(context, "register the folder with --hosted instead")
+                : "name the version or the base that it runs on");
+    *ret_weights = (struct prompts_weights){
+        .base = is_base ? event->subject : event->version_registered.base,
+        .kind = is_base ? KIND_FULL : (enum kind)event->version_registered.kind,
+        .event = is_base ? NULL : &event->hash,
+        .root = event_artifact(event, event_type_info(event->type)->artifact)->manifest_root};
+    return TALLY_OK;
+}
+
+/* ---- the artifact ---- */
+
+const char *prompts_weights_file(const struct tally_manifest *manifest)
+{
+    for (size_t i = 0; i < manifest->files_count; i++) {
+        const char *path = manifest->files[i].path;
+
+        if (faults_are_weights(path) || kind_is_standard_name(path) ||
+            pickle_by_name(path) != PICKLE_NONE)
+            return path;
+    }
+    return NULL;
+}
+
+enum tally_err prompts_bind(const struct tally_manifest *manifest,
+                            const struct tally_hash *root, struct weight_digests *digests)
+{
+    struct weight_digests contents;
+    const enum tally_err err = weights_of_data(manifest, &contents);
+
+    if (err != TALLY_OK) return err;
+    if (digests->count < WEIGHTS_DIGESTS_MAX) digests->count++;
+    memmove(&digests->digests[1], &digests->digests[0],
+            (digests->count - 1) * sizeof *digests->digests);
+    prompts_digest(root, &contents.digests[0], &digests->digests[0]);
+    digests->primary_count = 1;
+    digests->behaviour = (struct tally_hash){{0}};
+    return TALLY_OK;
+}
+
+/* Reads back the weight digests of the event's artifact. */
+static void take_digests(const json_t *artifact, struct weight_digests *digests)
+{
+    const json_t *aliases = json_object_get(artifact, "aliases");
+
+    for (size_t i = 0; i < json_array_size(aliases); i++) {
+        const json_t *alias = json_array_get(aliases, i);
+        const char *kind = json_string_value(json_object_get(alias, "kind"));
+        const json_t *hex = json_object_get(alias, "digest");
+
+        if ((strcmp(kind, EVENT_ALIAS_PRIMARY) == 0 ||
+             strcmp(kind, EVENT_ALIAS_SECONDARY) == 0) &&
+            digests->count < WEIGHTS_DIGESTS_MAX &&
+            bytes_unhex(json_string_value(hex), json_string_length(hex),
+                        digests->digests[digests->count].bytes, TALLY_HASH_BYTES))
+            digests->count++;
+    }
+}
+
+enum tally_err prompts_set_artifact(struct workflow_run *run,
+                                    const struct prompts_weights *weights)
+{
+    const struct tally_manifest *manifest = &run->manifest;
+    const char *file = prompts_weights_file(manifest);
+    struct weight_digests digests = {.count = 0};
+    struct tally_hash root;
+
+    if (file != NULL)
+        return context_failf(run->context, TALLY_E_INVALID,
+                             "%.200s holds weights, but --prompts-for takes only prompts and "
+                             "settings; remove the file, or omit the option",
+                             file);
+    if (manifest->files_count == 0)
+        return context_failf(run->context, TALLY_E_INVALID,
+                             "--prompts-for requires the list of the artifact's files");
+    take_digests(json_array_get(json_object_get(run->event, "artifacts"), 0), &digests);
+    prompts_root(&weights->root, &manifest->root, &root);
+    json_t *artifacts = prompts_bind(manifest, &weights->root, &digests) == TALLY_OK
+                            ? workflow_artifacts(run, "adapter", &digests)
+                            : NULL;
+
+    if (json_object_set_new(run->event, "artifacts", artifacts) != 0 ||
+        json_object_set_new(json_array_get(artifacts, 0), "manifest_root",
+                            out_json_hex(root.bytes, TALLY_HASH_BYTES)) != 0)
+        return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
+    return workflow_set(run, "files_root",
+                        out_json_hex(manifest->root.bytes, TALLY_HASH_BYTES));
+}
+
+/* ---- deployments ---- */
+
+void prompts_find_rollout(struct workflow_run *run, const struct tally_manifest *manifest,
+                          struct tally_hash *root)
+{
+    const struct cluster cluster = run->cluster;
+    const struct tally_live_query query = {.endpoint = run->subject};
+    const struct tally_live_result *live = NULL;
+    const struct tally_answer *answer = NULL;
+    struct tally_hash next, weights, bound;
+
+    if (prompts_weights_file(manifest) != NULL ||
+        cluster.calls->live(cluster.client, &query, &live, NULL) != TALLY_OK)
+        return;
+    if (live->endpoints_count == 1)
+        memcpy(next.bytes, live->endpoints[0].next_root, sizeof next.bytes);
+    const bool found = live->endpoints_count == 1 && !hash_is_zero(&next);
+    const struct tally_question question = {
+        .check = {.manifest_root = next.bytes, .endpoint = run->subject}};
+
+    cluster.calls->free_result(live);
+    if (!found || cluster.calls->answer(cluster.client, &question, &answer, NULL) != TALLY_OK)
+        return;
+    memcpy(weights.bytes, answer->base.manifest_root, sizeof weights.bytes);
+    cluster.calls->free_result(answer);
+    prompts_root(&weights, &manifest->root, &bound);
+    if (hash_equal(&bound, &next)) *root = bound;
+}

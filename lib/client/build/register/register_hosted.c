@@ -1,0 +1,86 @@
+#include "client/build/register/register_hosted.h"
+
+#include <jansson.h>
+
+#include "artifact/weights.h"
+#include "base/text/out_values.h"
+#include "client/build/defaults/find.h"
+#include "client/build/register/contents_take.h"
+#include "client/build/register/folder.h"
+#include "client/build/remote.h"
+#include "crypto/hash.h"
+#include "formats/event/hosted.h"
+#include "formats/event/level.h"
+
+/* Weights in the folder would have no digest, so no finding against them would apply. The root
+ * of run->manifest stays zero if there is no folder. */
+static enum tally_err take_files(struct workflow_run *run)
+{
+    const struct command_context *context = run->context;
+    const struct remote_artifact *described =
+        context->remote != NULL ? context->remote->artifact : NULL;
+    struct tally_hash weights;
+
+    if (described != NULL) run->manifest = described->manifest;
+    if (context->directory != NULL) {
+        const enum tally_err err =
+            folder_read(context, context->directory, NULL, &run->manifest);
+
+        if (err != TALLY_OK) return err;
+        folder_tell(context, &run->manifest);
+    }
+    if (weights_name(&run->manifest, &weights) ||
+        (described != NULL && (described->weights.count > 0 || described->pickle)))
+        return context_failf(context, TALLY_E_INVALID,
+                             "the folder of a hosted model holds its prompts and settings, but "
+                             "this one has weights; remove them, or omit --hosted");
+    return TALLY_OK;
+}
+
+static json_t *alias_of(const char *kind, const struct tally_hash *digest)
+{
+    return json_pack("{s:s, s:o}", "kind", kind, "digest",
+                     out_json_hex(digest->bytes, TALLY_HASH_BYTES));
+}
+
+/* NULL without memory. */
+static json_t *artifacts_of(const struct tally_manifest *manifest, const char *role,
+                            const struct hosted *hosted)
+{
+    struct tally_hash digest, root, files = manifest->root;
+
+    if (hash_is_zero(&files)) hosted_no_files(&files);
+    hosted_digest(hosted->identifier, &digest);
+    hosted_root(&digest, &files, &root);
+    return json_pack(
+        "[{s:s, s:o, s:o, s:o, s:[o, o, o*]}]", "role", role, "manifest_root",
+        out_json_hex(root.bytes, TALLY_HASH_BYTES), "size", out_json_number(manifest->size),
+        "file_count", out_json_number(manifest->files_count), "aliases",
+        alias_of(EVENT_ALIAS_PRIMARY, &hosted->weights), alias_of(EVENT_ALIAS_BEHAVIOUR, &root),
+        hash_is_zero(&hosted->wider) ? NULL : alias_of(EVENT_ALIAS_SECONDARY, &hosted->wider));
+}
+
+enum tally_err register_hosted(struct workflow_run *run, const char *role)
+{
+    const struct command_context *context = run->context;
+    struct tally_diag diag = {""};
+    struct hosted hosted;
+    enum tally_err err = hosted_parse(context_text(context, "hosted"), &hosted, &diag);
+
+    if (err != TALLY_OK) return context_fail(context, err, &diag);
+    err = find_require_level(run, LEVEL_EVIDENCE, "--hosted");
+    if (err == TALLY_OK) err = take_files(run);
+    if (err == TALLY_OK) err = workflow_set(run, "hosted", json_string(hosted.identifier));
+    if (err == TALLY_OK && !hash_is_zero(&run->manifest.root))
+        err = workflow_set_hash(run, "files_root", run->manifest.root.bytes);
+    if (err != TALLY_OK) return err;
+    if (json_object_set_new(run->event, "artifacts",
+                            artifacts_of(&run->manifest, role, &hosted)) != 0)
+        return context_fail(context, TALLY_E_NO_MEMORY, NULL);
+    context_note(context, "the model is %s; its identity rests on the provider's word",
+                 hosted.identifier);
+    if (hosted.movable != NULL)
+        context_note(context, "warning: the model behind %s can change without a record: %s",
+                     hosted.identifier, hosted.movable);
+    return contents_take(run, NULL);
+}

@@ -1,0 +1,242 @@
+#include "client/build/remote.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "artifact/manifest.h"
+#include "client/build/notes.h"
+#include "client/build/register/prompts.h"
+#include "client/build/register/register_hosted.h"
+
+/* ---- classifying options ------------------------------------------------------------- */
+
+/* The placeholders of options that are not fields and are never paths. */
+static const char plain_arguments[] =
+    "PATTERN[,...] NAME ID PROVIDER:ID TEXT HASH HASH|N NUMBER WH DURATION KIND INCIDENT "
+    "MODEL/VERSION "
+    "MODEL/VERSION[,...] DATASET[,...] SCOPE[,...] TYPE[,...] SELECTOR[,...]"
+    " " PROMPTS_ARGUMENT;
+
+static enum remote_form field_form(const struct workflow *row, const struct event_field *field)
+{
+    const bool has_results =
+        row->type == EVENT_EVALUATION_RECORDED || row->type == EVENT_MONITORING_REPORTED;
+
+    switch (field->form) {
+    case FORM_HASH:
+        if (workflow_word_in("from_root to_root", field->name)) return REMOTE_PLAIN;
+        return has_results && strcmp(field->name, "report_digest") == 0 ? REMOTE_REPORT
+                                                                        : REMOTE_DIGEST;
+    case FORM_KEY:
+        return REMOTE_KEY;
+    case FORM_BYTES:
+    case FORM_ENUM:
+    case FORM_SEGMENT:
+    case FORM_TEXT:
+    case FORM_SUBJECT:
+    case FORM_SCOPE:
+    case FORM_NUMBER:
+    case FORM_TIME:
+    case FORM_FLAG:
+    case FORM_PART:
+        return REMOTE_PLAIN;
+    }
+    return REMOTE_REFUSED;
+}
+
+enum remote_form remote_form(const struct workflow *row, const struct workflow_option *option)
+{
+    const char *subject = event_subject_word(event_type_info(row->type)->subject);
+
+    if (option->field != NULL) return field_form(row, option->field);
+    if (option->flag || strcmp(option->name, subject) == 0) return REMOTE_PLAIN;
+    if (option->argument == NULL) return REMOTE_REFUSED;
+    if (workflow_word_in(plain_arguments, option->argument)) return REMOTE_PLAIN;
+    return workflow_word_in("POLICY RECIPE", option->argument) ||
+                   workflow_word_in(NOTES_REASON "-file " NOTES_COMMENT "-file", option->name)
+               ? REMOTE_DOCUMENT
+               : REMOTE_REFUSED;
+}
+
+bool remote_offers(const struct workflow *row)
+{
+    struct workflow_option option;
+
+    for (size_t n = 0; workflow_option_at(row, n, &option); n++)
+        if (option.required && remote_form(row, &option) == REMOTE_REFUSED) return false;
+    return true;
+}
+
+/* ---- admitting options --------------------------------------------------------------- */
+
+static bool is_hash(const char *text, size_t size)
+{
+    struct tally_hash hash;
+
+    return bytes_unhex(text, size, hash.bytes, sizeof hash.bytes);
+}
+
+static bool are_hashes(const char *text, size_t count_max)
+{
+    for (size_t count = 0; count < count_max; count++) {
+        const size_t size = strcspn(text, ",");
+
+        if (!is_hash(text, size)) return false;
+        if (text[size] == '\0') return true;
+        text += size + 1;
+    }
+    return false;
+}
+
+static enum tally_err admit_digests(const struct workflow_run *run,
+                                    const struct workflow_option *option, const char *text)
+{
+    const struct event_field *field = option->field;
+    const bool is_list =
+        field != NULL && event_field_is_list(event_payload(run->row->type), field);
+
+    if (are_hashes(text, is_list ? LIMIT_REPEATED : 1) ||
+        (field != NULL && workflow_is_none(run->row, field, text)))
+        return TALLY_OK;
+    return context_failf(run->context, TALLY_E_INVALID,
+                         "--%s: the value must be %s (64 lower-case hex digits), because the "
+                         "server reads none of its own files",
+                         option->name, is_list ? "a comma-separated list of hashes" : "a hash");
+}
+
+/* The event's encoder checks the keys themselves. */
+static enum tally_err admit_keys(const struct workflow_run *run,
+                                 const struct tally_option *given)
+{
+    size_t count = 1;
+
+    for (const char *c = given->value; *c != '\0'; c++) count += *c == ',' ? 1 : 0;
+    if (count <= LIMIT_REPEATED &&
+        given->value[strspn(given->value, "0123456789abcdef,")] == '\0')
+        return TALLY_OK;
+    return context_failf(run->context, TALLY_E_INVALID,
+                         "--%s: give each public key in lower-case hex, because the server "
+                         "reads none of its own files",
+                         given->name);
+}
+
+static enum tally_err fetch(const struct command_remote *remote, const struct document_id *id,
+                            struct document *ret_document)
+{
+    if (remote->store == NULL || !documents_has(remote->store, id)) return TALLY_E_NOT_FOUND;
+    const enum tally_err err =
+        remote->vet == NULL ? TALLY_OK : remote->vet(remote->context, id);
+
+    return err == TALLY_OK ? documents_get(remote->store, id, ret_document, NULL) : err;
+}
+
+/* Replaces a digest with the path of its document in the store. */
+static enum tally_err admit_document(const struct workflow_run *run, bool needed,
+                                     struct tally_option *given)
+{
+    const struct documents *store = run->context->remote->store;
+    struct document_id id = {.salted = false};
+    struct document document;
+    enum tally_err err = TALLY_E_NOT_FOUND;
+
+    if (bytes_unhex(given->value, strlen(given->value), id.hash.bytes, TALLY_HASH_BYTES))
+        err = fetch(run->context->remote, &id, &document);
+    if (err == TALLY_E_NOT_FOUND && !needed) return TALLY_OK;
+    if (err != TALLY_OK)
+        return context_failf(run->context, err, "--%s: the document %s is %s; upload it first",
+                             given->name, given->value,
+                             err == TALLY_E_NOT_FOUND ? "not in the store" : "unreadable");
+    document_free(&document);
+    char *path = arena_alloc(run->arena, DISK_PATH_MAX);
+    if (path == NULL) return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
+    given->value = documents_path(store, &id, path);
+    return TALLY_OK;
+}
+
+static enum tally_err admit(const struct workflow_run *run, struct tally_option *given)
+{
+    struct workflow_option option;
+    enum remote_form form = REMOTE_REFUSED;
+    bool known = false;
+
+    for (size_t n = 0; !known && workflow_option_at(run->row, n, &option); n++)
+        known = strcmp(option.name, given->name) == 0;
+    if (known) form = remote_form(run->row, &option);
+    if (form == REMOTE_REFUSED)
+        return context_failf(run->context, TALLY_E_INVALID,
+                             "--%.64s is available only on the command line", given->name);
+    if (form == REMOTE_PLAIN) return TALLY_OK;
+    if (form == REMOTE_KEY) return admit_keys(run, given);
+    const enum tally_err err = admit_digests(run, &option, given->value);
+
+    if (err != TALLY_OK || form == REMOTE_DIGEST) return err;
+    return admit_document(run, form == REMOTE_DOCUMENT, given);
+}
+
+/* Passes a message on, with a document's digest in place of its path. */
+static void say(void *context, enum tally_err err, const char *text)
+{
+    const struct command_context *given = context;
+    const struct documents *store = given->remote->store;
+    const char *path = store == NULL ? NULL : strstr(text, store->path);
+    const char *folder = path == NULL ? NULL : path + strlen(store->path);
+    char line[1024];
+
+    if (folder != NULL && strncmp(folder, "/sha256/", 8) == 0 && strlen(folder) > 11) {
+        (void)snprintf(line, sizeof line, "%.*s%s", (int)(path - text), text, folder + 11);
+        text = line;
+    }
+    given->say(given->context, err, text);
+}
+
+static enum tally_err check_artifact(const struct workflow_run *run)
+{
+    const bool wanted = event_type_info(run->row->type)->artifact != NULL;
+    const struct command_context *context = run->context;
+
+    if (context->directory == NULL &&
+        (wanted == (context->remote->artifact != NULL) || register_is_hosted(context)))
+        return TALLY_OK;
+    return context_failf(context, TALLY_E_INVALID, "%s %s", run->row->name,
+                         wanted ? "needs an artifact: a list of files or a manifest root"
+                                : "takes no artifact");
+}
+
+enum tally_err remote_admit(struct workflow_run *run)
+{
+    const size_t count = run->context->options_count;
+    struct command_context *contexts = arena_zalloc(run->arena, 2, sizeof *contexts);
+    struct tally_option *options = arena_zalloc(run->arena, count, sizeof *options);
+
+    if (contexts == NULL || options == NULL)
+        return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
+    enum tally_err err = check_artifact(run);
+
+    if (err == TALLY_OK) err = workflow_check(run->context, run->row);
+    for (size_t i = 0; err == TALLY_OK && i < count; i++) {
+        options[i] = run->context->options[i];
+        if (options[i].value != NULL) err = admit(run, &options[i]);
+    }
+    if (err != TALLY_OK) return err;
+    contexts[0] = *run->context;
+    contexts[1] = (struct command_context){.options = options,
+                                           .options_count = count,
+                                           .remote = run->context->remote,
+                                           .say = say,
+                                           .context = &contexts[0]};
+    run->context = &contexts[1];
+    run->policy = NULL;
+    run->recipe = NULL;
+    return TALLY_OK;
+}
+
+bool remote_file(const struct workflow_run *run, const char *path,
+                 struct document *ret_document)
+{
+    const struct tally_manifest_file *file =
+        run->manifest.files_count == 0 ? NULL : manifest_find(&run->manifest, path);
+
+    return file != NULL &&
+           fetch(run->context->remote, &(struct document_id){file->digest, false},
+                 ret_document) == TALLY_OK;
+}

@@ -1,0 +1,26 @@
+/* result_file - The `take` callbacks that fill an evaluation or a monitoring report from the
+ * result file of --report (artifact/results/results.h).
+ *
+ * Options have priority over the file. Errors, reported: TALLY_E_INVALID, TALLY_E_TOO_LARGE,
+ * TALLY_E_LEVEL, TALLY_E_NO_MEMORY, and those of files and of the client. One thread. */
+#ifndef BUILD_RESULT_FILE_H
+#define BUILD_RESULT_FILE_H
+
+#include "client/build/workflow.h"
+
+/* The options of both commands that decide what is read from the report. */
+#define RESULT_FILE_OPTIONS                                                                    \
+    {.name = "select",                                                                         \
+     .argument = "SELECTOR[,...]",                                                             \
+     .text = "the metrics to read from the report: names, or paths in JSON such as "           \
+             "results/acc; NAME=PATH renames one, and '.' selects all"},                       \
+        {.name = "attach",                                                                     \
+         .flag = true,                                                                         \
+         .text = "record the report as it is, and read no values from it"}
+
+/* The suite, test digest, metrics, tool and result of `tally evaluate`. */
+enum tally_err take_evaluation(struct workflow_run *run);
+/* The metrics, tool and outcome of `tally monitor`, after take_version(). */
+enum tally_err take_monitoring(struct workflow_run *run);
+
+#endif

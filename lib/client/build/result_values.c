@@ -1,0 +1,303 @@
+#include "client/build/result_values.h"
+
+#include <jansson.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/text/text.h"
+#include "client/build/metrics.h"
+#include "client/build/option_words.h"
+#include "client/build/result_suite.h"
+#include "formats/event/event_types.h"
+#include "formats/event/level.h"
+#include "formats/event/metric.h"
+
+enum { NAMES_SIZE = 600 };
+
+/* ---- names --------------------------------------------------------------------------- */
+
+bool result_name_encode(const char *name, char to[LIMIT_METRIC_NAME_SIZE + 1])
+{
+    char encoded[2 * LIMIT_METRIC_NAME_SIZE];
+    struct text text = text_begin(encoded, sizeof encoded);
+
+    for (const char *at = name; *at != '\0'; at++) {
+        const bool at_edge = at == name || at[1] == '\0';
+
+        if ((*at > ' ' && *at <= '~') || (*at == ' ' && !at_edge))
+            text_put(&text, "%c", *at);
+        else
+            text_put(&text, "%%%02X", (unsigned)(unsigned char)*at);
+    }
+    (void)snprintf(to, LIMIT_METRIC_NAME_SIZE + 1, "%.*s", LIMIT_METRIC_NAME_SIZE, encoded);
+    return encoded[0] != '\0' && strlen(encoded) <= LIMIT_METRIC_NAME_SIZE;
+}
+
+/* ---- the task ------------------------------------------------------------------------ */
+
+bool result_values_of_tool(const struct result_values *values)
+{
+    const enum results_format format = values->results.format;
+
+    return format != RESULTS_OTHER && format != RESULTS_JSON && format != RESULTS_TABLE;
+}
+
+static enum tally_err refuse_incomplete(const struct result_values *values, const char *cause)
+{
+    char why[LIMIT_METRIC_NAME_SIZE + 1];
+
+    (void)result_name_encode(cause, why);
+    return context_failf(
+        values->context, TALLY_E_INVALID,
+        "%s is not a complete result: %s; repeat the whole run, or record this one with %s%s",
+        values->path, why, OPTION_WORDS(values->context, values->remedy),
+        result_values_of_tool(values)
+            ? ""
+            : OPTION_WORDS(
+                  values->context,
+                  ". If the run is complete, type its values with --metrics and --attach"));
+}
+
+enum tally_err result_values_read(struct result_values *values)
+{
+    if (arena_open(RESULTS_MEMORY_MAX, &values->arena) != TALLY_OK)
+        return context_fail(values->context, TALLY_E_NO_MEMORY, NULL);
+    struct results *results = &values->results;
+    const char *select_name = values->context->remote == NULL ? "--select" : "'select'";
+    const enum tally_err err = results_read_selected(values->path, values->select, select_name,
+                                                     values->arena, results);
+
+    if (err == TALLY_OK) return err;
+    const bool unreadable = values->may_attach && values->select == NULL &&
+                            (err == TALLY_E_INVALID || err == TALLY_E_TOO_LARGE);
+
+    /* Typed values must not pass off a tool's damaged file, or a limited run, as a success. */
+    if (unreadable && (values->is_failure ||
+                       (!result_values_of_tool(values) && results->incomplete == NULL))) {
+        results->format = RESULTS_OTHER;
+        return TALLY_OK;
+    }
+    if (unreadable && results->incomplete != NULL)
+        return refuse_incomplete(values, results->incomplete);
+    return context_failf(
+        values->context, err, "cannot read results from %s: %s%s", values->path, results->why,
+        unreadable ? OPTION_WORDS(values->context,
+                                  "; --attach records the file without reading values from it")
+                   : "");
+}
+
+void result_values_close(struct result_values *values)
+{
+    arena_close(values->arena);
+    values->arena = NULL;
+}
+
+static enum tally_err select_task(struct result_values *values)
+{
+    struct results *results = &values->results;
+    char why[LIMIT_METRIC_NAME_SIZE + 1];
+    uint32_t index = 0;
+    enum tally_err err = result_suite_find(values, &index);
+
+    if (err != TALLY_OK) return err;
+    values->task = &results->tasks[index];
+    if (values->task->model != NULL) results->model = values->task->model;
+    if (values->task->remark != NULL)
+        context_note(values->context, "%s: %s", values->path, values->task->remark);
+    if (values->task->incomplete != NULL) {
+        if (!values->is_failure) return refuse_incomplete(values, values->task->incomplete);
+        (void)result_name_encode(values->task->incomplete, why);
+        context_note(values->context, "%s is not a complete result: %s", values->path, why);
+    }
+    err = results_narrow(results, index, values->select, values->arena);
+    return err == TALLY_OK
+               ? err
+               : context_failf(values->context, err, "%s: %s", values->path, results->why);
+}
+
+/* Says what the file contains but the event will not, and what the parser had to assume. */
+static void explain(const struct result_values *values)
+{
+    const struct results *results = &values->results;
+    const struct results_task *task = values->task;
+    char names[NAMES_SIZE];
+    struct text text = text_begin(names, sizeof names);
+
+    for (uint32_t i = 0; i < results->notes_count; i++)
+        context_note(values->context, "%s: %s", values->path, results->notes[i]);
+    for (uint32_t i = 0; i < results->ignored_count && i < RESULTS_IGNORED_MAX; i++)
+        text_put(&text, "%s%s", i == 0 ? "" : ", ", results->ignored[i]);
+    if (results->ignored_count > RESULTS_IGNORED_MAX)
+        text_put(&text, " and %u more", results->ignored_count - RESULTS_IGNORED_MAX);
+    if (text.at > 0)
+        context_note(values->context, "%s: these parts are ignored: %s", values->path, names);
+    text = text_begin(names, sizeof names);
+    for (uint32_t i = 0; i < task->metrics_count; i++) {
+        const char *name = task->metrics[i].name;
+        char encoded[LIMIT_METRIC_NAME_SIZE + 1];
+
+        if (task->metrics[i].is_setting &&
+            (i == 0 || strcmp(name, task->metrics[i - 1].name) != 0) &&
+            result_name_encode(name, encoded))
+            text_put(&text, "%s%s", text.at == 0 ? "" : ", ", encoded);
+    }
+    if (text.at > 0)
+        context_note(values->context,
+                     "%s: these settings are ignored: %s; --select=. records them as metrics",
+                     values->path, names);
+}
+
+/* ---- metrics ------------------------------------------------------------------------- */
+
+/* Leaving out one group could hide the largest gap between groups. */
+static bool other_group_has(const struct results_task *task,
+                            const struct results_metric *metric)
+{
+    for (uint32_t i = 0; metric->group[0] != '\0' && i < task->metrics_count; i++)
+        if (task->metrics[i].kind != RESULTS_MISSING && task->metrics[i].group[0] != '\0' &&
+            strcmp(task->metrics[i].name, metric->name) == 0)
+            return true;
+    return false;
+}
+
+static enum tally_err leave_out(const struct result_values *values,
+                                const struct results_metric *metric, const char *label)
+{
+    const bool missing = metric->kind == RESULTS_MISSING;
+    char written[LIMIT_METRIC_NAME_SIZE + 1];
+
+    (void)result_name_encode(missing ? "missing" : metric->number, written);
+    if (missing && !other_group_has(values->task, metric)) {
+        if (metric->group[0] == '\0')
+            context_note(values->context, "%s: %s has no overall value", values->path, label);
+        return TALLY_OK;
+    }
+    if (!values->is_failure)
+        return context_failf(values->context, TALLY_E_INVALID,
+                             "%s: %s is %s, and only finite numbers can pass; correct the "
+                             "measurement, or record the other metrics with %s",
+                             values->path, label, written,
+                             OPTION_WORDS(values->context, values->remedy));
+    context_note(values->context, "%s: %s is %s, and is left out", values->path, label,
+                 written);
+    return TALLY_OK;
+}
+
+static enum tally_err add_metric(const struct result_values *values,
+                                 const struct results_metric *metric, json_t *list)
+{
+    char name[LIMIT_METRIC_NAME_SIZE + 1], group[sizeof name] = "", label[3 * sizeof name];
+    const bool overall = metric->group[0] == '\0';
+
+    /* The code page is unknown, and a policy would not match the name under a wrong guess. */
+    if (!bytes_utf8(metric->name, strlen(metric->name)) ||
+        !bytes_utf8(metric->group, strlen(metric->group)))
+        return context_failf(values->context, TALLY_E_INVALID,
+                             "%s has a metric name or a group that is not UTF-8; save the file "
+                             "as UTF-8 (in Excel, as the file type 'CSV UTF-8')",
+                             values->path);
+    if (!result_name_encode(metric->name, name) ||
+        (!overall && !result_name_encode(metric->group, group)))
+        return context_failf(values->context, TALLY_E_INVALID,
+                             "%s: the name and group of the metric '%.40s' must have 1 to %d "
+                             "characters each",
+                             values->path, name, LIMIT_METRIC_NAME_SIZE);
+    (void)snprintf(label, sizeof label, "%s%s%s", name, overall ? "" : " for ", group);
+    if (metric->kind != RESULTS_FINITE) return leave_out(values, metric, label);
+    if (values->level < LEVEL_ELIGIBILITY && (!overall || !event_segment_valid(name)))
+        return context_failf(values->context, TALLY_E_LEVEL,
+                             "%s: the metric '%s' needs feature level %d, and this ledger has "
+                             "level %u; an admin can raise it with 'tally cluster upgrade'",
+                             values->path, label, LEVEL_ELIGIBILITY, values->level);
+    json_t *value = metrics_decimal(metric->number);
+
+    if (value == NULL)
+        return context_failf(values->context, TALLY_E_INVALID,
+                             "%s: %s is %s, but a value has at most %d significant digits and "
+                             "an exponent of at most %d; round it",
+                             values->path, label, metric->number, METRIC_DIGITS_MAX,
+                             METRIC_EXPONENT_MAX);
+    return json_array_append_new(list, json_pack("{s:s, s:o, s:s*}", "name", name, "value",
+                                                 value, "group", overall ? NULL : group)) == 0
+               ? TALLY_OK
+               : context_fail(values->context, TALLY_E_NO_MEMORY, NULL);
+}
+
+/* A name that is already percent-encoded can equal the encoded form of another one. */
+static enum tally_err refuse_collision(const struct result_values *values, const json_t *list)
+{
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        const json_t *name = json_object_get(json_array_get(list, i), "name");
+        const json_t *group = json_object_get(json_array_get(list, i), "group");
+
+        for (size_t j = 0; j < i; j++) {
+            const json_t *other = json_object_get(json_array_get(list, j), "group");
+
+            if (json_equal(name, json_object_get(json_array_get(list, j), "name")) &&
+                (group == other || json_equal(group, other)))
+                return context_failf(values->context, TALLY_E_INVALID,
+                                     "%s: two names are both recorded as %s%s%s, because "
+                                     "non-ASCII characters are percent-encoded; rename one",
+                                     values->path, json_string_value(name),
+                                     group == NULL ? "" : " for ",
+                                     group == NULL ? "" : json_string_value(group));
+        }
+    }
+    return TALLY_OK;
+}
+
+/* Returns the first name that can be typed between single quotes. */
+static const char *first_selector(const struct result_values *values)
+{
+    for (uint32_t i = 0; i < values->task->metrics_count; i++) {
+        const char *name = values->task->metrics[i].name;
+        char encoded[LIMIT_METRIC_NAME_SIZE + 1];
+
+        if (result_name_encode(name, encoded) && strcmp(name, encoded) == 0 &&
+            strchr(name, '\'') == NULL)
+            return name;
+    }
+    return "NAME";
+}
+
+/* A long table with unknown column titles reads as one metric, with a group for each row. */
+static void note_only_groups(const struct result_values *values, const json_t *list)
+{
+    const json_t *first = json_array_get(list, 0);
+
+    for (size_t i = 0; i < json_array_size(list); i++)
+        if (json_object_get(json_array_get(list, i), "group") == NULL) return;
+    if (first != NULL)
+        context_note(
+            values->context,
+            "%s has no overall values, only values of groups, such as the metric '%s' "
+            "for the group '%s'; a threshold without a group needs a row 'overall', and "
+            "rows that are metrics need the columns 'metric' and 'value'",
+            values->path, json_string_value(json_object_get(first, "name")),
+            json_string_value(json_object_get(first, "group")));
+}
+
+enum tally_err result_values_metrics(struct result_values *values, json_t **ret_metrics)
+{
+    json_t *list = json_array();
+    enum tally_err err = select_task(values);
+
+    if (err == TALLY_OK) explain(values);
+    for (uint32_t i = 0; err == TALLY_OK && i < values->task->metrics_count; i++)
+        if (!values->task->metrics[i].is_setting)
+            err = add_metric(values, &values->task->metrics[i], list);
+    if (err == TALLY_OK && json_array_size(list) > LIMIT_REPEATED)
+        err = context_failf(values->context, TALLY_E_TOO_LARGE,
+                            "%s has %zu values, and an event holds at most %d; name the "
+                            "metrics to record, as in --select='%s'",
+                            values->path, json_array_size(list), LIMIT_REPEATED,
+                            first_selector(values));
+    if (err == TALLY_OK) err = refuse_collision(values, list);
+    if (err == TALLY_OK && json_array_size(list) == 0 && !values->is_failure)
+        err = context_failf(values->context, TALLY_E_INVALID, "%s has no metric with a value",
+                            values->path);
+    if (err == TALLY_OK) note_only_groups(values, list);
+    if (err != TALLY_OK) json_decref(list);
+    *ret_metrics = err == TALLY_OK ? list : NULL;
+    return err;
+}

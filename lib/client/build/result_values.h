@@ -1,0 +1,48 @@
+/* result_values - The suite, test digest and metrics of one task in a result file, as an event
+ * would hold them. It needs no ledger.
+ *
+ * Errors, reported: TALLY_E_INVALID, TALLY_E_TOO_LARGE, TALLY_E_LEVEL, TALLY_E_NO_MEMORY, and
+ * those of results_read(). One thread. */
+#ifndef BUILD_RESULT_VALUES_H
+#define BUILD_RESULT_VALUES_H
+
+#include "artifact/results/results.h"
+#include "base/limits.h"
+#include "client/command_context.h"
+
+struct json_t;
+
+struct result_values {
+    /* The caller sets these members, and zeroes the others. */
+    const struct command_context *context; /* receives the errors that the file causes */
+    const char *path;
+    const char *suite;  /* of --suite, or NULL */
+    const char *select; /* of --select, or NULL */
+    bool is_failure;    /* the user typed a verdict that can never count as a pass */
+    bool may_attach;    /* the user typed values, so a file that cannot be read is no error */
+    const char *remedy; /* the option for a verdict that never passes */
+    uint32_t level;     /* the feature level that the metrics must fit */
+
+    struct arena *arena;
+    struct results results;
+    const struct results_task *task; /* the selected one, which has the test digest */
+};
+
+/* Parse the file. If it is no result file, `results.format` is RESULTS_OTHER and `results.why`
+ * has the reason. Call result_values_close() after an error too. */
+enum tally_err result_values_read(struct result_values *values);
+/* Select the task of a result file, and return its metrics as the JSON array of an event's
+ * payload, which the caller frees. The array is empty only for a failure. */
+enum tally_err result_values_metrics(struct result_values *values, struct json_t **ret_metrics);
+/* Derive the suite from the name of the selected task, or from `unnamed` if it has none. */
+enum tally_err result_values_suite(const struct result_values *values, const char *unnamed,
+                                   char ret_suite[LIMIT_NAME_SIZE + 1]);
+/* Return whether a known tool wrote the file. */
+bool result_values_of_tool(const struct result_values *values);
+void result_values_close(struct result_values *values);
+
+/* Percent-encode what an event cannot hold, such as non-ASCII letters. Returns false if the
+ * result is empty or too long. */
+bool result_name_encode(const char *name, char to[LIMIT_METRIC_NAME_SIZE + 1]);
+
+#endif

@@ -1,0 +1,314 @@
+#include "client/build/workflow_documents.h"
+
+#include <jansson.h>
+#include <string.h>
+
+#include "base/text/out_values.h"
+#include "base/text/text.h"
+#include "client/build/remote.h"
+#include "crypto/hash.h"
+#include "crypto/secret.h"
+
+enum { STOP_TIMEOUT_MS = 5000 }; /* how long a stop waits for the store's server to respond */
+
+struct workflow_staged {
+    struct workflow_staged *next;
+    struct document document;
+    const char *name; /* the path of the file, or the kind of the commitment */
+    bool only_copy, optional;
+};
+
+/* Sets *ret_id to the ledger's id, which may be in `space`; or to NULL without a client. */
+static enum tally_err find_ledger(const struct workflow_run *run, struct tally_hash *space,
+                                  const struct tally_hash **ret_id, struct tally_diag *diag)
+{
+    const struct tally_status_result *status = NULL;
+
+    *ret_id = run->ledger_id;
+    if (run->ledger_id != NULL || run->cluster.client == NULL) return TALLY_OK;
+    const enum tally_err err = run->cluster.calls->status(run->cluster.client, &status, diag);
+    if (err != TALLY_OK) return err;
+    memcpy(space->bytes, status->ledger_id, TALLY_HASH_BYTES);
+    run->cluster.calls->free_result(status);
+    *ret_id = space;
+    return TALLY_OK;
+}
+
+enum tally_err workflow_store(struct workflow_run *run, struct documents *ret_store,
+                              struct tally_diag *diag)
+{
+    const char *location = documents_configured(context_text(run->context, "documents"));
+    const struct tally_hash *ledger_id = NULL;
+    struct tally_hash space;
+
+    *ret_store = (struct documents){.configured = true};
+    if (run->context->remote != NULL) {
+        const struct documents *store = run->context->remote->store;
+
+        if (store != NULL) *ret_store = *store;
+        if (store == NULL) tally_diag_set(diag, "the server has no document store");
+        return store != NULL ? TALLY_OK : TALLY_E_INVALID;
+    }
+    const enum tally_err err = location != NULL && !documents_is_url(location)
+                                   ? TALLY_OK
+                                   : find_ledger(run, &space, &ledger_id, diag);
+    return err == TALLY_OK
+               ? documents_choose(run->context->documents, location, ledger_id, ret_store, diag)
+               : err;
+}
+
+enum tally_err workflow_default_store(struct workflow_run *run, struct documents *ret_store,
+                                      struct tally_diag *diag)
+{
+    const struct tally_hash *ledger_id = NULL;
+    struct tally_hash space;
+    const enum tally_err err = find_ledger(run, &space, &ledger_id, diag);
+
+    return err == TALLY_OK ? documents_open_default(ledger_id, ret_store, diag) : err;
+}
+
+enum tally_err workflow_store_failure(const struct workflow_run *run)
+{
+    struct tally_diag diag = {""};
+    const enum tally_err err = documents_client_failure(run->context->documents, &diag);
+
+    return err == TALLY_OK ? err : context_fail(run->context, err, &diag);
+}
+
+static void shorten_timeout(const struct workflow_run *run)
+{
+    struct documents_client *client = run->context->documents;
+
+    if (client != NULL && (client->timeout_ms == 0 || client->timeout_ms > STOP_TIMEOUT_MS))
+        client->timeout_ms = STOP_TIMEOUT_MS;
+}
+
+/* Takes ownership of the document, which becomes run->staged->document. */
+static enum tally_err stage(struct workflow_run *run, const char *name, bool only_copy,
+                            struct document *document)
+{
+    struct workflow_staged *staged = arena_alloc(run->arena, sizeof *staged);
+    const struct bytes copy = arena_copy(run->arena, bytes_of(name, strlen(name)));
+
+    if (staged == NULL || copy.data == NULL) {
+        document_free(document);
+        return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
+    }
+    *staged = (struct workflow_staged){run->staged, *document, (const char *)copy.data,
+                                       only_copy, false};
+    run->staged = staged;
+    return TALLY_OK;
+}
+
+enum tally_err workflow_stage(struct workflow_run *run, const char *name,
+                              struct document *document)
+{
+    return stage(run, name, false, document);
+}
+
+enum tally_err workflow_stage_file(struct workflow_run *run, const char *path,
+                                   const struct document **ret_document)
+{
+    struct tally_diag diag = {""};
+    struct document document;
+
+    for (const struct workflow_staged *at = run->staged; at != NULL; at = at->next)
+        if (!at->document.id.salted && strcmp(at->name, path) == 0) {
+            *ret_document = &at->document;
+            return TALLY_OK;
+        }
+    enum tally_err err = document_load(path, NULL, &document, &diag);
+    if (err != TALLY_OK) return context_fail(run->context, err, &diag);
+    err = stage(run, path, false, &document);
+    if (err == TALLY_OK) *ret_document = &run->staged->document;
+    return err;
+}
+
+static enum tally_err add_commitment(struct workflow_run *run, const char *kind,
+                                     const struct tally_hash *hash)
+{
+    if (json_object_get(run->event, "commitments") == NULL)
+        (void)json_object_set_new(run->event, "commitments", json_array());
+    return json_array_append_new(json_object_get(run->event, "commitments"),
+                                 json_pack("{s:s, s:o}", "kind", kind, "hash",
+                                           out_json_hex(hash->bytes, TALLY_HASH_BYTES))) == 0
+               ? TALLY_OK
+               : context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
+}
+
+enum tally_err workflow_commit_files(struct workflow_run *run)
+{
+    const char *at = context_text(run->context, "commit");
+    enum tally_err err = TALLY_OK;
+    char path[DISK_PATH_MAX];
+
+    while (err == TALLY_OK && text_part(&at, path, sizeof path)) {
+        struct tally_diag diag = {""};
+        struct document document;
+
+        err = document_load_salted(path, true, &document, &diag);
+        if (err != TALLY_OK) return context_fail(run->context, err, &diag);
+        err = stage(run, path, false, &document);
+        if (err == TALLY_OK) err = add_commitment(run, "file", &run->staged->document.id.hash);
+    }
+    return err;
+}
+
+/* Finds the commitment of this kind in the earlier attempt, unless the store shows that it is
+ * for other content. The earlier attempt has stored the document if it could. If it was a stop
+ * that kept the document in the private store, *ret_kept receives that document. */
+static bool find_earlier(struct workflow_run *run, const char *kind, struct bytes content,
+                         struct tally_hash *ret_hash, struct document *ret_kept)
+{
+    struct event_documents named;
+    struct documents store;
+    struct document stored;
+
+    if (run->earlier == NULL || event_documents(run->before, run->arena, &named) != TALLY_OK)
+        return false;
+    const struct event_document *earlier = event_document(&named, kind);
+    if (earlier == NULL) return false;
+    *ret_hash = earlier->id.hash;
+    if (event_is_stop(run->before)) {
+        shorten_timeout(run);
+        if (workflow_default_store(run, &store, NULL) == TALLY_OK &&
+            documents_get(&store, &earlier->id, ret_kept, NULL) == TALLY_OK)
+            return bytes_equal(content, bytes_of(ret_kept->data, (size_t)ret_kept->size));
+    }
+    enum tally_err err = workflow_store(run, &store, NULL);
+    if (err == TALLY_OK) err = documents_get(&store, &earlier->id, &stored, NULL);
+    if (err != TALLY_OK) {
+        context_note(run->context,
+                     "warning: the pending event's %s %s the document store, so it "
+                     "cannot be compared with this one",
+                     kind, err == TALLY_E_NOT_FOUND ? "is not in" : "cannot be read from");
+        return true;
+    }
+    const bool same = bytes_equal(content, bytes_of(stored.data, (size_t)stored.size));
+    document_free(&stored);
+    return same;
+}
+
+static enum tally_err commit(struct workflow_run *run, const char *kind, struct bytes content,
+                             bool only_copy, bool optional)
+{
+    uint8_t salt[DOCUMENT_SALT_SIZE];
+    struct tally_diag diag = {""};
+    struct document document = {0};
+    struct tally_hash hash;
+    enum tally_err err = TALLY_OK;
+
+    if (!find_earlier(run, kind, content, &hash, &document)) {
+        document_free(&document);
+        secret_random(salt, sizeof salt);
+        err = document_of(content, salt, &document, &diag);
+        secret_wipe(salt, sizeof salt);
+        if (err != TALLY_OK) return context_fail(run->context, err, &diag);
+    } else if (document.data == NULL) {
+        if (!optional && !event_is_stop(run->before)) err = workflow_store_failure(run);
+        return err == TALLY_OK ? add_commitment(run, kind, &hash) : err;
+    }
+    err = stage(run, kind, only_copy, &document);
+    if (err != TALLY_OK) return err;
+    run->staged->optional = optional;
+    return add_commitment(run, kind, &run->staged->document.id.hash);
+}
+
+enum tally_err workflow_commit(struct workflow_run *run, const char *kind, struct bytes content,
+                               bool only_copy)
+{
+    return commit(run, kind, content, only_copy, false);
+}
+
+enum tally_err workflow_commit_optional(struct workflow_run *run, const char *kind,
+                                        struct bytes content)
+{
+    return commit(run, kind, content, false, true);
+}
+
+/* Keeps a document of a stop, which the store did not take, in the private store. */
+static void keep(struct workflow_run *run, const struct workflow_staged *staged,
+                 const struct tally_diag *why)
+{
+    struct documents own;
+
+    if (run->context->documents != NULL) run->context->documents->warned = true;
+    context_note(run->context, "warning: '%s' is missing from the document store: %s",
+                 staged->name, why->text);
+    if (workflow_default_store(run, &own, NULL) == TALLY_OK &&
+        documents_put(&own, &staged->document, NULL) == TALLY_OK)
+        context_note(run->context,
+                     "the event does not wait for it; it is kept in %s, so run 'tally "
+                     "documents upload' when the store works again",
+                     own.path);
+    else
+        context_note(run->context,
+                     "the event does not wait for it, and it could not be kept in your private "
+                     "store either; %s",
+                     staged->only_copy ? "record the text again with 'tally annotate'"
+                                       : "supply the file later with 'tally documents add'");
+}
+
+enum tally_err workflow_store_staged(struct workflow_run *run, bool stop)
+{
+    struct tally_diag diag = {""};
+    struct documents store;
+    struct tally_diag skipped = {""}; /* why an optional document was not stored */
+
+    if (run->staged == NULL) return TALLY_OK;
+    const enum tally_err opened = workflow_store(run, &store, &diag);
+    if (stop && opened == TALLY_OK && store.server != NULL) {
+        /* An upload gets time for its size, so a short request finds a silent server first. */
+        shorten_timeout(run);
+        (void)documents_has(&store, &run->staged->document.id);
+    }
+    for (const struct workflow_staged *at = run->staged; at != NULL; at = at->next) {
+        const enum tally_err err =
+            opened == TALLY_OK ? documents_put(&store, &at->document, &diag) : opened;
+
+        if (err != TALLY_OK && at->optional) skipped = diag;
+        if (err == TALLY_OK || at->optional) continue;
+        if (err != TALLY_E_TOO_LARGE && stop) {
+            keep(run, at, &diag);
+            continue;
+        }
+        if (err != TALLY_E_TOO_LARGE &&
+            (store.server != NULL || (opened != TALLY_OK && store.configured)))
+            return context_failf(
+                run->context, err,
+                "nothing was recorded, because the document '%s' cannot be stored: %s",
+                at->name, diag.text);
+        if (err != TALLY_E_TOO_LARGE && (store.configured || at->only_copy))
+            return context_failf(run->context, err,
+                                 "cannot put '%s' into the document store: %s; name a writable "
+                                 "folder with --documents or " DOCUMENTS_VARIABLE,
+                                 at->name, diag.text);
+        context_note(run->context,
+                     "warning: '%s' was not put into the document store: %s; keep the file, "
+                     "because the ledger records only its hash",
+                     at->name, diag.text);
+    }
+    if (skipped.text[0] != '\0')
+        context_note(run->context,
+                     "warning: a review cannot show what changes, because the contents of the "
+                     "artifact were not put into the document store: %s",
+                     skipped.text);
+    return TALLY_OK;
+}
+
+const struct document *workflow_staged_at(const struct workflow_run *run, size_t n,
+                                          const char **ret_name)
+{
+    const struct workflow_staged *at = run->staged;
+
+    for (; at != NULL && n > 0; n--) at = at->next;
+    if (at == NULL) return NULL;
+    *ret_name = at->name;
+    return &at->document;
+}
+
+void workflow_drop_staged(struct workflow_run *run)
+{
+    for (; run->staged != NULL; run->staged = run->staged->next)
+        document_free(&run->staged->document);
+}

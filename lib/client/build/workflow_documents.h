@@ -1,0 +1,59 @@
+/* workflow_documents - Stages the documents of an event that is being built, and stores them.
+ *
+ * Building an event only stages its documents in memory, so a draft or a refused event leaves
+ * nothing in the store. The caller stores them just before the event is signed. One thread. */
+#ifndef BUILD_WORKFLOW_DOCUMENTS_H
+#define BUILD_WORKFLOW_DOCUMENTS_H
+
+#include "client/build/workflow.h"
+#include "client/documents/documents_client.h"
+
+/* Opens the store of the option "documents", or else the one that documents_choose() finds.
+ * Errors, not reported: those of that function and of the client. */
+TALLY_NODISCARD enum tally_err workflow_store(struct workflow_run *run,
+                                              struct documents *ret_store,
+                                              struct tally_diag *diag);
+
+/* Opens the ledger's default store, whatever is configured. Errors: likewise. */
+TALLY_NODISCARD enum tally_err workflow_default_store(struct workflow_run *run,
+                                                      struct documents *ret_store,
+                                                      struct tally_diag *diag);
+/* Reports the error, if any, that kept the store's server from being read. An event must not be
+ * built as if the documents that it could not read were missing. */
+TALLY_NODISCARD enum tally_err workflow_store_failure(const struct workflow_run *run);
+
+/* Reads a file or a pipe, and stages it under its SHA-256. A second call for the same path,
+ * such as that for a DOCUMENT field, returns the same document, which lives until
+ * workflow_end(). Its `data` is NULL if it is too large to be stored. Errors, reported: those
+ * of document_load(). */
+TALLY_NODISCARD enum tally_err workflow_stage_file(struct workflow_run *run, const char *path,
+                                                   const struct document **ret_document);
+/* Stages a document that the caller has read, and takes ownership of it. `name` is for
+ * messages. Errors, reported: TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err workflow_stage(struct workflow_run *run, const char *name,
+                                              struct document *document);
+/* Stages the files of --commit with the salts in FILE.salt, and adds their commitments to the
+ * event. Errors, reported: those of document_load_salted(). */
+TALLY_NODISCARD enum tally_err workflow_commit_files(struct workflow_run *run);
+/* Stages `content` with a new salt, and adds a commitment of this kind to the event. A retry
+ * reuses the commitment of the earlier attempt. Set `only_copy` if the user has no file with
+ * this content: failing to store it is then an error even in the default store. Errors,
+ * reported: TALLY_E_TOO_LARGE, TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err workflow_commit(struct workflow_run *run, const char *kind,
+                                               struct bytes content, bool only_copy);
+/* The same for the contents of an artifact. A store that cannot take them causes only a
+ * warning, because earlier releases could register without one. */
+TALLY_NODISCARD enum tally_err workflow_commit_optional(struct workflow_run *run,
+                                                        const char *kind, struct bytes content);
+
+/* Stores the staged documents. A file that is too large, and a default store that cannot be
+ * written, cause only a note. Errors, reported: TALLY_E_INVALID, and those of documents_put().
+ * With `stop` (event_is_stop()), it does not fail: it keeps what the store does not take in the
+ * private store, for `tally documents upload`, and says so. */
+TALLY_NODISCARD enum tally_err workflow_store_staged(struct workflow_run *run, bool stop);
+/* Returns the n-th staged document and its name, or NULL after the last. */
+const struct document *workflow_staged_at(const struct workflow_run *run, size_t n,
+                                          const char **ret_name);
+void workflow_drop_staged(struct workflow_run *run);
+
+#endif

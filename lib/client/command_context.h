@@ -1,0 +1,50 @@
+/* command_context - The context of a command: its options, and callbacks for messages and
+ * progress.
+ *
+ * `tally` fills it from the command line and tally_workflow_make() from its arguments, so the
+ * same code serves both and prints nothing itself. In lib/client/workflow, "Errors, reported"
+ * means that a function has already passed its error message to this context. One thread. */
+#ifndef CLIENT_COMMAND_CONTEXT_H
+#define CLIENT_COMMAND_CONTEXT_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <tally/err.h>
+#include <tally/manifest.h>
+#include <tally/workflow.h>
+
+struct command_remote;
+struct documents_client;
+
+struct command_context {
+    const struct tally_option *options; /* a NULL value means that the option is absent */
+    size_t options_count;
+    const char *directory; /* the positional argument, or NULL */
+    /* Receives one line for the user: an error message, or a note if `err` is TALLY_OK. */
+    void (*say)(void *context, enum tally_err err, const char *text);
+    tally_manifest_progress *progress; /* of hashing, 0 of 0 at the end; or NULL */
+    void *context;                     /* passed to both callbacks */
+    /* Set if the options come from another machine and must not name files; see remote.h. */
+    const struct command_remote *remote;
+    struct documents_client *documents; /* NULL: the document store must be a folder */
+};
+
+/* Return the value of an option, or NULL if it is absent. */
+const char *context_text(const struct command_context *context, const char *name);
+bool context_flag(const struct command_context *context, const char *name);
+/* Return the value of an option that was already validated as a number, or `absent`. */
+uint64_t context_number(const struct command_context *context, const char *name,
+                        uint64_t absent);
+
+/* Report an error and return `err`. `diag` may be NULL. */
+enum tally_err context_fail(const struct command_context *context, enum tally_err err,
+                            const struct tally_diag *diag);
+/* Like context_fail(), with a printf format. */
+enum tally_err context_failf(const struct command_context *context, enum tally_err err,
+                             const char *format, ...) __attribute__((format(printf, 3, 4)));
+/* Report a note or a warning. */
+void context_note(const struct command_context *context, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+
+#endif

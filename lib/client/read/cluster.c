@@ -1,0 +1,126 @@
+#include "client/read/cluster.h"
+
+#include <tally/event.h>
+
+/* One attempt gets a quarter of this, which covers a node's search for effects. */
+enum { STOP_DRY_RUN_MS = 10000 };
+
+/* A node can decode every query that it supports, so TALLY_E_MALFORMED means an older node. */
+static enum tally_err unheard(enum tally_err err, struct tally_diag *diag)
+{
+    if (err != TALLY_E_MALFORMED) return err;
+    tally_diag_set(diag, "the node runs an older tallyd that does not support this query; "
+                         "upgrade the node, or use the tally of the same release");
+    return TALLY_E_LEVEL;
+}
+
+static enum tally_err check(struct tally_client *client, const struct tally_check_query *query,
+                            const struct tally_check_result **ret_result,
+                            struct tally_diag *diag)
+{
+    return unheard(tally_client_check(client, query, ret_result, diag), diag);
+}
+
+static enum tally_err live(struct tally_client *client, const struct tally_live_query *query,
+                           const struct tally_live_result **ret_result, struct tally_diag *diag)
+{
+    return unheard(tally_client_live(client, query, ret_result, diag), diag);
+}
+
+static enum tally_err approvals(struct tally_client *client,
+                                const struct tally_approvals_query *query,
+                                const struct tally_approvals_result **ret_result,
+                                struct tally_diag *diag)
+{
+    return unheard(tally_client_approvals(client, query, ret_result, diag), diag);
+}
+
+const struct cluster_calls cluster_client_calls = {
+    .open = tally_client_open,
+    .close = tally_client_close,
+    .append = tally_client_append,
+    .prove = tally_client_prove,
+    .status = tally_client_status,
+    .subject = tally_client_subject,
+    .event = tally_client_get_event,
+    .log = tally_client_log,
+    .check = check,
+    .live = live,
+    .answer = client_answer,
+    .serving = tally_client_serving,
+    .approvals = approvals,
+    .ask = tally_client_ask,
+    .effects = tally_client_effects,
+    .free_result = tally_client_result_free,
+    .answer_cosigned = client_answer_cosigned,
+    .terms = client_terms,
+    .set_terms = client_set_terms,
+    .next_node = client_next_node,
+    .trust_memo = client_trust_memo,
+};
+
+struct client_terms cluster_terms(struct cluster cluster)
+{
+    return cluster.calls->terms != NULL ? cluster.calls->terms(cluster.client)
+                                        : (struct client_terms){.timeout_ms = UINT32_MAX};
+}
+
+void cluster_set_terms(struct cluster cluster, struct client_terms terms)
+{
+    if (cluster.calls->set_terms != NULL) cluster.calls->set_terms(cluster.client, terms);
+}
+
+struct trust_memo *cluster_trust_memo(struct cluster cluster)
+{
+    return cluster.calls->trust_memo != NULL && cluster.client != NULL
+               ? cluster.calls->trust_memo(cluster.client)
+               : NULL;
+}
+
+void cluster_next_node(struct cluster cluster)
+{
+    if (cluster.calls->next_node != NULL) cluster.calls->next_node(cluster.client);
+}
+
+enum tally_err cluster_level(struct cluster cluster, uint32_t *ret_level,
+                             struct tally_diag *diag)
+{
+    const struct tally_status_result *status = NULL;
+    const enum tally_err err = cluster.calls->status(cluster.client, &status, diag);
+
+    if (err != TALLY_OK) return err;
+    *ret_level = status->feature_level;
+    cluster.calls->free_result(status);
+    return TALLY_OK;
+}
+
+enum tally_err cluster_foresee(struct cluster cluster, struct bytes event, bool with_effects,
+                               const struct tally_ask_result **ret_result,
+                               struct tally_diag *diag)
+{
+    const struct client_terms terms = cluster_terms(cluster);
+
+    if (terms.timeout_ms > STOP_DRY_RUN_MS && tally_event_is_stop(event.data, event.size))
+        cluster_set_terms(cluster, (struct client_terms){STOP_DRY_RUN_MS, terms.fresh});
+    const enum tally_err err = (with_effects ? cluster.calls->effects : cluster.calls->ask)(
+        cluster.client, event.data, event.size, ret_result, diag);
+
+    cluster_set_terms(cluster, terms);
+    return err;
+}
+
+enum tally_err cluster_refused(const struct command_context *context, enum tally_err err,
+                               const struct tally_diag *diag)
+{
+    (void)context_fail(context, err, diag);
+    if (err == TALLY_E_UNKNOWN_KEY)
+        context_note(context,
+                     "the key must be enrolled first, either in the genesis event or with "
+                     "'tally key enrol'");
+    if (err == TALLY_E_WRONG_LEDGER)
+        context_note(
+            context,
+            "--cluster and --trust (or ledger_id in the event) refer to different ledgers");
+    if (err == TALLY_E_BUSY) context_note(context, "nothing was recorded; try again");
+    return err;
+}

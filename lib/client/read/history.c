@@ -1,0 +1,384 @@
+#include "client/read/history.h"
+
+#include <jansson.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "crypto/hash.h"
+#include "formats/event/json/event_describe.h"
+#include "formats/event/json/event_json.h"
+#include "formats/record/record.h"
+
+enum { PAGE = 500, FIRST_CAPACITY = 64 };
+
+struct reading {
+    struct arena *arena;
+    struct history *history;
+    uint32_t capacity;
+    history_visit *visit; /* if set, it receives the events instead of `history` */
+    void *context;
+};
+
+/* Returns the slot for the next event, growing the array if necessary. */
+static struct history_event *next_slot(struct reading *reading)
+{
+    struct history *history = reading->history;
+
+    if (history->count == reading->capacity) {
+        const uint32_t capacity =
+            reading->capacity == 0 ? FIRST_CAPACITY : 2 * reading->capacity;
+        struct history_event *events =
+            arena_zalloc(reading->arena, capacity, sizeof *history->events);
+
+        if (events == NULL) return NULL;
+        if (history->count > 0)
+            memcpy(events, history->events, history->count * sizeof *events);
+        history->events = events;
+        reading->capacity = capacity;
+    }
+    return &history->events[history->count];
+}
+
+/* Decodes a leaf. Returns TALLY_E_NOT_FOUND unless it is an allowed event. */
+static enum tally_err decode(const struct tally_bytes *leaf, struct arena *arena,
+                             struct history_event *ret_event, struct tally_diag *diag)
+{
+    const struct bytes bytes = arena_copy(arena, bytes_of(leaf->data, leaf->size));
+    struct record *record = arena_zalloc(arena, 1, sizeof *record);
+
+    if (bytes.data == NULL || record == NULL) return TALLY_E_NO_MEMORY;
+    enum tally_err err = record_decode(bytes, arena, record, diag);
+    if (err != TALLY_OK) return err;
+    if (record->kind != RECORD_EVENT || !record->event.decision.allowed) {
+        tally_diag_set(diag, "record %llu is not an allowed event",
+                       (unsigned long long)record->index);
+        return TALLY_E_NOT_FOUND;
+    }
+    ret_event->index = record->index;
+    ret_event->time_ms = record->time_ms;
+    return record_event(record, arena, &ret_event->event, diag);
+}
+
+static enum tally_err add(struct reading *reading, const struct tally_bytes *leaf,
+                          struct tally_diag *diag)
+{
+    struct history_event *slot = next_slot(reading);
+
+    if (slot == NULL) return TALLY_E_NO_MEMORY;
+    const enum tally_err err = decode(leaf, reading->arena, slot, diag);
+    if (err == TALLY_OK) reading->history->count++;
+    return err == TALLY_E_NOT_FOUND ? TALLY_OK : err;
+}
+
+static enum tally_err pass_on(struct reading *reading, const struct tally_bytes *leaf,
+                              struct tally_diag *diag)
+{
+    struct history_event event;
+
+    arena_reset(reading->arena, 0);
+    const enum tally_err err = decode(leaf, reading->arena, &event, diag);
+    if (err == TALLY_OK) return reading->visit(reading->context, &event);
+    return err == TALLY_E_NOT_FOUND ? TALLY_OK : err;
+}
+
+enum tally_err history_read(struct cluster cluster, const char *subject, uint32_t type,
+                            struct arena *arena, struct history *ret_history,
+                            struct tally_diag *diag)
+{
+    const struct tally_log_query query = {.subject = subject, .type = type};
+
+    return history_query(cluster, &query, arena, ret_history, diag);
+}
+
+static int compare_indexes(const void *a, const void *b)
+{
+    const uint64_t x = ((const struct history_event *)a)->index;
+    const uint64_t y = ((const struct history_event *)b)->index;
+
+    return x < y ? -1 : x > y;
+}
+
+enum tally_err history_read_types(struct cluster cluster, const char *subject,
+                                  const enum event_type *types, struct arena *arena,
+                                  struct history *ret_history, struct tally_diag *diag)
+{
+    enum tally_err err = TALLY_OK;
+
+    *ret_history = (struct history){0};
+    for (; *types != 0 && err == TALLY_OK; types++) {
+        struct history more;
+
+        err = history_read(cluster, subject, *types, arena, &more, diag);
+        if (err == TALLY_OK) err = history_join(ret_history, &more, arena);
+    }
+    if (err == TALLY_OK && ret_history->count > 1)
+        qsort(ret_history->events, ret_history->count, sizeof *ret_history->events,
+              compare_indexes);
+    return err;
+}
+
+static enum tally_err read_pages(struct cluster cluster, struct tally_log_query query,
+                                 struct reading *reading, struct tally_diag *diag)
+{
+    enum tally_err err = TALLY_OK;
+    bool is_end = false;
+
+    query.limit = PAGE;
+    while (err == TALLY_OK && !is_end) {
+        const struct tally_log_result *result = NULL;
+
+        err = cluster.calls->log(cluster.client, &query, &result, diag);
+        if (err != TALLY_OK) break;
+        for (size_t i = 0; i < result->records_count && err == TALLY_OK; i++)
+            err = (reading->visit != NULL ? pass_on : add)(reading, &result->records[i], diag);
+        is_end = result->next >= result->size || result->next <= query.from ||
+                 (query.to != 0 && result->next >= query.to);
+        query.from = result->next;
+        cluster.calls->free_result(result);
+    }
+    return err;
+}
+
+enum tally_err history_query(struct cluster cluster, const struct tally_log_query *query,
+                             struct arena *arena, struct history *ret_history,
+                             struct tally_diag *diag)
+{
+    *ret_history = (struct history){0};
+    return read_pages(cluster, *query,
+                      &(struct reading){.arena = arena, .history = ret_history}, diag);
+}
+
+enum tally_err history_scan(struct cluster cluster, history_visit *visit, void *context,
+                            struct tally_diag *diag)
+{
+    return history_scan_type(cluster, 0, visit, context, diag);
+}
+
+enum tally_err history_scan_type(struct cluster cluster, uint32_t type, history_visit *visit,
+                                 void *context, struct tally_diag *diag)
+{
+    return history_scan_query(cluster, &(struct tally_log_query){.type = type}, visit, context,
+                              diag);
+}
+
+enum tally_err history_scan_query(struct cluster cluster, const struct tally_log_query *query,
+                                  history_visit *visit, void *context, struct tally_diag *diag)
+{
+    struct reading reading = {.visit = visit, .context = context};
+    enum tally_err err = arena_open(0, &reading.arena);
+
+    if (err == TALLY_OK) err = read_pages(cluster, *query, &reading, diag);
+    arena_close(reading.arena);
+    return err;
+}
+
+enum tally_err history_event(struct cluster cluster, const struct tally_hash *event_hash,
+                             struct arena *arena, struct history_event *ret_event,
+                             struct tally_diag *diag)
+{
+    const struct tally_get_result *result = NULL;
+    enum tally_err err = cluster.calls->event(cluster.client, event_hash->bytes, &result, diag);
+
+    if (err != TALLY_OK) return err;
+    err = decode(&result->record, arena, ret_event, diag);
+    cluster.calls->free_result(result);
+    return err;
+}
+
+/* Fetches the time of a record and the number of records. */
+static enum tally_err read_time(struct cluster cluster, uint64_t index, struct arena *arena,
+                                uint64_t *ret_time_ms, uint64_t *ret_size,
+                                struct tally_diag *diag)
+{
+    const struct tally_log_query query = {.from = index, .limit = 1};
+    const struct tally_log_result *result = NULL;
+    struct record *record = arena_zalloc(arena, 1, sizeof *record);
+    enum tally_err err = record == NULL
+                             ? TALLY_E_NO_MEMORY
+                             : cluster.calls->log(cluster.client, &query, &result, diag);
+
+    if (err != TALLY_OK) return err;
+    if (result->records_count == 0)
+        err = TALLY_E_NOT_FOUND;
+    else
+        err = record_decode(bytes_of(result->records[0].data, result->records[0].size), arena,
+                            record, diag);
+    *ret_time_ms = record->time_ms;
+    *ret_size = result->size;
+    cluster.calls->free_result(result);
+    return err;
+}
+
+/* The search relies on record times never decreasing. */
+enum tally_err history_since(struct cluster cluster, uint64_t time_ms, struct arena *arena,
+                             uint64_t *ret_index, struct tally_diag *diag)
+{
+    uint64_t low = 0, count = 0, found_ms = 0, ignored = 0;
+    enum tally_err err = read_time(cluster, 0, arena, &found_ms, &count, diag);
+
+    for (uint64_t high = count; err == TALLY_OK && low < high;) {
+        const uint64_t middle = low + (high - low) / 2;
+
+        err = read_time(cluster, middle, arena, &found_ms, &ignored, diag);
+        if (found_ms < time_ms)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    if (err == TALLY_OK && low == count) err = TALLY_E_NOT_FOUND;
+    *ret_index = low;
+    return err;
+}
+
+enum tally_err history_join(struct history *history, const struct history *more,
+                            struct arena *arena)
+{
+    const uint32_t count = history->count + more->count;
+    struct history_event *events = arena_zalloc(arena, count, sizeof *events);
+
+    if (events == NULL) return TALLY_E_NO_MEMORY;
+    if (history->count > 0) memcpy(events, history->events, history->count * sizeof *events);
+    if (more->count > 0)
+        memcpy(events + history->count, more->events, more->count * sizeof *events);
+    *history = (struct history){.count = count, .events = events};
+    return TALLY_OK;
+}
+
+const struct history_event *history_find(const struct history *history,
+                                         const struct tally_hash *event_hash)
+{
+    for (uint32_t i = 0; i < history->count; i++)
+        if (hash_equal(&history->events[i].event.hash, event_hash)) return &history->events[i];
+    return NULL;
+}
+
+const struct history_event *history_newest(const struct history *history, enum event_type type)
+{
+    for (uint32_t i = history->count; i > 0; i--)
+        if (history->events[i - 1].event.type == type) return &history->events[i - 1];
+    return NULL;
+}
+
+const struct tally_hash *history_answered(const struct event *event)
+{
+    switch (event->type) {
+    case EVENT_PRINCIPAL_REINSTATED:
+        return &event->principal_reinstated.suspension;
+    case EVENT_DATASET_RELEASED:
+    case EVENT_VERSION_RELEASED:
+        return &event->bytes_changed.quarantine;
+    case EVENT_BREAKGLASS_CLOSED:
+    case EVENT_BREAKGLASS_REVIEWED:
+        return &event->breakglass.opening;
+    case EVENT_APPROVAL_REJECTED:
+    case EVENT_APPROVAL_WITHDRAWN:
+        return &event->transition.request;
+    case EVENT_ERASURE_EXECUTED:
+        return &event->erasure.event;
+    default:
+        return NULL;
+    }
+}
+
+bool history_is_answered(const struct history *history, const struct tally_hash *event_hash,
+                         enum event_type type)
+{
+    for (uint32_t i = 0; i < history->count; i++) {
+        const struct event *event = &history->events[i].event;
+        const struct tally_hash *answered = history_answered(event);
+
+        if (event->type == type && answered != NULL && hash_equal(answered, event_hash))
+            return true;
+    }
+    return false;
+}
+
+bool history_is_retracted(const struct history *history, const struct tally_hash *hash)
+{
+    for (uint32_t i = 0; i < history->count; i++) {
+        const struct event *event = &history->events[i].event;
+        const struct event_ref *ref = event_ref(event, REL_CORRECTS);
+
+        if (ref != NULL && hash_equal(&ref->event_hash, hash) &&
+            (event->type == EVENT_EVALUATION_RETRACTED ||
+             event->type == EVENT_ATTESTATION_RETRACTED))
+            return true;
+    }
+    return false;
+}
+
+struct json_t *history_payload(const struct event *event, struct arena *arena)
+{
+    char name[EVENT_PAYLOAD_NAME_SIZE];
+    struct bytes text = {0};
+    json_t *json = NULL, *payload = NULL;
+
+    if (event_json_encode(event->bytes, false, arena, &text, NULL) != TALLY_OK) return NULL;
+    json = json_loadb((const char *)text.data, text.size, 0, NULL);
+    payload = json_incref(json_object_get(json, event_payload_name(event->type, name)));
+    json_decref(json);
+    return payload;
+}
+
+enum tally_err history_policies(struct cluster cluster, struct arena *arena,
+                                struct history *ret_history, struct tally_diag *diag)
+{
+    enum tally_err err =
+        history_read(cluster, NULL, EVENT_POLICY_PUBLISHED, arena, ret_history, diag);
+    const struct history_event *first = ret_history->events;
+    struct history genesis;
+
+    if (err != TALLY_OK ||
+        (ret_history->count > 0 && first->event.policy_published.version == 1))
+        return err;
+    err = history_read(cluster, NULL, EVENT_LEDGER_GENESIS, arena, &genesis, diag);
+    if (err != TALLY_OK || genesis.count == 0) return err;
+    const struct bytes policy = genesis.events[0].event.genesis.policy;
+    struct history_event *all = arena_zalloc(arena, ret_history->count + 1, sizeof *all);
+
+    if (policy.size == 0) return TALLY_OK;
+    if (all == NULL) return TALLY_E_NO_MEMORY;
+    all[0] = (struct history_event){.index = 0, .time_ms = genesis.events[0].time_ms};
+    all[0].event.type = EVENT_POLICY_PUBLISHED;
+    all[0].event.policy_published.version = 1;
+    all[0].event.policy_published.policy = policy;
+    if (ret_history->count > 0)
+        memcpy(all + 1, ret_history->events, ret_history->count * sizeof *all);
+    ret_history->events = all;
+    ret_history->count++;
+    return TALLY_OK;
+}
+
+enum tally_err history_policy(struct cluster cluster, uint64_t version, struct arena *arena,
+                              struct history_policy *ret_policy, struct tally_diag *diag)
+{
+    struct history history;
+    enum tally_err err;
+
+    *ret_policy = (struct history_policy){0};
+    if (version == 0) return TALLY_OK;
+    err = history_policies(cluster, arena, &history, diag);
+    for (uint32_t i = 0; err == TALLY_OK && i < history.count; i++) {
+        const struct event *event = &history.events[i].event;
+
+        if (event->policy_published.version != version) continue;
+        ret_policy->is_any = true;
+        ret_policy->version = version;
+        policy_digest(event->policy_published.policy, &ret_policy->digest);
+        return policy_decode(event->policy_published.policy, arena, &ret_policy->policy, diag);
+    }
+    return err == TALLY_OK ? TALLY_E_NOT_FOUND : err;
+}
+
+enum tally_err history_policy_now(struct cluster cluster, struct arena *arena,
+                                  struct history_policy *ret_policy, struct tally_diag *diag)
+{
+    const struct tally_status_result *status = NULL;
+    uint64_t version;
+    const enum tally_err err = cluster.calls->status(cluster.client, &status, diag);
+
+    if (err != TALLY_OK) return err;
+    version = status->policy_version;
+    cluster.calls->free_result(status);
+    return history_policy(cluster, version, arena, ret_policy, diag);
+}
