@@ -16,10 +16,10 @@
 
 #include "base/assert.h"
 #include "base/os/clock.h"
-#include "cli/output.h"
 #include "crypto/sign.h"
 #include "ledger/ledger.h"
 #include "log/audit/audit.h"
+#include "output/output.h"
 #include "support/command/cli_run.h"
 #include "support/ledger/ledger_run.h"
 #include "support/ledger/log_dir.h"

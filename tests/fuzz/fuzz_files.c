@@ -8,11 +8,11 @@
 #include <unistd.h>
 
 #include "base/assert.h"
-#include "cli/pending.h"
 #include "crypto/hash.h"
 #include "crypto/keys/keyfile.h"
 #include "crypto/keys/public_file.h"
 #include "store/safety_file.h"
+#include "submit/pending.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

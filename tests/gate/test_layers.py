@@ -15,7 +15,7 @@ USES = ['#include "cli/cli.h"', '#include "cli/cli_help.h"', "struct cli;", 'con
 
 class CommandLineTest(unittest.TestCase):
     def test_reported_below_the_commands(self):
-        for name in ["server/tiles/service.c", "server/delivery/command.c", "submit/submit.h", "cli/out.h"]:
+        for name in ["server/tiles/service.c", "server/delivery/command.c", "submit/submit.h", "output/out.h"]:
             for line in USES:
                 self.assertTrue(command_line_fault(f"tools/tally/{name}", line), (name, line))
 
@@ -25,7 +25,7 @@ class CommandLineTest(unittest.TestCase):
                 self.assertIsNone(command_line_fault(f"tools/tally/{name}", line), (name, line))
 
     def test_output_is_allowed_everywhere(self):
-        for line in ['#include "cli/output.h"', "struct client_terms terms;", "context_fail(context, err, NULL);"]:
+        for line in ['#include "output/output.h"', "struct client_terms terms;", "context_fail(context, err, NULL);"]:
             self.assertIsNone(command_line_fault("tools/tally/submit/submit.c", line), line)
 
 

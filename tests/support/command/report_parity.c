@@ -1,5 +1,5 @@
-#include "support/command/report_parity.h"
 #include "report/impact.h"
+#include "support/command/report_parity.h"
 
 #include <ftw.h>
 #include <jansson.h>
@@ -13,9 +13,9 @@
 #include "base/os/file.h"
 #include "base/os/scratch.h"
 #include "cli/cli.h"
-#include "cli/out.h"
 #include "crypto/hash.h"
 #include "formats/event/event_types.h"
+#include "output/out.h"
 
 enum { LINE_SIZE = 4 * DISK_PATH_MAX, WORDS_MAX = 16, FILE_SIZE_MAX = 64 << 20, MOMENTS = 3 };
 

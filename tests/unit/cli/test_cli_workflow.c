@@ -7,11 +7,11 @@
 #include <sys/stat.h>
 
 #include "cli/cli.h"
-#include "cli/out.h"
 #include "command/workflow_command.h"
 #include "crypto/hash.h"
 #include "formats/record/record_json.h"
 #include "governance/rule_table/rules.h"
+#include "output/out.h"
 #include "support/check_main.h"
 #include "support/command/cli_people.h"
 #include "support/command/cli_run.h"

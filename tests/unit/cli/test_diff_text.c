@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/count.h"
 #include "base/text/visible.h"
-#include "cli/count.h"
 #include "query/diff_text.h"
 #include "support/check_main.h"
 

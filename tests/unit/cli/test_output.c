@@ -5,7 +5,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "cli/output.h"
+#include "output/output.h"
 #include "support/check_main.h"
 
 enum { PACKET_SIZE = 2 * OUTPUT_MESSAGE_SIZE };

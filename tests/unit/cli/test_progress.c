@@ -7,7 +7,7 @@
 #include <termios.h>
 #include <unistd.h>
 
-#include "cli/progress.h"
+#include "output/progress.h"
 #include "support/check_main.h"
 
 static int master;

@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "base/os/clock.h"
-#include "cli/out.h"
 #include "formats/event/level.h"
+#include "output/out.h"
 #include "query/deadlines.h"
 #include "support/check_main.h"
 #include "support/command/cli_fleet.h"

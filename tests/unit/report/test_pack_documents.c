@@ -11,8 +11,8 @@
 #include <unistd.h>
 
 #include "base/os/clock.h"
-#include "cli/out.h"
 #include "evidence/pack/pack_documents.h"
+#include "output/out.h"
 #include "support/check_main.h"
 #include "support/command/cli_fleet.h"
 #include "support/command/cli_people.h"

@@ -7,7 +7,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "cli/out.h"
+#include "output/out.h"
 #include "query/dossier.h"
 #include "support/check_main.h"
 #include "support/command/cli_fleet.h"

@@ -19,8 +19,8 @@
 #include <tally/err.h>
 #include <tally/workflow.h>
 
-#include "cli/count.h"
-#include "cli/output.h"
+#include "base/count.h"
+#include "output/output.h"
 
 enum {
     CLI_USAGE = 64, /* exit status of an invalid command line */

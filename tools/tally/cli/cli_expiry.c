@@ -1,7 +1,7 @@
 #include "cli/cli_expiry.h"
 
 #include "base/os/clock.h"
-#include "cli/expiring.h"
+#include "output/expiring.h"
 
 enum { INTERVAL_MS = 10 * 60 * 1000 };
 

@@ -6,8 +6,8 @@
 #ifndef COMMAND_OPTIONS_H
 #define COMMAND_OPTIONS_H
 
+#include "base/pool.h"
 #include "cli/cli.h"
-#include "cli/pool.h"
 #include "log/source/source.h"
 #include "submit/submit.h"
 

@@ -4,12 +4,12 @@
 #include <string.h>
 
 #include "artifact/file_list.h"
-#include "cli/out.h"
 #include "client/build/register/register_hosted.h"
 #include "client/read/history.h"
 #include "command/options.h"
 #include "explain/builtin_policies.h"
 #include "log/cluster.h"
+#include "output/out.h"
 #include "submit/recipe_file.h"
 
 /* Compiles a policy for the library, which has no YAML parser. */

@@ -6,10 +6,10 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "cli/out.h"
 #include "command/options.h"
 #include "command/submit_workflow.h"
 #include "formats/event/roles.h"
+#include "output/out.h"
 #include "submit/signers.h"
 
 enum { ROWS_MAX = 96, TEXTS_SIZE = 320 * 1024 };

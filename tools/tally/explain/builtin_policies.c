@@ -4,10 +4,10 @@
 #include <string.h>
 
 #include "base/bytes.h"
-#include "cli/count.h"
-#include "cli/out.h"
+#include "base/count.h"
 #include "crypto/hash.h"
 #include "governance/policy/policy_text.h"
+#include "output/out.h"
 
 /* The built-in policies. tools/CMakeLists.txt generates their table from the YAML files. */
 struct builtin_policy {

@@ -6,8 +6,6 @@
 
 #include "base/os/clock.h"
 #include "base/os/disk.h"
-#include "cli/out.h"
-#include "cli/pending.h"
 #include "crypto/keys/keyfile.h"
 #include "crypto/keys/public_file.h"
 #include "explain/policy_why.h"
@@ -16,6 +14,8 @@
 #include "formats/event/draft.h"
 #include "governance/rule_table/rules.h"
 #include "log/audit/audit.h"
+#include "output/out.h"
+#include "submit/pending.h"
 
 enum { FILE_SIZE_MAX = 4 * LIMIT_EVENT_SIZE }; /* as 'tally append' reads it */
 

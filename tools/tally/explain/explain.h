@@ -6,8 +6,8 @@
 #include <tally/effects.h>
 #include <tally/err.h>
 
-#include "cli/output.h"
 #include "log/mirror/mirror.h"
+#include "output/output.h"
 
 struct json_t;
 

@@ -2,9 +2,9 @@
 #ifndef EXPLAIN_POLICY_LOAD_H
 #define EXPLAIN_POLICY_LOAD_H
 
-#include "cli/output.h"
 #include "config/policy_cases.h"
 #include "config/policy_config.h"
+#include "output/output.h"
 
 /* The loaded files. Call policy_load_close() even after an error. */
 struct policy_load {

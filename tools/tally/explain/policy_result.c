@@ -6,10 +6,10 @@
 #include <string.h>
 
 #include "base/text/text.h"
-#include "cli/out.h"
 #include "client/build/report_path.h"
 #include "client/build/result_values.h"
 #include "formats/event/level.h"
+#include "output/out.h"
 
 enum { PATHS_SIZE_MAX = 16 * 1024 * 1024, HINT_SIZE = 3 * LIMIT_METRIC_NAME_SIZE };
 

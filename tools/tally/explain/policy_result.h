@@ -6,9 +6,9 @@
 #ifndef EXPLAIN_POLICY_RESULT_H
 #define EXPLAIN_POLICY_RESULT_H
 
-#include "cli/output.h"
 #include "client/command_context.h"
 #include "governance/policy/policy.h"
+#include "output/output.h"
 
 struct json_t;
 

@@ -3,10 +3,10 @@
 #include <jansson.h>
 #include <stdio.h>
 
-#include "cli/out.h"
 #include "explain/policy_load.h"
 #include "governance/policy/policy_monitor.h"
 #include "governance/policy/policy_text.h"
+#include "output/out.h"
 
 enum { LOCATION_SIZE = 512 };
 

@@ -5,9 +5,9 @@
 #ifndef EXPLAIN_POLICY_WHY_H
 #define EXPLAIN_POLICY_WHY_H
 
-#include "cli/output.h"
 #include "config/policy_config.h"
 #include "governance/policy/policy_decide.h"
+#include "output/output.h"
 
 struct json_t;
 

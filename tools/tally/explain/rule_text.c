@@ -3,7 +3,7 @@
 #include "governance/authority/person.h"
 
 #include "base/text/text.h"
-#include "cli/out.h"
+#include "output/out.h"
 
 /* ---- roles --------------------------------------------------------------------------- */
 

@@ -8,8 +8,8 @@
 #include <tally/client.h>
 #include <tally/err.h>
 
-#include "cli/output.h"
 #include "client/read/cluster.h"
+#include "output/output.h"
 
 enum { CLUSTER_TIMEOUT_S = 30 };
 

@@ -9,7 +9,7 @@
 
 #include <tally/client.h>
 
-#include "cli/output.h"
+#include "output/output.h"
 
 #define CONFIRM_NO_QUORUM "no leader confirmed with a quorum that the node is up to date"
 

@@ -3,8 +3,8 @@
 #include <jansson.h>
 #include <string.h>
 
-#include "cli/out.h"
 #include "client/read/history.h"
+#include "output/out.h"
 
 /* A recovery's record follows the records that it kept. */
 enum tally_err recoveries_add(json_t *list, uint64_t size, uint64_t time_ms)

@@ -3,9 +3,9 @@
 #include <jansson.h>
 #include <string.h>
 
-#include "cli/out.h"
 #include "client/read/history.h"
 #include "crypto/hash.h"
+#include "output/out.h"
 
 enum { ARENA_SIZE_MAX = 64 * 1024 * 1024 };
 

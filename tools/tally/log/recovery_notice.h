@@ -4,8 +4,8 @@
 #ifndef LOG_RECOVERY_NOTICE_H
 #define LOG_RECOVERY_NOTICE_H
 
-#include "cli/output.h"
 #include "client/read/cluster.h"
+#include "output/output.h"
 
 struct json_t;
 

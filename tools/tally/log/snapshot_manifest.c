@@ -6,8 +6,8 @@
 
 #include "base/os/disk.h"
 #include "base/os/file.h"
-#include "cli/out.h"
 #include "log/export_dir.h"
+#include "output/out.h"
 
 #define NAME "snapshot.json"
 

@@ -5,8 +5,8 @@
 #ifndef LOG_SNAPSHOT_MANIFEST_H
 #define LOG_SNAPSHOT_MANIFEST_H
 
-#include "cli/output.h"
 #include "formats/note/checkpoint.h"
+#include "output/output.h"
 
 struct json_t;
 

@@ -4,14 +4,14 @@
 #include <jansson.h>
 #include <string.h>
 
+#include "base/count.h"
 #include "base/os/clock.h"
 #include "base/text/duration.h"
-#include "cli/count.h"
-#include "cli/out.h"
 #include "client/gate/result.h"
 #include "crypto/hash.h"
 #include "formats/event/hosted.h"
 #include "governance/proof/status_members.h"
+#include "output/out.h"
 
 static const struct answer_extras no_extras;
 

@@ -7,7 +7,7 @@
 #include <tally/gate.h>
 
 #include "base/bytes.h"
-#include "cli/output.h"
+#include "output/output.h"
 
 struct json_t;
 

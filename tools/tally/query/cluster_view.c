@@ -4,9 +4,9 @@
 #include <time.h>
 
 #include "base/os/clock.h"
-#include "cli/out.h"
 #include "formats/event/level.h"
 #include "log/recovery_notice.h"
+#include "output/out.h"
 #include "query/restriction.h"
 
 enum { ASK_AGAIN_MS = 100 };

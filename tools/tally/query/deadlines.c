@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/out.h"
 #include "crypto/hash.h"
 #include "governance/eligibility/eligibility.h"
 #include "governance/state/duty.h"
@@ -12,6 +11,7 @@
 #include "governance/state/subject.h"
 #include "governance/state/terms.h"
 #include "log/cluster.h"
+#include "output/out.h"
 
 enum { ARENA_SIZE_MAX = 256 * 1024 * 1024, DAY_MS = 24 * 60 * 60 * 1000 };
 

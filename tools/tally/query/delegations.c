@@ -3,8 +3,8 @@
 #include <jansson.h>
 #include <string.h>
 
-#include "cli/out.h"
 #include "governance/authority/lapse.h"
+#include "output/out.h"
 
 enum { ARENA_SIZE_MAX = 256 * 1024 * 1024 };
 

@@ -4,8 +4,8 @@
 #ifndef QUERY_DELEGATIONS_H
 #define QUERY_DELEGATIONS_H
 
-#include "cli/output.h"
 #include "client/read/delegations_text.h"
+#include "output/output.h"
 
 struct entries;
 struct json_t;

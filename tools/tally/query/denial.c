@@ -4,13 +4,13 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cli/count.h"
-#include "cli/out.h"
+#include "base/count.h"
 #include "client/read/delegations_text.h"
 #include "governance/policy/policy_text.h"
 #include "governance/rule_table/rules.h"
 #include "governance/rules/subjects.h"
 #include "log/cluster.h"
+#include "output/out.h"
 
 enum { POLICIES_SIZE_MAX = 32 * 1024 * 1024 };
 

@@ -5,9 +5,9 @@
 #include <tally/client.h>
 
 #include "base/arena.h"
-#include "cli/output.h"
 #include "client/read/history.h"
 #include "formats/record/record.h"
+#include "output/output.h"
 
 struct json_t;
 

@@ -3,12 +3,12 @@
 #include <jansson.h>
 #include <string.h>
 
-#include "cli/out.h"
 #include "client/documents/documents_client.h"
 #include "client/read/history.h"
 #include "crypto/hash.h"
 #include "formats/event/prompts.h"
 #include "log/cluster.h"
+#include "output/out.h"
 #include "query/diff_prompts.h"
 #include "query/diff_side.h"
 #include "query/dossier.h"

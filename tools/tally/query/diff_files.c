@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "artifact/faults_internal.h"
-#include "cli/out.h"
 #include "crypto/hash.h"
+#include "output/out.h"
 #include "query/diff_side.h"
 #include "query/diff_text.h"
 

@@ -5,10 +5,10 @@
 #include <string.h>
 #include <sys/ioctl.h>
 
+#include "base/count.h"
 #include "base/text/text.h"
 #include "base/text/visible.h"
-#include "cli/count.h"
-#include "cli/out.h"
+#include "output/out.h"
 
 enum {
     LABEL_WIDTH = 11,

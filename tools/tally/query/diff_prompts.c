@@ -3,9 +3,9 @@
 #include <jansson.h>
 #include <string.h>
 
-#include "cli/out.h"
 #include "client/read/history.h"
 #include "formats/event/prompts.h"
+#include "output/out.h"
 
 static const struct event_artifact *artifact_of(const struct event *event)
 {

@@ -7,8 +7,8 @@
 
 #include "artifact/faults_internal.h"
 #include "artifact/weights/classify.h"
-#include "cli/out.h"
 #include "crypto/hash.h"
+#include "output/out.h"
 #include "query/diff_prompts.h"
 #include "query/diff_side.h"
 #include "query/diff_text.h"

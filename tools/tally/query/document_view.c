@@ -6,10 +6,10 @@
 
 #include "base/text/inert.h"
 #include "base/text/lines.h"
-#include "cli/out.h"
 #include "client/build/notes.h"
 #include "client/build/register/model_card.h"
 #include "client/read/names.h"
+#include "output/out.h"
 
 enum { COLUMNS_MAX = 100 }; /* characters of a text on one line */
 

@@ -4,12 +4,12 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cli/out.h"
 #include "client/read/history.h"
 #include "crypto/hash.h"
 #include "formats/event/event_types.h"
 #include "formats/event/event_values.h"
 #include "log/cluster.h"
+#include "output/out.h"
 #include "query/diff_prompts.h"
 #include "query/dossier_work.h"
 #include "query/request_licences.h"

@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cli/count.h"
+#include "base/count.h"
 #include "query/dossier.h"
 
 enum { LINE_SIZE = 512, PLACEHOLDERS_MIN = 3 };

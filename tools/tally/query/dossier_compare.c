@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/out.h"
+#include "output/out.h"
 #include "query/dossier_work.h"
 
 /* Formats a value as a string that the caller must free(). Returns NULL if memory runs out. */

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/out.h"
+#include "output/out.h"
 #include "query/dossier_work.h"
 
 enum { NAMES_MAX = 32, SETBACKS_MAX = 32 };

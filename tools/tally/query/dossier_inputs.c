@@ -2,11 +2,11 @@
 #include <jansson.h>
 #include <string.h>
 
-#include "cli/count.h"
-#include "cli/out.h"
+#include "base/count.h"
 #include "crypto/hash.h"
 #include "formats/event/event_types.h"
 #include "governance/eligibility/provenance.h"
+#include "output/out.h"
 #include "query/dossier_work.h"
 
 enum { INPUTS_MAX = 512 };

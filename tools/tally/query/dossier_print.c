@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/text/text.h"
-#include "cli/out.h"
+#include "output/out.h"
 #include "query/document_view.h"
 #include "query/dossier.h"
 

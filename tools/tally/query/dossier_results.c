@@ -3,8 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cli/out.h"
 #include "crypto/hash.h"
+#include "output/out.h"
 #include "query/dossier_work.h"
 
 enum {

@@ -7,9 +7,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/out.h"
 #include "crypto/hash.h"
 #include "formats/event/event_types.h"
+#include "output/out.h"
 #include "query/dossier_work.h"
 
 enum { SUITES_MAX = 64, RUNS_MAX = 32, RECIPES_MAX = 16 };

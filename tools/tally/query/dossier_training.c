@@ -2,11 +2,11 @@
 #include <jansson.h>
 #include <string.h>
 
-#include "cli/count.h"
-#include "cli/out.h"
+#include "base/count.h"
 #include "client/documents/documents.h"
 #include "formats/event/erasure_index.h"
 #include "formats/event/event_types.h"
+#include "output/out.h"
 #include "query/dossier_work.h"
 
 enum { REPEATS_MAX = 16 };

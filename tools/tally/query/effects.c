@@ -2,7 +2,7 @@
 
 #include <jansson.h>
 
-#include "cli/out.h"
+#include "output/out.h"
 #include "query/answer.h"
 #include "query/serving_list.h"
 

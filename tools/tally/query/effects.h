@@ -4,7 +4,7 @@
 
 #include <tally/effects.h>
 
-#include "cli/output.h"
+#include "output/output.h"
 
 struct json_t;
 

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/limits.h"
-#include "cli/out.h"
+#include "output/out.h"
 
 struct reading {
     struct model_scope *scope;

@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "cli/pool.h"
+#include "base/pool.h"
 #include "formats/event/ledger_config.h"
 #include "log/cluster.h"
 #include "query/publication.h"

@@ -4,11 +4,11 @@
 #include <string.h>
 
 #include "base/os/clock.h"
-#include "cli/out.h"
 #include "explain/builtin_policies.h"
 #include "formats/event/event_types.h"
 #include "log/cluster.h"
 #include "log/recovery_notice.h"
+#include "output/out.h"
 #include "query/delegations.h"
 #include "query/serving_rows.h"
 

@@ -7,7 +7,7 @@
 
 #include <tally/eligibility.h>
 
-#include "cli/output.h"
+#include "output/output.h"
 
 struct json_t;
 

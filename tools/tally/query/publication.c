@@ -5,11 +5,11 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "cli/out.h"
 #include "formats/event/event.h"
 #include "formats/receipt/trust_file.h"
 #include "formats/record/record.h"
 #include "log/cluster.h"
+#include "output/out.h"
 
 /* The quorum of trust_file_policy(), or all voters if they are too few. */
 static uint32_t cosignatures_needed(uint32_t voters, uint32_t stolen_keys)

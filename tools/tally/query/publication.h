@@ -11,8 +11,8 @@
 #include <tally/client.h>
 #include <tally/err.h>
 
-#include "cli/output.h"
 #include "formats/event/ledger_config.h"
+#include "output/output.h"
 
 struct json_t;
 

@@ -4,8 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cli/out.h"
 #include "client/build/discussion.h"
+#include "output/out.h"
 #include "query/document_view.h"
 
 enum { TEXT_LINES_MAX = 40 };

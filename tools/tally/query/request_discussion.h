@@ -3,8 +3,8 @@
 #ifndef QUERY_REQUEST_DISCUSSION_H
 #define QUERY_REQUEST_DISCUSSION_H
 
-#include "cli/output.h"
 #include "client/read/cluster.h"
+#include "output/output.h"
 
 struct arena;
 struct json_t;

@@ -3,7 +3,7 @@
 #include <jansson.h>
 #include <string.h>
 
-#include "cli/out.h"
+#include "output/out.h"
 
 enum tally_err request_licences_add(const struct tally_approvals_result *result,
                                     json_t *dossier)

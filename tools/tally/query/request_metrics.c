@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/text/text.h"
-#include "cli/out.h"
+#include "output/out.h"
 
 static const char *given(const char *text)
 {

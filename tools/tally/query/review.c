@@ -5,11 +5,11 @@
 #include <string.h>
 
 #include "base/limits.h"
-#include "cli/out.h"
 #include "formats/event/event_types.h"
 #include "formats/event/level.h"
 #include "governance/eligibility/notice.h"
 #include "log/cluster.h"
+#include "output/out.h"
 #include "query/diff.h"
 #include "query/diff_print.h"
 #include "query/dossier.h"

@@ -3,11 +3,11 @@
 #include <jansson.h>
 #include <string.h>
 
-#include "cli/out.h"
 #include "client/build/discussion.h"
 #include "client/build/notes.h"
 #include "client/build/register/model_card.h"
 #include "client/read/names.h"
+#include "output/out.h"
 #include "query/document_view.h"
 #include "query/dossier.h"
 

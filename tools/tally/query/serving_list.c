@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "base/limits.h"
-#include "cli/out.h"
 #include "log/cluster.h"
+#include "output/out.h"
 #include "query/answer.h"
 
 enum tally_err serving_each(struct output *output, struct tally_client *client,

@@ -3,10 +3,10 @@
 #include <jansson.h>
 #include <string.h>
 
-#include "cli/out.h"
 #include "client/read/history.h"
 #include "governance/eligibility/mismatch.h"
 #include "log/cluster.h"
+#include "output/out.h"
 #include "query/serving_list.h"
 
 struct listing {

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/out.h"
+#include "output/out.h"
 #include "report/bundle.h"
 #include "report/lineage.h"
 #include "report/needs.h"

@@ -2,10 +2,10 @@
 
 #include <jansson.h>
 
-#include "cli/out.h"
 #include "governance/state/serving.h"
 #include "governance/state/stage.h"
 #include "governance/state/subject.h"
+#include "output/out.h"
 #include "query/serving_list.h"
 
 /* The keys with one prefix, without that prefix. */

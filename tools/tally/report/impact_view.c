@@ -2,8 +2,8 @@
 
 #include <jansson.h>
 
-#include "cli/out.h"
 #include "governance/state/subject.h"
+#include "output/out.h"
 #include "report/impact_serving.h"
 #include "report/report.h"
 

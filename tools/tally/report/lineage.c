@@ -2,8 +2,8 @@
 
 #include <jansson.h>
 
-#include "cli/out.h"
 #include "governance/rules/subjects.h"
+#include "output/out.h"
 
 bool lineage_has(const json_t *map, const char *key)
 {

@@ -4,9 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/count.h"
 #include "base/os/clock.h"
-#include "cli/count.h"
-#include "cli/out.h"
 #include "crypto/hash.h"
 #include "crypto/sign.h"
 #include "crypto/x509/authority.h"
@@ -14,6 +13,7 @@
 #include "formats/event/json/event_json.h"
 #include "governance/rule_table/rules.h"
 #include "log/recoveries.h"
+#include "output/out.h"
 
 enum { SIGNERS_SIZE = LIMIT_GENESIS_SIGNERS * 112, RULES_SIZE = 2048 };
 

@@ -13,9 +13,9 @@
 
 #include "base/arena.h"
 #include "base/limits.h"
-#include "cli/output.h"
 #include "client/read/history.h"
 #include "ledger/replay/replay.h"
+#include "output/output.h"
 #include "report/report_documents.h"
 #include "report/spool.h"
 

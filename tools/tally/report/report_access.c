@@ -2,9 +2,9 @@
 #include <jansson.h>
 #include <string.h>
 
-#include "cli/out.h"
 #include "client/read/delegations_text.h"
 #include "crypto/sign.h"
+#include "output/out.h"
 #include "query/delegations.h"
 #include "report/report.h"
 

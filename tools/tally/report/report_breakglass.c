@@ -3,8 +3,8 @@
 #include <jansson.h>
 #include <string.h>
 
-#include "cli/out.h"
 #include "crypto/hash.h"
+#include "output/out.h"
 #include "report/report.h"
 
 /* The emergencies are loaded one group at a time, so memory does not grow with their number. */

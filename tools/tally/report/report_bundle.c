@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "cli/out.h"
 #include "crypto/hash.h"
+#include "output/out.h"
 #include "report/bundle.h"
 #include "report/bundle_part.h"
 #include "report/bundle_shared.h"

@@ -2,7 +2,7 @@
 #include <jansson.h>
 #include <stdlib.h>
 
-#include "cli/out.h"
+#include "output/out.h"
 #include "report/impact_code.h"
 #include "report/impact_view.h"
 #include "report/lineage.h"

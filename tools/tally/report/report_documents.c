@@ -2,8 +2,8 @@
 
 #include <jansson.h>
 
-#include "cli/out.h"
 #include "crypto/hash.h"
+#include "output/out.h"
 #include "query/document_view.h"
 #include "report/report.h"
 

@@ -1,7 +1,7 @@
 /* Lists of events in an interval: changes, denied, exports, times. */
 #include <jansson.h>
 
-#include "cli/out.h"
+#include "output/out.h"
 #include "report/needs.h"
 #include "report/report.h"
 

@@ -2,10 +2,10 @@
 #include <jansson.h>
 #include <string.h>
 
-#include "cli/count.h"
-#include "cli/out.h"
+#include "base/count.h"
 #include "crypto/hash.h"
 #include "governance/eligibility/mismatch.h"
+#include "output/out.h"
 #include "report/serving.h"
 
 /* In report->maps: "endpoint root" -> the version that its newest observation claims. */

@@ -4,10 +4,10 @@
 
 #include "base/limits.h"
 #include "base/text/duration.h"
-#include "cli/out.h"
 #include "crypto/hash.h"
 #include "formats/event/level.h"
 #include "governance/state/governance.h"
+#include "output/out.h"
 #include "query/deadlines.h"
 #include "report/judgement.h"
 #include "report/needs.h"

@@ -3,10 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/out.h"
 #include "client/build/register/model_card.h"
 #include "log/audit/audit.h"
 #include "log/recoveries.h"
+#include "output/out.h"
 #include "query/document_view.h"
 #include "report/cell.h"
 #include "report/report.h"

@@ -7,8 +7,8 @@
 #include <jansson.h>
 #include <string.h>
 
-#include "cli/count.h"
-#include "cli/out.h"
+#include "base/count.h"
+#include "output/out.h"
 #include "report/needs.h"
 #include "report/report.h"
 

@@ -9,8 +9,8 @@
 #include <tally/verify.h>
 
 #include "base/bytes.h"
-#include "cli/output.h"
 #include "log/cluster.h"
+#include "output/output.h"
 
 /* The strings are borrowed until observer_close(). */
 struct observer_options {

@@ -5,8 +5,8 @@
 #include <tally/client.h>
 
 #include "base/arena.h"
-#include "cli/output.h"
 #include "formats/event/event.h"
+#include "output/output.h"
 
 struct json_t;
 

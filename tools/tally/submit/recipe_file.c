@@ -5,11 +5,11 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cli/count.h"
-#include "cli/out.h"
+#include "base/count.h"
 #include "client/build/defaults/find.h"
 #include "config/recipe_config.h"
 #include "formats/event/level.h"
+#include "output/out.h"
 
 static const struct event_field *field_of(const struct event_message *message, const char *name)
 {

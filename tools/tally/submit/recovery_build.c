@@ -2,7 +2,6 @@
 
 #include <string.h>
 
-#include "cli/out.h"
 #include "crypto/hash.h"
 #include "formats/event/member_line.h"
 #include "formats/receipt/config_proof.h"
@@ -10,6 +9,7 @@
 #include "formats/record/genesis.h"
 #include "formats/record/recovery_event.h"
 #include "log/audit/audit.h"
+#include "output/out.h"
 #include "query/publication.h"
 
 /* ---- reading the snapshot -------------------------------------------------------------- */

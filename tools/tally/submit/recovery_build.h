@@ -5,11 +5,11 @@
 #ifndef SUBMIT_RECOVERY_BUILD_H
 #define SUBMIT_RECOVERY_BUILD_H
 
-#include "cli/output.h"
-#include "cli/pending.h"
 #include "formats/record/recovered_genesis.h"
 #include "log/audit/new_trust.h"
 #include "log/source/source.h"
+#include "output/output.h"
+#include "submit/pending.h"
 
 struct replay_item;
 

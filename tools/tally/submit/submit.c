@@ -5,12 +5,12 @@
 
 #include "base/limits.h"
 #include "base/os/clock.h"
-#include "cli/out.h"
 #include "client/build/workflow_documents.h"
 #include "crypto/hash.h"
 #include "formats/event/draft.h"
 #include "formats/note/trust.h"
 #include "log/cluster.h"
+#include "output/out.h"
 #include "submit/submit_ask.h"
 #include "submit/submit_receipt.h"
 

@@ -20,10 +20,10 @@
 
 #include "base/arena.h"
 #include "base/os/disk.h"
-#include "cli/output.h"
-#include "cli/pending.h"
 #include "crypto/keys/keyfile.h"
 #include "log/cluster.h"
+#include "output/output.h"
+#include "submit/pending.h"
 
 struct json_t;
 struct workflow_run;

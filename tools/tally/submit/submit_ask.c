@@ -3,8 +3,8 @@
 #include <jansson.h>
 #include <string.h>
 
-#include "cli/out.h"
 #include "log/cluster.h"
+#include "output/out.h"
 #include "query/denial.h"
 #include "query/effects.h"
 #include "submit/preview.h"

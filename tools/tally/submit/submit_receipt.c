@@ -7,12 +7,12 @@
 
 #include "base/limits.h"
 #include "base/os/file.h"
-#include "cli/out.h"
 #include "client/build/erase.h"
 #include "client/receipt_renew.h"
 #include "client/terms.h"
 #include "formats/receipt/receipt.h"
 #include "log/cluster.h"
+#include "output/out.h"
 #include "query/denial.h"
 #include "submit/receipt_file.h"
 #include "submit/submit_ask.h"

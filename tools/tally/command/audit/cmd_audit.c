@@ -2,7 +2,6 @@
  * node. */
 #include <jansson.h>
 
-#include "cli/out.h"
 #include "command/commands.h"
 #include "command/options.h"
 #include "command/snapshot/server_state.h"
@@ -11,6 +10,7 @@
 #include "log/audit/reconcile.h"
 #include "log/mirror/mirror.h"
 #include "log/recoveries.h"
+#include "output/out.h"
 
 /* The facts that the output needs in addition to the audit's result. */
 struct seen {

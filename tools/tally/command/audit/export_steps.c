@@ -3,10 +3,10 @@
 #include <jansson.h>
 #include <unistd.h>
 
-#include "cli/out.h"
 #include "command/options.h"
 #include "log/export/export_fork.h"
 #include "log/recoveries.h"
+#include "output/out.h"
 
 /* Returns the number of records that the directory had before. */
 static uint64_t resumed(const struct export_job *job)

@@ -5,10 +5,10 @@
 #include <string.h>
 
 #include "base/os/disk.h"
-#include "cli/out.h"
 #include "command/options.h"
 #include "formats/event/level.h"
 #include "log/cluster.h"
+#include "output/out.h"
 #include "query/publication.h"
 #include "submit/submit_receipt.h"
 #include "wire/wire.h"

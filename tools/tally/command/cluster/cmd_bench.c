@@ -6,13 +6,13 @@
 
 #include "base/limits.h"
 #include "base/os/clock.h"
-#include "cli/out.h"
 #include "command/cluster/bench.h"
 #include "command/commands.h"
 #include "command/options.h"
 #include "crypto/hash.h"
 #include "formats/event/draft.h"
 #include "log/cluster.h"
+#include "output/out.h"
 
 enum {
     ARENA_SIZE_MAX = 16 * 1024 * 1024,

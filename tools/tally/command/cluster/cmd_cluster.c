@@ -2,11 +2,11 @@
  * the state of each node. */
 #include <string.h>
 
-#include "cli/out.h"
 #include "command/cluster/watch.h"
 #include "command/commands.h"
 #include "command/options.h"
 #include "log/recovery_notice.h"
+#include "output/out.h"
 #include "query/cluster_view.h"
 #include "query/restriction.h"
 

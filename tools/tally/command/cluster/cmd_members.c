@@ -2,13 +2,13 @@
 #include <jansson.h>
 #include <string.h>
 
-#include "cli/out.h"
 #include "command/cluster/change.h"
 #include "command/commands.h"
 #include "command/options.h"
 #include "crypto/keys/keyfile.h"
 #include "formats/event/level.h"
 #include "formats/event/member_line.h"
+#include "output/out.h"
 #include "query/publication.h"
 #include "query/restriction.h"
 

@@ -2,11 +2,11 @@
 #include <jansson.h>
 #include <string.h>
 
-#include "cli/out.h"
 #include "command/cluster/change.h"
 #include "command/commands.h"
 #include "command/options.h"
 #include "formats/event/level.h"
+#include "output/out.h"
 #include "wire/wire.h"
 
 /* Replaces `url` with the value of `option`, or else its host with --address. */

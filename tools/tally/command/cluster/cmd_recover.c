@@ -8,7 +8,6 @@
 #include "base/os/disk.h"
 #include "base/os/file.h"
 #include "base/text/text.h"
-#include "cli/out.h"
 #include "command/cluster/recover_steps.h"
 #include "command/commands.h"
 #include "command/options.h"
@@ -17,6 +16,7 @@
 #include "formats/event/member_line.h"
 #include "log/audit/audit.h"
 #include "log/snapshot_manifest.h"
+#include "output/out.h"
 #include "submit/recovery_build.h"
 #include "submit/signers.h"
 

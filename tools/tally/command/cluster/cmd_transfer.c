@@ -1,11 +1,11 @@
 /* `tally cluster transfer`: hands leadership to another member. */
 #include <jansson.h>
 
-#include "cli/out.h"
 #include "command/commands.h"
 #include "command/options.h"
 #include "crypto/keys/keyfile.h"
 #include "log/cluster.h"
+#include "output/out.h"
 #include "submit/members.h"
 
 enum { TRANSFER_S = 30, ONE_MS = 2000, TRANSFER_ARENA_SIZE = 1024 * 1024 };

@@ -3,12 +3,12 @@
 #include <jansson.h>
 #include <string.h>
 
-#include "cli/out.h"
 #include "command/commands.h"
 #include "command/options.h"
 #include "formats/event/level.h"
 #include "governance/eligibility/same.h"
 #include "log/cluster.h"
+#include "output/out.h"
 #include "query/effects.h"
 #include "query/serving_list.h"
 #include "submit/members.h"

@@ -2,7 +2,7 @@
 
 #include <jansson.h>
 
-#include "cli/out.h"
+#include "output/out.h"
 #include "query/publication.h"
 
 enum { LOSSES_MAX = NEW_TRUST_LOSSES_MAX + 3 };

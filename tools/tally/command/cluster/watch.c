@@ -11,8 +11,8 @@
 #include <unistd.h>
 
 #include "base/os/clock.h"
-#include "cli/out.h"
 #include "command/options.h"
+#include "output/out.h"
 
 enum { PERIOD_MS = 1000 };
 

@@ -4,12 +4,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/out.h"
 #include "client/documents/documents_client.h"
 #include "command/commands.h"
 #include "command/options.h"
 #include "log/audit/audit.h"
 #include "log/audit/reconcile.h"
+#include "output/out.h"
 
 static enum tally_err print_json(struct cli *cli, const struct documents *store, json_t *object)
 {

@@ -5,10 +5,10 @@
 
 #include "base/limits.h"
 #include "base/os/file.h"
-#include "cli/out.h"
 #include "command/commands.h"
 #include "formats/note/trust.h"
 #include "log/audit/reconcile.h"
+#include "output/out.h"
 
 /* Opens the store. The trust file supplies the ledger's id, which selects the default store. */
 static enum tally_err open_store(struct cli *cli, struct arena *arena,

@@ -6,8 +6,6 @@
 
 #include "artifact/manifest.h"
 #include "base/os/file.h"
-#include "cli/attest_text.h"
-#include "cli/out.h"
 #include "client/build/register/folder.h"
 #include "client/build/workflow_documents.h"
 #include "command/commands.h"
@@ -16,6 +14,8 @@
 #include "crypto/x509/pem.h"
 #include "formats/event/event_types.h"
 #include "log/cluster.h"
+#include "output/attest_text.h"
+#include "output/out.h"
 #include "submit/signers.h"
 
 /* The verifier's name in the record also shows whether the files were compared. */

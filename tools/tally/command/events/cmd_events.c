@@ -5,12 +5,12 @@
 #include <string.h>
 
 #include "base/arena.h"
-#include "cli/out.h"
 #include "command/commands.h"
 #include "command/workflow_table.h"
 #include "formats/event/event.h"
 #include "formats/event/json/event_describe.h"
 #include "formats/event/roles.h"
+#include "output/out.h"
 
 enum { ARENA_SIZE_MAX = 4 * 1024 * 1024, WHO_SIZE = 256 };
 

@@ -5,13 +5,13 @@
 #include "base/limits.h"
 #include "base/os/clock.h"
 #include "base/os/disk.h"
-#include "cli/out.h"
 #include "client/recorder/outbox.h"
 #include "command/commands.h"
 #include "command/options.h"
 #include "formats/event/event_types.h"
 #include "formats/record/batch.h"
 #include "log/cluster.h"
+#include "output/out.h"
 
 /* Accumulates the events that were listed or sent. */
 struct shown {

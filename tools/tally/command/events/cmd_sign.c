@@ -1,11 +1,11 @@
 #include <jansson.h>
 
-#include "cli/out.h"
-#include "cli/pending.h"
 #include "command/commands.h"
 #include "command/options.h"
 #include "crypto/keys/keyfile.h"
+#include "output/out.h"
 #include "query/effects.h"
+#include "submit/pending.h"
 #include "submit/preview.h"
 #include "submit/recovery_build.h"
 #include "submit/submit.h"

@@ -1,13 +1,13 @@
 /* The command 'tally diff', which shows how two registered versions differ. */
 #include <jansson.h>
 
-#include "cli/out.h"
 #include "client/build/workflow.h"
 #include "client/documents/documents_client.h"
 #include "command/commands.h"
 #include "command/options.h"
 #include "crypto/keys/keyfile.h"
 #include "log/cluster.h"
+#include "output/out.h"
 #include "query/diff.h"
 #include "query/diff_print.h"
 #include "query/dossier_print.h"

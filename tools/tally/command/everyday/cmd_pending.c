@@ -4,7 +4,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cli/out.h"
 #include "client/build/workflow.h"
 #include "client/documents/documents_client.h"
 #include "command/commands.h"
@@ -13,6 +12,7 @@
 #include "crypto/keys/keyfile.h"
 #include "formats/event/event_types.h"
 #include "log/cluster.h"
+#include "output/out.h"
 #include "query/review.h"
 
 /* Determines the principal from --key or --principal. */

@@ -5,7 +5,6 @@
 
 #include "base/limits.h"
 #include "base/os/disk.h"
-#include "cli/out.h"
 #include "command/commands.h"
 #include "command/everyday/record_reader.h"
 #include "command/options.h"
@@ -13,6 +12,7 @@
 #include "formats/record/record.h"
 #include "log/confirm.h"
 #include "log/recoveries.h"
+#include "output/out.h"
 #include "query/answer.h"
 
 enum {

@@ -5,7 +5,6 @@
 
 #include "artifact/weights.h"
 #include "base/text/text.h"
-#include "cli/out.h"
 #include "client/build/workflow.h"
 #include "command/commands.h"
 #include "command/everyday/question.h"
@@ -13,6 +12,7 @@
 #include "crypto/keys/keyfile.h"
 #include "log/cluster.h"
 #include "log/recovery_notice.h"
+#include "output/out.h"
 #include "query/answer.h"
 #include "query/delegations.h"
 #include "query/overview.h"

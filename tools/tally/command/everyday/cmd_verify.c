@@ -6,8 +6,6 @@
 #include "base/os/clock.h"
 #include "base/os/disk.h"
 #include "base/text/duration.h"
-#include "cli/folder_differences.h"
-#include "cli/out.h"
 #include "client/build/register/folder.h"
 #include "command/commands.h"
 #include "command/everyday/question.h"
@@ -19,6 +17,8 @@
 #include "formats/receipt/receipt.h"
 #include "formats/record/record.h"
 #include "log/export/fork_report.h"
+#include "output/folder_differences.h"
+#include "output/out.h"
 #include "query/answer.h"
 
 enum { ARENA_SIZE_MAX = 8 * 1024 * 1024, MAX_AGE_MS = 24 * 3600 * 1000 };

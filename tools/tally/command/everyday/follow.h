@@ -1,12 +1,12 @@
 /* follow - The loop of 'tally check --watch' and 'tally exec': a check, and then a watch
- * of its yes. While it is open, printing never waits for a reader (cli/relay.h). */
+ * of its yes. While it is open, printing never waits for a reader (output/relay.h). */
 #ifndef EVERYDAY_FOLLOW_H
 #define EVERYDAY_FOLLOW_H
 
 #include <tally/watch.h>
 
-#include "cli/relay.h"
 #include "command/everyday/check.h"
+#include "output/relay.h"
 
 /* It contains pointers into itself, so it must not be copied. */
 struct follow {

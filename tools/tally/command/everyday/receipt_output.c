@@ -3,8 +3,8 @@
 #include <jansson.h>
 #include <string.h>
 
-#include "cli/out.h"
 #include "crypto/webauthn.h"
+#include "output/out.h"
 
 enum { TEXT_SIZE = 2048 };
 

@@ -1,12 +1,12 @@
 #include "command/everyday/record_reader.h"
 
-#include "cli/out.h"
 #include "command/options.h"
 #include "formats/event/event_types.h"
 #include "formats/record/record.h"
 #include "formats/record/record_json.h"
 #include "governance/rule_table/rules.h"
 #include "log/confirm.h"
+#include "output/out.h"
 
 enum { TEXT_SIZE = 2048 };
 

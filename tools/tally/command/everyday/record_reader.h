@@ -4,8 +4,8 @@
 #ifndef EVERYDAY_RECORD_READER_H
 #define EVERYDAY_RECORD_READER_H
 
+#include "base/pool.h"
 #include "cli/cli.h"
-#include "cli/pool.h"
 #include "query/denial.h"
 
 enum { RECORD_READER_ARENA_SIZE = 32 * 1024 * 1024 }; /* in bytes */

@@ -4,8 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cli/out.h"
 #include "client/build/measured_run.h"
+#include "output/out.h"
 #include "query/diff_print.h"
 #include "query/document_view.h"
 #include "query/dossier_print.h"

@@ -6,11 +6,11 @@
 #include "base/text/text.h"
 #include "cli/cli_help.h"
 #include "cli/cli_markdown.h"
-#include "cli/out.h"
 #include "command/commands.h"
 #include "command/workflow_table.h"
 #include "explain/policy_load.h"
 #include "governance/rule_table/rules.h"
+#include "output/out.h"
 
 enum { LINE_SIZE = 1024 };
 

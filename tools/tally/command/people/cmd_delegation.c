@@ -2,12 +2,12 @@
 #include <jansson.h>
 
 #include "base/os/clock.h"
-#include "cli/out.h"
 #include "client/build/workflow.h"
 #include "client/read/delegations_text.h"
 #include "command/commands.h"
 #include "command/options.h"
 #include "log/cluster.h"
+#include "output/out.h"
 
 enum { ARENA_SIZE_MAX = 256 * 1024 * 1024 };
 

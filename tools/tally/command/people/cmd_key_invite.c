@@ -2,11 +2,11 @@
 #include <jansson.h>
 #include <string.h>
 
-#include "cli/out.h"
 #include "client/build/workflow.h"
 #include "command/commands.h"
 #include "crypto/keys/keyfile.h"
 #include "crypto/keys/public_file.h"
+#include "output/out.h"
 #include "wire/http/url.h"
 
 /* ---- key invite ---------------------------------------------------------------------- */

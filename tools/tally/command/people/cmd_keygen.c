@@ -9,13 +9,13 @@
 
 #include "base/os/disk.h"
 #include "base/os/file.h"
-#include "cli/out.h"
 #include "command/commands.h"
 #include "crypto/keys/key_source.h"
 #include "crypto/keys/keyfile.h"
 #include "crypto/keys/passphrase.h"
 #include "crypto/keys/ssh_agent.h"
 #include "crypto/secret.h"
+#include "output/out.h"
 
 enum { SSH_FILE_SIZE_MAX = 16 * 1024 };
 

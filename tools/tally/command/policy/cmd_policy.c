@@ -4,10 +4,10 @@
 
 #include "base/os/file.h"
 #include "base/text/duration.h"
-#include "cli/out.h"
 #include "command/commands.h"
 #include "explain/policy_load.h"
 #include "governance/policy/policy_monitor.h"
+#include "output/out.h"
 
 /* ---- compile ------------------------------------------------------------------------- */
 

@@ -4,12 +4,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/out.h"
 #include "command/commands.h"
 #include "explain/policy_load.h"
 #include "explain/policy_result.h"
 #include "governance/policy/policy_survey.h"
 #include "governance/policy/policy_text.h"
+#include "output/out.h"
 
 enum { TEXT_SIZE = 2048, WHERE_SIZE = 256 };
 

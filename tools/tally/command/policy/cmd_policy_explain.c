@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/out.h"
 #include "command/commands.h"
 #include "command/options.h"
 #include "explain/explain.h"
@@ -12,6 +11,7 @@
 #include "explain/policy_why.h"
 #include "log/audit/audit.h"
 #include "log/source/source.h"
+#include "output/out.h"
 #include "query/effects.h"
 
 /* ---- cases --------------------------------------------------------------------------- */

@@ -6,7 +6,6 @@
 #include "base/os/clock.h"
 #include "base/os/disk.h"
 #include "base/text/duration.h"
-#include "cli/out.h"
 #include "command/commands.h"
 #include "command/options.h"
 #include "command/readers/reader_folder.h"
@@ -14,6 +13,7 @@
 #include "command/readers/recorded.h"
 #include "config/node_config_readers.h"
 #include "crypto/x509/authority.h"
+#include "output/out.h"
 
 enum { SERIAL_SIZE = 17, DAY_S = 24 * 60 * 60, VALID_DAYS_MAX = 36500 };
 

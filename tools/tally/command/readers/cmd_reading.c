@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "base/text/text.h"
-#include "cli/out.h"
 #include "command/commands.h"
 #include "command/options.h"
 #include "command/readers/reader_folder.h"
@@ -15,6 +14,7 @@
 #include "formats/event/event_types.h"
 #include "formats/event/json/message_json.h"
 #include "formats/event/level.h"
+#include "output/out.h"
 #include "submit/members.h"
 #include "submit/signers.h"
 #include "submit/submit_receipt.h"

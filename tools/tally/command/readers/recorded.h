@@ -4,10 +4,10 @@
 #ifndef READERS_RECORDED_H
 #define READERS_RECORDED_H
 
-#include "cli/output.h"
 #include "client/read/history.h"
 #include "command/readers/reader_folder.h"
 #include "log/cluster.h"
+#include "output/output.h"
 
 enum { RECORDED_TIMEOUT_S = 5 }; /* for commands that also work without the ledger */
 

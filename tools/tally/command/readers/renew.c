@@ -9,11 +9,11 @@
 #include "base/os/clock.h"
 #include "base/os/disk.h"
 #include "base/os/file.h"
-#include "cli/out.h"
 #include "command/commands.h"
 #include "command/readers/reader_folder.h"
 #include "command/readers/recorded.h"
 #include "crypto/secret.h"
+#include "output/out.h"
 
 enum {
     DAY_S = 24 * 60 * 60,

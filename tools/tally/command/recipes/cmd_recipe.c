@@ -3,13 +3,13 @@
 #include <string.h>
 
 #include "base/os/clock.h"
-#include "cli/out.h"
 #include "client/build/workflow.h"
 #include "client/read/history.h"
 #include "command/commands.h"
 #include "command/options.h"
 #include "crypto/hash.h"
 #include "log/cluster.h"
+#include "output/out.h"
 
 enum { ARENA_SIZE_MAX = 256 * 1024 * 1024 };
 

@@ -2,8 +2,8 @@
 
 #include "artifact/manifest.h"
 #include "artifact/weights.h"
-#include "cli/out.h"
 #include "command/commands.h"
+#include "output/out.h"
 
 static json_t *json_files(const struct tally_manifest *manifest)
 {

@@ -2,11 +2,11 @@
 
 #include "artifact/kind.h"
 #include "base/arena.h"
-#include "cli/adapter_print.h"
-#include "cli/out.h"
 #include "client/build/register/adapter_text.h"
 #include "client/build/register/folder.h"
 #include "command/commands.h"
+#include "output/adapter_print.h"
+#include "output/out.h"
 
 static enum tally_err show(struct cli *cli, const struct tally_manifest *manifest,
                            struct arena *arena)

@@ -7,11 +7,11 @@
 #include <unistd.h>
 
 #include "base/assert.h"
-#include "cli/out.h"
 #include "command/commands.h"
 #include "command/options.h"
 #include "command/reports/report_options.h"
 #include "log/mirror/mirror.h"
+#include "output/out.h"
 #include "report/report_pass.h"
 
 /* ---- the pass ---- */

@@ -2,8 +2,8 @@
 
 #include <jansson.h>
 
+#include "base/count.h"
 #include "base/text/duration.h"
-#include "cli/count.h"
 #include "client/build/workflow.h"
 #include "formats/event/event_types.h"
 #include "report/moment.h"

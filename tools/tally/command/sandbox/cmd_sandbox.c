@@ -8,11 +8,11 @@
 
 #include "base/os/file.h"
 #include "base/text/text.h"
-#include "cli/out.h"
 #include "command/commands.h"
 #include "command/sandbox/sandbox_node.h"
 #include "command/sandbox/sandbox_samples.h"
 #include "command/sandbox/sandbox_server.h"
+#include "output/out.h"
 
 #define NEXT                                                                                   \
     "tally register --key=alice --model=" SANDBOX_MODEL                                        \

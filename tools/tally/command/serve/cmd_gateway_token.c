@@ -1,10 +1,10 @@
 /* `tally gateway token`: creates or revokes a bearer token. */
 #include <jansson.h>
 
-#include "cli/out.h"
 #include "command/commands.h"
 #include "crypto/secret.h"
 #include "crypto/sign.h"
+#include "output/out.h"
 #include "server/api/tokens.h"
 
 static enum tally_err revoke_token(struct cli *cli)

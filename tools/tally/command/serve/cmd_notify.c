@@ -4,10 +4,10 @@
 #include <string.h>
 
 #include "base/text/text.h"
-#include "cli/out.h"
 #include "command/commands.h"
 #include "command/options.h"
 #include "log/audit/audit.h"
+#include "output/out.h"
 #include "server/notify/send_test.h"
 #include "server/serve/server.h"
 

@@ -1,8 +1,8 @@
 /* `tally serve`: serves the console, the API, documents, tiles and notifications. */
 #include <jansson.h>
 
-#include "cli/out.h"
 #include "command/commands.h"
+#include "output/out.h"
 #include "server/notify/send_test.h"
 #include "server/serve/config.h"
 #include "server/serve/server.h"

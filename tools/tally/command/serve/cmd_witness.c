@@ -2,11 +2,11 @@
 #include <inttypes.h>
 #include <jansson.h>
 
-#include "cli/out.h"
 #include "command/commands.h"
 #include "command/options.h"
 #include "command/serve/server_options.h"
 #include "log/audit/audit.h"
+#include "output/out.h"
 #include "server/witness/recovery.h"
 #include "server/witness/service.h"
 #include "server/witness/witness.h"

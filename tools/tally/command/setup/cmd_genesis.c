@@ -4,7 +4,6 @@
 #include "base/os/clock.h"
 #include "base/os/disk.h"
 #include "base/os/file.h"
-#include "cli/out.h"
 #include "command/commands.h"
 #include "command/setup/requirement.h"
 #include "config/config.h"
@@ -12,6 +11,7 @@
 #include "crypto/keys/keyfile.h"
 #include "formats/note/trust.h"
 #include "formats/record/genesis.h"
+#include "output/out.h"
 #include "query/publication.h"
 #include "submit/genesis_build.h"
 

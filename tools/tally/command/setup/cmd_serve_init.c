@@ -4,11 +4,11 @@
 
 #include "base/os/disk.h"
 #include "base/text/text.h"
-#include "cli/out.h"
 #include "command/commands.h"
 #include "command/readers/reader_folder.h"
 #include "command/setup/server_files.h"
 #include "formats/receipt/trust_chain.h"
+#include "output/out.h"
 #include "wire/wire.h"
 
 static enum tally_err read_ledger(struct cli *cli, struct arena *arena,

@@ -5,7 +5,6 @@
 
 #include "base/os/disk.h"
 #include "base/os/file.h"
-#include "cli/out.h"
 #include "command/commands.h"
 #include "command/options.h"
 #include "command/setup/requirement.h"
@@ -13,6 +12,7 @@
 #include "formats/receipt/trust_file.h"
 #include "log/audit/audit.h"
 #include "log/audit/new_trust.h"
+#include "output/out.h"
 
 /* The members and root keys as of the most recently replayed record. */
 struct renewal {

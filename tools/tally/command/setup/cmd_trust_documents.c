@@ -2,10 +2,10 @@
 #include <jansson.h>
 
 #include "base/os/file.h"
-#include "cli/out.h"
 #include "client/documents/documents_client.h"
 #include "command/commands.h"
 #include "formats/note/trust_edit.h"
+#include "output/out.h"
 
 static enum tally_err change(const char *path, const char *url, struct arena *arena,
                              struct tally_diag *diag)

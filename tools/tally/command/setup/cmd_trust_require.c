@@ -3,11 +3,11 @@
 
 #include "base/os/disk.h"
 #include "base/os/file.h"
-#include "cli/out.h"
 #include "command/commands.h"
 #include "command/setup/requirement.h"
 #include "formats/note/trust_edit.h"
 #include "formats/receipt/trust_chain.h"
+#include "output/out.h"
 
 static enum tally_err print(struct cli *cli, const char *path, bool added)
 {

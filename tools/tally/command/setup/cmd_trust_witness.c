@@ -4,11 +4,11 @@
 
 #include "base/os/disk.h"
 #include "base/os/file.h"
-#include "cli/out.h"
 #include "command/commands.h"
 #include "command/setup/requirement.h"
 #include "formats/note/trust_edit.h"
 #include "formats/receipt/trust_chain.h"
+#include "output/out.h"
 #include "wire/http/url.h"
 
 enum { WORDS_MAX = 4 }; /* witness NAME KEY URL */

@@ -1,7 +1,7 @@
 #include "command/setup/requirement.h"
 
-#include "cli/out.h"
 #include "formats/event/level.h"
+#include "output/out.h"
 
 void requirement_print(struct output *output, bool required, uint32_t level)
 {

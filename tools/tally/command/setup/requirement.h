@@ -7,7 +7,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "cli/output.h"
+#include "output/output.h"
 
 /* The key of the boolean in JSON output. */
 #define REQUIREMENT_KEY "requires_verified_answers"

@@ -9,12 +9,12 @@
 #include "base/os/disk.h"
 #include "base/os/file.h"
 #include "base/text/text.h"
-#include "cli/out.h"
 #include "command/readers/reader_folder.h"
 #include "crypto/keys/keyfile.h"
 #include "crypto/secret.h"
 #include "formats/note/trust.h"
 #include "http_server/tls.h"
+#include "output/out.h"
 #include "wire/http/url.h"
 
 enum { COPY_SIZE_MAX = 1024 * 1024, YAML_SIZE = 64 * 1024, PATH_SIZE = DISK_PATH_MAX + 256 };

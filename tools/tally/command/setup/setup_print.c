@@ -4,11 +4,11 @@
 
 #include "base/os/disk.h"
 #include "base/os/file.h"
-#include "cli/out.h"
 #include "command/readers/reader_folder.h"
 #include "command/setup/requirement.h"
 #include "command/setup/setup.h"
 #include "formats/event/level.h"
+#include "output/out.h"
 
 #define NODE_FILES READER_FOLDER "/readers.ca " READER_FOLDER "/readers.crl"
 

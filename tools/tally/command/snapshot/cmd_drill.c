@@ -7,7 +7,6 @@
 
 #include "base/os/clock.h"
 #include "base/os/file.h"
-#include "cli/out.h"
 #include "command/commands.h"
 #include "command/options.h"
 #include "command/sandbox/sandbox_node.h"
@@ -17,6 +16,7 @@
 #include "log/audit/audit.h"
 #include "log/audit/reconcile.h"
 #include "log/snapshot_manifest.h"
+#include "output/out.h"
 #include "submit/recovery_build.h"
 
 enum { TIMEOUT_S = 3600, SIGNAL_RECORDS = 1024 };

@@ -1,11 +1,11 @@
 /* `tally snapshot restore`: puts a server's state and the documents back from a snapshot. */
 #include <jansson.h>
 
-#include "cli/out.h"
 #include "command/commands.h"
 #include "command/options.h"
 #include "command/snapshot/server_state.h"
 #include "log/audit/reconcile.h"
+#include "output/out.h"
 #include "server/serve/config.h"
 
 struct restore {

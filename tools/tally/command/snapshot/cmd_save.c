@@ -10,12 +10,12 @@
 #include "base/os/file.h"
 #include "base/os/own_file.h"
 #include "base/os/state_folder.h"
-#include "cli/out.h"
 #include "client/documents/documents_client.h"
 #include "command/audit/export_steps.h"
 #include "command/commands.h"
 #include "command/options.h"
 #include "command/snapshot/server_state.h"
+#include "output/out.h"
 #include "server/serve/config.h"
 
 struct save {

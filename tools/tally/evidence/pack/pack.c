@@ -13,7 +13,6 @@
 #include "base/os/disk.h"
 #include "base/os/file.h"
 #include "base/text/decimal.h"
-#include "cli/progress.h"
 #include "crypto/hash.h"
 #include "evidence/pack/pack_documents.h"
 #include "evidence/page/page_edition.h"
@@ -21,6 +20,7 @@
 #include "formats/note/tlogproof.h"
 #include "formats/receipt/receipt.h"
 #include "formats/record/record.h"
+#include "output/progress.h"
 
 enum { MESSAGE_SIZE = 2048, NOTES_MAX = 8, PATH_SIZE = DISK_PATH_MAX + PACK_PATH_SIZE };
 

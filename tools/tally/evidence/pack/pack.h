@@ -21,7 +21,7 @@
 #include "base/arena.h"
 #include "base/bytes.h"
 #include "base/limits.h"
-#include "cli/output.h"
+#include "output/output.h"
 
 struct json_t;
 

@@ -10,9 +10,9 @@
 
 #include "artifact/formats/inflate.h"
 #include "artifact/formats/zip.h"
+#include "base/count.h"
 #include "base/os/file.h"
 #include "base/os/scratch.h"
-#include "cli/count.h"
 #include "evidence/pack/pack.h"
 
 enum {

@@ -11,7 +11,7 @@
 #include <tally/err.h>
 
 #include "base/bytes.h"
-#include "cli/output.h"
+#include "output/output.h"
 
 enum { PACK_ARCHIVE_SIZE_MAX = 256 * 1024 * 1024 }; /* in bytes */
 

@@ -7,11 +7,11 @@
 #include <sys/stat.h>
 
 #include "base/assert.h"
-#include "cli/count.h"
-#include "cli/out.h"
+#include "base/count.h"
 #include "crypto/hash.h"
 #include "formats/event/erasure_index.h"
 #include "ledger/replay/replay.h"
+#include "output/out.h"
 
 enum { PATH_SIZE = DISK_PATH_MAX + PACK_PATH_SIZE, DATA_CLASS_PERSONAL = 4 };
 

@@ -4,8 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cli/out.h"
 #include "crypto/hash.h"
+#include "output/out.h"
 #include "report/report.h"
 
 static bool is_of_model(const struct pack_in_use *uses, const char *subject)

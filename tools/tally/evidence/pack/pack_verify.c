@@ -7,11 +7,11 @@
 #include "base/os/disk.h"
 #include "base/os/file.h"
 #include "base/text/decimal.h"
-#include "cli/out.h"
 #include "evidence/pack/pack_documents.h"
 #include "formats/event/event_types.h"
 #include "formats/note/trust_history.h"
 #include "log/recoveries.h"
+#include "output/out.h"
 #include "report/report.h"
 
 enum {

@@ -9,10 +9,10 @@
 #include <string.h>
 
 #include "base/os/disk.h"
-#include "cli/out.h"
 #include "crypto/hash.h"
 #include "evidence/pack/pack_work.h"
 #include "formats/event/event_documents.h"
+#include "output/out.h"
 #include "report/serving.h"
 
 static enum tally_err work_open(struct report *report)

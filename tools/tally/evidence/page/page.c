@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/out.h"
 #include "crypto/hash.h"
 #include "evidence/page/html.h"
+#include "output/out.h"
 
 char *page_time(uint64_t time_ms, char to[OUT_TIME_SIZE])
 {

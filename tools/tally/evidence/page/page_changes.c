@@ -4,12 +4,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/count.h"
-#include "cli/out.h"
+#include "base/count.h"
 #include "evidence/pack/pack_changes.h"
 #include "evidence/pack/pack_in_use.h"
 #include "evidence/page/html.h"
 #include "evidence/page/page.h"
+#include "output/out.h"
 #include "query/diff_print.h"
 
 enum {

@@ -1,6 +1,6 @@
 /* The wording of edition 1 of the evidence page. It is released: do not change any string in
  * this file, or existing packs will fail verification. */
-#include "cli/count.h"
+#include "base/count.h"
 #include "evidence/pack/pack.h"
 #include "evidence/page/page_edition.h"
 

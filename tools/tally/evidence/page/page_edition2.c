@@ -1,6 +1,6 @@
 /* The wording of edition 2 of the evidence page. The sentences that depend on earlier records
  * are in page_meaning.c. */
-#include "cli/count.h"
+#include "base/count.h"
 #include "evidence/pack/pack.h"
 #include "evidence/page/page_edition.h"
 

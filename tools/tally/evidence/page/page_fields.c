@@ -5,7 +5,7 @@
 #include <jansson.h>
 #include <string.h>
 
-#include "cli/count.h"
+#include "base/count.h"
 #include "client/build/workflow.h"
 #include "evidence/page/html.h"
 #include "evidence/page/page.h"

@@ -3,9 +3,9 @@
 #include <jansson.h>
 #include <string.h>
 
-#include "cli/out.h"
 #include "evidence/page/html.h"
 #include "evidence/page/page.h"
+#include "output/out.h"
 
 static void put_limit(FILE *to, bool has, uint64_t time_ms)
 {

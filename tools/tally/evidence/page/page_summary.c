@@ -2,7 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/count.h"
+#include "base/count.h"
 #include "crypto/hash.h"
 #include "evidence/page/page.h"
 

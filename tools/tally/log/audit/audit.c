@@ -7,13 +7,13 @@
 
 #include "base/assert.h"
 #include "base/os/clock.h"
-#include "cli/progress.h"
 #include "crypto/hash.h"
 #include "formats/record/genesis.h"
 #include "ledger/replay/saved.h"
 #include "log/audit/audit_resume.h"
 #include "log/audit/audit_window.h"
 #include "log/tiles.h"
+#include "output/progress.h"
 
 enum { WINDOWS = 3 };
 

@@ -15,7 +15,7 @@
 #include <tally/err.h>
 #include <tally/verify.h>
 
-#include "cli/pool.h"
+#include "base/pool.h"
 #include "ledger/replay/replay.h"
 #include "log/source/source.h"
 

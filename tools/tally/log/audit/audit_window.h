@@ -7,7 +7,7 @@
 #ifndef AUDIT_AUDIT_WINDOW_H
 #define AUDIT_AUDIT_WINDOW_H
 
-#include "cli/pool.h"
+#include "base/pool.h"
 #include "ledger/replay/replay.h"
 #include "log/source/source.h"
 

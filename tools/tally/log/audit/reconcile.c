@@ -4,9 +4,9 @@
 #include <string.h>
 
 #include "base/os/clock.h"
-#include "cli/out.h"
 #include "client/documents/documents_client.h"
 #include "log/audit/audit.h"
+#include "output/out.h"
 
 static const char *const words[STORED_STATES] = {
     "intact", "erased", "missing", "damaged", "unreadable", "not_deleted", "unreferenced"};

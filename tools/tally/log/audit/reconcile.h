@@ -3,9 +3,9 @@
 #ifndef AUDIT_RECONCILE_H
 #define AUDIT_RECONCILE_H
 
-#include "cli/output.h"
 #include "client/documents/inventory.h"
 #include "log/source/source.h"
+#include "output/output.h"
 
 struct json_t;
 

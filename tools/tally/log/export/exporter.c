@@ -4,9 +4,9 @@
 #include <string.h>
 
 #include "base/os/clock.h"
-#include "cli/pool.h"
-#include "cli/progress.h"
+#include "base/pool.h"
 #include "crypto/hash.h"
+#include "output/progress.h"
 
 /* Up to this many new records, each file is synced by itself. Syncing the whole file system
  * would also wait for the writes of every other program. */

@@ -2,7 +2,7 @@
 
 #include <jansson.h>
 
-#include "cli/out.h"
+#include "output/out.h"
 
 static const char *const side_names[] = {"first", "second"};
 

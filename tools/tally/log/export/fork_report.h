@@ -2,8 +2,8 @@
 #ifndef EXPORT_FORK_REPORT_H
 #define EXPORT_FORK_REPORT_H
 
-#include "cli/output.h"
 #include "formats/receipt/fork_proof.h"
+#include "output/output.h"
 
 struct json_t;
 

@@ -12,11 +12,11 @@
 #include <tally/err.h>
 
 #include "base/arena.h"
-#include "cli/output.h"
 #include "client/remote_log.h"
 #include "formats/receipt/trust_chain.h"
 #include "log/cluster.h"
 #include "log/export_dir.h"
+#include "output/output.h"
 
 /* Which log to read. The strings are borrowed, and must outlive the source. */
 struct source_options {

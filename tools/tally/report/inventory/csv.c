@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/count.h"
-#include "cli/out.h"
+#include "base/count.h"
+#include "output/out.h"
 #include "report/cell.h"
 #include "report/inventory/model_inventory.h"
 

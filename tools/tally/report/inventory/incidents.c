@@ -1,9 +1,9 @@
 /* Finds the open incidents, and the models and versions that each of them concerns. */
 #include <jansson.h>
 
-#include "cli/count.h"
-#include "cli/out.h"
+#include "base/count.h"
 #include "governance/eligibility/ancestry.h"
+#include "output/out.h"
 #include "report/inventory/survey.h"
 
 /* Notes that the incident is about this subject, or about its model. */

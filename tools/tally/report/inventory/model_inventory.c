@@ -2,12 +2,12 @@
 #include <ctype.h>
 #include <jansson.h>
 
-#include "cli/count.h"
-#include "cli/out.h"
+#include "base/count.h"
 #include "governance/policy/policy_words.h"
 #include "governance/state/stage.h"
 #include "governance/state/subject.h"
 #include "governance/state/terms.h"
+#include "output/out.h"
 #include "report/inventory/survey.h"
 
 /* An approval that ends within this time needs attention. */

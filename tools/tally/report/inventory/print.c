@@ -2,7 +2,7 @@
 #include <jansson.h>
 #include <string.h>
 
-#include "cli/out.h"
+#include "output/out.h"
 #include "query/answer.h"
 #include "query/document_view.h"
 #include "report/inventory/model_inventory.h"

@@ -2,7 +2,7 @@
 
 #include <jansson.h>
 
-#include "cli/out.h"
+#include "output/out.h"
 
 bool survey_ok(struct survey *survey, enum tally_err err)
 {

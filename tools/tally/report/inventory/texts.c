@@ -2,7 +2,7 @@
  * are those of the whole log, whatever the moment is. */
 #include <jansson.h>
 
-#include "cli/out.h"
+#include "output/out.h"
 #include "query/document_view.h"
 #include "report/inventory/survey.h"
 

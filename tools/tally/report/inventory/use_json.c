@@ -1,12 +1,12 @@
 /* Describes one use: its answer, its approval, its lineage and its newest results. */
 #include <jansson.h>
 
-#include "cli/count.h"
-#include "cli/out.h"
+#include "base/count.h"
 #include "crypto/hash.h"
 #include "governance/eligibility/ancestry.h"
 #include "governance/eligibility/input_licences.h"
 #include "governance/eligibility/verdict.h"
+#include "output/out.h"
 #include "query/answer.h"
 #include "report/inventory/survey.h"
 #include "report/judgement.h"

@@ -14,10 +14,10 @@
 
 #include "base/arena.h"
 #include "base/os/watched_file.h"
-#include "cli/output.h"
 #include "client/documents/documents.h"
 #include "http_server/server.h"
 #include "log/cluster.h"
+#include "output/output.h"
 
 enum { API_CLIENTS_MAX = 128, API_TIMEOUT_S = 10 };
 

@@ -4,10 +4,10 @@
 #include <stdlib.h>
 
 #include "base/alloc.h"
-#include "cli/out.h"
 #include "client/documents/inventory.h"
 #include "client/read/history.h"
 #include "crypto/hash.h"
+#include "output/out.h"
 #include "server/api/api_mirror.h"
 #include "server/api/response.h"
 #include "server/api/routes.h"

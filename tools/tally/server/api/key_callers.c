@@ -6,11 +6,11 @@
 
 #include "base/alloc.h"
 #include "base/os/clock.h"
-#include "cli/out.h"
 #include "client/documents/credential.h"
 #include "formats/event/draft.h"
 #include "governance/rule_table/rules.h"
 #include "http_server/bearer.h"
+#include "output/out.h"
 
 struct key_callers {
     pthread_mutex_t lock;

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/alloc.h"
-#include "cli/count.h"
+#include "base/count.h"
 #include "server/api/command_schemas.h"
 #include "server/api/response.h"
 #include "server/api/routes.h"

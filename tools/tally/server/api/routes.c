@@ -4,8 +4,8 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/count.h"
 #include "base/text/text.h"
-#include "cli/count.h"
 #include "server/api/key_callers.h"
 #include "server/api/resources/resource.h"
 

@@ -6,7 +6,7 @@
 #ifndef API_ROUTES_H
 #define API_ROUTES_H
 
-#include "cli/count.h"
+#include "base/count.h"
 #include "server/api/call.h"
 #include "server/api/schema.h"
 

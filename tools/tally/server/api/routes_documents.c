@@ -4,9 +4,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cli/out.h"
 #include "crypto/hash.h"
 #include "crypto/secret.h"
+#include "output/out.h"
 #include "server/api/erased.h"
 #include "server/api/routes.h"
 #include "server/api/uploads.h"

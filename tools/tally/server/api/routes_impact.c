@@ -2,8 +2,8 @@
 #include <jansson.h>
 
 #include "base/text/moment.h"
-#include "cli/out.h"
 #include "governance/state/subject.h"
+#include "output/out.h"
 #include "report/impact_code.h"
 #include "report/impact_view.h"
 #include "server/api/api_mirror.h"

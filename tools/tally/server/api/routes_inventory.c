@@ -2,7 +2,7 @@
 #include <jansson.h>
 #include <stdlib.h>
 
-#include "cli/out.h"
+#include "output/out.h"
 #include "report/inventory/model_inventory.h"
 #include "report/moment.h"
 #include "server/api/api_mirror.h"

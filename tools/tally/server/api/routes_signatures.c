@@ -5,9 +5,8 @@
 #include "base/alloc.h"
 #include "base/os/clock.h"
 #include "base/text/base64.h"
-#include "cli/out.h"
-#include "cli/pending.h"
 #include "crypto/hash.h"
+#include "output/out.h"
 #include "query/denial.h"
 #include "server/api/member_words.h"
 #include "server/api/routes.h"
@@ -15,6 +14,7 @@
 #include "server/api/write_schemas.h"
 #include "server/api/writer.h"
 #include "server/signatures/signature_requests.h"
+#include "submit/pending.h"
 
 enum { HOUR_MS = 3600 * 1000, LIFETIME_MS = SIGNATURE_REQUEST_DAYS * 24 * HOUR_MS };
 

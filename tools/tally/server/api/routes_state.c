@@ -2,8 +2,8 @@
 #include <jansson.h>
 #include <string.h>
 
-#include "cli/out.h"
 #include "log/cluster.h"
+#include "output/out.h"
 #include "query/overview.h"
 #include "query/review.h"
 #include "server/api/read_schemas.h"

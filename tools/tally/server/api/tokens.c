@@ -9,16 +9,16 @@
 #include <unistd.h>
 
 #include "base/alloc.h"
+#include "base/count.h"
 #include "base/limits.h"
 #include "base/os/clock.h"
 #include "base/os/file.h"
 #include "base/os/watched_file.h"
 #include "base/text/moment.h"
-#include "cli/count.h"
-#include "cli/out.h"
 #include "crypto/hash.h"
 #include "crypto/secret.h"
 #include "formats/event/event_types.h"
+#include "output/out.h"
 
 enum { FILE_SIZE_MAX = 1024 * 1024, LINE_SIZE = 256, LINE_SIZE_MIN = 64 };
 

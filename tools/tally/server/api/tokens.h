@@ -10,8 +10,8 @@
 #include <stdint.h>
 #include <tally/err.h>
 
-#include "cli/output.h"
 #include "crypto/x509/expiry.h"
+#include "output/output.h"
 
 #define TOKEN_PREFIX "tally_"
 enum { TOKEN_SIZE = sizeof TOKEN_PREFIX + 64, CALLER_NAME_SIZE = 256 };

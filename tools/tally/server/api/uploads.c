@@ -10,8 +10,8 @@
 #include "base/alloc.h"
 #include "base/os/clock.h"
 #include "base/os/file.h"
-#include "cli/out.h"
 #include "crypto/hash.h"
+#include "output/out.h"
 
 enum {
     DAY_MS = 24 * 60 * 60 * 1000,

@@ -5,11 +5,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/count.h"
 #include "base/limits.h"
 #include "base/os/disk.h"
 #include "base/text/decimal.h"
 #include "base/text/inert.h"
-#include "cli/count.h"
 #include "client/build/workflow.h"
 #include "explain/explain.h"
 #include "formats/record/record_json.h"

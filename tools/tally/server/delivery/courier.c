@@ -5,8 +5,8 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 
+#include "base/count.h"
 #include "base/os/clock.h"
-#include "cli/count.h"
 #include "server/runtime/metrics.h"
 
 enum { PAUSE_FIRST_MS = 1000, PAUSE_MAX_MS = 5 * 60 * 1000, RETRY_AFTER_MAX_S = 60 * 60 };

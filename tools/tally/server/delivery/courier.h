@@ -10,7 +10,7 @@
 
 #include <stdio.h>
 
-#include "cli/output.h"
+#include "output/output.h"
 #include "server/delivery/queue.h"
 #include "server/delivery/target.h"
 

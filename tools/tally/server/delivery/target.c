@@ -6,7 +6,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "cli/out.h"
+#include "output/out.h"
 
 #define LOWER_AND_DIGITS "abcdefghijklmnopqrstuvwxyz0123456789"
 

@@ -4,10 +4,10 @@
 #include <jansson.h>
 #include <stdlib.h>
 
-#include "cli/out.h"
 #include "governance/state/governance.h"
 #include "governance/state/subject.h"
 #include "ledger/effects/place.h"
+#include "output/out.h"
 #include "report/report.h"
 #include "server/notify/read_sets.h"
 

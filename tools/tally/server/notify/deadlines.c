@@ -7,7 +7,7 @@
 
 #include "base/buffer.h"
 #include "base/text/duration.h"
-#include "cli/out.h"
+#include "output/out.h"
 #include "query/deadlines.h"
 #include "server/runtime/plain.h"
 

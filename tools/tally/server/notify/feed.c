@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "base/os/clock.h"
-#include "cli/out.h"
 #include "crypto/hash.h"
+#include "output/out.h"
 #include "server/notify/deadlines.h"
 
 enum { DAY_MS = 24 * 60 * 60 * 1000, COMMIT_EVERY_MS = 5000 };

@@ -4,13 +4,13 @@
 #include <jansson.h>
 #include <string.h>
 
+#include "base/count.h"
 #include "base/os/clock.h"
 #include "base/text/inert.h"
-#include "cli/count.h"
-#include "cli/out.h"
 #include "crypto/hash.h"
 #include "crypto/secret.h"
 #include "governance/state/stage.h"
+#include "output/out.h"
 #include "report/judgement.h"
 #include "server/notify/discussion.h"
 #include "server/runtime/plain.h"

@@ -4,10 +4,10 @@
 #include <jansson.h>
 #include <string.h>
 
-#include "cli/out.h"
 #include "crypto/hash.h"
 #include "governance/eligibility/mismatch.h"
 #include "governance/state/subject.h"
+#include "output/out.h"
 #include "server/runtime/plain.h"
 
 /* The comparison of one endpoint after a batch. */

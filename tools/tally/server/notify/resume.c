@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/count.h"
 #include "base/os/clock.h"
-#include "cli/count.h"
 #include "governance/state/terms.h"
 #include "ledger/effects/place.h"
 #include "query/deadlines.h"

@@ -3,7 +3,7 @@
 #include <jansson.h>
 #include <string.h>
 
-#include "cli/out.h"
+#include "output/out.h"
 #include "server/notify/message.h"
 
 enum tally_err notify_send_test(struct output *output, const struct notify_settings *settings,

@@ -3,9 +3,9 @@
 #include <jansson.h>
 #include <string.h>
 
+#include "base/count.h"
 #include "base/text/address.h"
 #include "base/text/duration.h"
-#include "cli/count.h"
 #include "formats/event/event_types.h"
 #include "governance/authority/person.h"
 #include "query/delegations.h"

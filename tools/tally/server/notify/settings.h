@@ -4,7 +4,7 @@
 #ifndef NOTIFY_SETTINGS_H
 #define NOTIFY_SETTINGS_H
 
-#include "cli/output.h"
+#include "output/output.h"
 #include "server/delivery/target.h"
 
 struct json_t;

@@ -2,7 +2,7 @@
 
 #include <jansson.h>
 
-#include "cli/out.h"
+#include "output/out.h"
 #include "server/runtime/plain.h"
 
 json_t *notify_signature_request(const struct notify_log *log, const json_t *entry,

@@ -9,8 +9,8 @@
 #include <stdatomic.h>
 #include <stdio.h>
 
-#include "cli/expiring.h"
 #include "http_server/server.h"
+#include "output/expiring.h"
 
 /* What the listener reports. It calls one function at a time. */
 struct monitored {

@@ -12,8 +12,8 @@
 #include <stdatomic.h>
 #include <stdnoreturn.h>
 
-#include "cli/output.h"
 #include "http_server/server.h"
+#include "output/output.h"
 #include "server/runtime/monitoring.h"
 
 /* The part of a runtime's options that its operator chooses. */

@@ -6,11 +6,11 @@
 #include <unistd.h>
 
 #include "base/alloc.h"
+#include "base/count.h"
 #include "base/os/state_folder.h"
 #include "base/text/address.h"
 #include "base/text/duration.h"
 #include "base/text/text.h"
-#include "cli/count.h"
 #include "config/config.h"
 #include "server/console/readers.h"
 #include "server/tiles/cosigning_policy.h"

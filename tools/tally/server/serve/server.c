@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/alloc.h"
-#include "cli/count.h"
+#include "base/count.h"
 #include "crypto/keys/key_source.h"
 #include "http_server/site.h"
 #include "server/api/api_mirror.h"

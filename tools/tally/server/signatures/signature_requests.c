@@ -12,7 +12,7 @@
 #include "base/os/disk.h"
 #include "base/os/file.h"
 #include "base/os/state_folder.h"
-#include "cli/out.h"
+#include "output/out.h"
 
 enum { FILE_SIZE_MAX = 2 * SIGNATURE_REQUEST_SIZE_MAX };
 

@@ -9,9 +9,9 @@
 
 #include <stdio.h>
 
-#include "cli/output.h"
 #include "formats/note/trust.h"
 #include "log/mirror/folder.h"
+#include "output/output.h"
 
 /* The pointers must stay valid until cosigning_close(). */
 struct cosigning_options {

@@ -2,7 +2,7 @@
 
 #include <inttypes.h>
 
-#include "cli/count.h"
+#include "base/count.h"
 #include "server/runtime/metrics.h"
 #include "server/runtime/plain.h"
 

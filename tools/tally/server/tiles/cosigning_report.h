@@ -5,7 +5,7 @@
 
 #include <stdio.h>
 
-#include "cli/output.h"
+#include "output/output.h"
 #include "server/tiles/cosigning_call.h"
 
 #define COSIGNING_RECOVERY_REMEDY                                                              \

@@ -7,11 +7,11 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/count.h"
 #include "base/os/clock.h"
-#include "cli/count.h"
-#include "cli/out.h"
 #include "governance/state/people.h"
 #include "log/export_dir.h"
+#include "output/out.h"
 #include "report/report.h"
 #include "server/delivery/courier.h"
 #include "server/runtime/metrics.h"

@@ -5,11 +5,11 @@
 #include <string.h>
 
 #include "base/os/file.h"
-#include "cli/out.h"
 #include "crypto/hash.h"
 #include "log/export/fork_report.h"
 #include "log/export/fork_source.h"
 #include "log/mirror/folder.h"
+#include "output/out.h"
 #include "server/runtime/plain.h"
 #include "server/witness/recovery.h"
 

@@ -4,9 +4,9 @@
 #include <string.h>
 
 #include "base/os/clock.h"
-#include "cli/out.h"
 #include "crypto/hash.h"
 #include "formats/note/add_checkpoint.h"
+#include "output/out.h"
 #include "server/tiles/read.h"
 #include "server/witness/conflict.h"
 

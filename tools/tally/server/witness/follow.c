@@ -6,9 +6,9 @@
 
 #include "base/os/clock.h"
 #include "base/os/file.h"
-#include "cli/out.h"
 #include "crypto/hash.h"
 #include "log/mirror/folder.h"
+#include "output/out.h"
 #include "server/runtime/plain.h"
 #include "server/witness/conflict.h"
 #include "server/witness/recovery.h"

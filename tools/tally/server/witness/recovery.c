@@ -6,12 +6,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/count.h"
 #include "base/os/file.h"
-#include "cli/count.h"
-#include "cli/out.h"
 #include "formats/receipt/receipt.h"
 #include "formats/record/record.h"
 #include "log/mirror/folder.h"
+#include "output/out.h"
 #include "server/runtime/plain.h"
 
 enum { EVENTS_MAX = 50, NAME_SIZE = 128 }; /* dropped events in an alert; bytes of a name */

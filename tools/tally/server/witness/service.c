@@ -4,10 +4,10 @@
 #include <string.h>
 
 #include "base/os/clock.h"
-#include "cli/out.h"
 #include "crypto/hash.h"
 #include "formats/note/add_checkpoint.h"
 #include "http_server/bearer.h"
+#include "output/out.h"
 #include "server/runtime/metrics.h"
 #include "server/tiles/read.h"
 #include "server/witness/cosign.h"

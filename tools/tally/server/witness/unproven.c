@@ -6,11 +6,11 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 
+#include "base/count.h"
 #include "base/os/clock.h"
 #include "base/os/file.h"
-#include "cli/count.h"
-#include "cli/out.h"
 #include "crypto/hash.h"
+#include "output/out.h"
 #include "server/witness/conflict.h"
 
 enum { NAME_SIZE = 300 };

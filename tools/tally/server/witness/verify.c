@@ -6,10 +6,10 @@
 #include <string.h>
 
 #include "base/text/inert.h"
-#include "cli/out.h"
 #include "crypto/hash.h"
 #include "http_server/server.h"
 #include "log/mirror/folder.h"
+#include "output/out.h"
 #include "server/runtime/plain.h"
 
 enum { STEP_RECORDS = 256 * 1024 }; /* between two saves of a long audit */

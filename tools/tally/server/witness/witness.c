@@ -12,12 +12,12 @@
 #include "base/os/file.h"
 #include "base/os/own_file.h"
 #include "base/os/state_folder.h"
-#include "cli/out.h"
 #include "crypto/hash.h"
 #include "crypto/keys/keyfile.h"
 #include "http_server/server.h"
 #include "log/export_dir.h"
 #include "log/mirror/folder.h"
+#include "output/out.h"
 #include "server/witness/conflict.h"
 #include "server/witness/recovery.h"
 

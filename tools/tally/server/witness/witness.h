@@ -27,11 +27,11 @@
 
 #include "base/buffer.h"
 #include "base/os/disk.h"
-#include "cli/output.h"
 #include "client/members.h"
 #include "formats/merkle/tile_tree.h"
 #include "formats/note/export_checkpoint.h"
 #include "formats/receipt/trust_chain.h"
+#include "output/output.h"
 
 struct http_server;
 struct json_t;

@@ -1,4 +1,4 @@
-#include "cli/folder_differences.h"
+#include "output/folder_differences.h"
 
 #include <stdio.h>
 #include <string.h>

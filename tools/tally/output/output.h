@@ -2,8 +2,8 @@
  *
  * The code below command/ receives it in place of the command line. Several threads may print
  * errors and notes at once, and each is one whole line. Only one may show progress. */
-#ifndef CLI_OUTPUT_H
-#define CLI_OUTPUT_H
+#ifndef OUTPUT_OUTPUT_H
+#define OUTPUT_OUTPUT_H
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -11,8 +11,8 @@
 #include <stdio.h>
 #include <tally/err.h>
 
-#include "cli/progress.h"
 #include "client/command_context.h"
+#include "output/progress.h"
 
 enum { OUTPUT_MESSAGE_SIZE = 1024 }; /* in bytes; a longer message is truncated */
 

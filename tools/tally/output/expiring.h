@@ -1,11 +1,11 @@
 /* expiring - Warnings about the credentials of a command or a server that expire soon.
  *
  * crypto/x509/expiry.h defines "soon". Thread-safe. */
-#ifndef CLI_EXPIRING_H
-#define CLI_EXPIRING_H
+#ifndef OUTPUT_EXPIRING_H
+#define OUTPUT_EXPIRING_H
 
-#include "cli/output.h"
 #include "client/expiry_notice.h"
+#include "output/output.h"
 
 /* The credentials of a process. The paths are borrowed, and any may be NULL. */
 struct expiring {

@@ -2,8 +2,8 @@
  *
  * It prints nothing if the stream is not a terminal, and nothing in the first 300 ms. A struct
  * progress must be used by one thread at a time. */
-#ifndef CLI_PROGRESS_H
-#define CLI_PROGRESS_H
+#ifndef OUTPUT_PROGRESS_H
+#define OUTPUT_PROGRESS_H
 
 #include <stdbool.h>
 #include <stdint.h>

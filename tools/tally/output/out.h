@@ -1,13 +1,13 @@
 /* out - Output helpers for commands: labelled text lines, JSON and decisions. */
-#ifndef CLI_OUT_H
-#define CLI_OUT_H
+#ifndef OUTPUT_OUT_H
+#define OUTPUT_OUT_H
 
 #include <stddef.h>
 #include <stdint.h>
 
 #include "base/bytes.h"
 #include "base/text/out_values.h"
-#include "cli/output.h"
+#include "output/output.h"
 
 struct json_t;
 struct tally_subject_result;

@@ -1,9 +1,9 @@
-#include "cli/attest_text.h"
+#include "output/attest_text.h"
 
 #include <inttypes.h>
 #include <jansson.h>
 
-#include "cli/out.h"
+#include "output/out.h"
 
 enum { LISTED_MAX = 10 };
 

@@ -1,4 +1,4 @@
-#include "cli/output.h"
+#include "output/output.h"
 
 #include <stdarg.h>
 #include <string.h>

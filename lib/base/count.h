@@ -1,6 +1,6 @@
 /* count - The number of elements of an array. */
-#ifndef CLI_COUNT_H
-#define CLI_COUNT_H
+#ifndef BASE_COUNT_H
+#define BASE_COUNT_H
 
 #define CLI_COUNT(array) (sizeof(array) / sizeof(array)[0])
 

@@ -1,12 +1,12 @@
 /* folder_differences - Reports the files in which a directory differs from a recorded
  * artifact. */
-#ifndef CLI_FOLDER_DIFFERENCES_H
-#define CLI_FOLDER_DIFFERENCES_H
+#ifndef OUTPUT_FOLDER_DIFFERENCES_H
+#define OUTPUT_FOLDER_DIFFERENCES_H
 
 #include <tally/manifest.h>
 
-#include "cli/output.h"
 #include "formats/event/event.h"
+#include "output/output.h"
 
 /* Prints a note for each of the first 20 files that differ between `manifest` and `recorded`,
  * the artifact in the record. `receipt` is the path of the receipt; the recorded file list

@@ -1,6 +1,6 @@
 /* attest_text - Formats the result of verifying an attestation, as text and as JSON. */
-#ifndef CLI_ATTEST_TEXT_H
-#define CLI_ATTEST_TEXT_H
+#ifndef OUTPUT_ATTEST_TEXT_H
+#define OUTPUT_ATTEST_TEXT_H
 
 #include <stdbool.h>
 #include <tally/manifest.h>
@@ -8,7 +8,7 @@
 
 #include "artifact/statements/attest.h"
 #include "artifact/statements/compare.h"
-#include "cli/output.h"
+#include "output/output.h"
 
 struct json_t;
 

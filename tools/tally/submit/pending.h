@@ -5,8 +5,8 @@
  * timeout sends the identical event. It also carries an event with several signers from one
  * signer to the next. It consists of the line "tally-pending v1" and an encoded Batch of one
  * event. A struct pending must be used by one thread at a time. */
-#ifndef CLI_PENDING_H
-#define CLI_PENDING_H
+#ifndef SUBMIT_PENDING_H
+#define SUBMIT_PENDING_H
 
 #include <stdbool.h>
 #include <stdint.h>

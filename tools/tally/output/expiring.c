@@ -1,4 +1,4 @@
-#include "cli/expiring.h"
+#include "output/expiring.h"
 
 #include <limits.h>
 #include <pthread.h>

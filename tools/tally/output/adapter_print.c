@@ -1,9 +1,9 @@
-#include "cli/adapter_print.h"
+#include "output/adapter_print.h"
 
 #include <stdio.h>
 #include <string.h>
 
-#include "cli/out.h"
+#include "output/out.h"
 
 enum { SHOWN_MAX = 24, LIST_SIZE = 2048, DECIMAL_SIZE = 64 };
 

@@ -1,4 +1,4 @@
-#include "cli/out.h"
+#include "output/out.h"
 
 #include <jansson.h>
 #include <stdarg.h>

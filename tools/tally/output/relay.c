@@ -1,4 +1,4 @@
-#include "cli/relay.h"
+#include "output/relay.h"
 
 #include <errno.h>
 #include <fcntl.h>

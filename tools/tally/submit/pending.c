@@ -1,4 +1,4 @@
-#include "cli/pending.h"
+#include "submit/pending.h"
 
 #include <string.h>
 

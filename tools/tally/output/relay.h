@@ -2,8 +2,8 @@
  *
  * A thread copies the stream to its destination. If that accepts nothing, for example because a
  * log collector hangs, lines beyond a pipe's capacity are lost. */
-#ifndef CLI_RELAY_H
-#define CLI_RELAY_H
+#ifndef OUTPUT_RELAY_H
+#define OUTPUT_RELAY_H
 
 #include <stdio.h>
 #include <tally/err.h>

@@ -2,8 +2,8 @@
  *
  * One thread submits tasks and waits for them. Tasks run on the pool's threads and on the
  * waiting thread. If the queue is full, the submitter runs the task itself. */
-#ifndef CLI_POOL_H
-#define CLI_POOL_H
+#ifndef BASE_POOL_H
+#define BASE_POOL_H
 
 #include <stdint.h>
 #include <tally/err.h>
