@@ -10,7 +10,7 @@
 #include <time.h>
 
 #include "base/assert.h"
-#include "query/diff_text.h"
+#include "diff/diff_text.h"
 
 enum { SIZE = 256 * 1024 };
 

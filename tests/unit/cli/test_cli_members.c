@@ -5,9 +5,9 @@
 #include <string.h>
 
 #include "cli/cli.h"
+#include "cluster/publication.h"
 #include "formats/event/level.h"
 #include "formats/event/member_line.h"
-#include "query/publication.h"
 #include "support/check_main.h"
 #include "support/command/cli_people.h"
 #include "support/command/cli_run.h"

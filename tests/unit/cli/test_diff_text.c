@@ -6,7 +6,7 @@
 
 #include "base/count.h"
 #include "base/text/visible.h"
-#include "query/diff_text.h"
+#include "diff/diff_text.h"
 #include "support/check_main.h"
 
 static struct bytes text(const char *string)

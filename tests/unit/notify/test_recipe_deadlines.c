@@ -7,7 +7,7 @@
 #include "base/os/clock.h"
 #include "formats/event/level.h"
 #include "output/out.h"
-#include "query/deadlines.h"
+#include "status/deadlines.h"
 #include "support/check_main.h"
 #include "support/command/cli_fleet.h"
 #include "support/command/cli_people.h"

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "formats/record/record.h"
-#include "query/newest.h"
+#include "status/newest.h"
 #include "support/check_main.h"
 #include "support/ledger/policy_random.h"
 

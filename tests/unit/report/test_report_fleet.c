@@ -8,7 +8,7 @@
 #include <sys/stat.h>
 
 #include "output/out.h"
-#include "query/dossier.h"
+#include "review/dossier.h"
 #include "support/check_main.h"
 #include "support/command/cli_fleet.h"
 #include "support/command/cli_people.h"

@@ -6,7 +6,7 @@
  * @typedef {object} Input
  * @property {string} subject
  * @property {Row} [row] Its registration.
- * @property {{how: string, from?: string}} [inherited] As in query/dossier.h.
+ * @property {{how: string, from?: string}} [inherited] As in review/dossier.h.
  * @property {string} [state] The server's word, such as "revoked".
  * @property {string} [change] "added", "removed", "kept" or "unknown".
  * @property {string} [reason] Why the change is unknown.

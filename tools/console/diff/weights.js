@@ -5,7 +5,7 @@ import { written } from './json.js';
 /** @typedef {{name: string, from?: string, to?: string}} Tensor A form is written as "F32 [8, 16]". */
 /**
  * @typedef {object} Weights
- * @property {string} state As in query/diff.h.
+ * @property {string} state As in diff/diff.h.
  * @property {string} text
  * @property {boolean} confirmed The signed records have the same result.
  * @property {{changes: Tensor[], count: number}} [tensors]

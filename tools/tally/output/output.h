@@ -27,7 +27,7 @@ struct output {
     const char *command; /* the name in messages, such as "genesis new"; or NULL */
     bool json;           /* print results as JSON, and show no progress */
     bool json_lines;     /* print each JSON result on one line */
-    bool quiet;          /* do not print the answer of a check (query/answer.h) */
+    bool quiet;          /* do not print the answer of a check (status/answer.h) */
     /* Why the result may be out of date (log/confirm.h), or NULL. out_json() reports it. */
     const char *unconfirmed;
     /* Shortens, in place, the parts of a message that may repeat a secret input; or NULL. */

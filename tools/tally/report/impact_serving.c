@@ -6,7 +6,7 @@
 #include "governance/state/stage.h"
 #include "governance/state/subject.h"
 #include "output/out.h"
-#include "query/serving_list.h"
+#include "status/serving_list.h"
 
 /* The keys with one prefix, without that prefix. */
 struct keys {

@@ -5,8 +5,8 @@
 #include "client/read/delegations_text.h"
 #include "crypto/sign.h"
 #include "output/out.h"
-#include "query/delegations.h"
 #include "report/report.h"
+#include "status/delegations.h"
 
 enum { KEY_SIZE = 2 * LIMIT_SUBJECT_SIZE + 128 };
 

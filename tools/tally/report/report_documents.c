@@ -4,8 +4,8 @@
 
 #include "crypto/hash.h"
 #include "output/out.h"
-#include "query/document_view.h"
 #include "report/report.h"
+#include "review/document_view.h"
 
 const enum event_type report_documents_types[] = {EVENT_PRINCIPAL_NAMED, EVENT_KEY_REVOKED,
                                                   EVENT_ERASURE_REQUESTED,

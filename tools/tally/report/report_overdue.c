@@ -8,11 +8,11 @@
 #include "formats/event/level.h"
 #include "governance/state/governance.h"
 #include "output/out.h"
-#include "query/deadlines.h"
 #include "report/judgement.h"
 #include "report/needs.h"
 #include "report/serving.h"
 #include "report/suites.h"
+#include "status/deadlines.h"
 
 enum { MINUTE_MS = 60 * 1000 };
 enum { NOTE_SIZE = LIMIT_SUBJECT_SIZE + 1024, SERIES_SIZE = 2 * LIMIT_SUBJECT_SIZE + 128 };

@@ -7,9 +7,9 @@
 #include "log/audit/audit.h"
 #include "log/recoveries.h"
 #include "output/out.h"
-#include "query/document_view.h"
 #include "report/cell.h"
 #include "report/report.h"
+#include "review/document_view.h"
 
 enum { REASON_SIZE = 256, BRIEF_SIZE = LIMIT_SUBJECT_SIZE, TEXT_LINES_MAX = 10 };
 

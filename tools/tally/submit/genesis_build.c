@@ -5,6 +5,7 @@
 
 #include "base/os/disk.h"
 #include "base/text/text.h"
+#include "cluster/publication.h"
 #include "config/genesis_config.h"
 #include "config/policy_config.h"
 #include "crypto/keys/keyfile.h"
@@ -16,7 +17,6 @@
 #include "formats/receipt/trust_file.h"
 #include "formats/record/genesis_key.h"
 #include "governance/policy/policy_gate.h"
-#include "query/publication.h"
 
 static const char segment_rule[] =
     "'%.80s' is not a valid name; use only a-z 0-9 . _ -, and not dots alone";

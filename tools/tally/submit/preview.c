@@ -3,8 +3,8 @@
 #include <jansson.h>
 
 #include "output/out.h"
-#include "query/denial.h"
-#include "query/effects.h"
+#include "status/denial.h"
+#include "status/effects.h"
 
 enum { TEXT_SIZE = 2048 };
 

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "cluster/publication.h"
 #include "crypto/hash.h"
 #include "formats/event/member_line.h"
 #include "formats/receipt/config_proof.h"
@@ -10,7 +11,6 @@
 #include "formats/record/recovery_event.h"
 #include "log/audit/audit.h"
 #include "output/out.h"
-#include "query/publication.h"
 
 /* ---- reading the snapshot -------------------------------------------------------------- */
 

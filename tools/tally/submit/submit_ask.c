@@ -5,8 +5,8 @@
 
 #include "log/cluster.h"
 #include "output/out.h"
-#include "query/denial.h"
-#include "query/effects.h"
+#include "status/denial.h"
+#include "status/effects.h"
 #include "submit/preview.h"
 
 enum { TEXT_SIZE = 2048 };

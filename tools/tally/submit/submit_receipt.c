@@ -13,7 +13,7 @@
 #include "formats/receipt/receipt.h"
 #include "log/cluster.h"
 #include "output/out.h"
-#include "query/denial.h"
+#include "status/denial.h"
 #include "submit/receipt_file.h"
 #include "submit/submit_ask.h"
 

@@ -5,11 +5,11 @@
 #include <string.h>
 
 #include "base/os/disk.h"
+#include "cluster/publication.h"
 #include "command/options.h"
 #include "formats/event/level.h"
 #include "log/cluster.h"
 #include "output/out.h"
-#include "query/publication.h"
 #include "submit/submit_receipt.h"
 #include "wire/wire.h"
 

@@ -2,13 +2,13 @@
  * the state of each node. */
 #include <string.h>
 
+#include "cluster/cluster_view.h"
+#include "cluster/restriction.h"
 #include "command/cluster/watch.h"
 #include "command/commands.h"
 #include "command/options.h"
 #include "log/recovery_notice.h"
 #include "output/out.h"
-#include "query/cluster_view.h"
-#include "query/restriction.h"
 
 enum { TIMEOUT_S = 5, WATCH_TIMEOUT_S = 1 };
 

@@ -2,6 +2,8 @@
 #include <jansson.h>
 #include <string.h>
 
+#include "cluster/publication.h"
+#include "cluster/restriction.h"
 #include "command/cluster/change.h"
 #include "command/commands.h"
 #include "command/options.h"
@@ -9,8 +11,6 @@
 #include "formats/event/level.h"
 #include "formats/event/member_line.h"
 #include "output/out.h"
-#include "query/publication.h"
-#include "query/restriction.h"
 
 enum { READERS_TIMEOUT_MS = 2000 };
 

@@ -2,8 +2,8 @@
 
 #include <jansson.h>
 
+#include "cluster/publication.h"
 #include "output/out.h"
-#include "query/publication.h"
 
 enum { LOSSES_MAX = NEW_TRUST_LOSSES_MAX + 3 };
 

@@ -7,8 +7,8 @@
 #define CLUSTER_WATCH_H
 
 #include "cli/cli.h"
-#include "query/health.h"
-#include "query/nodes.h"
+#include "cluster/health.h"
+#include "cluster/nodes.h"
 
 /* Prints one frame of the status screen to cli->output->out. */
 typedef void watch_print(struct cli *cli, const struct nodes *nodes,

@@ -4,7 +4,7 @@
 #include "command/options.h"
 #include "crypto/keys/keyfile.h"
 #include "output/out.h"
-#include "query/effects.h"
+#include "status/effects.h"
 #include "submit/pending.h"
 #include "submit/preview.h"
 #include "submit/recovery_build.h"

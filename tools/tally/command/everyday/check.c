@@ -13,7 +13,7 @@
 #include "client/gate/gate.h"
 #include "command/everyday/roots_file.h"
 #include "log/cluster.h"
-#include "query/answer.h"
+#include "status/answer.h"
 #include "submit/receipt_file.h"
 
 /* ---- asking ---- */

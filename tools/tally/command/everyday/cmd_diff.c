@@ -6,11 +6,11 @@
 #include "command/commands.h"
 #include "command/options.h"
 #include "crypto/keys/keyfile.h"
+#include "diff/diff.h"
+#include "diff/diff_print.h"
 #include "log/cluster.h"
 #include "output/out.h"
-#include "query/diff.h"
-#include "query/diff_print.h"
-#include "query/dossier_print.h"
+#include "review/dossier_print.h"
 
 static void print(struct cli *cli, const json_t *diff)
 {

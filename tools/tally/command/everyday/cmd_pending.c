@@ -13,7 +13,7 @@
 #include "formats/event/event_types.h"
 #include "log/cluster.h"
 #include "output/out.h"
-#include "query/review.h"
+#include "review/review.h"
 
 /* Determines the principal from --key or --principal. */
 static enum tally_err find_me(struct cli *cli, struct user_key *key,

@@ -13,7 +13,7 @@
 #include "log/confirm.h"
 #include "log/recoveries.h"
 #include "output/out.h"
-#include "query/answer.h"
+#include "status/answer.h"
 
 enum {
     PAGE = 500,                /* records per response; 500 times 64 KiB fits its size limit */

@@ -13,10 +13,10 @@
 #include "log/cluster.h"
 #include "log/recovery_notice.h"
 #include "output/out.h"
-#include "query/answer.h"
-#include "query/delegations.h"
-#include "query/overview.h"
-#include "query/serving_list.h"
+#include "status/answer.h"
+#include "status/delegations.h"
+#include "status/overview.h"
+#include "status/serving_list.h"
 
 enum { FILES_MAX = 1024 };
 

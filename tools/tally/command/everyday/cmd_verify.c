@@ -19,7 +19,7 @@
 #include "log/export/fork_report.h"
 #include "output/folder_differences.h"
 #include "output/out.h"
-#include "query/answer.h"
+#include "status/answer.h"
 
 enum { ARENA_SIZE_MAX = 8 * 1024 * 1024, MAX_AGE_MS = 24 * 3600 * 1000 };
 

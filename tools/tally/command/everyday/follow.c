@@ -5,7 +5,7 @@
 #include "base/assert.h"
 #include "cli/cli_expiry.h"
 #include "log/cluster.h"
-#include "query/answer.h"
+#include "status/answer.h"
 #include "submit/receipt_file.h"
 
 /* Without `terminals`, a terminal stays as it is, so that it shows the progress of hashing. */

@@ -6,7 +6,7 @@
 
 #include "base/pool.h"
 #include "cli/cli.h"
-#include "query/denial.h"
+#include "status/denial.h"
 
 enum { RECORD_READER_ARENA_SIZE = 32 * 1024 * 1024 }; /* in bytes */
 

@@ -5,13 +5,13 @@
 #include <string.h>
 
 #include "client/build/measured_run.h"
+#include "diff/diff_print.h"
 #include "output/out.h"
-#include "query/diff_print.h"
-#include "query/document_view.h"
-#include "query/dossier_print.h"
-#include "query/request_discussion.h"
-#include "query/request_licences.h"
-#include "query/request_metrics.h"
+#include "review/document_view.h"
+#include "review/dossier_print.h"
+#include "review/request_discussion.h"
+#include "review/request_licences.h"
+#include "review/request_metrics.h"
 
 enum { TEXT_LINES_MAX = 40 };
 

@@ -4,7 +4,7 @@
 #define EVERYDAY_REQUEST_PRINT_H
 
 #include "cli/cli.h"
-#include "query/review.h"
+#include "review/review.h"
 
 struct json_t;
 

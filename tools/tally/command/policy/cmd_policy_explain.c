@@ -12,7 +12,7 @@
 #include "log/audit/audit.h"
 #include "log/source/source.h"
 #include "output/out.h"
-#include "query/effects.h"
+#include "status/effects.h"
 
 /* ---- cases --------------------------------------------------------------------------- */
 

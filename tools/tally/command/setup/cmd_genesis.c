@@ -4,6 +4,7 @@
 #include "base/os/clock.h"
 #include "base/os/disk.h"
 #include "base/os/file.h"
+#include "cluster/publication.h"
 #include "command/commands.h"
 #include "command/setup/requirement.h"
 #include "config/config.h"
@@ -12,7 +13,6 @@
 #include "formats/note/trust.h"
 #include "formats/record/genesis.h"
 #include "output/out.h"
-#include "query/publication.h"
 #include "submit/genesis_build.h"
 
 enum { ARENA_SIZE_MAX = 16 * 1024 * 1024 };

@@ -4,9 +4,9 @@
 
 #include "base/text/text.h"
 #include "cli/cli.h"
+#include "cluster/publication.h"
 #include "command/setup/server_files.h"
 #include "crypto/x509/issuer.h"
-#include "query/publication.h"
 #include "submit/genesis_build.h"
 
 #define SETUP_GENESIS "ledger.genesis"

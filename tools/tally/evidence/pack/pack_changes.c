@@ -6,10 +6,10 @@
 #include <string.h>
 
 #include "crypto/hash.h"
+#include "diff/diff.h"
 #include "evidence/pack/pack_documents.h"
 #include "ledger/replay/replay.h"
-#include "query/diff.h"
-#include "query/dossier.h"
+#include "review/dossier.h"
 
 struct node {
     const struct pack *pack;

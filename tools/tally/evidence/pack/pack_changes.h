@@ -1,4 +1,4 @@
-/* pack_changes - Compares two versions (query/diff.h) from a pack's own records and documents.
+/* pack_changes - Compares two versions (diff/diff.h) from a pack's own records and documents.
  *
  * The result depends on nothing else, so a verifier gets the same one. One thread. */
 #ifndef PACK_PACK_CHANGES_H

@@ -5,12 +5,12 @@
 #include <string.h>
 
 #include "base/count.h"
+#include "diff/diff_print.h"
 #include "evidence/pack/pack_changes.h"
 #include "evidence/pack/pack_in_use.h"
 #include "evidence/page/html.h"
 #include "evidence/page/page.h"
 #include "output/out.h"
-#include "query/diff_print.h"
 
 enum {
     /* Bytes of quoted text. Each line, key and tensor counts as ROW_COST more. */

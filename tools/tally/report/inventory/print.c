@@ -3,9 +3,9 @@
 #include <string.h>
 
 #include "output/out.h"
-#include "query/answer.h"
-#include "query/document_view.h"
 #include "report/inventory/model_inventory.h"
+#include "review/document_view.h"
+#include "status/answer.h"
 
 enum { TEXT_LINES_MAX = 10, PERSON_SIZE = NAMES_SHOWN_SIZE + 32, LINE_SIZE = 1024 };
 

@@ -3,8 +3,8 @@
 #include <jansson.h>
 
 #include "output/out.h"
-#include "query/document_view.h"
 #include "report/inventory/survey.h"
+#include "review/document_view.h"
 
 enum { PURPOSE_SIZE_MAX = 4000 }; /* bytes; a cell of a spreadsheet holds 32,767 characters */
 enum { NOTES_READ_MAX = 200 };

@@ -7,9 +7,9 @@
 #include "governance/eligibility/input_licences.h"
 #include "governance/eligibility/verdict.h"
 #include "output/out.h"
-#include "query/answer.h"
 #include "report/inventory/survey.h"
 #include "report/judgement.h"
+#include "status/answer.h"
 
 enum { WINDOW_MIN = 4096, WINDOW_FACTOR = 8 }; /* records that a search for a report covers */
 

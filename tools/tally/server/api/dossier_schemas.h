@@ -1,4 +1,4 @@
-/* dossier_schemas - The schemas of the JSON of query/dossier.h and query/document_view.h. */
+/* dossier_schemas - The schemas of the JSON of review/dossier.h and review/document_view.h. */
 #ifndef API_DOSSIER_SCHEMAS_H
 #define API_DOSSIER_SCHEMAS_H
 

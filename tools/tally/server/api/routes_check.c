@@ -4,11 +4,11 @@
 
 #include "client/gate/gate.h"
 #include "log/cluster.h"
-#include "query/answer.h"
 #include "server/api/member_words.h"
 #include "server/api/read_schemas.h"
 #include "server/api/reads.h"
 #include "server/api/routes.h"
+#include "status/answer.h"
 
 enum { BODY_MAX = 8 * 1024 };
 

@@ -1,5 +1,5 @@
-/* The route that compares two versions, with the schema of query/diff.h. */
-#include "query/diff.h"
+/* The route that compares two versions, with the schema of diff/diff.h. */
+#include "diff/diff.h"
 #include "server/api/dossier_schemas.h"
 #include "server/api/read_schemas.h"
 #include "server/api/reads.h"

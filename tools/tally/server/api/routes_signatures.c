@@ -7,13 +7,13 @@
 #include "base/text/base64.h"
 #include "crypto/hash.h"
 #include "output/out.h"
-#include "query/denial.h"
 #include "server/api/member_words.h"
 #include "server/api/routes.h"
 #include "server/api/write_request.h"
 #include "server/api/write_schemas.h"
 #include "server/api/writer.h"
 #include "server/signatures/signature_requests.h"
+#include "status/denial.h"
 #include "submit/pending.h"
 
 enum { HOUR_MS = 3600 * 1000, LIFETIME_MS = SIGNATURE_REQUEST_DAYS * 24 * HOUR_MS };

@@ -4,11 +4,11 @@
 
 #include "log/cluster.h"
 #include "output/out.h"
-#include "query/overview.h"
-#include "query/review.h"
+#include "review/review.h"
 #include "server/api/read_schemas.h"
 #include "server/api/reads.h"
 #include "server/api/routes.h"
+#include "status/overview.h"
 
 #define ENVIRONMENT                                                                            \
     {"environment", API_TEXT, .text = "List only the environment with this name.",             \

@@ -5,7 +5,6 @@
 #include "base/text/base64.h"
 #include "crypto/hash.h"
 #include "log/cluster.h"
-#include "query/denial.h"
 #include "server/api/member_words.h"
 #include "server/api/response.h"
 #include "server/api/routes.h"
@@ -13,6 +12,7 @@
 #include "server/api/write_effects.h"
 #include "server/api/write_schemas.h"
 #include "server/api/writer.h"
+#include "status/denial.h"
 
 static struct write_draft draft_for(struct call *call)
 {

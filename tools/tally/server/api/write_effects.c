@@ -6,7 +6,7 @@
 #include "base/alloc.h"
 #include "base/os/clock.h"
 #include "log/cluster.h"
-#include "query/effects.h"
+#include "status/effects.h"
 
 enum { BATCH_MS = 2000 }; /* no further dry run of a batch starts after this time */
 

@@ -9,7 +9,6 @@
 #include "client/recorder/recorder_post.h"
 #include "crypto/hash.h"
 #include "formats/record/batch.h"
-#include "query/denial.h"
 #include "server/api/erased.h"
 #include "server/api/errands.h"
 #include "server/api/member_words.h"
@@ -17,6 +16,7 @@
 #include "server/api/uploads.h"
 #include "server/api/write_effects.h"
 #include "server/api/write_request.h"
+#include "status/denial.h"
 
 enum { QUEUED_EVENTS_MAX = 4096 };
 

@@ -11,16 +11,16 @@
 #include "base/text/decimal.h"
 #include "base/text/inert.h"
 #include "client/build/workflow.h"
+#include "cluster/cluster_view.h"
 #include "explain/explain.h"
 #include "formats/record/record_json.h"
 #include "governance/rule_table/rules.h"
-#include "query/answer.h"
-#include "query/cluster_view.h"
 #include "server/api/api_mirror.h"
 #include "server/api/reads.h"
 #include "server/api/schema.h"
 #include "server/console/models.h"
 #include "server/console/summaries.h"
+#include "status/answer.h"
 
 enum {
     PARAMETERS_MAX = 4,

@@ -7,10 +7,10 @@
 #include "formats/record/record.h"
 #include "formats/record/record_json.h"
 #include "governance/rule_table/rules.h"
-#include "query/dossier.h"
-#include "query/model_scope.h"
-#include "query/newest.h"
+#include "review/dossier.h"
 #include "server/console/models.h"
+#include "status/model_scope.h"
+#include "status/newest.h"
 
 enum { PAGE_MAX = 200, EXAMINED_MAX = 10000 };
 

@@ -5,9 +5,9 @@
 #include "base/limits.h"
 #include "client/read/history.h"
 #include "formats/event/event_types.h"
-#include "query/answer.h"
-#include "query/dossier.h"
+#include "review/dossier.h"
 #include "server/console/models.h"
+#include "status/answer.h"
 
 static enum tally_err find_version(const struct models_source *source,
                                    const struct http_request *request, const char **ret_version)

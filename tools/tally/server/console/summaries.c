@@ -7,8 +7,8 @@
 #include "client/read/history.h"
 #include "client/read/names.h"
 #include "log/cluster.h"
-#include "query/deadlines.h"
-#include "query/review.h"
+#include "review/review.h"
+#include "status/deadlines.h"
 
 enum { ARENA_SIZE_MAX = 256 * 1024 * 1024 };
 

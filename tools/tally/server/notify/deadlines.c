@@ -8,8 +8,8 @@
 #include "base/buffer.h"
 #include "base/text/duration.h"
 #include "output/out.h"
-#include "query/deadlines.h"
 #include "server/runtime/plain.h"
+#include "status/deadlines.h"
 
 static const uint64_t kept_ms = UINT64_C(1000) * 60 * 60 * 24 * DEADLINES_KEPT_DAYS;
 

@@ -1,4 +1,4 @@
-/* deadlines - Builds the messages about deadlines (query/deadlines.h) that are near or have
+/* deadlines - Builds the messages about deadlines (status/deadlines.h) that are near or have
  * just passed.
  *
  * It keeps the records that can have a deadline, and reads from the replayed state whether each

@@ -8,7 +8,7 @@
 #include "base/text/duration.h"
 #include "formats/event/event_types.h"
 #include "governance/authority/person.h"
-#include "query/delegations.h"
+#include "status/delegations.h"
 
 enum { FILTERS_MAX = 256, DAY_MS = 24 * 60 * 60 * 1000 };
 

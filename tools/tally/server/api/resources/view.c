@@ -2,8 +2,8 @@
 #include <jansson.h>
 
 #include "crypto/hash.h"
-#include "query/answer.h"
 #include "server/api/resources/resource.h"
+#include "status/answer.h"
 
 enum { SCAN_WORK = 4, RECORD_WORK = 50 }; /* in reads of an entry */
 

@@ -1,0 +1,153 @@
+#include "cluster/publication.h"
+
+#include <jansson.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "formats/event/event.h"
+#include "formats/receipt/trust_file.h"
+#include "formats/record/record.h"
+#include "log/cluster.h"
+#include "output/out.h"
+
+/* The quorum of trust_file_policy(), or all voters if they are too few. */
+static uint32_t cosignatures_needed(uint32_t voters, uint32_t stolen_keys)
+{
+    return stolen_keys >= voters ? voters : (voters + stolen_keys) / 2 + 1;
+}
+
+void publication_default(const struct ledger_config *config, uint32_t stolen_keys,
+                         char ret_policy[LEDGER_PUBLICATION_SIZE])
+{
+    const uint32_t voters = ledger_config_voters(config);
+    const bool needs_all = cosignatures_needed(voters, stolen_keys) == voters;
+
+    if (trust_file_policy(config, needs_all ? 0 : stolen_keys, ret_policy, NULL) != TALLY_OK)
+        ret_policy[0] = '\0'; /* there are no voters */
+}
+
+bool publication_is_custom(const struct ledger_config *config, uint32_t stolen_keys)
+{
+    char policy[LEDGER_PUBLICATION_SIZE], majority[LEDGER_PUBLICATION_SIZE];
+
+    publication_default(config, stolen_keys, policy);
+    publication_default(config, 0, majority);
+    return strcmp(config->publication, policy) != 0 &&
+           strcmp(config->publication, majority) != 0;
+}
+
+/* Returns the parsed policy, which the caller frees, or NULL if it is invalid. */
+static struct trust *parse(const struct ledger_config *config)
+{
+    static const struct tally_hash any_ledger;
+    struct trust *trust = malloc(sizeof *trust);
+
+    if (trust != NULL && trust_file_make("ledger", &any_ledger, config, config->publication,
+                                         trust, NULL) == TALLY_OK)
+        return trust;
+    free(trust);
+    return NULL;
+}
+
+bool publication_is_valid(const struct ledger_config *config)
+{
+    struct trust *trust = parse(config);
+    const bool valid = trust != NULL;
+
+    free(trust);
+    return valid;
+}
+
+/* Returns the largest number of voters, up to `most`, that the policy can do without. */
+static uint32_t policy_failures(const struct ledger_config *config, uint32_t most)
+{
+    struct trust *trust = parse(config);
+
+    if (trust == NULL) return most;
+    ASSERT(trust->witnesses_count <= LIMIT_VOTERS);
+    const uint32_t all = (UINT32_C(1) << trust->witnesses_count) - 1;
+    for (uint32_t failed = 1; failed <= all; failed++) {
+        const uint32_t count = (uint32_t)__builtin_popcount(failed);
+
+        if (count <= most && !trust_satisfied(trust, all & ~failed)) most = count - 1;
+    }
+    free(trust);
+    return most;
+}
+
+void publication_margin(const struct ledger_config *config, uint32_t stolen_keys,
+                        struct publication_margin *ret_margin)
+{
+    const uint32_t voters = ledger_config_voters(config);
+    const uint32_t needed = cosignatures_needed(voters, stolen_keys);
+    char *warning = ret_margin->warning;
+
+    *ret_margin =
+        (struct publication_margin){.voters = voters,
+                                    .stolen_keys = stolen_keys,
+                                    .needed = needed,
+                                    .failures = policy_failures(config, voters - needed)};
+    /* With fewer than three voters, one failure stops the ledger whatever the settings. */
+    if (ret_margin->failures > 0 || (voters < 3 && stolen_keys < voters)) return;
+    if (stolen_keys >= voters)
+        (void)snprintf(warning, sizeof ret_margin->warning,
+                       "one failed voter stops receipts, and there are too few voters to "
+                       "tolerate %u compromised %s; use at least %u voters",
+                       stolen_keys, stolen_keys == 1 ? "key" : "keys", stolen_keys + 3);
+    else if (needed == voters)
+        (void)snprintf(warning, sizeof ret_margin->warning,
+                       "one failed voter stops receipts, because tolerating %u compromised %s "
+                       "requires cosignatures from all %u voters; use at least %u voters",
+                       stolen_keys, stolen_keys == 1 ? "key" : "keys", voters, stolen_keys + 3);
+    else
+        (void)snprintf(warning, sizeof ret_margin->warning,
+                       "one failed voter can stop receipts, because the custom publication "
+                       "policy depends on it; pass another --policy with the next membership "
+                       "change");
+}
+
+void publication_print(struct output *output, const struct publication_margin *margin)
+{
+    if (margin->warning[0] != '\0')
+        out_line(output, "warning", "%s", margin->warning);
+    else if (margin->stolen_keys > 0)
+        out_line(output, "receipts", "need cosignatures from %u of %u voters, and %u may fail",
+                 margin->needed, margin->voters, margin->failures);
+}
+
+struct json_t *publication_json(const struct publication_margin *margin)
+{
+    return json_pack("{s:i, s:i, s:i, s:i, s:s}", "voters", (int)margin->voters,
+                     "compromised_keys_tolerated", (int)margin->stolen_keys,
+                     "cosignatures_needed", (int)margin->needed, "failures_tolerated",
+                     (int)margin->failures, "warning", margin->warning);
+}
+
+enum tally_err publication_stolen_keys(struct tally_client *client, uint32_t *ret_stolen_keys,
+                                       struct tally_diag *diag)
+{
+    const struct tally_log_query query = {.to = 1, .limit = 1};
+    const struct tally_log_result *result = NULL;
+    struct arena *arena = NULL;
+    struct record record;
+    struct event event;
+    enum tally_err err = cluster_calls->log(client, &query, &result, diag);
+
+    if (err != TALLY_OK) return err;
+    err = arena_open(0, &arena);
+    if (err == TALLY_OK &&
+        (result->records_count != 1 ||
+         record_decode(bytes_of(result->records[0].data, result->records[0].size), arena,
+                       &record, NULL) != TALLY_OK ||
+         record.kind != RECORD_EVENT ||
+         event_decode(record.event.event, arena, &event, NULL) != TALLY_OK ||
+         event.type != EVENT_LEDGER_GENESIS)) {
+        tally_diag_set(diag, "the node's first record is not a genesis; try another node");
+        err = TALLY_E_MALFORMED;
+    }
+    if (err == TALLY_OK) *ret_stolen_keys = event.genesis.stolen_keys;
+    arena_close(arena);
+    cluster_calls->free_result(result);
+    return err;
+}

@@ -1,0 +1,466 @@
+#include "diff/diff_print.h"
+
+#include <jansson.h>
+#include <stdarg.h>
+#include <string.h>
+#include <sys/ioctl.h>
+
+#include "base/count.h"
+#include "base/text/text.h"
+#include "base/text/visible.h"
+#include "output/out.h"
+
+enum {
+    LABEL_WIDTH = 11,
+    WIDTH_MIN = 40,
+    WIDTH_MAX = 120,
+    /* The limits of a review, in rows of the terminal. */
+    FILE_ROWS_MAX = 80,
+    ROWS_MAX = 400,
+    TENSOR_ROWS_MAX = 10,
+    FILES_MAX = 200,
+};
+
+struct printer {
+    FILE *out;
+    const json_t *diff;
+    enum diff_form form;
+    size_t width;
+    size_t rows, rows_max; /* those printed so far, and where the current part is cut */
+    bool cut;              /* something of the current part was left out */
+};
+
+static bool is(const json_t *object, const char *key, const char *word)
+{
+    return strcmp(out_text_in(object, key), word) == 0;
+}
+
+static long long number_in(const json_t *object, const char *key)
+{
+    return json_integer_value(json_object_get(object, key));
+}
+
+/* Returns the second text of the row whose first is `word`, or else `word`. */
+static const char *look_up(const char *const rows[][2], size_t count, const char *word)
+{
+    for (size_t i = 0; i < count; i++)
+        if (strcmp(rows[i][0], word) == 0) return rows[i][1];
+    return word;
+}
+
+/* Explains a part whose state is "unknown", as in "VERSION was erased". */
+static json_t *why_unknown(const json_t *diff, const json_t *part)
+{
+    static const char *const reasons[][2] = {
+        {"missing", "is missing from the document store"},
+        {"erased", "was erased"},
+        {"damaged", "is damaged in the document store"},
+        {"unreadable", "cannot be read from the document store"},
+        {"withheld", "was withheld by the author"},
+        {"too_large", "is too large"},
+        {"binary", "is not text"},
+        {"not_stored", "was not stored at registration"},
+        {"incomplete", "does not cover all weights"},
+        {"restricted", "is in the document store, which was not read"}};
+
+    return json_sprintf(
+        "%s %s", out_text_in(json_object_get(diff, out_text_in(part, "side")), "version"),
+        look_up(reasons, CLI_COUNT(reasons), out_text_in(part, "reason")));
+}
+
+/* ---- the summary --------------------------------------------------------------------- */
+
+static size_t count_of(const json_t *changes, const char *change)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < json_array_size(changes); i++)
+        count += is(json_array_get(changes, i), "change", change);
+    return count;
+}
+
+static void put_count(struct text *text, size_t count, const char *what)
+{
+    if (count > 0) text_put(text, ", %zu %s", count, what);
+}
+
+static json_t *files_summary(const json_t *diff)
+{
+    static const char *const kinds[] = {"changed", "added", "removed"};
+    const json_t *files = json_object_get(diff, "files"),
+                 *changes = json_object_get(files, "changes");
+    char line[256];
+    struct text text = text_begin(line, sizeof line);
+
+    const char *label =
+        json_object_get(diff, "runs_on") == NULL ? "files" : "files of the prompts";
+
+    if (is(files, "state", "same"))
+        return json_sprintf("%s: %s", label,
+                            json_object_get(diff, "runs_on") == NULL
+                                ? "both have the same files"
+                                : "identical");
+    if (is(files, "state", "unknown")) {
+        json_t *why = why_unknown(diff, files);
+        json_t *summary =
+            json_sprintf("files: cannot tell which files %s, because the file list of %s",
+                         json_object_get(diff, "from") == NULL ? "it has" : "differ",
+                         json_string_value(why));
+        json_decref(why);
+        return summary;
+    }
+    for (size_t i = 0; i < CLI_COUNT(kinds); i++)
+        put_count(&text, count_of(changes, kinds[i]), kinds[i]);
+    put_count(&text, (size_t)number_in(files, "unchanged"), "identical");
+    return json_sprintf("%s: %s", label, line[0] == '\0' ? "none" : line + strlen(", "));
+}
+
+static const char *hosted_in(const json_t *hosted, const char *side)
+{
+    return json_object_get(hosted, side) == NULL ? "none" : out_text_in(hosted, side);
+}
+
+struct json_t *diff_source_summary(const struct json_t *diff)
+{
+    const json_t *runs_on = json_object_get(diff, "runs_on");
+    const char *from = out_text_in(json_object_get(runs_on, "from"), "version"),
+               *to = out_text_in(json_object_get(runs_on, "to"), "version");
+
+    if (is(runs_on, "state", "unknown"))
+        return json_string("cannot tell which files the prompts run on");
+    if (from[0] == '\0') return NULL;
+    if (is(runs_on, "state", "same"))
+        return json_sprintf("both run on %s, whose files stay in use", to);
+    return json_sprintf(
+        "it runs on %s instead of %s; %s", to, from,
+        json_object_get(runs_on, "files") != NULL
+            ? "the differences between those two apply as well"
+            : "cannot tell how their files differ, because a base is not compared");
+}
+
+struct json_t *diff_summary(const struct json_t *diff)
+{
+    const json_t *hosted = json_object_get(diff, "hosted");
+    json_t *list = json_pack("[s]", out_text_in(json_object_get(diff, "weights"), "text"));
+
+    if (is(hosted, "state", "same"))
+        (void)json_array_append_new(list, json_sprintf("hosted model: the same identifier, %s",
+                                                       hosted_in(hosted, "to")));
+    else if (hosted != NULL)
+        (void)json_array_append_new(list, json_sprintf("hosted model: %s -> %s",
+                                                       hosted_in(hosted, "from"),
+                                                       hosted_in(hosted, "to")));
+    (void)json_array_append_new(list, diff_source_summary(diff));
+    (void)json_array_append_new(list, files_summary(diff));
+    return list;
+}
+
+/* ---- rows ---------------------------------------------------------------------------- */
+
+/* Prints one line without its newline after `first`, and the rows that continue it after
+ * `next`, which has the same length. */
+static void put_rows(struct printer *printer, const char *first, const char *next,
+                     struct bytes text)
+{
+    struct visible line = visible_begin(text);
+    char row[VISIBLE_ROW_SIZE(WIDTH_MAX)];
+
+    do {
+        printer->cut |= printer->rows >= printer->rows_max;
+        if (printer->cut) return;
+        visible_take(&line, printer->width - strlen(first), row);
+        (void)fprintf(printer->out, "%.*s%s\n", (int)strlen(first) - (row[0] == '\0'), first,
+                      row);
+        printer->rows++;
+        first = next;
+    } while (line.rest.size > 0);
+}
+
+/* Prints a line of the program, which may quote names. */
+__attribute__((format(printf, 3, 4))) static void say(struct printer *printer,
+                                                      const char *label, const char *format,
+                                                      ...)
+{
+    char first[LABEL_WIDTH + 1];
+    va_list arguments;
+
+    va_start(arguments, format);
+    json_t *text = json_vsprintf(format, arguments);
+    va_end(arguments);
+    (void)snprintf(first, sizeof first, "  %-8.8s ", label);
+    put_rows(printer, first, "         : ",
+             bytes_of(json_string_value(text), json_string_length(text)));
+    json_decref(text);
+}
+
+static void say_unknown(struct printer *printer, const char *label, const char *start,
+                        const json_t *part)
+{
+    json_t *why = why_unknown(printer->diff, part);
+
+    say(printer, label, "%s %s", start, json_string_value(why));
+    json_decref(why);
+}
+
+/* Prints a line of a file; a number of 0 is left out. */
+static void put_line(struct printer *printer, long long number, char op, struct bytes line)
+{
+    char first[32], next[32];
+
+    (void)snprintf(first, sizeof first, "%8.0lld %c | ", number, op);
+    (void)snprintf(next, sizeof next, "%8s %c : ", "", op);
+    put_rows(printer, first, next, line);
+}
+
+/* Returns the number of lines in `text`. */
+static long long put_text(struct printer *printer, long long number, char op, const char *text)
+{
+    long long count = 0;
+
+    for (; text[0] != '\0' && !printer->cut; count++) {
+        const size_t size = strcspn(text, "\n");
+
+        put_line(printer, number + count, op, bytes_of(text, size));
+        if (text[size] == '\0' && op != ' ') say(printer, "", "\\ no newline at the end");
+        text += size + (text[size] == '\n');
+    }
+    return count;
+}
+
+static void start_part(struct printer *printer, size_t rows_max)
+{
+    if (printer->form != DIFF_REVIEW) return;
+    printer->rows_max =
+        printer->rows + rows_max < ROWS_MAX ? printer->rows + rows_max : ROWS_MAX;
+}
+
+/* Prints a version's subject as MODEL/VERSION. */
+static void put_version(struct printer *printer, const char *side)
+{
+    const char *version = out_text_in(json_object_get(printer->diff, side), "version");
+    const char *model = strchr(version, '/');
+
+    if (model != NULL)
+        (void)fprintf(printer->out, " %.*s%s", (int)strcspn(model + 1, "/"), model + 1,
+                      strrchr(version, '/'));
+}
+
+static void put_command(struct printer *printer, const char *label, const char *text,
+                        const char *option)
+{
+    (void)fprintf(printer->out, "  %-8s %s: tally diff%s", label, text, option);
+    put_version(printer, "from");
+    put_version(printer, "to");
+    (void)fputc('\n', printer->out);
+}
+
+static void end_part(struct printer *printer)
+{
+    if (printer->cut) put_command(printer, "cut", "not all of this is shown; to see all", "");
+    printer->cut = false;
+    printer->rows_max = SIZE_MAX;
+}
+
+/* ---- files --------------------------------------------------------------------------- */
+
+/* A removed line has its old number, and any other its new one. */
+static void print_hunks(struct printer *printer, const json_t *hunks)
+{
+    const json_t *hunk = NULL, *run = NULL;
+    size_t i = 0, k = 0;
+
+    json_array_foreach(hunks, i, hunk)
+    {
+        long long from = number_in(hunk, "from_line"), to = number_in(hunk, "to_line");
+
+        if (i > 0) say(printer, "", "...");
+        if (json_object_get(hunk, "coarse") != NULL)
+            say(printer, "", "these lines are shown as replaced, although some may be equal");
+        json_array_foreach(json_object_get(hunk, "runs"), k, run)
+        {
+            const char op = out_text_in(run, "op")[0];
+            const long long count =
+                put_text(printer, op == '-' ? from : to, op, out_text_in(run, "text"));
+
+            from += op == '+' ? 0 : count;
+            to += op == '-' ? 0 : count;
+        }
+    }
+}
+
+static void print_keys(struct printer *printer, const json_t *keys)
+{
+    const json_t *key = NULL;
+    size_t i = 0;
+
+    json_array_foreach(keys, i, key)
+    {
+        const char *from = out_text_in(key, "from"), *to = out_text_in(key, "to");
+
+        say(printer, "", "%s %s%s", out_text_in(key, "change"),
+            is(key, "key", "") ? "the whole value" : "key ", out_text_in(key, "key"));
+        if (from[0] != '\0') put_line(printer, 0, '-', bytes_of(from, strlen(from)));
+        if (to[0] != '\0') put_line(printer, 0, '+', bytes_of(to, strlen(to)));
+        print_hunks(printer, json_object_get(key, "hunks"));
+    }
+}
+
+static void print_content(struct printer *printer, const json_t *content)
+{
+    static const char *const notes[][2] = {
+        {"keys", ""},
+        {"order", "the order of the keys differs"},
+        {"formatting", "only the formatting differs"},
+        {"duplicate_keys", "a key occurs twice, so the file is compared by line"},
+        {"invalid", "a version of the file is not valid JSON, so it is compared by line"},
+        {"too_complex", "the file cannot be compared by key, so it is compared by line"}};
+    const char *note = look_up(notes, CLI_COUNT(notes), out_text_in(content, "json"));
+    const json_t *keys = json_object_get(content, "keys");
+
+    if (keys == NULL || printer->form == DIFF_LINES) {
+        if (note[0] != '\0') say(printer, "", "%s", note);
+        print_hunks(printer, json_object_get(content, "hunks"));
+        return;
+    }
+    if (note[0] != '\0') put_command(printer, "", note, " --lines");
+    print_keys(printer, keys);
+}
+
+static void print_metadata(struct printer *printer, const json_t *metadata)
+{
+    const json_t *keys = json_object_get(metadata, "keys");
+    const char *other = out_text_in(metadata, "compared_with");
+
+    if (keys == NULL)
+        say_unknown(printer, "", "cannot show the metadata, because that in", metadata);
+    else if (json_array_size(keys) > 0)
+        say(printer, "", "its metadata, as the author states it%s%s:",
+            other[0] == '\0' ? "" : ", compared with that of ", other);
+    print_keys(printer, keys);
+}
+
+static void print_file(struct printer *printer, const json_t *file)
+{
+    const json_t *content = json_object_get(file, "content"),
+                 *metadata = json_object_get(file, "metadata");
+    const json_t *from = json_object_get(file, "from"), *to = json_object_get(file, "to");
+    const char *change = out_text_in(file, "change"), *path = out_text_in(file, "path");
+
+    if (from != NULL && to != NULL)
+        say(printer, change, "%s (%lld -> %lld bytes)", path, number_in(from, "size"),
+            number_in(to, "size"));
+    else
+        say(printer, change, "%s (%lld bytes)", path,
+            number_in(to == NULL ? from : to, "size"));
+    if (is(content, "reason", "binary"))
+        say(printer, "", "cannot show the file, because it is not text");
+    else if (is(content, "state", "unknown"))
+        say_unknown(printer, "", "cannot show the file, because its content in", content);
+    if (printer->form == DIFF_REVIEW && from == NULL && is(content, "state", "shown") &&
+        strcmp(path, "README.md") == 0) {
+        put_command(printer, "", "this is the model card; to see its lines", "");
+        return;
+    }
+    start_part(printer, FILE_ROWS_MAX);
+    if (json_object_get(content, "new_text") != NULL) {
+        say(printer, "", "any line of its new text may be a change:");
+        (void)put_text(printer, 1, '?', out_text_in(content, "new_text"));
+    }
+    print_content(printer, content);
+    if (metadata != NULL) print_metadata(printer, metadata);
+    end_part(printer);
+}
+
+/* ---- tensors ------------------------------------------------------------------------- */
+
+static void put_form(struct text *text, const char *before, const json_t *form)
+{
+    const json_t *shape = json_object_get(form, "shape");
+
+    if (form == NULL) return;
+    text_put(text, "%s%.64s [", before, out_text_in(form, "dtype"));
+    for (size_t i = 0; i < json_array_size(shape); i++)
+        text_put(text, "%s%lld", i == 0 ? "" : ", ",
+                 (long long)json_integer_value(json_array_get(shape, i)));
+    text_put(text, "]");
+}
+
+static size_t count_differing(const json_t *changes, const char *key)
+{
+    const json_t *tensor = NULL;
+    size_t i = 0, count = 0;
+
+    json_array_foreach(changes, i, tensor)
+    {
+        count += is(tensor, "change", "changed") &&
+                 !json_equal(json_object_get(json_object_get(tensor, "from"), key),
+                             json_object_get(json_object_get(tensor, "to"), key));
+    }
+    return count;
+}
+
+static void print_tensors(struct printer *printer, const json_t *tensors)
+{
+    const json_t *changes = json_object_get(tensors, "changes"), *tensor = NULL;
+    char line[256];
+    struct text counts = text_begin(line, sizeof line);
+    size_t i = 0;
+
+    if (changes == NULL) {
+        say_unknown(printer, "tensors", "cannot compare them, because the list of", tensors);
+        return;
+    }
+    put_count(&counts, count_of(changes, "added"), "added");
+    put_count(&counts, count_of(changes, "removed"), "removed");
+    put_count(&counts, count_differing(changes, "shape"), "reshaped");
+    put_count(&counts, count_differing(changes, "dtype"), "with another precision");
+    put_count(&counts, (size_t)number_in(tensors, "other_values"), "with other values only");
+    say(printer, "tensors", "%s; %lld in all",
+        line[0] == '\0' ? "none of those listed differs" : line + strlen(", "),
+        number_in(tensors, "to_count"));
+    start_part(printer, TENSOR_ROWS_MAX);
+    json_array_foreach(changes, i, tensor)
+    {
+        char forms[4096];
+        struct text text = text_begin(forms, sizeof forms);
+
+        put_form(&text, "", json_object_get(tensor, "from"));
+        put_form(&text, forms[0] == '\0' ? "" : " -> ", json_object_get(tensor, "to"));
+        say(printer, "", "%s tensor %s: %s", out_text_in(tensor, "change"),
+            out_text_in(tensor, "name"), forms);
+    }
+    end_part(printer);
+}
+
+static void print_one(FILE *out, const json_t *diff, enum diff_form form, bool of_sources)
+{
+    const json_t *tensors = json_object_get(json_object_get(diff, "weights"), "tensors");
+    const json_t *files = json_object_get(json_object_get(diff, "files"), "changes");
+    struct printer printer = {out, diff, form, WIDTH_MAX, .rows_max = SIZE_MAX};
+    struct winsize window = {0};
+
+    if (ioctl(fileno(out), TIOCGWINSZ, &window) == 0 && window.ws_col > 0 &&
+        window.ws_col < WIDTH_MAX)
+        printer.width = window.ws_col < WIDTH_MIN ? WIDTH_MIN : window.ws_col;
+    json_t *summary = diff_summary(diff);
+
+    if (of_sources) put_command(&printer, "source", "what they run on differs as follows", "");
+    for (size_t i = 0; i < json_array_size(summary); i++)
+        say(&printer, of_sources ? "source" : "changes", "%s",
+            json_string_value(json_array_get(summary, i)));
+    json_decref(summary);
+    if (tensors != NULL) print_tensors(&printer, tensors);
+    for (size_t i = 0; i < json_array_size(files) && !printer.cut; i++) {
+        printer.cut = form == DIFF_REVIEW && i == FILES_MAX;
+        if (!printer.cut) print_file(&printer, json_array_get(files, i));
+    }
+    if (printer.cut) put_command(&printer, "cut", "more files differ; to see all", "");
+}
+
+void diff_print(FILE *out, const struct json_t *diff, enum diff_form form)
+{
+    const json_t *runs_on = json_object_get(diff, "runs_on");
+
+    print_one(out, diff, form, false);
+    if (json_object_get(runs_on, "files") != NULL) print_one(out, runs_on, form, true);
+}

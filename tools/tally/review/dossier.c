@@ -1,0 +1,397 @@
+#include "review/dossier.h"
+
+#include <jansson.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "client/read/history.h"
+#include "crypto/hash.h"
+#include "diff/diff_prompts.h"
+#include "formats/event/event_types.h"
+#include "formats/event/event_values.h"
+#include "log/cluster.h"
+#include "output/out.h"
+#include "review/dossier_work.h"
+#include "review/request_licences.h"
+
+enum { VALUES_MAX = 32 };
+
+/* ---- payloads ------------------------------------------------------------------------ */
+
+const char *dossier_word(const struct event *event, const char *field, struct arena *arena)
+{
+    struct event_value values[VALUES_MAX];
+    uint32_t count = 0;
+
+    if (event_values(event->bytes, arena, values, VALUES_MAX, &count) != TALLY_OK) return NULL;
+    for (uint32_t i = 0; i < count; i++)
+        if (strcmp(values[i].name, field) == 0) return values[i].text;
+    return NULL;
+}
+
+void dossier_set(json_t *object, const char *key, const char *text)
+{
+    if (text != NULL && text[0] != '\0')
+        (void)json_object_set_new(object, key, json_string(text));
+}
+
+void dossier_append(json_t *object, const char *key, json_t *value)
+{
+    if (json_object_get(object, key) == NULL)
+        (void)json_object_set_new(object, key, json_array());
+    (void)json_array_append_new(json_object_get(object, key), value);
+}
+
+json_t *dossier_act(const struct history_event *item)
+{
+    return json_pack("{s:s, s:o, s:o}", "by", item->event.actor, "time",
+                     out_json_time(item->time_ms), "event",
+                     out_json_hex(item->event.hash.bytes, TALLY_HASH_BYTES));
+}
+
+static bool has_primary_of(const struct event_artifact *a, const struct event_artifact *b)
+{
+    for (uint32_t i = 0; i < b->primary_count; i++) {
+        uint32_t k = 0;
+
+        while (k < a->primary_count && !hash_equal(&a->digests[k], &b->digests[i])) k++;
+        if (k == a->primary_count) return false;
+    }
+    return b->primary_count > 0;
+}
+
+bool dossier_same_weights(const struct event *a, const struct event *b)
+{
+    const struct event_artifact *one = event_artifact(a, event_type_info(a->type)->artifact),
+                                *other = event_artifact(b, event_type_info(b->type)->artifact);
+
+    return one != NULL && other != NULL &&
+           (hash_equal(&one->manifest_root, &other->manifest_root) ||
+            (!hash_is_zero(&one->weights) && hash_equal(&one->weights, &other->weights)) ||
+            (has_primary_of(one, other) && has_primary_of(other, one)));
+}
+
+/* ---- records ------------------------------------------------------------------------- */
+
+enum tally_err dossier_subject(const struct dossier_work *work, const char *subject,
+                               struct history *ret_history, const struct event **ret_registered)
+{
+    const enum tally_err err =
+        history_read(work->cluster, subject, 0, work->arena, ret_history, work->diag);
+
+    *ret_registered = NULL;
+    for (uint32_t i = 0; err == TALLY_OK && i < ret_history->count; i++) {
+        const struct event *event = &ret_history->events[i].event;
+
+        if (event->type == EVENT_VERSION_REGISTERED ||
+            event->type == EVENT_BASE_MODEL_REGISTERED ||
+            event->type == EVENT_DATASET_REGISTERED)
+            *ret_registered = event;
+    }
+    return err;
+}
+
+enum tally_err dossier_run(const struct dossier_work *work, const struct event *registered,
+                           struct history *ret_history)
+{
+    const char *run = registered->version_registered.run;
+    const char *end = strchr(registered->subject + strlen("model/"), '/');
+    char subject[LIMIT_SUBJECT_SIZE + 1];
+
+    *ret_history = (struct history){0};
+    if (run[0] == '\0') return TALLY_OK;
+    (void)snprintf(subject, sizeof subject, "%.*s/run/%s", (int)(end - registered->subject),
+                   registered->subject, run);
+    return history_read(work->cluster, subject, 0, work->arena, ret_history, work->diag);
+}
+
+struct scan {
+    history_visit *visit;
+    void *context;
+    uint32_t count;
+};
+
+static enum tally_err visit_counted(void *context, const struct history_event *item)
+{
+    struct scan *scan = context;
+
+    return ++scan->count > DOSSIER_SCAN_MAX ? TALLY_E_TOO_LARGE
+                                            : scan->visit(scan->context, item);
+}
+
+enum tally_err dossier_scan(const struct dossier_work *work, const char *subject,
+                            enum event_type type, history_visit *visit, void *context,
+                            bool *ret_cut)
+{
+    const struct tally_log_result *first = NULL;
+    struct tally_log_query query = {.subject = subject, .type = type, .limit = 1};
+    struct scan scan = {visit, context, 0};
+    enum tally_err err =
+        work->cluster.calls->log(work->cluster.client, &query, &first, work->diag);
+
+    *ret_cut = false;
+    if (err != TALLY_OK) return err;
+    query.from = first->records_count == 0 ? 0 : first->size;
+    work->cluster.calls->free_result(first);
+    for (uint64_t part = DOSSIER_SCAN_MAX; query.from > 0 && err == TALLY_OK; part *= 2) {
+        query.to = query.from;
+        query.from = query.to > part ? query.to - part : 0;
+        err = history_scan_query(work->cluster, &query, visit_counted, &scan, work->diag);
+    }
+    *ret_cut = scan.count > DOSSIER_SCAN_MAX;
+    return *ret_cut ? TALLY_OK : err;
+}
+
+/* ---- rejections ---------------------------------------------------------------------- */
+
+static void read_rejections(struct dossier_work *work, const struct history *history)
+{
+    json_t *list = json_array();
+
+    for (uint32_t i = 0; i < history->count; i++) {
+        const struct history_event *item = &history->events[i];
+
+        if (item->event.type != EVENT_APPROVAL_REJECTED) continue;
+        json_t *rejection = dossier_act(item);
+
+        dossier_set(rejection, "cause", dossier_word(&item->event, "cause", work->arena));
+        (void)json_array_append_new(list, rejection);
+    }
+    (void)json_object_set_new(work->dossier, "rejections", list);
+}
+
+/* ---- the dossier --------------------------------------------------------------------- */
+
+static enum tally_err read_version(struct dossier_work *work, const struct history *history)
+{
+    const struct history_event *item = history_newest(history, EVENT_VERSION_REGISTERED);
+    const struct event_artifact *artifact =
+        item == NULL ? NULL : event_artifact(&item->event, "adapter");
+    json_t *payload = NULL;
+
+    if (artifact == NULL) {
+        tally_diag_set(work->diag, "the subject is not a registered version");
+        return TALLY_E_NOT_FOUND;
+    }
+    payload = history_payload(&item->event, work->arena);
+    work->dossier =
+        json_pack("{s:s, s:s, s:o, s:o, s:o}", "version", item->event.subject, "registered_by",
+                  item->event.actor, "registered", out_json_time(item->time_ms), "event",
+                  out_json_hex(item->event.hash.bytes, TALLY_HASH_BYTES), "manifest_root",
+                  out_json_hex(artifact->manifest_root.bytes, TALLY_HASH_BYTES));
+    dossier_set(work->dossier, "kind", dossier_word(&item->event, "kind", work->arena));
+    if (event_is_hosted(&item->event)) dossier_set(work->dossier, "hosted", item->event.hosted);
+    if (json_is_true(json_object_get(payload, "pickle")))
+        (void)json_object_set_new(work->dossier, "pickle", json_true());
+    if (json_object_get(payload, "config") != NULL)
+        (void)json_object_set(work->dossier, "config", json_object_get(payload, "config"));
+    json_decref(payload);
+    if (work->dossier == NULL) return TALLY_E_NO_MEMORY;
+    read_rejections(work, history);
+    return TALLY_OK;
+}
+
+/* Adds what the node's eligibility answer is based on, which the version's own records lack. */
+static enum tally_err read_known(struct dossier_work *work, const struct dossier_name *own,
+                                 const char *environment, bool with_history)
+{
+    const struct tally_approvals_query query = {.version = own->registered->subject,
+                                                .environment = environment};
+    const struct tally_approvals_result *result = NULL;
+    enum tally_err err =
+        work->cluster.calls->approvals(work->cluster.client, &query, &result, work->diag);
+
+    if (err != TALLY_OK) return err;
+    err = dossier_inputs_add(work, own->registered, result);
+    if (err == TALLY_OK) err = request_licences_add(result, work->dossier);
+    if (err == TALLY_OK) err = dossier_results_add(work, &own->history, result);
+    if (err == TALLY_OK && with_history) err = dossier_history_add(work, own, result);
+    json_t *authors = json_array();
+
+    for (size_t i = 0; i < result->authors_count; i++)
+        (void)json_array_append_new(authors, json_string(result->authors[i]));
+    (void)json_object_set_new(work->dossier, "authors", authors);
+    work->cluster.calls->free_result(result);
+    return err;
+}
+
+/* Prompts run with the configuration of the version that they are for. */
+static enum tally_err read_source(struct dossier_work *work, const struct event *registered)
+{
+    const struct event *source = NULL;
+    const enum tally_err err =
+        diff_prompts_source(work->cluster, registered, work->arena, &source, work->diag);
+
+    if (err != TALLY_OK || source == NULL || source->type != EVENT_VERSION_REGISTERED)
+        return err;
+    json_t *payload = history_payload(source, work->arena);
+
+    work->source = source;
+    if (json_object_get(payload, "config") != NULL)
+        (void)json_object_set(work->dossier, "config", json_object_get(payload, "config"));
+    json_decref(payload);
+    return TALLY_OK;
+}
+
+enum depth { RECORDS_ONLY, WITHOUT_HISTORY, EVERYTHING };
+
+static enum tally_err read_dossier(struct dossier_work work, const char *version,
+                                   const char *environment, enum depth depth,
+                                   json_t **ret_dossier)
+{
+    struct dossier_name own;
+    enum tally_err err = dossier_subject(&work, version, &own.history, &own.registered);
+
+    if (err == TALLY_OK) err = read_version(&work, &own.history);
+    if (err == TALLY_OK && depth != RECORDS_ONLY) err = read_source(&work, own.registered);
+    if (err == TALLY_OK)
+        err = depth == RECORDS_ONLY ? dossier_inputs_add(&work, own.registered, NULL)
+                                    : read_known(&work, &own, environment, depth == EVERYTHING);
+    if (err == TALLY_OK)
+        *ret_dossier = work.dossier;
+    else
+        json_decref(work.dossier);
+    return err;
+}
+
+enum tally_err dossier_read(struct tally_client *client, const char *version,
+                            const char *environment, struct arena *arena,
+                            struct json_t **ret_dossier, struct tally_diag *diag)
+{
+    return read_dossier((struct dossier_work){cluster_of(client), arena, diag, NULL, NULL},
+                        version, environment, EVERYTHING, ret_dossier);
+}
+
+enum tally_err dossier_read_other(struct tally_client *client, const char *version,
+                                  struct arena *arena, struct json_t **ret_dossier,
+                                  struct tally_diag *diag)
+{
+    return read_dossier((struct dossier_work){cluster_of(client), arena, diag, NULL, NULL},
+                        version, NULL, WITHOUT_HISTORY, ret_dossier);
+}
+
+enum tally_err dossier_read_recorded(const struct dossier_source *source, const char *version,
+                                     struct json_t **ret_dossier)
+{
+    return read_dossier(
+        (struct dossier_work){source->cluster, source->arena, source->diag, NULL, NULL},
+        version, NULL, RECORDS_ONLY, ret_dossier);
+}
+
+enum tally_err dossier_diff_add(const struct dossier_source *source, const struct json_t *from,
+                                const struct json_t *to, struct json_t *diff)
+{
+    json_t *inputs = NULL;
+    const enum tally_err err = dossier_inputs_compare(source, from, to, &inputs);
+
+    if (err != TALLY_OK) return err;
+    (void)json_object_set_new(diff, "inputs", inputs);
+    return dossier_training_add(source, from, to, diff);
+}
+
+/* ---- in use -------------------------------------------------------------------------- */
+
+/* Is `subject` another version of the same model? */
+static bool is_sibling(const char *subject, const char *version)
+{
+    const size_t model = (size_t)(strrchr(version, '/') - version) + 1;
+
+    return strncmp(subject, version, model) == 0 && strcmp(subject, version) != 0;
+}
+
+/* Finds the version that most recently became live in the environment. *ret_size is the number
+ * of records in the ledger. */
+static enum tally_err find_live(struct tally_client *client, const char *version,
+                                const char *environment, uint64_t *ret_size,
+                                json_t **ret_active, struct tally_diag *diag)
+{
+    char after[2 * LIMIT_SUBJECT_SIZE] = "";
+    const struct tally_serving_query query = {
+        .environment = environment, .after = after, .without_answers = true};
+    uint64_t newest = 0;
+
+    do {
+        const struct tally_serving_result *result = NULL;
+        const enum tally_err err = cluster_calls->serving(client, &query, &result, diag);
+
+        if (err != TALLY_OK) return err;
+        for (size_t i = 0; i < result->items_count; i++) {
+            const struct tally_serving *item = &result->items[i];
+
+            if (item->how != TALLY_SERVING_LIVE || !is_sibling(item->version, version) ||
+                (*ret_active != NULL && item->index <= newest))
+                continue;
+            newest = item->index;
+            json_decref(*ret_active);
+            *ret_active =
+                json_pack("{s:s, s:s}", "version", item->version, "endpoint", item->subject);
+        }
+        (void)snprintf(after, sizeof after, "%s", result->next);
+        *ret_size = result->size;
+        cluster_calls->free_result(result);
+    } while (after[0] != '\0');
+    return TALLY_OK;
+}
+
+/* Sets *ret_active if the version that this event approved may still run. */
+static enum tally_err take_approved(struct tally_client *client, const struct event *event,
+                                    json_t **ret_active, struct tally_diag *diag)
+{
+    const struct tally_question question = {
+        .check = {.manifest_root = event->transition.manifest_root.bytes,
+                  .environment = event->environment,
+                  .version = event->subject}};
+    const struct tally_answer *answer = NULL;
+    const enum tally_err err = cluster_calls->answer(client, &question, &answer, diag);
+
+    if (err != TALLY_OK) return err;
+    if (answer->check.answer == TALLY_OK)
+        *ret_active = json_pack("{s:s}", "version", event->subject);
+    cluster_calls->free_result(answer);
+    return TALLY_OK;
+}
+
+/* Finds the most recently approved version that may run in the environment, by searching ever
+ * larger suffixes of the log. */
+static enum tally_err find_approved(struct tally_client *client, const char *version,
+                                    const char *environment, uint64_t size, struct arena *arena,
+                                    json_t **ret_active, struct tally_diag *diag)
+{
+    enum { FIRST_PART = 256, GROWTH = 8 };
+    char model[LIMIT_SUBJECT_SIZE + 1];
+    struct tally_log_query query = {
+        .from = size, .subject = model, .type = EVENT_STAGE_TRANSITIONED};
+
+    (void)snprintf(model, sizeof model, "%.*s", (int)(strstr(version, "/version/") - version),
+                   version);
+    for (uint64_t part = FIRST_PART; query.from > 0 && *ret_active == NULL; part *= GROWTH) {
+        struct history history;
+
+        query.to = query.from;
+        query.from = query.to > part ? query.to - part : 0;
+        enum tally_err err = history_query(cluster_of(client), &query, arena, &history, diag);
+        if (err != TALLY_OK) return err;
+        for (uint32_t i = history.count; i > 0 && *ret_active == NULL; i--) {
+            const struct event *event = &history.events[i - 1].event;
+
+            if (is_sibling(event->subject, version) &&
+                strcmp(event->environment, environment) == 0)
+                err = take_approved(client, event, ret_active, diag);
+            if (err != TALLY_OK) return err;
+        }
+    }
+    return TALLY_OK;
+}
+
+enum tally_err dossier_active(struct tally_client *client, const char *version,
+                              const char *environment, struct arena *arena,
+                              struct json_t **ret_active, struct tally_diag *diag)
+{
+    uint64_t size = 0;
+
+    *ret_active = NULL;
+    const enum tally_err err = find_live(client, version, environment, &size, ret_active, diag);
+    return err == TALLY_OK && *ret_active == NULL
+               ? find_approved(client, version, environment, size, arena, ret_active, diag)
+               : err;
+}

@@ -1,0 +1,116 @@
+/* dossier - Collects, as JSON, the facts about a version that an approver needs.
+ *
+ * The facts are unverified responses of a node. What is absent is left out. One thread.
+ *
+ * An INPUT is {subject, state, inherited {how, from}}. One that the version does not name
+ * itself has `inherited`, where `how` is:
+ *   "source"      it is an input of the version `from`, which this one is made from;
+ *   "derived"     the data set `from` is derived from it;
+ *   "attributed"  the ledger attributes it to the same weights, or to those of an input.
+ *
+ * `runs` has every evaluation of the version's artifact and of its weights:
+ * [{kind, suite, misses, last_miss, passed_after_misses, omitted, runs [RESULT, oldest first]}]
+ * `misses` counts the runs with `missed`, and `omitted` the older runs that are not listed.
+ * A RESULT is {kind, suite, result, by, time, event, metrics, samples, measured_model,
+ * suite_digest, version, and the fields of struct tally_version_result}. Here it can also have
+ * `missed` (why it is a miss, as text) and `retracted` {by, time, cause}. `version` is set if
+ * the run was recorded under another name.
+ *
+ * `setbacks` is [{type, by, time, event, cause, environment, version}], oldest first. The type
+ * is "rejected", "request_withdrawn", "approval_withdrawn", "quarantined" or "revoked".
+ *
+ * `same_weights` is [{version, manifest_root}]: the other names that those two lists cover.
+ * For prompts, those include the version that they are for, whose `config` they also have.
+ * `inputs_incomplete` says why the version may have inputs that are not listed.
+ * `limits` is [text]: sentences that say which of these lists may be incomplete, and why.
+ *
+ * A diff (diff.h) has two members that are made here. A STATE is "same", "different" or
+ * "unknown", and "unknown" comes with a `reason`, which is a clause for people.
+ *   inputs    {state, reason, items [INPUT with kind, change and was_inherited]}
+ * `kind` is "base", "data" or "source". `change` is "added", "removed", "kept", or "unknown"
+ * with a `reason`: the newer version does not list the input, but may still depend on it.
+ * `was_inherited` describes a kept input in the older version. With any state, the outer
+ * `reason` says that a list may be incomplete.
+ *   training  {state, reason, from RUN, to RUN, parts [PART], missing [text],
+ *              reproduced [{run, by, time}], limits [text]}
+ * A RUN is {subject, by, time}. A PART is {what, state, reason, from, to, keys [{key, from,
+ * to}], keys_omitted}, whose values are texts. `what` is "method", "code", "hyper_parameters",
+ * "seed", "image", "accelerator" or "merge". Only hyper-parameters have `keys`; if they differ
+ * without any, `reason` says why. `missing` lists what is lacking to repeat the newer run, and
+ * `reproduced` the runs of others with the same inputs and the same output.
+ *
+ * A request's `model_card` has `template`: true if it is an unfilled template. */
+#ifndef REVIEW_DOSSIER_H
+#define REVIEW_DOSSIER_H
+
+#include <tally/client.h>
+#include <tally/err.h>
+
+#include "base/arena.h"
+#include "client/read/cluster.h"
+
+struct documents;
+struct event;
+struct json_t;
+
+struct dossier_source {
+    struct cluster cluster;        /* only its `log`, `event` and `free_result` are called */
+    const struct documents *store; /* NULL: every document is missing */
+    bool restricted;               /* the reader may not read documents */
+    struct arena *arena;
+    struct tally_diag *diag;
+};
+
+/* {version, registered_by, registered, event, manifest_root, kind, hosted, pickle, config, base
+ * {subject, state}, data and sources [{subject, state}], rejections [{by, time, event, cause}],
+ * results and other_results [{kind, suite, result, by, time, event, metrics, version, and the
+ * fields of struct tally_version_result}], results_omitted, authors, licences}; what is absent
+ * is left out. `results` has one result for each kind and suite, judged for `environment`,
+ * which may be NULL. `data` and `sources` include inherited inputs, and `sources` the other
+ * bases of those. json_decref() it. Errors: of the client, TALLY_E_NOT_FOUND,
+ * TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err dossier_read(struct tally_client *client, const char *version,
+                                            const char *environment, struct arena *arena,
+                                            struct json_t **ret_dossier,
+                                            struct tally_diag *diag);
+/* The same without `runs`, `setbacks` and `same_weights`, which take a search of the ledger.
+ * That suffices for the older version of a comparison. */
+TALLY_NODISCARD enum tally_err dossier_read_other(struct tally_client *client,
+                                                  const char *version, struct arena *arena,
+                                                  struct json_t **ret_dossier,
+                                                  struct tally_diag *diag);
+/* Only the registration and the declared inputs, which need no judgement by a node. */
+TALLY_NODISCARD enum tally_err dossier_read_recorded(const struct dossier_source *source,
+                                                     const char *version,
+                                                     struct json_t **ret_dossier);
+/* Set `inputs` and `training` of a diff from two dossiers; `from` may be NULL. Errors: those of
+ * the client, TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err dossier_diff_add(const struct dossier_source *source,
+                                                const struct json_t *from,
+                                                const struct json_t *to, struct json_t *diff);
+/* The part of it that makes `inputs`. json_decref() the result. */
+TALLY_NODISCARD enum tally_err dossier_inputs_compare(const struct dossier_source *source,
+                                                      const struct json_t *from,
+                                                      const struct json_t *to,
+                                                      struct json_t **ret_inputs);
+/* Describe one of its items, as in "no longer trained on dataset/d"; NULL if it is kept. */
+struct json_t *dossier_input_change(const struct json_t *input);
+/* Append {type, text} to `warnings` for each suite that was passed after misses. */
+void dossier_warn(const struct json_t *dossier, struct json_t *warnings);
+/* Is this model card a template of Hugging Face's libraries to which nobody has added text? */
+bool dossier_card_is_template(const char *text);
+/* Return a text or enum field of a payload, the latter in lower case; NULL if it is absent. */
+const char *dossier_word(const struct event *event, const char *field, struct arena *arena);
+/* Return the differences from another version as a list of texts, such as "rank: 8 -> 16".
+ * `inputs` is the result of dossier_inputs_compare(). */
+struct json_t *dossier_compare(const struct json_t *dossier, const struct json_t *other,
+                               const struct json_t *inputs);
+/* Find the other version of the same model that is in use in an environment: the one that is
+ * live at an endpoint there, or else the last approved one that may run. *ret_active is
+ * {version, endpoint}, or NULL if there is none. Errors: as history_read. */
+TALLY_NODISCARD enum tally_err dossier_active(struct tally_client *client, const char *version,
+                                              const char *environment, struct arena *arena,
+                                              struct json_t **ret_active,
+                                              struct tally_diag *diag);
+
+#endif

@@ -1,0 +1,416 @@
+/* Compares the training runs of two versions, and finds runs that reproduce the newer one. */
+#include <jansson.h>
+#include <string.h>
+
+#include "base/count.h"
+#include "client/documents/documents.h"
+#include "formats/event/erasure_index.h"
+#include "formats/event/event_types.h"
+#include "output/out.h"
+#include "review/dossier_work.h"
+
+enum { REPEATS_MAX = 16 };
+
+/* The parts that must be equal in a run that reproduces another come first. */
+static const char *const parts[] = {"method", "code",  "hyper_parameters",
+                                    "seed",   "image", "accelerator"};
+enum { PARTS_REPEATED = 4 };
+
+struct run {
+    struct history history;
+    const struct history_event *started; /* NULL: there is no run */
+    json_t *shown;                       /* part -> its text, if it is recorded */
+    json_t *roots; /* "base", "data" and "code" -> the set of their manifest roots */
+    json_t *merge; /* the recipe in the version's registration; or NULL */
+};
+
+static void run_free(struct run *run)
+{
+    json_decref(run->shown);
+    json_decref(run->roots);
+    json_decref(run->merge);
+}
+
+/* ---- one run ------------------------------------------------------------------------- */
+
+static enum tally_err read_reference(const struct dossier_work *work,
+                                     const struct event_ref *ref, struct run *run)
+{
+    const char *kind = ref->rel == REL_BASE         ? "base"
+                       : ref->rel == REL_TRAINED_ON ? "data"
+                                                    : "code";
+    struct history_event named;
+    char root[OUT_HEX_SIZE];
+    const enum tally_err err =
+        history_event(work->cluster, &ref->event_hash, work->arena, &named, work->diag);
+
+    if (err != TALLY_OK) return err;
+    const struct event_artifact *artifact =
+        event_artifact(&named.event, event_type_info(named.event.type)->artifact);
+
+    out_hex(artifact == NULL ? ref->event_hash.bytes : artifact->manifest_root.bytes, root);
+    (void)json_object_set_new(json_object_get(run->roots, kind), root, json_null());
+    if (ref->rel != REL_PRODUCED_BY) return TALLY_OK;
+    const char *revision = dossier_word(&named.event, "revision", work->arena);
+    const char *before = out_text_in(run->shown, "code");
+    const bool has_revision = revision != NULL && revision[0] != '\0';
+
+    (void)json_object_set_new(
+        run->shown, "code",
+        json_sprintf("%s%s%s (%s%s%sroot %.12s)", before, before[0] == '\0' ? "" : ", ",
+                     named.event.subject, has_revision ? "revision " : "",
+                     has_revision ? revision : "", has_revision ? ", " : "", root));
+    return TALLY_OK;
+}
+
+/* A seed of 0 cannot be told from none, because both are absent from the payload. */
+static enum tally_err read_started(const struct dossier_work *work, struct run *run)
+{
+    run->started = history_newest(&run->history, EVENT_RUN_STARTED);
+    if (run->started == NULL) return TALLY_OK;
+    const struct event *event = &run->started->event;
+    json_t *payload = history_payload(event, work->arena);
+    const json_t *seed = json_object_get(payload, "seed");
+    const long long count = json_integer_value(json_object_get(payload, "accelerators_count"));
+    const char *accelerator = out_text_in(payload, "accelerator");
+
+    run->shown = json_object();
+    run->roots = json_pack("{s:{}, s:{}, s:{}}", "base", "data", "code");
+    enum tally_err err = payload == NULL || run->shown == NULL || run->roots == NULL
+                             ? TALLY_E_NO_MEMORY
+                             : TALLY_OK;
+
+    dossier_set(run->shown, "method", dossier_word(event, "method", work->arena));
+    dossier_set(run->shown, "hyper_parameters",
+                out_text_in(payload, "hyper_parameters_digest"));
+    dossier_set(run->shown, "image", out_text_in(payload, "image_digest"));
+    dossier_set(run->shown, "seed", json_string_value(seed)); /* a large number is a text */
+    if (json_integer_value(seed) != 0)
+        (void)json_object_set_new(run->shown, "seed",
+                                  json_sprintf("%lld", (long long)json_integer_value(seed)));
+    dossier_set(run->shown, "accelerator", accelerator);
+    if (count != 0)
+        (void)json_object_set_new(
+            run->shown, "accelerator",
+            json_sprintf("%lld x %s", count, accelerator[0] == '\0' ? "unnamed" : accelerator));
+    json_decref(payload);
+    for (uint32_t i = 0; i < event->refs_count && err == TALLY_OK; i++)
+        if (event->refs[i].rel == REL_BASE || event->refs[i].rel == REL_TRAINED_ON ||
+            event->refs[i].rel == REL_PRODUCED_BY)
+            err = read_reference(work, &event->refs[i], run);
+    return err;
+}
+
+/* "linear of model/m/version/1 (weight 0.5), ..., recipe 1a2b..." */
+static json_t *merge_text(const json_t *merge)
+{
+    const json_t *sources = json_object_get(merge, "sources");
+    json_t *text = json_sprintf("%s of", out_text_in(merge, "method"));
+
+    for (size_t i = 0; i < json_array_size(sources) && text != NULL; i++) {
+        const json_t *source = json_array_get(sources, i),
+                     *weight = json_object_get(source, "weight");
+        const struct decimal value = {
+            json_integer_value(json_object_get(weight, "value")),
+            (int32_t)json_integer_value(json_object_get(weight, "exponent"))};
+        char number[METRIC_NUMBER_SIZE];
+        json_t *longer =
+            json_sprintf("%s %s%s%s,", json_string_value(text), out_text_in(source, "version"),
+                         weight == NULL ? "" : " x ",
+                         weight == NULL ? "" : metric_number_print(value, number));
+
+        json_decref(text);
+        text = longer;
+    }
+    json_t *whole = text == NULL ? NULL
+                                 : json_sprintf("%s recipe %s", json_string_value(text),
+                                                out_text_in(merge, "recipe_digest"));
+    json_decref(text);
+    return whole;
+}
+
+static enum tally_err read_run(const struct dossier_work *work, const json_t *dossier,
+                               struct run *run)
+{
+    struct history_event registered;
+    struct tally_hash hash;
+
+    if (!out_hash_in(dossier, "event", &hash)) return TALLY_OK;
+    enum tally_err err =
+        history_event(work->cluster, &hash, work->arena, &registered, work->diag);
+
+    if (err != TALLY_OK || registered.event.type != EVENT_VERSION_REGISTERED) return err;
+    json_t *payload = history_payload(&registered.event, work->arena);
+
+    if (json_object_get(payload, "merge") != NULL)
+        run->merge = merge_text(json_object_get(payload, "merge"));
+    json_decref(payload);
+    err = dossier_run(work, &registered.event, &run->history);
+    return err == TALLY_OK ? read_started(work, run) : err;
+}
+
+/* Returns NULL if the file of hyper-parameters was read, and else its state. */
+static const char *read_settings(const struct dossier_source *source, const struct run *run,
+                                 struct document *ret_document)
+{
+    struct erasure_index erasures = {0};
+    struct document_id id = {.salted = false};
+    enum tally_err err = TALLY_OK;
+
+    if (!out_hash_in(run->shown, "hyper_parameters", &id.hash)) return "missing";
+    for (uint32_t i = 0; i < run->history.count && err == TALLY_OK; i++)
+        err = erasure_index_add(&erasures, run->history.events[i].index,
+                                &run->history.events[i].event);
+    const bool erased =
+        erasure_index_find(&erasures, &run->started->event.hash, &id.hash, NULL);
+
+    erasure_index_free(&erasures);
+    if (erased) return "erased";
+    if (source->restricted) return "restricted";
+    if (err == TALLY_OK)
+        err = source->store == NULL ? TALLY_E_NOT_FOUND
+                                    : documents_get(source->store, &id, ret_document, NULL);
+    return err == TALLY_OK            ? NULL
+           : err == TALLY_E_NOT_FOUND ? "missing"
+           : err == TALLY_E_CORRUPT   ? "damaged"
+                                      : "unreadable";
+}
+
+/* ---- two runs ------------------------------------------------------------------------ */
+
+static bool same_part(const struct run *a, const struct run *b, const char *what)
+{
+    if (strcmp(what, "code") == 0)
+        return json_equal(json_object_get(a->roots, what), json_object_get(b->roots, what));
+    return strcmp(out_text_in(a->shown, what), out_text_in(b->shown, what)) == 0;
+}
+
+static enum tally_err compare_settings(const struct dossier_source *source,
+                                       const struct run *from, const struct run *to,
+                                       json_t *part)
+{
+    struct document old = {0}, new = {0};
+    const char *old_state = read_settings(source, from, &old),
+               *new_state = read_settings(source, to, &new);
+    enum tally_err err = TALLY_OK;
+
+    if (old_state == NULL && new_state == NULL)
+        err = dossier_settings_compare(bytes_of(old.data, (size_t)old.size),
+                                       bytes_of(new.data, (size_t)new.size), part);
+    else
+        (void)json_object_set_new(
+            part, "reason",
+            json_sprintf("the file of %s is %s, so no keys are compared",
+                         (new_state != NULL ? to : from)->started->event.subject,
+                         new_state != NULL ? new_state : old_state));
+    document_free(&old);
+    document_free(&new);
+    return err;
+}
+
+static enum tally_err add_part(const struct dossier_source *source, const struct run *from,
+                               const struct run *to, const char *what, json_t *training)
+{
+    json_t *old = json_object_get(from->shown, what), *new = json_object_get(to->shown, what);
+    const bool one_run = from->started != NULL && from->started->index == to->started->index;
+    const bool known = one_run || (old != NULL && new != NULL);
+    const bool same = known && same_part(from, to, what);
+    json_t *part = json_pack("{s:s, s:s, s:s*, s:O*, s:O*}", "what", what, "state",
+                             same    ? "same"
+                             : known ? "different"
+                                     : "unknown",
+                             "reason",
+                             known                   ? NULL
+                             : old != NULL           ? "the newer run does not record it"
+                             : from->started == NULL ? "there is no run to compare with"
+                             : new != NULL           ? "the older run does not record it"
+                                                     : "neither run records it",
+                             "from", old, "to", new);
+
+    if (part == NULL) return TALLY_E_NO_MEMORY;
+    const bool differ = known && !same && from->started != NULL && to->started != NULL;
+    const enum tally_err err = differ && strcmp(what, "hyper_parameters") == 0
+                                   ? compare_settings(source, from, to, part)
+                                   : TALLY_OK;
+    dossier_append(training, "parts", part);
+    return err;
+}
+
+static void add_missing(const struct dossier_source *source, const struct run *run,
+                        json_t *training)
+{
+    static const char *const texts[][2] = {{"code", "the code"},
+                                           {"seed", "the seed (unless it is 0)"},
+                                           {"image", "the image"},
+                                           {"accelerator", "the accelerator"}};
+    struct document settings = {0};
+
+    if (run->started == NULL) {
+        dossier_append(training, "missing", json_string("the run"));
+        return;
+    }
+    const char *state = read_settings(source, run, &settings);
+
+    document_free(&settings);
+    if (json_object_size(json_object_get(run->roots, "data")) == 0)
+        dossier_append(training, "missing", json_string("the data sets of the run"));
+    if (state != NULL && strcmp(state, "restricted") != 0)
+        dossier_append(training, "missing",
+                       json_sprintf("the file of hyper-parameters (%s)", state));
+    for (size_t i = 0; i < CLI_COUNT(texts); i++)
+        if (json_object_get(run->shown, texts[i][0]) == NULL)
+            dossier_append(training, "missing", json_string(texts[i][1]));
+}
+
+static bool has_state(const json_t *training, const char *state)
+{
+    const json_t *list = json_object_get(training, "parts");
+
+    for (size_t i = 0; i < json_array_size(list); i++)
+        if (strcmp(out_text_in(json_array_get(list, i), "state"), state) == 0) return true;
+    return false;
+}
+
+static void set_state(const json_t *from, const json_t *to, json_t *training)
+{
+    const bool has_from = json_object_get(training, "from") != NULL,
+               has_to = json_object_get(training, "to") != NULL;
+    json_t *reason = NULL;
+
+    if (!has_to || (!has_from && from != NULL))
+        reason = json_sprintf("%s names no training run",
+                              out_text_in(has_to ? from : to, "version"));
+    else if (!has_from)
+        reason = json_string("there is no version to compare with");
+    else if (has_state(training, "unknown") && !has_state(training, "different"))
+        reason = json_string("the runs do not record everything");
+    dossier_set(training, "state",
+                has_state(training, "different") ? "different"
+                : reason != NULL                 ? "unknown"
+                                                 : "same");
+    if (reason != NULL) (void)json_object_set_new(training, "reason", reason);
+}
+
+/* ---- reproductions ------------------------------------------------------------------- */
+
+struct search {
+    const json_t *dossier;
+    const struct run *own;
+    json_t *found; /* the subjects of the runs of others that produced the same weights */
+};
+
+static bool is_author(const struct search *search, const char *principal)
+{
+    const json_t *authors = json_object_get(search->dossier, "authors");
+    const struct event *started = &search->own->started->event;
+
+    if (principal[0] == '\0') return false;
+    for (size_t i = 0; i < json_array_size(authors); i++)
+        if (strcmp(json_string_value(json_array_get(authors, i)), principal) == 0) return true;
+    return strcmp(out_text_in(search->dossier, "registered_by"), principal) == 0 ||
+           strcmp(started->actor, principal) == 0 ||
+           strcmp(started->on_behalf_of, principal) == 0;
+}
+
+static bool is_by_other(const struct search *search, const struct event *event)
+{
+    return !is_author(search, event->actor) && !is_author(search, event->on_behalf_of);
+}
+
+static enum tally_err take_completed(void *context, const struct history_event *item)
+{
+    const struct search *search = context;
+    const json_t *names = json_object_get(search->dossier, "same_weights");
+    char root[OUT_HEX_SIZE];
+    bool same = strcmp(out_hex(item->event.run_completed.output_root.bytes, root),
+                       out_text_in(search->dossier, "manifest_root")) == 0;
+
+    for (size_t i = 0; i < json_array_size(names) && !same; i++)
+        same = strcmp(root, out_text_in(json_array_get(names, i), "manifest_root")) == 0;
+    if (same && is_by_other(search, &item->event) &&
+        strcmp(item->event.subject, search->own->started->event.subject) != 0)
+        (void)json_array_append_new(search->found, json_string(item->event.subject));
+    return TALLY_OK;
+}
+
+static enum tally_err add_repeat(const struct dossier_work *work, const struct search *search,
+                                 const char *subject, json_t *training)
+{
+    struct run run = {0};
+    enum tally_err err =
+        history_read(work->cluster, subject, 0, work->arena, &run.history, work->diag);
+
+    if (err == TALLY_OK) err = read_started(work, &run);
+    const struct history_event *completed =
+        err == TALLY_OK ? history_newest(&run.history, EVENT_RUN_COMPLETED) : NULL;
+    bool same = completed != NULL && run.started != NULL &&
+                is_by_other(search, &run.started->event) &&
+                json_equal(run.roots, search->own->roots);
+
+    for (size_t i = 0; i < PARTS_REPEATED && same; i++)
+        same = same_part(&run, search->own, parts[i]);
+    if (same)
+        dossier_append(training, "reproduced",
+                       json_pack("{s:s, s:s, s:o}", "run", subject, "by",
+                                 completed->event.actor, "time",
+                                 out_json_time(completed->time_ms)));
+    run_free(&run);
+    return err;
+}
+
+static enum tally_err add_repeats(const struct dossier_work *work, const json_t *dossier,
+                                  const struct run *own, json_t *training)
+{
+    struct search search = {dossier, own, json_array()};
+    bool cut = false;
+    enum tally_err err =
+        dossier_scan(work, NULL, EVENT_RUN_COMPLETED, take_completed, &search, &cut);
+
+    for (size_t i = 0; i < json_array_size(search.found) && i < REPEATS_MAX; i++)
+        if (err == TALLY_OK)
+            err = add_repeat(work, &search, json_string_value(json_array_get(search.found, i)),
+                             training);
+    if (cut || json_array_size(search.found) > REPEATS_MAX)
+        dossier_append(
+            training, "limits",
+            json_string("not every run of the ledger was searched for a reproduction"));
+    json_decref(search.found);
+    return err;
+}
+
+/* ---- the member ---------------------------------------------------------------------- */
+
+static json_t *run_json(const struct run *run)
+{
+    if (run->started == NULL) return NULL;
+    return json_pack("{s:s, s:s, s:o}", "subject", run->started->event.subject, "by",
+                     run->started->event.actor, "time", out_json_time(run->started->time_ms));
+}
+
+enum tally_err dossier_training_add(const struct dossier_source *source, const json_t *from,
+                                    const json_t *to, json_t *diff)
+{
+    const struct dossier_work work = {source->cluster, source->arena, source->diag, NULL, NULL};
+    struct run old = {0}, new = {0};
+    enum tally_err err = read_run(&work, from, &old);
+
+    if (err == TALLY_OK) err = read_run(&work, to, &new);
+    json_t *training = json_pack("{s:o*, s:o*, s:[], s:[], s:[]}", "from", run_json(&old), "to",
+                                 run_json(&new), "parts", "missing", "reproduced");
+
+    for (size_t i = 0; i < CLI_COUNT(parts) && new.started != NULL &&err == TALLY_OK; i++)
+        err = add_part(source, &old, &new, parts[i], training);
+    if (old.merge != NULL || new.merge != NULL)
+        dossier_append(training, "parts",
+                       json_pack("{s:s, s:s, s:O*, s:O*}", "what", "merge", "state",
+                                 json_equal(old.merge, new.merge) ? "same" : "different",
+                                 "from", old.merge, "to", new.merge));
+    set_state(from, to, training);
+    if (err == TALLY_OK) add_missing(source, &new, training);
+    /* Only a node knows all authors. */
+    if (err == TALLY_OK && new.started != NULL && json_object_get(to, "authors") != NULL)
+        err = add_repeats(&work, to, &new, training);
+    run_free(&old);
+    run_free(&new);
+    return json_object_set_new(diff, "training", training) != 0 ? TALLY_E_NO_MEMORY : err;
+}

@@ -1,0 +1,380 @@
+#include "review/review.h"
+
+#include <jansson.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/limits.h"
+#include "diff/diff.h"
+#include "diff/diff_print.h"
+#include "formats/event/event_types.h"
+#include "formats/event/level.h"
+#include "governance/eligibility/notice.h"
+#include "log/cluster.h"
+#include "output/out.h"
+#include "review/dossier.h"
+#include "review/request_discussion.h"
+#include "review/request_metrics.h"
+#include "review/review_documents.h"
+
+enum { ARENA_SIZE_MAX = 256 * 1024 * 1024 };
+
+struct inbox {
+    const struct review_query *query;
+    struct tally_client *client;
+    struct arena *arena;
+    struct tally_diag *diag;
+    const struct documents *store; /* or NULL */
+    const char *me;                /* principal/<id>; "" shows every request */
+    json_t *requests;              /* open requests, oldest first */
+    json_t *stuck;                 /* requests that can no longer be completed */
+    json_t *others;
+    uint32_t hidden; /* requests that are not for me */
+    uint32_t level;  /* the ledger's feature level; 0: not asked yet */
+};
+
+/* ---- requests ------------------------------------------------------------------------ */
+
+/* Returns why the request is not waiting for this principal, or NULL if it is. */
+static const char *not_for_me(const struct inbox *inbox, const struct tally_approval *request)
+{
+    if (request->waits || inbox->me[0] == '\0') return NULL;
+    for (size_t i = 0; i < request->votes_count; i++)
+        if (strcmp(request->votes[i].by, inbox->me) == 0) return "you have already approved it";
+    return strcmp(request->by, inbox->me) == 0 ? "you made this request"
+                                               : "your approval would not count";
+}
+
+static json_t *approvals_of(const struct tally_approval *request)
+{
+    json_t *list = json_array();
+
+    for (size_t i = 0; i < request->votes_count; i++) {
+        const struct tally_vote *vote = &request->votes[i];
+
+        (void)json_array_append_new(
+            list, json_pack("{s:s, s:o, s:o, s:s*}", "by", vote->by, "time",
+                            out_json_time(vote->time_ms), "event",
+                            out_json_hex(vote->event, TALLY_HASH_BYTES), "lost",
+                            vote->lost[0] == '\0' ? NULL : vote->lost));
+    }
+    return list;
+}
+
+/* Returns the text after `prefix`, or NULL if it does not start with `prefix`. */
+static const char *behind(const char *text, const char *prefix)
+{
+    return strncmp(text, prefix, strlen(prefix)) == 0 ? text + strlen(prefix) : NULL;
+}
+
+/* If the demand is a notice, put it into the row and return true. */
+static bool add_notice(const struct tally_demand *demand, json_t *row)
+{
+    const char *tier = behind(demand->text, NOTICE_TIER);
+    const char *warning = behind(demand->text, NOTICE_WARNING);
+    const char *text = warning == NULL ? NULL : strstr(warning, ": ");
+
+    if (tier != NULL) (void)json_object_set_new(row, "tier", json_string(tier));
+    if (text != NULL)
+        (void)json_array_append_new(json_object_get(row, "warnings"),
+                                    json_pack("{s:s%, s:s}", "type", warning,
+                                              (size_t)(text - warning), "text",
+                                              text + strlen(": ")));
+    return tier != NULL || text != NULL;
+}
+
+/* Adds the policy's requirements and, for each, the part that is unmet ("" if none). */
+static void add_demands(const struct tally_approval *request, json_t *row)
+{
+    json_t *asks = json_array(), *lacks = json_array();
+
+    (void)json_object_set_new(row, "warnings", json_array());
+    for (size_t i = 0; i < request->demands_count; i++) {
+        if (add_notice(&request->demands[i], row)) continue;
+        (void)json_array_append_new(asks, json_string(request->demands[i].text));
+        (void)json_array_append_new(lacks, json_string(request->demands[i].lacks));
+    }
+    (void)json_object_set_new(row, "policy_asks", asks);
+    (void)json_object_set_new(row, "policy_lacks", lacks);
+    (void)json_object_set_new(row, "approvals_missing", json_integer(request->votes_missing));
+}
+
+static void warn(json_t *row, const char *type, json_t *text)
+{
+    (void)json_array_append_new(json_object_get(row, "warnings"),
+                                json_pack("{s:s, s:o}", "type", type, "text", text));
+}
+
+/* Approving prompts also lets the files of their source run. */
+static enum tally_err warn_of_source(struct inbox *inbox, const json_t *diff, json_t *row)
+{
+    const json_t *runs_on = json_object_get(diff, "runs_on"),
+                 *to = json_object_get(runs_on, "to");
+    const char *source = out_text_in(to, "version"),
+               *environment = out_text_in(row, "environment");
+    const struct tally_answer *answer = NULL;
+    struct tally_hash root;
+
+    if (runs_on == NULL || strcmp(out_text_in(runs_on, "state"), "same") == 0) return TALLY_OK;
+    if (json_object_get(diff, "from") != NULL)
+        warn(row, "other_source", diff_source_summary(diff));
+    if (behind(source, "model/") == NULL || strcmp(source, out_text_in(row, "version")) == 0 ||
+        !out_hash_in(to, "manifest_root", &root))
+        return TALLY_OK;
+    const struct tally_question question = {
+        .check = {.manifest_root = root.bytes, .environment = environment, .version = source}};
+    const enum tally_err err =
+        cluster_calls->answer(inbox->client, &question, &answer, inbox->diag);
+
+    if (err != TALLY_OK) return err;
+    if (answer->check.answer != TALLY_OK)
+        warn(row, "source_not_approved",
+             json_sprintf("%s has no approval that lets it run in %s; approving these prompts "
+                          "lets its files run with them",
+                          source, environment));
+    cluster_calls->free_result(answer);
+    return TALLY_OK;
+}
+
+/* Adds the diff from `other`, which may be NULL, and starts `changes` with its summary. */
+static enum tally_err add_diff(struct inbox *inbox, const json_t *dossier, const json_t *other,
+                               json_t *row)
+{
+    const struct diff_query query = {other, dossier, inbox->store,
+                                     !inbox->query->with_documents, false};
+    json_t *active = json_object_get(row, "active"), *diff = NULL;
+    const enum tally_err err =
+        diff_read(inbox->client, &query, inbox->arena, &diff, inbox->diag);
+
+    if (err != TALLY_OK) return err;
+    (void)json_object_set_new(row, "diff", diff);
+    if (other == NULL) return TALLY_OK;
+    json_t *changes = diff_summary(diff),
+           *more = dossier_compare(dossier, other, json_object_get(diff, "inputs"));
+
+    (void)json_array_extend(changes, more);
+    json_decref(more);
+    return json_object_set_new(active, "changes", changes) == 0 ? TALLY_OK : TALLY_E_NO_MEMORY;
+}
+
+/* Adds the version that is in use in the environment, and the differences from it. */
+static enum tally_err add_active(struct inbox *inbox, const json_t *dossier, json_t *row)
+{
+    const char *in_use = out_text_in(row, "version_in_use");
+    json_t *active = NULL, *other = NULL;
+    enum tally_err err =
+        dossier_active(inbox->client, out_text_in(row, "version"),
+                       out_text_in(row, "environment"), inbox->arena, &active, inbox->diag);
+
+    /* The node knows which version thresholds are compared with; an older node does not say. */
+    if (err == TALLY_OK && in_use[0] != '\0' &&
+        strcmp(in_use, out_text_in(active, "version")) != 0) {
+        json_decref(active);
+        active = json_pack("{s:s}", "version", in_use);
+    }
+    if (err == TALLY_OK && active != NULL) {
+        err = dossier_read_other(inbox->client, out_text_in(active, "version"), inbox->arena,
+                                 &other, inbox->diag);
+        if (err == TALLY_OK) {
+            (void)json_object_set(active, "results", json_object_get(other, "results"));
+            (void)json_object_set(active, "other_results",
+                                  json_object_get(other, "other_results"));
+        }
+        (void)json_object_set(row, "active", active);
+    }
+    if (err == TALLY_OK) err = add_diff(inbox, dossier, other, row);
+    if (err == TALLY_OK) err = warn_of_source(inbox, json_object_get(row, "diff"), row);
+    json_decref(other);
+    json_decref(active);
+    return err;
+}
+
+/* "--version=m/1 --environment=production", as the answering commands take it. */
+static json_t *answer_of(const struct tally_approval *request)
+{
+    const char *model = request->version + strlen("model/");
+
+    return json_sprintf("--version=%.*s/%s --environment=%s", (int)strcspn(model, "/"), model,
+                        strrchr(request->version, '/') + 1, request->environment);
+}
+
+/* Returns the fields that every request has. */
+static json_t *row_of(const struct tally_approval *request)
+{
+    return json_pack("{s:o, s:s, s:s, s:s, s:o, s:o*, s:o, s:o}", "request",
+                     out_json_hex(request->request, 32), "version", request->version,
+                     "environment", request->environment, "by", request->by, "time",
+                     out_json_time(request->time_ms), "expires",
+                     request->expires_ms == 0 ? NULL : out_json_time(request->expires_ms),
+                     "approvals", approvals_of(request), "options", answer_of(request));
+}
+
+/* Inserts a row in time order, because nodes return requests unordered. */
+static void insert(json_t *list, json_t *row)
+{
+    const char *time = json_string_value(json_object_get(row, "time"));
+    size_t at = json_array_size(list);
+
+    while (at > 0 && strcmp(time, json_string_value(json_object_get(
+                                      json_array_get(list, at - 1), "time"))) < 0)
+        at--;
+    (void)json_array_insert_new(list, at, row);
+}
+
+static enum tally_err add_discussion(struct inbox *inbox, json_t *row)
+{
+    const struct cluster cluster = cluster_of(inbox->client);
+    const enum tally_err err =
+        inbox->level == 0 ? cluster_level(cluster, &inbox->level, inbox->diag) : TALLY_OK;
+
+    if (err != TALLY_OK || inbox->level < LEVEL_EVIDENCE) return err;
+    arena_reset(inbox->arena, 0);
+    return request_discussion_add(cluster, inbox->me, inbox->arena, row, inbox->diag);
+}
+
+static enum tally_err add_request(struct inbox *inbox, const struct tally_approval *request,
+                                  const struct tally_approval_metrics *metrics)
+{
+    static const uint8_t none[TALLY_HASH_BYTES];
+    const char *why = not_for_me(inbox, request);
+    const bool is_mine = strcmp(request->by, inbox->me) == 0;
+    const bool is_stuck = request->stuck[0] != '\0';
+    const bool is_ready = request->votes_missing == 0;
+    const bool all = inbox->query->all || inbox->query->version != NULL;
+    json_t *row;
+
+    if (memcmp(request->request, none, sizeof none) == 0) return TALLY_OK; /* only a status */
+    if (inbox->query->environment != NULL &&
+        strcmp(inbox->query->environment, request->environment) != 0)
+        return TALLY_OK;
+    row = row_of(request);
+    if (row == NULL) return TALLY_E_NO_MEMORY;
+    const enum tally_err err = is_stuck ? TALLY_OK : add_discussion(inbox, row);
+
+    if (err != TALLY_OK || (!all && why != NULL && !(is_mine && (is_stuck || is_ready)) &&
+                            json_object_get(row, "to_answer") == NULL)) {
+        inbox->hidden++;
+        json_decref(row);
+        return err;
+    }
+    if (is_stuck) {
+        (void)json_object_set_new(row, "why", json_string(request->stuck));
+        (void)json_object_set_new(row, "again", json_boolean(request->again));
+        insert(inbox->stuck, row);
+        return TALLY_OK;
+    }
+    if (why != NULL) (void)json_object_set_new(row, "not_for_you", json_string(why));
+    if (is_ready) (void)json_object_set_new(row, "ready", json_true());
+    if (memcmp(request->transition, none, sizeof none) != 0)
+        (void)json_object_set_new(row, "renewal", json_true());
+    add_demands(request, row);
+    if (metrics != NULL) request_metrics_add(metrics, row);
+    insert(inbox->requests, row);
+    return TALLY_OK;
+}
+
+/* Adds an emergency review, an erasure that is due, or a recipe to approve. */
+static void add_duty(struct inbox *inbox, const struct tally_duty *duty)
+{
+    const char *command = duty->type == EVENT_BREAKGLASS_OPENED ? "breakglass review --incident"
+                          : duty->type == EVENT_ERASURE_REQUESTED ? "erase execute --subject"
+                          : duty->type == EVENT_RECIPE_PROPOSED   ? "recipe approve --recipe"
+                                                                  : NULL;
+
+    if (command == NULL) return; /* of a newer node */
+    (void)json_array_append_new(inbox->others,
+                                json_pack("{s:s, s:s, s:s, s:o, s:o}", "event",
+                                          event_type_info((enum event_type)duty->type)->name,
+                                          "subject", duty->subject, "by", out_actor(duty->by),
+                                          "due", out_json_time(duty->due_ms), "answer",
+                                          json_sprintf("tally %s=%s", command, duty->subject)));
+}
+
+static enum tally_err list_all(struct inbox *inbox)
+{
+    char after[2 * LIMIT_SUBJECT_SIZE] = "";
+    const struct tally_approvals_query query = {
+        .version = inbox->query->version, .person = inbox->me, .after = after};
+    enum tally_err err = TALLY_OK;
+
+    do {
+        const struct tally_approvals_result *result = NULL;
+
+        err = cluster_calls->approvals(inbox->client, &query, &result, inbox->diag);
+        if (err != TALLY_OK) return err;
+        for (size_t i = 0; i < result->approvals_count && err == TALLY_OK; i++)
+            err = add_request(inbox, &result->approvals[i],
+                              result->metrics == NULL ? NULL : &result->metrics[i]);
+        for (size_t i = 0; i < result->duties_count; i++) add_duty(inbox, &result->duties[i]);
+        (void)snprintf(after, sizeof after, "%s", result->next);
+        cluster_calls->free_result(result);
+    } while (err == TALLY_OK && after[0] != '\0');
+    return err;
+}
+
+/* ---- the review ---------------------------------------------------------------------- */
+
+/* Adds the facts that need look-ups of the version. */
+static enum tally_err add_facts(struct inbox *inbox, json_t *row)
+{
+    json_t *dossier = NULL;
+    enum tally_err err =
+        dossier_read(inbox->client, out_text_in(row, "version"),
+                     out_text_in(row, "environment"), inbox->arena, &dossier, inbox->diag);
+
+    if (err == TALLY_OK) err = add_active(inbox, dossier, row);
+    dossier_warn(dossier, json_object_get(row, "warnings"));
+    (void)json_object_set_new(row, "facts", dossier);
+    return err;
+}
+
+static enum tally_err add_documents(struct inbox *inbox, json_t *review)
+{
+    const json_t *requests = json_object_get(review, "requests");
+    const struct review_source source = {cluster_of(inbox->client), inbox->store, inbox->arena,
+                                         inbox->diag};
+    enum tally_err err = TALLY_OK;
+
+    for (size_t i = 0; err == TALLY_OK && i < json_array_size(requests); i++) {
+        arena_reset(inbox->arena, 0);
+        err = review_documents_add(&source, json_array_get(requests, i));
+    }
+    return err == TALLY_OK ? review_documents_add_names(&source, review) : err;
+}
+
+enum tally_err review_read(struct tally_client *client, const struct review_query *query,
+                           struct json_t **ret_review, struct tally_diag *diag)
+{
+    struct inbox inbox = {.query = query,
+                          .client = client,
+                          .diag = diag,
+                          .me = query->person == NULL ? "" : query->person,
+                          .requests = json_array(),
+                          .stuck = json_array(),
+                          .others = json_array()};
+    struct documents store;
+    enum tally_err err = arena_open(ARENA_SIZE_MAX, &inbox.arena);
+
+    if (err == TALLY_OK) err = list_all(&inbox);
+    if (err == TALLY_OK && query->with_documents)
+        err = diff_choose_store(client, query->documents_client, query->documents, &store,
+                                &inbox.store, diag);
+    const size_t count = json_array_size(inbox.requests);
+    const bool brief = query->brief && query->version == NULL && count > 1;
+
+    for (size_t i = 0; err == TALLY_OK && !brief && i < count; i++) {
+        arena_reset(inbox.arena, 0);
+        err = add_facts(&inbox, json_array_get(inbox.requests, i));
+    }
+    json_t *review =
+        json_pack("{s:o, s:o, s:o, s:i}", "requests", inbox.requests, "stuck", inbox.stuck,
+                  "others", inbox.others, "hidden", (int)inbox.hidden);
+    if (err == TALLY_OK && review == NULL) err = TALLY_E_NO_MEMORY;
+    if (err == TALLY_OK && query->with_documents) err = add_documents(&inbox, review);
+    arena_close(inbox.arena);
+    if (err == TALLY_OK)
+        *ret_review = review;
+    else
+        json_decref(review);
+    return err;
+}

@@ -1,0 +1,424 @@
+/* Prints eligibility answers, from an unverified response or from a status proof. */
+#include "status/answer.h"
+
+#include <jansson.h>
+#include <string.h>
+
+#include "base/count.h"
+#include "base/os/clock.h"
+#include "base/text/duration.h"
+#include "client/gate/result.h"
+#include "crypto/hash.h"
+#include "formats/event/hosted.h"
+#include "governance/proof/status_members.h"
+#include "output/out.h"
+
+static const struct answer_extras no_extras;
+
+static const struct tally_same_weights *same_of(const struct answer_extras *extras)
+{
+    static const struct tally_same_weights none;
+
+    return extras->same != NULL ? extras->same : &none;
+}
+
+struct tally_gate_result answer_of_node(const struct tally_answer *answer)
+{
+    return (struct tally_gate_result){
+        .answer = answer, .unverified = "no status proof was requested", .warning = ""};
+}
+
+static bool is_automatic(const struct tally_answer *answer)
+{
+    return answer->recipe != NULL && answer->recipe[0] != '\0';
+}
+
+static bool is_hosted(const struct tally_answer *answer)
+{
+    return answer->hosted != NULL && answer->hosted[0] != '\0';
+}
+
+static bool asks_hosted(const struct tally_question *question)
+{
+    return question != NULL && hosted_is_asked(question->check.manifest_root, question->weights,
+                                               question->weights_count);
+}
+
+static bool asks_any_prompt(const struct tally_question *question)
+{
+    struct tally_hash any;
+
+    hosted_any_files(&any);
+    return asks_hosted(question) && hash_equal(&question->weights[HOSTED_ASKS_FILES], &any);
+}
+
+/* ---- JSON ---- */
+
+static json_t *input_json(const struct tally_input *input)
+{
+    if (input->subject[0] == '\0') return json_null();
+    return json_pack("{s:s, s:o}", "subject", input->subject, "manifest_root",
+                     out_json_hex(input->manifest_root, sizeof input->manifest_root));
+}
+
+json_t *answer_add_json(json_t *object, const struct tally_answer *answer)
+{
+    const uint64_t end_ms = answer->valid_until_ms;
+    json_t *inputs = json_array(), *warnings = json_array();
+    int failed = 0;
+
+    for (size_t i = 0; i < answer->inputs_count; i++)
+        failed |= json_array_append_new(inputs, input_json(&answer->inputs[i]));
+    for (size_t i = 0; i < answer->warnings_count; i++) {
+        const struct tally_warning *warning = &answer->warnings[i];
+
+        failed |= json_array_append_new(
+            warnings, json_pack("{s:s, s:s, s:o}", "type", warning->type, "text", warning->text,
+                                "index", out_json_number(warning->index)));
+    }
+    failed |= json_object_update_new(
+        object,
+        json_pack("{s:i, s:s, s:s, s:s, s:o, s:s, s:o, s:o, s:o, s:o}", "status",
+                  (int)answer->check.answer, "reason", answer->reason, "why", answer->check.why,
+                  "warning", answer->check.warning, "warnings", warnings, "model",
+                  answer->model, "base", input_json(&answer->base), "inputs", inputs,
+                  "valid_until", end_ms == 0 ? json_null() : out_json_time(end_ms),
+                  "valid_until_ms", end_ms == 0 ? json_null() : out_json_number(end_ms)));
+    const bool automatic = is_automatic(answer);
+    failed |=
+        json_object_update_new(object, json_pack("{s:b, s:s}", "automatic", automatic, "recipe",
+                                                 automatic ? answer->recipe : ""));
+    if (is_hosted(answer))
+        failed |= json_object_set_new(object, "hosted", json_string(answer->hosted));
+    if (failed == 0) return object;
+    json_decref(object);
+    return NULL;
+}
+
+static json_t *ignored_json(const struct tally_manifest *manifest)
+{
+    json_t *paths = json_array();
+
+    for (size_t i = 0; manifest != NULL && i < manifest->ignored_count; i++)
+        (void)json_array_append_new(paths, json_string(manifest->ignored[i]));
+    return paths;
+}
+
+json_t *answer_json(const struct tally_gate_result *found, const struct answer_extras *extras)
+{
+    if (extras == NULL) extras = &no_extras;
+    const struct tally_same_weights *same = same_of(extras);
+    const struct tally_answer *answer = found->answer;
+    const struct tally_status *status = found->status;
+    const struct tally_check_result *result = &answer->check;
+    json_t *approvers = json_array();
+    json_t *object;
+
+    for (size_t i = 0; i < result->approvers_count; i++)
+        (void)json_array_append_new(approvers, json_string(result->approvers[i]));
+    object = answer_add_json(
+        json_pack("{s:b, s:b, s:s, s:s, s:o, s:s, s:o, s:s}", "approved",
+                  result->answer == TALLY_OK, "verified", found->verified, "unverified",
+                  found->unverified, "environment", result->environment, "manifest_root",
+                  out_json_hex(result->manifest_root, 32), "version", result->version,
+                  "approvers", approvers, "same_weights", same->version),
+        answer);
+    if (object != NULL && same->differences[0] != '\0')
+        (void)json_object_set_new(object, "differences", json_string(same->differences));
+    if (object != NULL && result->index > 0) {
+        (void)json_object_set_new(object, "index", out_json_number(result->index));
+        (void)json_object_set_new(object, "time", out_json_time(result->time_ms));
+        (void)json_object_set_new(object, "policy_version",
+                                  out_json_number(result->policy_version));
+    }
+    if (object != NULL && status != NULL) {
+        (void)json_object_set_new(object, "as_of", out_json_time(status->time_ms));
+        (void)json_object_set_new(object, "as_of_ms", out_json_number(status->time_ms));
+        (void)json_object_set_new(object, "config_version",
+                                  out_json_number(status->config_version));
+        (void)json_object_set_new(object, "policy_in_force",
+                                  out_json_number(status->policy_version));
+        (void)json_object_set_new(object, "policy_digest",
+                                  out_json_hex(status->policy_digest, 32));
+    }
+    if (object != NULL && extras->files != NULL) {
+        (void)json_object_set_new(object, "ignored", ignored_json(extras->files));
+        (void)json_object_set_new(object, "base_ignored", ignored_json(extras->base_files));
+    }
+    if (object != NULL && extras->has_cache) {
+        (void)json_object_set_new(object, "cached", json_boolean(found->cached));
+        (void)json_object_set_new(object, "age_ms", out_json_number(found->age_ms));
+    }
+    if ((extras->base_by_name &&
+         json_object_set_new(object, "base_by_name", json_true()) != 0) ||
+        (asks_any_prompt(found->question) &&
+         json_object_set_new(object, "any_prompt", json_true()) != 0)) {
+        json_decref(object);
+        return NULL;
+    }
+    return object;
+}
+
+/* ---- text ---- */
+
+static void print_proven(struct output *output, const struct tally_status *status)
+{
+    char time[OUT_TIME_SIZE], digest[OUT_HEX_SIZE];
+    const uint32_t outsiders = status->receipt->outsiders_count;
+    const size_t members = status->receipt->cosigners_count - outsiders;
+    char outside[48] = "";
+
+    if (outsiders > 0)
+        (void)snprintf(outside, sizeof outside, " and %u outside witness%s",
+                       (unsigned)outsiders, outsiders == 1 ? "" : "es");
+    out_line(output, "as of", "%s, cosigned by %zu member%s%s",
+             out_time_ms(status->time_ms, time), members, members == 1 ? "" : "s", outside);
+    if (status->policy_version > 0)
+        out_line(output, "policy", "version %llu is in force: %s",
+                 (unsigned long long)status->policy_version,
+                 out_hex(status->policy_digest, digest));
+}
+
+void answer_print_warning(struct output *output, const char *label, const char *prefix,
+                          const char *type, const char *text)
+{
+    if (strcmp(type, "unspecified") == 0)
+        out_line(output, label, "%s%s", prefix, text);
+    else
+        out_line(output, label, "%s%s [%s]", prefix, text, type);
+}
+
+static void print_inputs(struct output *output, const struct tally_answer *answer)
+{
+    const char *label = "inputs";
+    char hex[OUT_HEX_SIZE];
+
+    if (answer->base.subject[0] != '\0')
+        out_line(output, "base", "%s  %s", answer->base.subject,
+                 out_hex(answer->base.manifest_root, hex));
+    for (size_t i = 0; i < answer->inputs_count; i++) {
+        if (strcmp(answer->inputs[i].subject, answer->base.subject) == 0) continue;
+        out_line(output, label, "%s", answer->inputs[i].subject);
+        label = "";
+    }
+}
+
+static void print_hosted(struct output *output, const char *identifier)
+{
+    struct hosted hosted;
+
+    if (hosted_parse(identifier, &hosted, NULL) != TALLY_OK) return;
+    out_line(output, "hosted", "%s; its identity rests on the provider's word",
+             hosted.identifier);
+    if (hosted.movable != NULL) out_line(output, "", "%s", hosted.movable);
+}
+
+static void print_text(struct output *output, const struct tally_gate_result *found,
+                       const struct tally_same_weights *same)
+{
+    const struct tally_answer *answer = found->answer;
+    const struct tally_check_result *result = &answer->check;
+    char time[OUT_TIME_SIZE], hex[OUT_HEX_SIZE];
+
+    out_line(output, result->answer == TALLY_OK ? "yes" : "no", "%s", result->why);
+    for (size_t i = 0; i < answer->warnings_count; i++)
+        answer_print_warning(output, "but", "", answer->warnings[i].type,
+                             answer->warnings[i].text);
+    if (same->version[0] != '\0')
+        out_line(output, "weights", "same as those of %s", same->version);
+    if (same->differences[0] != '\0') out_line(output, "files", "%s", same->differences);
+    out_line(output, "where", "environment/%s", result->environment);
+    if (is_hosted(answer)) print_hosted(output, answer->hosted);
+    if (asks_any_prompt(found->question))
+        out_line(output, "prompts", "not compared; the answer is about the identifier alone");
+    else
+        out_line(output, "artifact", "%s", out_hex(result->manifest_root, hex));
+    print_inputs(output, answer);
+    if (answer->valid_until_ms != 0)
+        out_line(output, "until", "%s", out_time_ms(answer->valid_until_ms, time));
+    if (result->index == 0) return;
+    if (result->policy_version == 0)
+        out_line(output, "since", "%s, record %llu", out_time_ms(result->time_ms, time),
+                 (unsigned long long)result->index);
+    else
+        out_line(output, "since", "%s, record %llu, under version %llu of the policy",
+                 out_time_ms(result->time_ms, time), (unsigned long long)result->index,
+                 (unsigned long long)result->policy_version);
+    if (is_automatic(answer)) out_line(output, "recipe", "%s, approved by", answer->recipe);
+    for (size_t i = 0; i < result->approvers_count; i++)
+        out_line(output, i == 0 && !is_automatic(answer) ? "votes" : "", "%s",
+                 result->approvers[i]);
+}
+
+/* The remedy for each negative answer. The first matching row is used. A row without a reason
+ * matches every answer with its code, including answers from older nodes. */
+static const struct {
+    enum tally_err code;
+    const char *reason, *text;
+} advice[] = {
+    {TALLY_E_ABSENT, NULL,
+     "check that this is the right directory; to register it as a version, run 'tally "
+     "register'"},
+    {TALLY_E_NOT_APPROVED, "retired",
+     "use another version, or register the artifact as a new version with 'tally register'"},
+    {TALLY_E_NOT_APPROVED, "approval_expired",
+     "to renew the approval, run 'tally request', 'tally approve' and 'tally promote' again"},
+    {TALLY_E_NOT_APPROVED, "model_archived",
+     "an archived model cannot be newly deployed; use a version of another model"},
+    {TALLY_E_NOT_APPROVED, "wrong_behaviour",
+     "register the folder as a new version with 'tally register', and have that approved"},
+    {TALLY_E_NOT_APPROVED, "other_base",
+     "load the base model that the answer names; a different base requires a new version and a "
+     "new approval"},
+    {TALLY_E_NOT_APPROVED, NULL,
+     "an approval needs 'tally request', 'tally approve' and then 'tally promote'; 'tally "
+     "pending' shows open requests"},
+    {TALLY_E_FAILED, "evidence_retracted",
+     "record a newer passing result of the same suite with 'tally evaluate'; from feature "
+     "level 5 on, an author cannot replace what someone else retracted"},
+    {TALLY_E_FAILED, NULL,
+     "to clear the failure, record a newer passing result of the same suite on the same tests "
+     "with 'tally evaluate'; from feature level 5 on, an author cannot clear what someone else "
+     "found"},
+    {TALLY_E_REVOKED, NULL,
+     "do not serve the artifact; 'tally report live' lists where it is running"},
+    {TALLY_E_WITHDRAWN, "data_quarantined",
+     "do not serve the artifact until the data set is released from quarantine; 'tally report "
+     "live' lists where it is running"},
+    {TALLY_E_WITHDRAWN, NULL,
+     "do not serve the artifact; 'tally report live' lists where it is running"},
+    {TALLY_E_BLOCKED, NULL,
+     "do not serve the artifact, and roll back if it is live; 'tally report live' lists where "
+     "it is running"},
+    {TALLY_E_IN_DOUBT, NULL,
+     "do not serve the artifact, and roll back if it is live; 'tally report live' lists where "
+     "it is running"},
+    {TALLY_E_WARNING, NULL, "resolve the warnings; without --strict the answer is yes"},
+};
+
+const char *answer_remedy(const struct tally_answer *answer)
+{
+    for (size_t i = 0; i < CLI_COUNT(advice); i++)
+        if (advice[i].code == answer->check.answer &&
+            (advice[i].reason == NULL || strcmp(advice[i].reason, answer->reason) == 0))
+            return advice[i].text;
+    return NULL;
+}
+
+static void advise(struct output *output, const struct tally_gate_result *found,
+                   const struct tally_same_weights *same)
+{
+    const struct tally_answer *answer = found->answer;
+
+    if (answer->check.answer == TALLY_E_ABSENT && asks_hosted(found->question)) {
+        output_note(output,
+                    "give the identifier and the folder of a registered version, or register "
+                    "them with 'tally register --hosted'; --any-prompt checks the identifier "
+                    "alone");
+        return;
+    }
+    if (same->version[0] != '\0') {
+        output_note(
+            output,
+            "an approval covers exactly the registered files; restore the files of %s, or "
+            "register this directory as a new version with 'tally register'; every "
+            "finding against these weights applies in both cases",
+            same->version);
+        return;
+    }
+    if (answer_remedy(answer) != NULL) output_note(output, "%s", answer_remedy(answer));
+}
+
+enum tally_err answer_print(struct output *output, const struct tally_gate_result *result,
+                            const struct answer_extras *extras)
+{
+    char age[DURATION_TEXT_SIZE];
+
+    if (extras == NULL) extras = &no_extras;
+    (void)duration_format(result->age_ms / 1000 * 1000, age);
+    if (result->cached)
+        output_note(output, "using a cached answer that is %s old: %s", age, result->warning);
+    else if (result->warning[0] != '\0')
+        output_note(output, "the answer could not be stored for use during an outage: %s",
+                    result->warning);
+    if (output->quiet && !result->verified && result->answer->check.answer == TALLY_OK)
+        output_note(output, "warning: the yes is unverified: %s", result->unverified);
+    if (output->quiet) return TALLY_OK;
+    if (output->json) {
+        const enum tally_err err = out_json(output, answer_json(result, extras));
+
+        if (err != TALLY_OK) return err;
+    } else {
+        print_text(output, result, same_of(extras));
+        if (extras->base_by_name)
+            out_line(output, "unchecked",
+                     "--base is a name, so no files of the base were read");
+        if (result->status != NULL) print_proven(output, result->status);
+        if (result->verified)
+            out_line(output, "verified", "by a status proof and the trust file");
+        else
+            out_line(output, "unverified", "%s", result->unverified);
+        if (result->cached)
+            out_line(output, "cached", "%s old; no node answered, so later records are unknown",
+                     age);
+    }
+    advise(output, result, same_of(extras));
+    return TALLY_OK;
+}
+
+/* ---- status proofs ---- */
+
+/* `remedy` ends the error message for a proof that is too old. */
+static enum tally_err check_age(struct output *output, uint64_t time_ms, uint64_t max_age_ms,
+                                const char *remedy)
+{
+    char time[OUT_TIME_SIZE], age[DURATION_TEXT_SIZE];
+    const uint64_t now_ms = clock_wall_ms();
+
+    if (time_ms > now_ms + STATUS_FUTURE_MS)
+        return context_failf(
+            &output->reporter, TALLY_E_STALE,
+            "the proof is dated %s, which is in the future; check whether this "
+            "machine's clock is behind",
+            out_time_ms(time_ms, time));
+    if (now_ms < time_ms || now_ms - time_ms <= max_age_ms) return TALLY_OK;
+    return context_failf(&output->reporter, TALLY_E_STALE,
+                         "the proof is dated %s and exceeds the maximum age of %s; %s",
+                         out_time_ms(time_ms, time), duration_format(max_age_ms, age), remedy);
+}
+
+enum tally_err answer_check_age(struct output *output, const struct tally_status *status,
+                                uint64_t max_age_ms)
+{
+    struct tally_diag diag = {""};
+
+    if (check_age(output, status->time_ms, max_age_ms,
+                  "create a new one with 'tally check --out'") != TALLY_OK)
+        return TALLY_E_STALE;
+    const enum tally_err err =
+        tally_status_check_age(status, clock_wall_ms(), max_age_ms, &diag);
+
+    return err == TALLY_OK ? err : output_fail(output, err, &diag);
+}
+
+enum tally_err answer_verify_story(struct output *output, struct bytes trust,
+                                   struct tally_bytes proof, const char *subject,
+                                   struct tally_story *ret_story, uint64_t *ret_time_ms)
+{
+    struct tally_diag diag = {""};
+    enum tally_err err = tally_story_verify(trust.data, trust.size, proof.data, proof.size,
+                                            subject, ret_story, ret_time_ms, &diag);
+
+    if (err == TALLY_E_QUORUM) {
+        err = story_verify_members(trust, bytes_of(proof.data, proof.size), subject, ret_story,
+                                   ret_time_ms, &diag);
+        if (err == TALLY_OK)
+            output_note(output,
+                        "only the members cosigned the count of records, because nodes do "
+                        "not have the cosignatures of outside witnesses");
+    }
+    if (err != TALLY_OK) return output_fail(output, err, &diag);
+    return check_age(
+        output, *ret_time_ms, STATUS_NEW_MS,
+        "either the node is withholding newer records, or this machine's clock is ahead");
+}

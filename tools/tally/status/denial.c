@@ -1,0 +1,200 @@
+#include "status/denial.h"
+
+#include <jansson.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/count.h"
+#include "client/read/delegations_text.h"
+#include "governance/policy/policy_text.h"
+#include "governance/rule_table/rules.h"
+#include "governance/rules/subjects.h"
+#include "log/cluster.h"
+#include "output/out.h"
+
+enum { POLICIES_SIZE_MAX = 32 * 1024 * 1024 };
+
+/* Fetches the policy if one of its rules failed. `is_any` is false if the policy is not needed
+ * or cannot be fetched. */
+static struct history_policy policy_of(struct tally_client *client, struct arena *arena,
+                                       const struct tally_outcome *outcome)
+{
+    const size_t count = outcome->failed_rules_count;
+    struct history_policy policy = {0};
+    struct tally_diag diag = {""};
+
+    if (count == 0 || outcome->failed_rules[count - 1] <= RULES_OF_POLICY ||
+        history_policy(cluster_of(client), outcome->policy_version, arena, &policy, &diag) !=
+            TALLY_OK)
+        policy.is_any = false;
+    return policy;
+}
+
+/* Formats a policy rule's requirements: "2 approvals ...; and ...". Returns `to`. */
+static const char *rule_text(const struct policy *policy, const struct policy_rule *rule,
+                             char to[POLICY_TEXT_SIZE])
+{
+    char clause[POLICY_TEXT_SIZE];
+    size_t at =
+        (size_t)snprintf(to, POLICY_TEXT_SIZE, "the policy %s",
+                         rule->effect == POLICY_EFFECT_FORBID ? "forbids it" : "requires ");
+
+    for (uint32_t i = 0; i < rule->clauses_count && at < POLICY_TEXT_SIZE; i++)
+        at += (size_t)snprintf(to + at, POLICY_TEXT_SIZE - at, "%s%s",
+                               i > 0                                  ? "; and "
+                               : rule->effect == POLICY_EFFECT_FORBID ? " when there is "
+                                                                      : "",
+                               policy_text_clause(policy, &rule->clauses[i], clause));
+    return to;
+}
+
+/* Returns a built-in rule's text. If the text begins with a noun that stands for one subject,
+ * that subject replaces the noun. `event` may be NULL. */
+static const char *builtin_text(const struct event *event, uint16_t id,
+                                char to[POLICY_TEXT_SIZE])
+{
+    static const char *const nouns[] = {
+        "the subject ",     "the principal that the event is about ",
+        "the owner ",       "the model ",
+        "the base model ",  "the version ",
+        "the environment ", "the named organisation, site or environment ",
+    };
+    const char *text = rule_info(id)->text;
+    char subject[LIMIT_SUBJECT_SIZE + 1];
+
+    if (event == NULL || !subject_of_rule(event, id, subject)) return text;
+    for (size_t i = 0; i < CLI_COUNT(nouns); i++) {
+        if (strncmp(text, nouns[i], strlen(nouns[i])) != 0) continue;
+        (void)snprintf(to, POLICY_TEXT_SIZE, "%s %s", subject, text + strlen(nouns[i]));
+        return to;
+    }
+    return text;
+}
+
+/* Returns the remedy for a failed rule, or NULL if none is known. The policy rule is NULL for a
+ * built-in rule. */
+static const char *remedy_of(const struct policy_rule *rule, uint16_t id)
+{
+    if (rule == NULL) return rule_info(id)->remedy;
+    for (uint32_t i = 0; i < rule->clauses_count; i++)
+        if (rule->clauses[i].type == POLICY_CLAUSE_APPROVALS)
+            return "other people must approve: with 'tally approve' if there is a request, and "
+                   "otherwise by co-signing the event (--with=FILE.pub)";
+    return NULL;
+}
+
+/* Like out_decision(), with the policy's names for its rules, and the event's subjects.
+ * `policy` and `event` may be NULL. */
+static const char *put_decision(const struct policy *policy, const struct event *event,
+                                const struct tally_outcome *outcome, char *to, size_t size)
+{
+    char text[POLICY_TEXT_SIZE];
+    size_t at = 0;
+
+    if (outcome->allowed || outcome->failed_rules_count == 0)
+        return out_decision(outcome->allowed, outcome->failed_rules,
+                            outcome->failed_rules_count, to, size);
+    at = (size_t)snprintf(to, size, "denied (");
+    for (size_t i = 0; i < outcome->failed_rules_count && at < size; i++) {
+        const uint16_t id = outcome->failed_rules[i];
+        const struct policy_rule *rule = policy == NULL ? NULL : policy_rule_of(policy, id);
+
+        at += (size_t)snprintf(to + at, size - at, "%s%s%s%s", i == 0 ? "" : "; ",
+                               rule == NULL ? rule_name(id) : rule->name,
+                               rule == NULL ? ": " : "",
+                               rule == NULL ? builtin_text(event, id, text) : "");
+    }
+    if (at < size) (void)snprintf(to + at, size - at, ")");
+    return to;
+}
+
+const char *denial_decision(struct tally_client *client, struct arena *arena,
+                            const struct event *event, const struct tally_outcome *outcome,
+                            char *to, size_t size)
+{
+    const struct history_policy policy = policy_of(client, arena, outcome);
+
+    return put_decision(policy.is_any ? &policy.policy : NULL, event, outcome, to, size);
+}
+
+const char *denial_recorded(struct denial_names *names, const struct record *record, char *to,
+                            size_t size)
+{
+    const struct record_decision *decision = &record->event.decision;
+    const uint32_t count = decision->failed_rules_count;
+    const struct tally_outcome outcome = {.time_ms = record->time_ms,
+                                          .allowed = decision->allowed,
+                                          .failed_rules = decision->failed_rules,
+                                          .failed_rules_count = count,
+                                          .policy_version = decision->policy_version};
+
+    if (count == 0 || decision->failed_rules[count - 1] <= RULES_OF_POLICY)
+        return put_decision(NULL, NULL, &outcome, to, size);
+    if (names->asked != decision->policy_version) {
+        names->asked = decision->policy_version;
+        arena_reset(names->arena, POLICIES_SIZE_MAX);
+        names->policy = policy_of(names->client, names->arena, &outcome);
+    }
+    return put_decision(names->policy.is_any ? &names->policy.policy : NULL, NULL, &outcome, to,
+                        size);
+}
+
+/* Returns the sentences that explain a failure of rule 46, or NULL for any other rule. */
+static json_t *details_of(struct tally_client *client, const struct event *event,
+                          const struct tally_outcome *outcome, uint16_t id)
+{
+    if (id != RULE_RESPONSIBILITY) return NULL;
+    return delegations_why_not(cluster_of(client), event, outcome->time_ms);
+}
+
+void denial_tell(struct output *output, struct tally_client *client, struct arena *arena,
+                 const struct event *event, const struct tally_outcome *outcome)
+{
+    const struct history_policy policy = policy_of(client, arena, outcome);
+    char text[POLICY_TEXT_SIZE];
+
+    for (size_t i = 0; i < outcome->failed_rules_count; i++) {
+        const uint16_t id = outcome->failed_rules[i];
+        const struct policy_rule *rule =
+            policy.is_any ? policy_rule_of(&policy.policy, id) : NULL;
+        const char *remedy = remedy_of(rule, id);
+
+        if (rule != NULL)
+            output_note(output, "%s (%u): %s", rule->name, id,
+                        rule_text(&policy.policy, rule, text));
+        if (remedy != NULL)
+            output_note(output, "%s: %s", rule == NULL ? rule_name(id) : rule->name, remedy);
+        json_t *details = details_of(client, event, outcome, id);
+
+        for (size_t k = 0; k < json_array_size(details); k++)
+            output_note(output, "%s", json_string_value(json_array_get(details, k)));
+        json_decref(details);
+    }
+    if (policy.is_any && outcome->index > 0)
+        output_note(output,
+                    "'tally policy explain --index=%llu' shows the facts behind the decision",
+                    (unsigned long long)outcome->index);
+}
+
+struct json_t *denial_json(struct tally_client *client, struct arena *arena,
+                           const struct event *event, const struct tally_outcome *outcome)
+{
+    const struct history_policy policy = policy_of(client, arena, outcome);
+    json_t *list = json_array();
+    char text[POLICY_TEXT_SIZE];
+
+    for (size_t i = 0; i < outcome->failed_rules_count; i++) {
+        const uint16_t id = outcome->failed_rules[i];
+        const struct policy_rule *rule =
+            policy.is_any ? policy_rule_of(&policy.policy, id) : NULL;
+
+        (void)json_array_append_new(
+            list, json_pack("{s:i, s:s, s:s, s:s*, s:o*}", "id", id, "name",
+                            rule == NULL ? rule_name(id) : rule->name, "text",
+                            rule == NULL ? builtin_text(event, id, text)
+                                         : rule_text(&policy.policy, rule, text),
+                            "remedy", remedy_of(rule, id), "details",
+                            details_of(client, event, outcome, id)));
+    }
+    return list;
+}

@@ -1,0 +1,39 @@
+/* denial - Explains which rules a denied event failed, and the remedy for each. */
+#ifndef STATUS_DENIAL_H
+#define STATUS_DENIAL_H
+
+#include <tally/client.h>
+
+#include "base/arena.h"
+#include "client/read/history.h"
+#include "formats/record/record.h"
+#include "output/output.h"
+
+struct json_t;
+
+/* Format a decision like out_decision(), with the policy's names for its rules: "denied
+ * (role_missing: ...; production_approved)". A rule about one subject names it. Returns
+ * `to`. */
+const char *denial_decision(struct tally_client *client, struct arena *arena,
+                            const struct event *event, const struct tally_outcome *outcome,
+                            char *to, size_t size);
+/* The cache of denial_recorded(), which formats the decisions of consecutive records and
+ * fetches a policy again only when the version changes. */
+struct denial_names {
+    struct tally_client *client;
+    struct arena *arena; /* holds only the policy */
+    uint64_t asked;      /* the cached policy version; 0: none yet */
+    struct history_policy policy;
+};
+const char *denial_recorded(struct denial_names *names, const struct record *record, char *to,
+                            size_t size);
+/* Print the requirements and remedy of each failed rule. The policy is fetched from the node;
+ * if that fails, its rules are not described. An outcome with index 0 is a dry run. */
+void denial_tell(struct output *output, struct tally_client *client, struct arena *arena,
+                 const struct event *event, const struct tally_outcome *outcome);
+/* Return the failed rules as a JSON list of {id, name, text, remedy, details}. NULL: out of
+ * memory. */
+struct json_t *denial_json(struct tally_client *client, struct arena *arena,
+                           const struct event *event, const struct tally_outcome *outcome);
+
+#endif

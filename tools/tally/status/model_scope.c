@@ -1,0 +1,186 @@
+#include "status/model_scope.h"
+
+#include <jansson.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/limits.h"
+#include "output/out.h"
+
+struct reading {
+    struct model_scope *scope;
+    struct cluster cluster;
+    struct arena *arena;
+    struct tally_diag *diag;
+};
+
+static bool is_within(const char *subject, const char *scope)
+{
+    const size_t size = strlen(scope);
+
+    return subject != NULL && strncmp(subject, scope, size) == 0 &&
+           (subject[size] == '\0' || subject[size] == '/');
+}
+
+static enum tally_err put(json_t *object, const char *key, const char *text)
+{
+    return json_object_set_new(object, key, json_string(text)) == 0 ? TALLY_OK
+                                                                    : TALLY_E_NO_MEMORY;
+}
+
+const char *model_scope_version(const struct model_scope *scope, const struct tally_hash *root)
+{
+    char hex[OUT_HEX_SIZE];
+
+    return json_string_value(json_object_get(scope->roots, out_hex(root->bytes, hex)));
+}
+
+/* Returns the version that has this artifact, if that version is in the scope. */
+static const char *version_within(const struct model_scope *scope,
+                                  const struct tally_hash *root)
+{
+    const char *version = model_scope_version(scope, root);
+
+    return is_within(version, scope->subject) ? version : NULL;
+}
+
+/* If several versions have one artifact, the version that is the scope takes precedence. */
+static enum tally_err read_roots(const struct reading *reading, const char *model)
+{
+    const struct model_scope *scope = reading->scope;
+    struct history history;
+    char versions[LIMIT_SUBJECT_SIZE + sizeof "/version"];
+
+    (void)snprintf(versions, sizeof versions, "%s/version", model);
+    enum tally_err err = history_read(reading->cluster, versions, EVENT_VERSION_REGISTERED,
+                                      reading->arena, &history, reading->diag);
+
+    for (uint32_t i = 0; err == TALLY_OK && i < history.count; i++) {
+        const struct event *event = &history.events[i].event;
+        const struct event_artifact *artifact = event_artifact(event, "adapter");
+        char hex[OUT_HEX_SIZE];
+
+        if (artifact != NULL && (is_within(event->subject, scope->subject) ||
+                                 version_within(scope, &artifact->manifest_root) == NULL))
+            err =
+                put(scope->roots, out_hex(artifact->manifest_root.bytes, hex), event->subject);
+    }
+    return err;
+}
+
+/* Applies a deployment to `live`, which maps manifest roots to versions in the scope. */
+static enum tally_err replay(const struct model_scope *scope, const struct event *event,
+                             json_t *live)
+{
+    const struct tally_hash *root = &event->deployment.manifest_root;
+    char hex[OUT_HEX_SIZE];
+
+    if (event->type != EVENT_DEPLOYMENT_ACTIVATED)
+        (void)json_object_del(live, out_hex(root->bytes, hex));
+    else if (event->deployment.mode == 0)
+        (void)json_object_clear(live);
+    if (event->type == EVENT_DEPLOYMENT_RETIRED) return TALLY_OK;
+    if (event->type == EVENT_DEPLOYMENT_ROLLED_BACK) root = &event->deployment.to_root;
+    const char *version = version_within(scope, root);
+    return version == NULL ? TALLY_OK : put(live, out_hex(root->bytes, hex), version);
+}
+
+/* An incident concerns the whole model if several of its versions were live at the endpoint. */
+static enum tally_err add_at_endpoint(const struct reading *reading,
+                                      const struct history_event *opened)
+{
+    static const enum event_type types[] = {
+        EVENT_DEPLOYMENT_ACTIVATED, EVENT_DEPLOYMENT_ROLLED_BACK, EVENT_DEPLOYMENT_RETIRED, 0};
+    const struct model_scope *scope = reading->scope;
+    struct history history;
+    struct arena *arena = NULL;
+    json_t *live = json_object();
+    enum tally_err err = arena_open(0, &arena);
+
+    if (err == TALLY_OK)
+        err = history_read_types(reading->cluster, opened->event.incident.about, types, arena,
+                                 &history, reading->diag);
+    for (uint32_t i = 0;
+         err == TALLY_OK && i < history.count && history.events[i].index < opened->index; i++)
+        err = replay(scope, &history.events[i].event, live);
+    if (err == TALLY_OK && json_object_size(live) > 0)
+        err = put(scope->incidents, opened->event.subject,
+                  json_object_size(live) > 1
+                      ? scope->subject
+                      : json_string_value(json_object_iter_value(json_object_iter(live))));
+    json_decref(live);
+    arena_close(arena);
+    return err;
+}
+
+static enum tally_err read_incidents(const struct reading *reading, const char *model)
+{
+    static const enum event_type types[] = {EVENT_VERSION_QUARANTINED, EVENT_VERSION_REVOKED,
+                                            0};
+    const struct model_scope *scope = reading->scope;
+    struct history history;
+    enum tally_err err = history_read(reading->cluster, NULL, EVENT_INCIDENT_OPENED,
+                                      reading->arena, &history, reading->diag);
+
+    for (uint32_t i = 0; err == TALLY_OK && i < history.count; i++) {
+        const struct event *event = &history.events[i].event;
+        const char *about = event->incident.about;
+
+        if (is_within(about, scope->subject) || strcmp(about, model) == 0)
+            err = put(scope->incidents, event->subject, about);
+        else if (is_within(about, "endpoint"))
+            err = add_at_endpoint(reading, &history.events[i]);
+    }
+    if (err == TALLY_OK)
+        err = history_read_types(reading->cluster, scope->subject, types, reading->arena,
+                                 &history, reading->diag);
+    for (uint32_t i = 0; err == TALLY_OK && i < history.count; i++) {
+        const struct event *event = &history.events[i].event;
+        json_t *payload = history_payload(event, reading->arena);
+        const char *incident = out_text_in(payload, "incident");
+
+        if (incident[0] != '\0' && json_object_get(scope->incidents, incident) == NULL)
+            err = put(scope->incidents, incident, event->subject);
+        json_decref(payload);
+    }
+    return err;
+}
+
+enum tally_err model_scope_read(struct cluster cluster, const char *subject,
+                                struct model_scope *ret_scope, struct tally_diag *diag)
+{
+    struct reading reading = {.scope = ret_scope, .cluster = cluster, .diag = diag};
+    const char *end = strstr(subject + strlen("model/"), "/");
+    char model[LIMIT_SUBJECT_SIZE + 1];
+
+    *ret_scope = (struct model_scope){subject, json_object(), json_object()};
+    (void)snprintf(model, sizeof model, "%.*s",
+                   (int)(end == NULL ? strlen(subject) : (size_t)(end - subject)), subject);
+    enum tally_err err = arena_open(0, &reading.arena);
+    if (err == TALLY_OK) err = read_roots(&reading, model);
+    if (err == TALLY_OK) err = read_incidents(&reading, model);
+    arena_close(reading.arena);
+    return err;
+}
+
+const char *model_scope_find(const struct model_scope *scope, const struct event *event)
+{
+    if (is_within(event->subject, scope->subject)) return event->subject;
+    if (is_within(event->subject, "incident"))
+        return json_string_value(json_object_get(scope->incidents, event->subject));
+    if (event->type == EVENT_DEPLOYMENT_STARTED)
+        return is_within(event->deployment.version, scope->subject) ? event->deployment.version
+                                                                    : NULL;
+    if (event->type < EVENT_DEPLOYMENT_STARTED || event->type > EVENT_DEPLOYMENT_OBSERVED)
+        return NULL;
+    const char *version = version_within(scope, &event->deployment.manifest_root);
+    return version == NULL && event->type == EVENT_DEPLOYMENT_ROLLED_BACK
+               ? version_within(scope, &event->deployment.to_root)
+               : version;
+}
+
+void model_scope_free(struct model_scope *scope)
+{
+    json_decref(scope->roots);
+    json_decref(scope->incidents);
+}

@@ -1,0 +1,35 @@
+/* newest - Reads matching records from the newest to the oldest.
+ *
+ * A node lists records only in ascending order. This reader asks for ranges that end where the
+ * previous one began, and adapts their length so that each holds at most one page. The number
+ * of queries grows with the logarithm of the log's size. One thread. */
+#ifndef STATUS_NEWEST_H
+#define STATUS_NEWEST_H
+
+#include "base/bytes.h"
+#include "client/read/cluster.h"
+
+enum { NEWEST_FILTERS_MAX = 32 };
+
+struct newest_filter {
+    const char *subject; /* this subject and those below it; NULL: any */
+    uint32_t type;       /* 0: any */
+};
+
+struct newest_query {
+    struct newest_filter filters[NEWEST_FILTERS_MAX]; /* a record must match one of them */
+    uint32_t filters_count;
+    uint64_t to; /* only records before this index; 0: all */
+    /* Receives each encoded record, which is valid only during the call. It sets *ret_stop to
+     * make that record the last. */
+    enum tally_err (*visit)(void *context, struct bytes record, bool *ret_stop);
+    void *context;
+};
+
+/* *ret_next is the `to` of the query that continues this one, or 0 if the start of the log was
+ * reached. Errors: those of the client and of `visit`, TALLY_E_MALFORMED, TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err newest_read(struct cluster cluster,
+                                           const struct newest_query *query, uint64_t *ret_next,
+                                           struct tally_diag *diag);
+
+#endif

@@ -1,0 +1,87 @@
+#include "status/serving_list.h"
+
+#include <jansson.h>
+#include <string.h>
+
+#include "base/limits.h"
+#include "log/cluster.h"
+#include "output/out.h"
+#include "status/answer.h"
+
+enum tally_err serving_each(struct output *output, struct tally_client *client,
+                            struct tally_serving_query query, serving_visit *visit,
+                            void *context)
+{
+    char after[LIMIT_SUBJECT_SIZE + 1] = "";
+    bool partial = false, kept = true;
+
+    query.after = after;
+    do {
+        const struct tally_serving_result *page = NULL;
+        struct tally_diag diag = {""};
+        const enum tally_err err = cluster_calls->serving(client, &query, &page, &diag);
+
+        if (err != TALLY_OK) return cluster_fail(output, err, &diag);
+        for (size_t i = 0; i < page->items_count && kept; i++)
+            kept = visit(context, &page->items[i]);
+        partial |= page->partial;
+        (void)snprintf(after, sizeof after, "%s", page->next);
+        cluster_calls->free_result(page);
+    } while (kept && after[0] != '\0');
+    if (partial)
+        output_note(output,
+                    "the node that answered lists only live versions; upgrade tallyd on "
+                    "every node to include rollouts, observations and aliases");
+    return kept ? TALLY_OK : output_fail(output, TALLY_E_NO_MEMORY, NULL);
+}
+
+json_t *serving_answer_json(const struct tally_answer *answer)
+{
+    return answer_add_json(json_pack("{s:b}", "may_run", answer->check.answer == TALLY_OK),
+                           answer);
+}
+
+json_t *serving_place_json(const struct tally_serving *item)
+{
+    const bool alias = item->how == TALLY_SERVING_ALIAS;
+    const struct tally_answer *answer = item->answer != NULL ? item->answer : item->next_answer;
+    const char *version = item->version[0] != '\0' ? item->version : answer->check.version;
+    const bool observed = item->how == TALLY_SERVING_OBSERVED;
+
+    return json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:o}", "how",
+                     tally_serving_how_name(item->how), "endpoint", alias ? "" : item->subject,
+                     "deployment", alias || observed ? "" : item->name, "replica",
+                     observed ? item->name : "", "alias", alias ? item->name : "",
+                     "environment", item->environment, "version", version, "manifest_root",
+                     out_json_hex(item->manifest_root, sizeof item->manifest_root));
+}
+
+json_t *serving_json(const struct tally_serving *item)
+{
+    json_t *object = serving_place_json(item);
+
+    if (json_object_update_new(object, serving_answer_json(item->answer)) == 0) return object;
+    json_decref(object);
+    return NULL;
+}
+
+static const char *text_in(const json_t *item, const char *name)
+{
+    return json_string_value(json_object_get(item, name));
+}
+
+void serving_print(struct output *output, const char *label, const json_t *item)
+{
+    const char *how = text_in(item, "how"), *alias = text_in(item, "alias");
+    const char *version = text_in(item, "version"), *environment = text_in(item, "environment");
+    const char *replica = text_in(item, "replica");
+    const bool live = strcmp(how, "live") == 0;
+
+    if (alias[0] != '\0')
+        out_line(output, label, "alias %s  %s  environment/%s", alias, version, environment);
+    else
+        out_line(output, label, "%s  %s  environment/%s%s%s%s%s", text_in(item, "endpoint"),
+                 version[0] != '\0' ? version : text_in(item, "manifest_root"), environment,
+                 live ? "" : "  ", live ? "" : how, replica[0] == '\0' ? "" : " at replica ",
+                 replica);
+}
