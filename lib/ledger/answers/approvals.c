@@ -4,8 +4,8 @@
 
 #include "crypto/hash.h"
 #include "formats/event/level.h"
+#include "ledger/answers/approval_check.h"
 #include "ledger/answers/duties.h"
-#include "ledger/answers/gate.h"
 #include "ledger/answers/metric_rows.h"
 #include "ledger/answers/recipes.h"
 #include "ledger/answers/request_row.h"
@@ -27,7 +27,7 @@ static bool is_named(const char *text)
 struct asking {
     struct store *store;
     const struct tally_approvals_query *query;
-    struct gate gate;
+    struct approval_check checker;
     struct arena *scratch; /* of one leaf */
     struct tally_approval rows[PAGE + 1];
     struct tally_approval_metrics metrics[PAGE + 1]; /* of each row */
@@ -37,23 +37,23 @@ struct asking {
 
 /* ---- one version in one environment ---- */
 
-/* Call it after gate_try(), which gathers the facts unless the request is stuck. */
+/* Call it after approval_check_try(), which gathers the facts unless the request is stuck. */
 static enum tally_err put_metrics(struct asking *asking, const struct tally_approval *row)
 {
-    const struct decide_governed *governed = &asking->gate.facts->facts.governed;
+    const struct decide_governed *governed = &asking->checker.facts->facts.governed;
     struct tally_approval_metrics *metrics = &asking->metrics[asking->count];
     const bool tried = row->stuck[0] == '\0' && governed->policy != NULL && !governed->too_many;
-    const bool judges = asking->gate.governance.level >= LEVEL_EVIDENCE;
+    const bool judges = asking->checker.governance.level >= LEVEL_EVIDENCE;
     const enum tally_err err =
         judges && tried
-            ? judged_results_find(&asking->gate, row->version, true, &asking->judged)
+            ? judged_results_find(&asking->checker, row->version, true, &asking->judged)
             : TALLY_OK;
 
     *metrics = (struct tally_approval_metrics){.version_in_use = ""};
     if (!tried) asking->judged.items = NULL;
     if (err != TALLY_OK || !tried) return err;
     return metric_rows_of(governed->policy, governed->view, judges ? &asking->judged : NULL,
-                          asking->gate.govern.entries.arena, metrics);
+                          asking->checker.govern.entries.arena, metrics);
 }
 
 /* Add a version in an environment, with a request for it unless `name` is NULL. */
@@ -61,7 +61,7 @@ static enum tally_err add_row(struct asking *asking, const char *version,
                               const char *environment, const struct tally_hash *name,
                               struct request_subject *subject)
 {
-    const struct entries *entries = &asking->gate.govern.entries;
+    const struct entries *entries = &asking->checker.govern.entries;
     struct tally_vote *votes =
         arena_zalloc(entries->arena, REQUEST_APPROVALS_MAX, sizeof *votes);
     struct tally_approval *row = &asking->rows[asking->count];
@@ -74,10 +74,11 @@ static enum tally_err add_row(struct asking *asking, const char *version,
            sizeof row->manifest_root);
     memcpy(row->transition, subject->stage.transition.bytes, sizeof row->transition);
     if (err == TALLY_OK && name != NULL)
-        err = request_row_fill(&asking->gate, name, subject, row, votes);
-    if (err == TALLY_OK && row->stuck[0] == '\0') err = gate_try(&asking->gate, row, votes);
+        err = request_row_fill(&asking->checker, name, subject, row, votes);
+    if (err == TALLY_OK && row->stuck[0] == '\0')
+        err = approval_check_try(&asking->checker, row, votes);
     if (err == TALLY_OK && row->stuck[0] == '\0' && name != NULL)
-        err = gate_add_notices(&asking->gate, row);
+        err = approval_check_add_notices(&asking->checker, row);
     if (err == TALLY_OK) err = put_metrics(asking, row);
     if (err == TALLY_OK) asking->count++;
     return err;
@@ -87,7 +88,7 @@ static enum tally_err add_row(struct asking *asking, const char *version,
 static enum tally_err add_request(struct asking *asking, const char *version,
                                   const struct tally_hash *name)
 {
-    const struct entries *entries = &asking->gate.govern.entries;
+    const struct entries *entries = &asking->checker.govern.entries;
     const char *wanted = asking->query->environment;
     struct request_subject subject;
     struct tally_approval *row = &asking->rows[asking->count];
@@ -105,7 +106,8 @@ static enum tally_err add_request(struct asking *asking, const char *version,
     if (err != TALLY_OK || row->stuck[0] == '\0') return err;
     /* Omit a request that was replaced by a newer one, or that can no longer be withdrawn. */
     if (!hash_equal(&subject.stage.request, name) ||
-        (!row->again && row->expires_ms != 0 && asking->gate.govern.time_ms >= row->expires_ms))
+        (!row->again && row->expires_ms != 0 &&
+         asking->checker.govern.time_ms >= row->expires_ms))
         asking->count--;
     return TALLY_OK;
 }
@@ -146,14 +148,14 @@ static bool look_at(void *context, struct bytes key, struct bytes value)
 static enum tally_err add_all(struct asking *asking, struct tally_approvals_result *result)
 {
     static const char every[] = "model/";
-    const struct entries *entries = &asking->gate.govern.entries;
+    const struct entries *entries = &asking->checker.govern.entries;
     const char *after = asking->query->after;
     struct scan *scan = arena_zalloc(entries->arena, 1, sizeof *scan);
     struct entry_key first, from;
     enum tally_err err;
 
     if (scan == NULL) return TALLY_E_NO_MEMORY;
-    scan->renewable = asking->gate.governance.level >= LEVEL_ELIGIBILITY;
+    scan->renewable = asking->checker.governance.level >= LEVEL_ELIGIBILITY;
     entry_key_make('x', every, strlen(every), &first);
     from = first;
     if (is_named(after)) { /* a key has a zero before the environment */
@@ -169,7 +171,8 @@ static enum tally_err add_all(struct asking *asking, struct tally_approvals_resu
     result->next = scan->next;
     if (err != TALLY_OK || is_named(after) || is_named(asking->query->environment)) return err;
     err = ledger_duties(asking->store, entries, asking->query->person, result);
-    return err == TALLY_OK ? ledger_recipe_duties(asking->store, &asking->gate, result) : err;
+    return err == TALLY_OK ? ledger_recipe_duties(asking->store, &asking->checker, result)
+                           : err;
 }
 
 /* ---- one version ---- */
@@ -181,11 +184,11 @@ static enum tally_err put_results(struct asking *asking, const char *version,
                                   const struct tally_hash *list,
                                   struct tally_approvals_result *result)
 {
-    const struct entries *entries = &asking->gate.govern.entries;
-    const struct compromises compromises = compromises_of(&asking->gate.governance);
+    const struct entries *entries = &asking->checker.govern.entries;
+    const struct compromises compromises = compromises_of(&asking->checker.governance);
     struct result *results = arena_alloc(entries->arena, RESULTS_MAX * sizeof *results);
     struct tally_bytes *events = arena_alloc(entries->arena, RESULTS_MAX * sizeof *events);
-    const bool legacy = asking->gate.governance.level < LEVEL_EVIDENCE;
+    const bool legacy = asking->checker.governance.level < LEVEL_EVIDENCE;
     uint32_t count = 0, kept = 0, listed = 0;
     uint64_t model = 0;
     enum tally_err err = results_count(entries, list, &count);
@@ -215,7 +218,7 @@ static enum tally_err put_results(struct asking *asking, const char *version,
 /* From feature level 5 on, only the requests that the version's stages name can be open. */
 static enum tally_err add_current(struct asking *asking, const char *version)
 {
-    const struct entries *entries = &asking->gate.govern.entries;
+    const struct entries *entries = &asking->checker.govern.entries;
     struct scan *scan = arena_zalloc(entries->arena, 1, sizeof *scan);
     struct entry_key first;
     enum tally_err err;
@@ -240,7 +243,7 @@ static enum tally_err add_current(struct asking *asking, const char *version)
 /* Add the version's newest requests. */
 static enum tally_err add_requests(struct asking *asking, const char *version)
 {
-    struct tally_diag *diag = asking->gate.govern.entries.diag;
+    struct tally_diag *diag = asking->checker.govern.entries.diag;
     uint64_t newest[OF_VERSION_MAX], indexes[OF_VERSION_MAX], from = 0;
     uint32_t seen = 0, count = OF_VERSION_MAX;
     enum tally_err err = TALLY_OK;
@@ -266,7 +269,7 @@ static enum tally_err add_requests(struct asking *asking, const char *version)
  * approving it there without a request. */
 static enum tally_err add_version(struct asking *asking, struct tally_approvals_result *result)
 {
-    const struct entries *entries = &asking->gate.govern.entries;
+    const struct entries *entries = &asking->checker.govern.entries;
     const struct bytes path = arena_copy(entries->arena, text_bytes(asking->query->version)),
                        environment =
                            arena_copy(entries->arena, text_bytes(asking->query->environment));
@@ -294,17 +297,18 @@ static enum tally_err add_version(struct asking *asking, struct tally_approvals_
     if (err == TALLY_OK)
         err = put_results(asking, version, registration_results(&registration), result);
     if (err == TALLY_OK)
-        err = version_inputs_put(entries, version, asking->gate.govern.time_ms, result);
+        err = version_inputs_put(entries, version, asking->checker.govern.time_ms, result);
     if (err == TALLY_OK)
-        err = asking->gate.governance.level >= LEVEL_EVIDENCE ? add_current(asking, version)
-                                                              : add_requests(asking, version);
+        err = asking->checker.governance.level >= LEVEL_EVIDENCE
+                  ? add_current(asking, version)
+                  : add_requests(asking, version);
     if (err == TALLY_OK && environment.size > 0)
         err = add_row(asking, version, (const char *)environment.data, NULL, &subject);
-    if (err != TALLY_OK || asking->gate.governance.level < LEVEL_EVIDENCE ||
+    if (err != TALLY_OK || asking->checker.governance.level < LEVEL_EVIDENCE ||
         event_subject_kind(version, NULL) != SUBJECT_VERSION)
         return err;
     if (environment.size == 0 || asking->judged.items == NULL)
-        err = judged_results_find(&asking->gate, version, false, &asking->judged);
+        err = judged_results_find(&asking->checker, version, false, &asking->judged);
     result->judged = asking->judged.items;
     result->judged_count = asking->judged.count;
     return err;
@@ -325,8 +329,9 @@ enum tally_err ledger_approvals(struct store *store, struct arena *arena,
     if (err != TALLY_OK) return err;
     asking->store = store;
     asking->query = query;
-    err = gate_open(&entries, applied.size, now_ms > applied.time_ms ? now_ms : applied.time_ms,
-                    query->person, &asking->gate);
+    err = approval_check_open(&entries, applied.size,
+                              now_ms > applied.time_ms ? now_ms : applied.time_ms,
+                              query->person, &asking->checker);
     if (err == TALLY_OK) err = arena_open(0, &asking->scratch);
     if (err == TALLY_OK)
         err =
@@ -335,9 +340,9 @@ enum tally_err ledger_approvals(struct store *store, struct arena *arena,
     result.metrics = asking->metrics;
     result.approvals_count = asking->count;
     result.size = applied.size;
-    memcpy(result.policy_digest, asking->gate.digest.bytes, sizeof result.policy_digest);
+    memcpy(result.policy_digest, asking->checker.digest.bytes, sizeof result.policy_digest);
     arena_close(asking->scratch);
-    gate_close(&asking->gate);
+    approval_check_close(&asking->checker);
     if (err == TALLY_OK) *ret_result = result;
     return err;
 }

@@ -242,14 +242,15 @@ static int newest_first(const void *a, const void *b)
     return one > other ? -1 : one < other;
 }
 
-static enum tally_err read_version(const struct gate *gate, const char *version,
+static enum tally_err read_version(const struct approval_check *checker, const char *version,
                                    struct work *work)
 {
-    const struct entries *entries = &gate->govern.entries;
+    const struct entries *entries = &checker->govern.entries;
     struct registration registration;
     enum tally_err err = registration_get(entries, version, &registration);
 
-    if (err == TALLY_OK && work->view != NULL) err = gate_terms(gate, &work->terms);
+    if (err == TALLY_OK && work->view != NULL)
+        err = approval_check_terms(checker, &work->terms);
     if (err == TALLY_OK)
         err = concerns_find_for(&work->inquiry, version, &registration, &work->terms,
                                 &work->concerns);
@@ -258,14 +259,14 @@ static enum tally_err read_version(const struct gate *gate, const char *version,
                          &work->evidence);
 }
 
-enum tally_err judged_results_find(const struct gate *gate, const char *version, bool tried,
-                                   struct judged_results *ret_results)
+enum tally_err judged_results_find(const struct approval_check *checker, const char *version,
+                                   bool tried, struct judged_results *ret_results)
 {
-    struct arena *arena = gate->govern.entries.arena;
-    struct work work = {
-        .inquiry = inquiry_of(&gate->govern.entries, &gate->governance, gate->govern.time_ms),
-        .view = tried ? &gate->facts->view.view : NULL};
-    enum tally_err err = read_version(gate, version, &work);
+    struct arena *arena = checker->govern.entries.arena;
+    struct work work = {.inquiry = inquiry_of(&checker->govern.entries, &checker->governance,
+                                              checker->govern.time_ms),
+                        .view = tried ? &checker->facts->view.view : NULL};
+    enum tally_err err = read_version(checker, version, &work);
 
     if (err != TALLY_OK) return err;
     work.rows =

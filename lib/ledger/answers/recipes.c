@@ -10,7 +10,7 @@ enum {
 };
 
 struct waiting {
-    const struct gate *gate;
+    const struct approval_check *checker;
     struct entries entries; /* with an arena that is reset for each recipe */
     uint64_t roles;         /* that the policy's recipe clauses name */
     uint32_t needed;        /* the largest count of those clauses */
@@ -33,8 +33,8 @@ static void read_clauses(const struct policy *policy, struct waiting *waiting)
 static enum tally_err is_waiting(const struct waiting *waiting, const struct event *proposal,
                                  bool *ret_waiting)
 {
-    const struct gate *gate = waiting->gate;
-    const struct bytes person = text_bytes(gate->person);
+    const struct approval_check *checker = waiting->checker;
+    const struct bytes person = text_bytes(checker->person);
     const char *path = proposal->subject;
     struct subject_state state;
     struct recipe_entry entry;
@@ -48,31 +48,32 @@ static enum tally_err is_waiting(const struct waiting *waiting, const struct eve
     if (err == TALLY_OK)
         err = principal_get(&waiting->entries, proposal->recipe.service, &found, &service);
     if (err != TALLY_OK || state.ended || !bytes_equal(entry.proposal, proposal->bytes) ||
-        gate->govern.time_ms >= proposal->recipe.expires_ms ||
+        checker->govern.time_ms >= proposal->recipe.expires_ms ||
         entry.approvals_count >= waiting->needed)
         return err;
     for (uint32_t i = 0; i < entry.approvals_count; i++)
         if (bytes_equal(entry.approvals[i].by, person)) return TALLY_OK;
-    *ret_waiting =
-        gate->person == NULL || (!bytes_equal(service.responsible, person) &&
-                                 (roles_over(&gate->govern.policy.policy, &gate->principal,
-                                             path, gate->govern.time_ms) &
-                                  waiting->roles) != 0);
+    *ret_waiting = checker->person == NULL ||
+                   (!bytes_equal(service.responsible, person) &&
+                    (roles_over(&checker->govern.policy.policy, &checker->principal, path,
+                                checker->govern.time_ms) &
+                     waiting->roles) != 0);
     return TALLY_OK;
 }
 
-enum tally_err ledger_recipe_waits(const struct gate *gate, const struct event *proposal,
-                                   bool *ret_waiting)
+enum tally_err ledger_recipe_waits(const struct approval_check *checker,
+                                   const struct event *proposal, bool *ret_waiting)
 {
-    struct waiting waiting = {.gate = gate, .entries = gate->govern.entries};
+    struct waiting waiting = {.checker = checker, .entries = checker->govern.entries};
 
-    if (gate->govern.policy.version > 0) read_clauses(&gate->govern.policy.policy, &waiting);
+    if (checker->govern.policy.version > 0)
+        read_clauses(&checker->govern.policy.policy, &waiting);
     return is_waiting(&waiting, proposal, ret_waiting);
 }
 
 static enum tally_err add_recipe(struct waiting *waiting, struct store *store, uint64_t index)
 {
-    struct arena *arena = waiting->gate->govern.entries.arena;
+    struct arena *arena = waiting->checker->govern.entries.arena;
     struct tally_duty *duty = &waiting->items[waiting->count];
     struct event event;
     bool waits = false;
@@ -90,16 +91,18 @@ static enum tally_err add_recipe(struct waiting *waiting, struct store *store, u
     return duty->subject == NULL || duty->by == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
 
-enum tally_err ledger_recipe_duties(struct store *store, const struct gate *gate,
+enum tally_err ledger_recipe_duties(struct store *store, const struct approval_check *checker,
                                     struct tally_approvals_result *result)
 {
-    struct waiting waiting = {.gate = gate, .entries = gate->govern.entries};
+    struct waiting waiting = {.checker = checker, .entries = checker->govern.entries};
     uint64_t indexes[PART], from = 0;
     uint32_t count = PART;
 
-    if (gate->govern.policy.version > 0) read_clauses(&gate->govern.policy.policy, &waiting);
+    if (checker->govern.policy.version > 0)
+        read_clauses(&checker->govern.policy.policy, &waiting);
     if (waiting.needed == 0) return TALLY_OK;
-    waiting.items = arena_zalloc(gate->govern.entries.arena, DUTIES_MAX, sizeof *waiting.items);
+    waiting.items =
+        arena_zalloc(checker->govern.entries.arena, DUTIES_MAX, sizeof *waiting.items);
     if (waiting.items == NULL) return TALLY_E_NO_MEMORY;
     for (; waiting.count < result->duties_count; waiting.count++)
         waiting.items[waiting.count] = result->duties[waiting.count];

@@ -6,21 +6,22 @@
 
 /* Set row->stuck if the request can never complete. row->again tells whether a new request
  * would help, which it does if the version itself has no obstacle. */
-static enum tally_err find_end(const struct gate *gate, const struct request_subject *subject,
+static enum tally_err find_end(const struct approval_check *checker,
+                               const struct request_subject *subject,
                                struct tally_approval *row)
 {
-    const struct entries *entries = &gate->govern.entries;
-    const bool renewable = gate->governance.level >= LEVEL_ELIGIBILITY;
+    const struct entries *entries = &checker->govern.entries;
+    const bool renewable = checker->governance.level >= LEVEL_ELIGIBILITY;
     const char *obstacle = NULL;
-    const struct govern *govern = &gate->govern;
+    const struct govern *govern = &checker->govern;
     enum request_end end = REQUEST_END_NONE;
     bool final = false;
     enum tally_err err =
-        eligibility_obstacle(entries, row->version, gate->govern.time_ms, &obstacle, &final);
+        eligibility_obstacle(entries, row->version, checker->govern.time_ms, &obstacle, &final);
 
     if (err == TALLY_OK)
-        err =
-            requests_end(govern, gate->governance.level, row->version, &subject->request, &end);
+        err = requests_end(govern, checker->governance.level, row->version, &subject->request,
+                           &end);
     if (err != TALLY_OK) return err;
     if (final)
         row->stuck = obstacle;
@@ -32,7 +33,7 @@ static enum tally_err find_end(const struct gate *gate, const struct request_sub
     if (!row->again) return TALLY_OK;
     if (end == REQUEST_END_SUPERSEDED)
         row->stuck =
-            gate->governance.level < LEVEL_EVIDENCE
+            checker->governance.level < LEVEL_EVIDENCE
                 ? "the request is older than the last approval or withdrawal"
                 : "the request is older than the last approval, withdrawal or rejection";
     else if (end == REQUEST_END_EXPIRED)
@@ -44,11 +45,11 @@ static enum tally_err find_end(const struct gate *gate, const struct request_sub
 }
 
 /* Add the request's votes that were not retracted. */
-static enum tally_err put_votes(const struct gate *gate, const struct tally_hash *name,
-                                uint32_t count, struct tally_approval *row,
-                                struct tally_vote *votes)
+static enum tally_err put_votes(const struct approval_check *checker,
+                                const struct tally_hash *name, uint32_t count,
+                                struct tally_approval *row, struct tally_vote *votes)
 {
-    const struct entries *entries = &gate->govern.entries;
+    const struct entries *entries = &checker->govern.entries;
     enum tally_err err = TALLY_OK;
 
     row->votes = votes;
@@ -70,7 +71,8 @@ static enum tally_err put_votes(const struct gate *gate, const struct tally_hash
     return err;
 }
 
-enum tally_err request_row_fill(const struct gate *gate, const struct tally_hash *name,
+enum tally_err request_row_fill(const struct approval_check *checker,
+                                const struct tally_hash *name,
                                 const struct request_subject *subject,
                                 struct tally_approval *row, struct tally_vote *votes)
 {
@@ -78,10 +80,12 @@ enum tally_err request_row_fill(const struct gate *gate, const struct tally_hash
 
     memcpy(row->request, name->bytes, sizeof row->request);
     memcpy(row->policy_digest, request->policy_digest.bytes, sizeof row->policy_digest);
-    row->by = (const char *)arena_copy(gate->govern.entries.arena, request->by.items[0]).data;
+    row->by =
+        (const char *)arena_copy(checker->govern.entries.arena, request->by.items[0]).data;
     row->time_ms = request->time_ms;
     row->expires_ms = request->expires_ms;
     if (row->by == NULL) return TALLY_E_NO_MEMORY;
-    const enum tally_err err = find_end(gate, subject, row);
-    return err == TALLY_OK ? put_votes(gate, name, request->approvals_count, row, votes) : err;
+    const enum tally_err err = find_end(checker, subject, row);
+    return err == TALLY_OK ? put_votes(checker, name, request->approvals_count, row, votes)
+                           : err;
 }

@@ -1,11 +1,11 @@
 /* request_row - Describes an approval request: its votes, and whether it can still complete.
  *
- * Results live in the arena of the gate's entries, and errors are those of the entries. Only
- * the gate's thread may call it. */
+ * Results live in the arena of the checker's entries, and errors are those of the entries. Only
+ * the checker's thread may call it. */
 #ifndef LEDGER_ANSWERS_REQUEST_ROW_H
 #define LEDGER_ANSWERS_REQUEST_ROW_H
 
-#include "ledger/answers/gate.h"
+#include "ledger/answers/approval_check.h"
 
 /* The state of a version, of its stage and of a request for it. */
 struct request_subject {
@@ -15,9 +15,9 @@ struct request_subject {
 };
 
 /* Fill the members of `row` that describe the request. The caller has set row->version, and
- * row->stuck to "". `votes` has space for REQUEST_APPROVALS_MAX. gate_try() judges the votes
+ * row->stuck to "". `votes` has space for REQUEST_APPROVALS_MAX. approval_check_try() judges the votes
  * and the results that the request lists. */
-TALLY_NODISCARD enum tally_err request_row_fill(const struct gate *gate,
+TALLY_NODISCARD enum tally_err request_row_fill(const struct approval_check *checker,
                                                 const struct tally_hash *name,
                                                 const struct request_subject *subject,
                                                 struct tally_approval *row,

@@ -7,7 +7,7 @@
 #include "governance/eligibility/eligibility.h"
 #include "governance/policy/policy_text.h"
 #include "governance/rules/view.h"
-#include "ledger/answers/gate.h"
+#include "ledger/answers/approval_check.h"
 #include "ledger/remarks/remarks.h"
 
 #define NO_PROMOTION "the request cannot lead to a promotion at present: "
@@ -66,16 +66,16 @@ struct best_case {
     bool complete;  /* otherwise there are too many people to tell */
 };
 
-static enum tally_err assume_everybody(struct remarks *remarks, struct gate *gate,
+static enum tally_err assume_everybody(struct remarks *remarks, struct approval_check *checker,
                                        struct best_case *best)
 {
-    const struct policy *policy = &gate->govern.policy.policy;
-    struct facts_view *to = &gate->facts->view;
-    struct view_maker maker = {.entries = &gate->govern.entries,
-                               .govern = &gate->govern,
+    const struct policy *policy = &checker->govern.policy.policy;
+    struct facts_view *to = &checker->facts->view;
+    struct view_maker maker = {.entries = &checker->govern.entries,
+                               .govern = &checker->govern,
                                .event = remarks->event,
                                .policy = policy,
-                               .facts = gate->facts,
+                               .facts = checker->facts,
                                .to = to};
     const struct policy_approvals wanted = wanted_of(policy, &to->view);
     struct people people = {.arena = remarks->before.arena, .complete = true};
@@ -124,11 +124,11 @@ static bool has_result(const struct policy_evidence_need *need, const struct pol
 /* Why the clause stands in the way even in the best case, or NULL if it only needs more
  * work. */
 static const char *hindrance(const struct policy_clause *clause, const struct policy_miss *miss,
-                             const struct gate *gate, const struct best_case *best,
+                             const struct approval_check *checker, const struct best_case *best,
                              char to[POLICY_TEXT_SIZE])
 {
-    const struct policy_view *view = &gate->facts->view.view;
-    const struct request *request = &gate->facts->request;
+    const struct policy_view *view = &checker->facts->view.view;
+    const struct request *request = &checker->facts->request;
 
     switch (miss->lack) {
     case POLICY_LACK_ROLE:
@@ -165,23 +165,23 @@ static bool is_for_any_actor(const struct policy_rule *rule)
     return rule->match.actors == 0;
 }
 
-/* Call it after gate_try(), whose actor is a person with every role. */
-static enum tally_err judge_policy(struct remarks *remarks, struct gate *gate)
+/* Call it after approval_check_try(), whose actor is a person with every role. */
+static enum tally_err judge_policy(struct remarks *remarks, struct approval_check *checker)
 {
-    const struct policy *policy = &gate->govern.policy.policy;
-    struct facts_view *facts = &gate->facts->view;
+    const struct policy *policy = &checker->govern.policy.policy;
+    struct facts_view *facts = &checker->facts->view;
     struct best_case *best = arena_zalloc(remarks->before.arena, 1, sizeof *best);
     char required[POLICY_TEXT_SIZE], lack[POLICY_TEXT_SIZE];
     struct policy_decision decision;
     const enum tally_err err =
-        best == NULL ? TALLY_E_NO_MEMORY : assume_everybody(remarks, gate, best);
+        best == NULL ? TALLY_E_NO_MEMORY : assume_everybody(remarks, checker, best);
 
     if (err != TALLY_OK) return err;
     policy_decide(policy, &facts->view, &decision, NULL);
     const bool permitted = decision.permitted_by != 0;
 
     if (best->complete) facts->persons[facts->view.actor].roles = best->roles;
-    policy_decide(policy, &facts->view, &decision, gate->misses);
+    policy_decide(policy, &facts->view, &decision, checker->misses);
     if (permitted && decision.permitted_by == 0)
         remarks_add(remarks, NO_PROMOTION "nobody has a role that may promote this version");
     for (uint32_t i = 0; i < decision.failed_count; i++) {
@@ -190,11 +190,11 @@ static enum tally_err judge_policy(struct remarks *remarks, struct gate *gate)
         if (rule != NULL && rule->effect == POLICY_EFFECT_FORBID && is_for_any_actor(rule))
             remarks_add(remarks, NO_PROMOTION "the rule %s forbids it", rule->name);
     }
-    for (uint32_t i = 0; i < gate->misses->count; i++) {
-        const struct policy_miss *miss = &gate->misses->items[i];
+    for (uint32_t i = 0; i < checker->misses->count; i++) {
+        const struct policy_miss *miss = &checker->misses->items[i];
         const struct policy_rule *rule = &policy->rules[miss->rule];
         const struct policy_clause *clause = &rule->clauses[miss->clause];
-        const char *why = hindrance(clause, miss, gate, best, lack);
+        const char *why = hindrance(clause, miss, checker, best, lack);
 
         if (why != NULL && rule->effect == POLICY_EFFECT_REQUIRE && is_for_any_actor(rule))
             remarks_add(remarks, NO_PROMOTION "the rule %s requires %s: %s", rule->name,
@@ -216,24 +216,24 @@ static enum tally_err judge_gate(struct remarks *remarks, const struct request *
                                  .votes = &vote,
                                  .votes_count = event->type == EVENT_APPROVAL_GRANTED,
                                  .stuck = ""};
-    struct gate gate;
-    enum tally_err err = gate_open(&remarks->after, remarks->govern->index + 1,
-                                   remarks->govern->time_ms, NULL, &gate);
+    struct approval_check checker;
+    enum tally_err err = approval_check_open(&remarks->after, remarks->govern->index + 1,
+                                             remarks->govern->time_ms, NULL, &checker);
 
     memcpy(vote.event, event->hash.bytes, sizeof vote.event);
     memcpy(row.request, request->name.bytes, sizeof row.request);
     memcpy(row.manifest_root, request->manifest_root.bytes, sizeof row.manifest_root);
     memcpy(row.policy_digest, request->policy_digest.bytes, sizeof row.policy_digest);
-    if (err == TALLY_OK) err = gate_try(&gate, &row, &vote);
+    if (err == TALLY_OK) err = approval_check_try(&checker, &row, &vote);
     if (err == TALLY_OK && row.stuck[0] != '\0')
         remarks_add(remarks, NO_PROMOTION "%s; %smake a new request", row.stuck,
                     is_new ? "repeat that test, and then " : "");
     else if (err == TALLY_OK && vote.lost[0] != '\0')
         remarks_add(remarks, "the vote does not count: %s", vote.lost);
-    if (err == TALLY_OK && gate.facts->facts.governed.policy != NULL &&
-        !gate.facts->facts.governed.too_many)
-        err = judge_policy(remarks, &gate);
-    gate_close(&gate);
+    if (err == TALLY_OK && checker.facts->facts.governed.policy != NULL &&
+        !checker.facts->facts.governed.too_many)
+        err = judge_policy(remarks, &checker);
+    approval_check_close(&checker);
     return err;
 }
 

@@ -213,13 +213,14 @@ enum tally_err replay_failed(struct ledger_replay *replay, const char *version,
 enum tally_err replay_waits_for(struct ledger_replay *replay, const struct event *request,
                                 const char *principal, bool *ret_waits, struct tally_diag *diag)
 {
-    struct gate gate;
-    enum tally_err err = gate_open(replay_entries(replay, diag), replay_size(replay),
-                                   ledger_time_ms(replay->ledger), principal, &gate);
+    struct approval_check checker;
+    enum tally_err err =
+        approval_check_open(replay_entries(replay, diag), replay_size(replay),
+                            ledger_time_ms(replay->ledger), principal, &checker);
 
     *ret_waits = false;
     if (err == TALLY_OK && request->type == EVENT_RECIPE_PROPOSED) {
-        err = ledger_recipe_waits(&gate, request, ret_waits);
+        err = ledger_recipe_waits(&checker, request, ret_waits);
     } else if (err == TALLY_OK) {
         const struct event_transition *terms = &request->transition;
         struct tally_approval row = {.version = request->subject,
@@ -230,9 +231,9 @@ enum tally_err replay_waits_for(struct ledger_replay *replay, const struct event
         memcpy(row.request, request->hash.bytes, sizeof row.request);
         memcpy(row.manifest_root, terms->manifest_root.bytes, sizeof row.manifest_root);
         memcpy(row.policy_digest, terms->policy_digest.bytes, sizeof row.policy_digest);
-        err = gate_try(&gate, &row, NULL);
+        err = approval_check_try(&checker, &row, NULL);
         *ret_waits = row.waits;
     }
-    gate_close(&gate);
+    approval_check_close(&checker);
     return err;
 }

@@ -11,7 +11,7 @@ static const char *const role_states[] = {"held", "expired", "compromised", NULL
 static enum tally_err is_compromised(const struct view *view, uint64_t index,
                                      bool *ret_compromised)
 {
-    const struct compromises compromises = compromises_of(&view->gate.governance);
+    const struct compromises compromises = compromises_of(&view->checker.governance);
 
     return compromise_check_record(&view->entries, &compromises, index, ret_compromised);
 }
@@ -26,7 +26,7 @@ static enum tally_err put_roles(const struct view *view, const struct principal 
     *ret_wanted = wanted == NULL;
     for (uint32_t i = 0; i < stored->roles_count && err == TALLY_OK; i++) {
         const struct held_role *role = &stored->roles[i];
-        const bool live = role_is_live(role, view->gate.govern.time_ms);
+        const bool live = role_is_live(role, view->checker.govern.time_ms);
         bool compromised = false;
 
         err = is_compromised(view, role->granted_index, &compromised);
@@ -72,7 +72,7 @@ static enum tally_err put_keys(const struct view *view, const struct principal *
 
 static enum tally_err describe_person(struct view *view, const struct item *item)
 {
-    const struct compromises compromises = compromises_of(&view->gate.governance);
+    const struct compromises compromises = compromises_of(&view->checker.governance);
     struct principal stored;
     bool found = false, known = false, wanted = false;
     enum tally_err err = principal_get(&view->entries, item->subject, &found, &stored);
@@ -109,7 +109,7 @@ static enum tally_err describe_person(struct view *view, const struct item *item
 /* A principal can still have a role of an earlier policy. */
 static enum tally_err check_role(struct view *view, const struct item *items, size_t count)
 {
-    const struct in_force *policy = &view->gate.govern.policy;
+    const struct in_force *policy = &view->checker.govern.policy;
     const char *role = view_filter(view, "role");
 
     if (role == NULL || role_named(role, strlen(role)) != ROLE_NONE ||

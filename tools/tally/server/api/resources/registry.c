@@ -94,9 +94,9 @@ static enum tally_err find_state(struct view *view, const char *subject,
                                  const struct registration *registration,
                                  struct concerns *ret_concerns, const char **ret_state)
 {
-    const struct gate *gate = &view->gate;
+    const struct approval_check *checker = &view->checker;
     struct inquiry inquiry =
-        inquiry_of(&view->entries, &gate->governance, gate->govern.time_ms);
+        inquiry_of(&view->entries, &checker->governance, checker->govern.time_ms);
     bool retired = false;
     enum tally_err err = concerns_find(&inquiry, subject, registration, ret_concerns);
 

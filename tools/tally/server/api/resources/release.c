@@ -32,13 +32,13 @@ static enum tally_err find_end(struct view *view, const char *version,
     static const enum state ended[] = {[REQUEST_END_SUPERSEDED] = SUPERSEDED,
                                        [REQUEST_END_EXPIRED] = EXPIRED,
                                        [REQUEST_END_POLICY] = OUTDATED};
-    const struct gate *gate = &view->gate;
+    const struct approval_check *checker = &view->checker;
     enum request_end end = REQUEST_END_NONE;
     const enum tally_err err =
-        requests_end(&gate->govern, gate->governance.level, version, request, &end);
+        requests_end(&checker->govern, checker->governance.level, version, request, &end);
 
     *ret_state = end == REQUEST_END_CLOSED ? closed[request->state] : ended[end];
-    if (*ret_state == OPEN && !requests_policy_same(&gate->govern, &request->policy_digest))
+    if (*ret_state == OPEN && !requests_policy_same(&checker->govern, &request->policy_digest))
         *ret_state = OUTDATED;
     return err;
 }
@@ -64,9 +64,9 @@ static enum tally_err judge(struct view *view, const char *version, struct judge
         err = subject_state_find(entries, version, strlen(version), &found,
                                  &subject->subject_state);
     if (err == TALLY_OK)
-        err = request_row_fill(&view->gate, &request->name, subject, row, judged->votes);
+        err = request_row_fill(&view->checker, &request->name, subject, row, judged->votes);
     if (err != TALLY_OK || judged->state != OPEN) return err;
-    if (row->stuck[0] == '\0') err = gate_try(&view->gate, row, judged->votes);
+    if (row->stuck[0] == '\0') err = approval_check_try(&view->checker, row, judged->votes);
     if (row->stuck[0] != '\0') judged->state = STUCK;
     return err;
 }

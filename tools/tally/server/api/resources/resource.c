@@ -52,17 +52,17 @@ static enum tally_err view_open(struct call *call, struct view *view)
         err = mirror_replay_at(view->reader, now.size, NULL, &view->replay, &call->diag);
     if (err != TALLY_OK) return err;
     view->stored = *replay_entries(view->replay, &call->diag);
-    /* The gate's own memory must outlive the items. */
+    /* The checker's own memory must outlive the items. */
     struct entries entries = {.get = count_read,
                               .subject = count_subject,
                               .context = view,
                               .arena = call->arena,
                               .diag = &call->diag};
 
-    err = gate_open(&entries, now.size, now.time_ms, NULL, &view->gate);
+    err = approval_check_open(&entries, now.size, now.time_ms, NULL, &view->checker);
     entries.arena = NULL;
     if (err == TALLY_OK) err = arena_open(0, &entries.arena);
-    view->gate.govern.entries = view->entries = entries;
+    view->checker.govern.entries = view->entries = entries;
     return err;
 }
 
@@ -70,7 +70,7 @@ static void view_close(struct view *view)
 {
     json_decref(view->item);
     json_decref(view->filters);
-    gate_close(&view->gate);
+    approval_check_close(&view->checker);
     arena_close(view->entries.arena);
     replay_close(view->replay);
     mirror_reader_close(view->reader);

@@ -8,7 +8,7 @@
 #define API_RESOURCES_RESOURCE_H
 
 #include "base/text/out_values.h"
-#include "ledger/answers/gate.h"
+#include "ledger/answers/approval_check.h"
 #include "server/api/list_cursor.h"
 
 /* The state that one request reads. */
@@ -18,7 +18,8 @@ struct view {
     struct ledger_replay *replay;
     struct entries stored;
     struct entries entries; /* their arena is reset before each item */
-    struct gate gate;       /* on `entries`, with the present time and the policy in force */
+    struct approval_check
+        checker;            /* on `entries`, with the present time and the policy in force */
     struct json_t *filters; /* the parameters, with subjects in their full form */
     struct json_t *item;    /* see view_accept() */
     uint64_t work;          /* in reads of an entry */

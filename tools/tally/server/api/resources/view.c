@@ -73,7 +73,7 @@ enum tally_err view_answer(struct view *view, struct eligibility_question questi
 {
     struct eligibility found;
 
-    question.time_ms = view->gate.govern.time_ms;
+    question.time_ms = view->checker.govern.time_ms;
     const enum tally_err err = eligibility_answer(&view->entries, &question, &found);
 
     if (err == TALLY_OK) *ret_answer = found.answer;

@@ -1,4 +1,4 @@
-#include "ledger/answers/gate.h"
+#include "ledger/answers/approval_check.h"
 
 #include <stdio.h>
 
@@ -11,41 +11,42 @@
 #include "governance/rules/release/stages.h"
 #include "governance/rules/view.h"
 
-enum tally_err gate_open(const struct entries *entries, uint64_t index, uint64_t now_ms,
-                         const char *person, struct gate *ret_gate)
+enum tally_err approval_check_open(const struct entries *entries, uint64_t index,
+                                   uint64_t now_ms, const char *person,
+                                   struct approval_check *ret_checker)
 {
-    struct gate *gate = ret_gate;
+    struct approval_check *checker = ret_checker;
     bool found;
     enum tally_err err;
 
-    memset(gate, 0, sizeof *gate);
-    err = govern_open(&gate->govern);
+    memset(checker, 0, sizeof *checker);
+    err = govern_open(&checker->govern);
     if (err != TALLY_OK) return err;
-    gate->govern.entries = *entries;
-    gate->govern.index = index;
-    gate->govern.time_ms = now_ms;
-    gate->facts = arena_zalloc(entries->arena, 1, sizeof *gate->facts);
-    gate->misses = arena_alloc(entries->arena, sizeof *gate->misses);
-    if (gate->facts == NULL || gate->misses == NULL) return TALLY_E_NO_MEMORY;
-    err = governance_get(entries, &gate->governance);
+    checker->govern.entries = *entries;
+    checker->govern.index = index;
+    checker->govern.time_ms = now_ms;
+    checker->facts = arena_zalloc(entries->arena, 1, sizeof *checker->facts);
+    checker->misses = arena_alloc(entries->arena, sizeof *checker->misses);
+    if (checker->facts == NULL || checker->misses == NULL) return TALLY_E_NO_MEMORY;
+    err = governance_get(entries, &checker->governance);
     if (err == TALLY_OK)
-        err = in_force_find(entries, &gate->governance, now_ms, &gate->govern.policy);
-    if (gate->govern.policy.version > 0) gate->digest = gate->govern.policy.digest;
+        err = in_force_find(entries, &checker->governance, now_ms, &checker->govern.policy);
+    if (checker->govern.policy.version > 0) checker->digest = checker->govern.policy.digest;
     if (err != TALLY_OK || person == NULL || person[0] == '\0') return err;
-    gate->person = person;
-    return principal_get(entries, person, &found, &gate->principal);
+    checker->person = person;
+    return principal_get(entries, person, &found, &checker->principal);
 }
 
-void gate_close(struct gate *gate)
+void approval_check_close(struct approval_check *checker)
 {
-    govern_close(&gate->govern);
+    govern_close(&checker->govern);
 }
 
 /* ---- the dry run of the approval step ---- */
 
-static const char *keep(struct gate *gate, struct bytes text, enum tally_err *err)
+static const char *keep(struct approval_check *checker, struct bytes text, enum tally_err *err)
 {
-    const struct bytes copy = arena_copy(gate->govern.entries.arena, text);
+    const struct bytes copy = arena_copy(checker->govern.entries.arena, text);
 
     if (copy.data != NULL) return (const char *)copy.data;
     *err = TALLY_E_NO_MEMORY;
@@ -54,10 +55,11 @@ static const char *keep(struct gate *gate, struct bytes text, enum tally_err *er
 
 /* Gather the facts for the policy. If the person has a key, it is added as a signer, and the
  * first approval in the view is then that person's vote. */
-static enum tally_err gather(struct gate *gate, const struct tally_approval *approval)
+static enum tally_err gather(struct approval_check *checker,
+                             const struct tally_approval *approval)
 {
-    const struct principal *person = &gate->principal;
-    struct arena *arena = gate->govern.entries.arena;
+    const struct principal *person = &checker->principal;
+    struct arena *arena = checker->govern.entries.arena;
     struct tally_hash *votes = arena_zalloc(arena, approval->votes_count, sizeof *votes);
     const struct batch_signer signer = {.key_id = person->keys[0], .meaning = MEANING_APPROVE};
     const struct batch batch = {.signers_count = person->keys_count > 0 ? 1 : 0,
@@ -75,15 +77,15 @@ static enum tally_err gather(struct gate *gate, const struct tally_approval *app
     enum tally_err err = votes == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 
     if (err == TALLY_OK)
-        err = about_get(&gate->govern.entries, event.subject, strlen(event.subject), &about);
-    if (err == TALLY_OK) event.actor = keep(gate, about.authors[0], &err);
+        err = about_get(&checker->govern.entries, event.subject, strlen(event.subject), &about);
+    if (err == TALLY_OK) event.actor = keep(checker, about.authors[0], &err);
     if (err != TALLY_OK) return err;
     for (size_t i = 0; i < approval->votes_count; i++)
         memcpy(votes[i].bytes, approval->votes[i].event, sizeof votes[i].bytes);
     memcpy(event.transition.manifest_root.bytes, approval->manifest_root, 32);
     memcpy(event.transition.policy_digest.bytes, approval->policy_digest, 32);
     memcpy(event.transition.request.bytes, approval->request, 32);
-    return govern_gather(&gate->govern, &batch, &event, gate->facts);
+    return govern_gather(&checker->govern, &batch, &event, checker->facts);
 }
 
 /* The actor of the step is not known yet, so assume a person who has every role. */
@@ -106,10 +108,11 @@ static void add_anybody(struct facts_view *facts)
 
 /* Describe why the clause is not met. Returns "" if it is met, or if it depends only on fields
  * of the future event. */
-static const char *lacks(struct gate *gate, uint32_t rule, uint32_t clause, enum tally_err *err)
+static const char *lacks(struct approval_check *checker, uint32_t rule, uint32_t clause,
+                         enum tally_err *err)
 {
-    const struct policy_misses *misses = gate->misses;
-    const struct policy *policy = &gate->govern.policy.policy;
+    const struct policy_misses *misses = checker->misses;
+    const struct policy *policy = &checker->govern.policy.policy;
     char text[POLICY_TEXT_SIZE];
 
     for (uint32_t i = 0; i < misses->count; i++) {
@@ -118,9 +121,9 @@ static const char *lacks(struct gate *gate, uint32_t rule, uint32_t clause, enum
         if (miss->rule != rule || miss->clause != clause || miss->lack == POLICY_LACK_FIELD ||
             miss->lack == POLICY_LACK_FIELD_NONE)
             continue;
-        (void)policy_text_lack(&policy->rules[rule].clauses[clause], &gate->facts->view.view,
+        (void)policy_text_lack(&policy->rules[rule].clauses[clause], &checker->facts->view.view,
                                miss, text);
-        return keep(gate, text_bytes(text), err);
+        return keep(checker, text_bytes(text), err);
     }
     return "";
 }
@@ -133,11 +136,11 @@ static bool explains(enum policy_void cause)
 
 /* Return true if the approval counts for some approvals clause. Otherwise *ret_clause is the
  * clause that best explains why not, or NULL if the policy requires no approvals. */
-static bool counts(const struct gate *gate, const struct policy_approval *approval,
+static bool counts(const struct approval_check *checker, const struct policy_approval *approval,
                    const struct policy_approvals **ret_clause)
 {
-    const struct policy *policy = &gate->govern.policy.policy;
-    const struct policy_view *view = &gate->facts->view.view;
+    const struct policy *policy = &checker->govern.policy.policy;
+    const struct policy_view *view = &checker->facts->view.view;
 
     *ret_clause = NULL;
     for (uint32_t i = 0; i < policy->rules_count; i++) {
@@ -158,15 +161,15 @@ static bool counts(const struct gate *gate, const struct policy_approval *approv
 }
 
 /* Add the ledger's built-in requirement, which is listed only while it is not met. */
-static enum tally_err put_obstacle(struct gate *gate, struct tally_approval *approval,
-                                   struct tally_demand *demand)
+static enum tally_err put_obstacle(struct approval_check *checker,
+                                   struct tally_approval *approval, struct tally_demand *demand)
 {
     const char *obstacle = NULL;
     bool final = false;
-    const enum tally_err err = eligibility_obstacle(&gate->govern.entries, approval->version,
-                                                    gate->govern.time_ms, &obstacle, &final);
+    const enum tally_err err = eligibility_obstacle(&checker->govern.entries, approval->version,
+                                                    checker->govern.time_ms, &obstacle, &final);
 
-    if (obstacle == NULL) obstacle = gate->facts->failure_text; /* only under its clauses */
+    if (obstacle == NULL) obstacle = checker->facts->failure_text; /* only under its clauses */
     if (err != TALLY_OK || obstacle == NULL) return err;
     demand->text = "no finding against its weights or inputs, under any name";
     demand->lacks = obstacle;
@@ -174,19 +177,20 @@ static enum tally_err put_obstacle(struct gate *gate, struct tally_approval *app
     return TALLY_OK;
 }
 
-static enum tally_err put_demands(struct gate *gate, struct tally_approval *approval)
+static enum tally_err put_demands(struct approval_check *checker,
+                                  struct tally_approval *approval)
 {
-    const struct policy *policy = &gate->govern.policy.policy;
-    const struct policy_view *view = &gate->facts->view.view;
+    const struct policy *policy = &checker->govern.policy.policy;
+    const struct policy_view *view = &checker->facts->view.view;
     struct tally_demand *demands =
-        arena_zalloc(gate->govern.entries.arena,
+        arena_zalloc(checker->govern.entries.arena,
                      (size_t)policy->rules_count * POLICY_CLAUSES_MAX + 1, sizeof *demands);
     char text[POLICY_TEXT_SIZE];
     enum tally_err err = TALLY_OK;
 
     if (demands == NULL) return TALLY_E_NO_MEMORY;
     approval->demands = demands;
-    err = put_obstacle(gate, approval, demands);
+    err = put_obstacle(checker, approval, demands);
     for (uint32_t i = 0; i < policy->rules_count; i++) {
         const struct policy_rule *rule = &policy->rules[i];
 
@@ -197,8 +201,8 @@ static enum tally_err put_demands(struct gate *gate, struct tally_approval *appr
             struct tally_demand *demand = &demands[approval->demands_count++];
 
             demand->text =
-                keep(gate, text_bytes(policy_text_clause(policy, clause, text)), &err);
-            demand->lacks = lacks(gate, i, k, &err);
+                keep(checker, text_bytes(policy_text_clause(policy, clause, text)), &err);
+            demand->lacks = lacks(checker, i, k, &err);
             if (clause->type == POLICY_CLAUSE_APPROVALS)
                 approval->votes_needed += clause->approvals.count;
         }
@@ -214,7 +218,8 @@ static const char evidence_fallen[] =
 /* Find the votes that no longer count, and whether the person has one that does. `given` is the
  * policy's input for each vote. If a result that the request lists is no longer valid, no other
  * vote would count either. After any other lapse the voter may vote again. */
-static enum tally_err judge_votes(struct gate *gate, const struct policy_approval *given,
+static enum tally_err judge_votes(struct approval_check *checker,
+                                  const struct policy_approval *given,
                                   struct tally_approval *approval, struct tally_vote *votes,
                                   bool *ret_voted)
 {
@@ -223,89 +228,93 @@ static enum tally_err judge_votes(struct gate *gate, const struct policy_approva
     enum tally_err err = TALLY_OK;
 
     *ret_voted = false;
-    for (uint32_t i = 0; i < gate->facts->approvals_count && err == TALLY_OK; i++) {
-        if (!given[i].stale && gate->person != NULL && strcmp(votes[i].by, gate->person) == 0)
+    for (uint32_t i = 0; i < checker->facts->approvals_count && err == TALLY_OK; i++) {
+        if (!given[i].stale && checker->person != NULL &&
+            strcmp(votes[i].by, checker->person) == 0)
             *ret_voted = true;
-        if (given[i].lapse == POLICY_LAPSE_EVIDENCE && !view_evidence_stands(gate->facts))
+        if (given[i].lapse == POLICY_LAPSE_EVIDENCE && !view_evidence_stands(checker->facts))
             approval->stuck = evidence_fallen;
-        if (counts(gate, &given[i], &clause) || clause == NULL) continue;
-        (void)policy_text_approval(clause, &gate->facts->view.view, &given[i], text);
-        votes[i].lost = keep(gate, text_bytes(text), &err);
+        if (counts(checker, &given[i], &clause) || clause == NULL) continue;
+        (void)policy_text_approval(clause, &checker->facts->view.view, &given[i], text);
+        votes[i].lost = keep(checker, text_bytes(text), &err);
     }
     return err;
 }
 
 /* While no policy is in force, the role table determines who may approve. */
-static bool may_approve(const struct gate *gate, const struct tally_approval *approval)
+static bool may_approve(const struct approval_check *checker,
+                        const struct tally_approval *approval)
 {
     const struct event event = {.type = EVENT_APPROVAL_GRANTED, .subject = approval->version};
     bool expired;
 
     for (size_t i = 0; i < approval->votes_count; i++)
-        if (gate->person != NULL && strcmp(approval->votes[i].by, gate->person) == 0)
+        if (checker->person != NULL && strcmp(approval->votes[i].by, checker->person) == 0)
             return false;
-    return roles_may(gate->principal.roles, gate->principal.roles_count, &event,
-                     gate->govern.time_ms, &expired);
+    return roles_may(checker->principal.roles, checker->principal.roles_count, &event,
+                     checker->govern.time_ms, &expired);
 }
 
-enum tally_err gate_try(struct gate *gate, struct tally_approval *approval,
-                        struct tally_vote *votes)
+enum tally_err approval_check_try(struct approval_check *checker,
+                                  struct tally_approval *approval, struct tally_vote *votes)
 {
-    const struct policy *policy = &gate->govern.policy.policy;
-    struct policy_view *view = &gate->facts->view.view;
+    const struct policy *policy = &checker->govern.policy.policy;
+    struct policy_view *view = &checker->facts->view.view;
     const struct policy_approvals *clause = NULL;
     struct policy_approval mine = {.person = POLICY_NOBODY};
     struct policy_decision decision;
     bool voted = false;
-    enum tally_err err = gather(gate, approval);
+    enum tally_err err = gather(checker, approval);
 
-    if (err == TALLY_OK && gate->govern.policy.version == 0)
-        approval->waits = may_approve(gate, approval);
-    if (err != TALLY_OK || gate->facts->facts.governed.policy == NULL ||
-        gate->facts->facts.governed.too_many)
+    if (err == TALLY_OK && checker->govern.policy.version == 0)
+        approval->waits = may_approve(checker, approval);
+    if (err != TALLY_OK || checker->facts->facts.governed.policy == NULL ||
+        checker->facts->facts.governed.too_many)
         return err;
-    add_anybody(&gate->facts->view);
+    add_anybody(&checker->facts->view);
     policy_decide(policy, view, &decision, NULL);
     approval->votes_missing_then = decision.approvals_missing;
-    if (gate->principal.keys_count > 0) {
+    if (checker->principal.keys_count > 0) {
         mine = *view->approvals++;
         view->approvals_count--;
     }
-    policy_decide(policy, view, &decision, gate->misses);
+    policy_decide(policy, view, &decision, checker->misses);
     approval->votes_missing = decision.approvals_missing;
-    err = put_demands(gate, approval);
-    if (err == TALLY_OK) err = judge_votes(gate, view->approvals, approval, votes, &voted);
+    err = put_demands(checker, approval);
+    if (err == TALLY_OK) err = judge_votes(checker, view->approvals, approval, votes, &voted);
     /* It accepts no vote, so it is stuck even if nobody has voted yet. */
-    if (gate->governance.level >= LEVEL_STATUS_PROOFS &&
-        gate->facts->facts.stage.request == DECIDE_REQUEST_OPEN &&
-        !view_evidence_stands(gate->facts))
+    if (checker->governance.level >= LEVEL_STATUS_PROOFS &&
+        checker->facts->facts.stage.request == DECIDE_REQUEST_OPEN &&
+        !view_evidence_stands(checker->facts))
         approval->stuck = evidence_fallen;
     approval->waits = mine.person != POLICY_NOBODY && !voted && approval->stuck[0] == '\0' &&
-                      counts(gate, &mine, &clause);
+                      counts(checker, &mine, &clause);
     return err;
 }
 
-enum tally_err gate_terms(const struct gate *gate, struct terms *ret_terms)
+enum tally_err approval_check_terms(const struct approval_check *checker,
+                                    struct terms *ret_terms)
 {
     const struct event event = {.type = EVENT_STAGE_TRANSITIONED};
 
-    return approval_terms_make(&gate->govern, &event, gate->facts, ret_terms);
+    return approval_terms_make(&checker->govern, &event, checker->facts, ret_terms);
 }
 
-enum tally_err gate_add_notices(struct gate *gate, struct tally_approval *approval)
+enum tally_err approval_check_add_notices(struct approval_check *checker,
+                                          struct tally_approval *approval)
 {
-    const struct decide_governed *governed = &gate->facts->facts.governed;
-    const enum policy_tier tier = gate->facts->view.view.tier;
+    const struct decide_governed *governed = &checker->facts->facts.governed;
+    const enum policy_tier tier = checker->facts->view.view.tier;
     const struct tally_warning *warnings = NULL;
     char text[1024];
     size_t count = 0;
-    enum tally_err err = eligibility_review(&gate->govern.entries, approval->version,
+    enum tally_err err = eligibility_review(&checker->govern.entries, approval->version,
                                             text_bytes(approval->environment),
-                                            gate->govern.time_ms, &warnings, &count);
+                                            checker->govern.time_ms, &warnings, &count);
 
     if (err != TALLY_OK) return err;
     struct tally_demand *demands = arena_zalloc(
-        gate->govern.entries.arena, approval->demands_count + 1 + count, sizeof *demands);
+        checker->govern.entries.arena, approval->demands_count + 1 + count, sizeof *demands);
     if (demands == NULL) return TALLY_E_NO_MEMORY;
     for (size_t i = 0; i < approval->demands_count; i++) demands[i] = approval->demands[i];
     approval->demands = demands;
@@ -313,13 +322,13 @@ enum tally_err gate_add_notices(struct gate *gate, struct tally_approval *approv
         (void)snprintf(text, sizeof text, NOTICE_TIER "%s",
                        policy_word_text(POLICY_WORD_TIER, tier));
         demands[approval->demands_count++] =
-            (struct tally_demand){keep(gate, text_bytes(text), &err), ""};
+            (struct tally_demand){keep(checker, text_bytes(text), &err), ""};
     }
     for (size_t i = 0; i < count; i++) {
         (void)snprintf(text, sizeof text, NOTICE_WARNING "%s: %s", warnings[i].type,
                        warnings[i].text);
         demands[approval->demands_count++] =
-            (struct tally_demand){keep(gate, text_bytes(text), &err), ""};
+            (struct tally_demand){keep(checker, text_bytes(text), &err), ""};
     }
     return err;
 }

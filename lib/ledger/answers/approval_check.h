@@ -1,0 +1,46 @@
+/* approval_check - Computes what a version still needs before it can be approved for an environment.
+ *
+ * It evaluates the approval step with the current votes as a dry run, using the same rules as
+ * apply, and changes no state. Only one thread may use a checker. */
+#ifndef ANSWERS_APPROVAL_CHECK_H
+#define ANSWERS_APPROVAL_CHECK_H
+
+#include <tally/client.h>
+
+#include "governance/rules/govern.h"
+
+struct approval_check {
+    struct govern govern; /* with the policy in force */
+    struct governance governance;
+    struct tally_hash digest; /* of that policy; zeros: none is in force */
+    struct facts *facts;
+    struct policy_misses *misses;
+    const char *person;         /* principal/<id> of the requester, or NULL */
+    struct principal principal; /* the requester; zeros if not registered */
+};
+
+/* Open a checker on `entries`, where `index` is the next record and `now_ms` its time. `person`
+ * may be NULL or "". Call approval_check_close() even after an error. */
+TALLY_NODISCARD enum tally_err approval_check_open(const struct entries *entries,
+                                                   uint64_t index, uint64_t now_ms,
+                                                   const char *person,
+                                                   struct approval_check *ret_checker);
+void approval_check_close(struct approval_check *checker);
+
+/* Complete `approval` with its requirements, the number of missing votes, whether it is waiting
+ * for the person, which `votes` no longer count, and whether it can never succeed. The caller
+ * has filled the other fields. */
+TALLY_NODISCARD enum tally_err approval_check_try(struct approval_check *checker,
+                                                  struct tally_approval *approval,
+                                                  struct tally_vote *votes);
+
+/* After approval_check_try() at feature level 5, the clauses and results that an approval would keep. */
+TALLY_NODISCARD enum tally_err approval_check_terms(const struct approval_check *checker,
+                                                    struct terms *ret_terms);
+
+/* After approval_check_try(), append the tier that chooses the gate and the warnings for approvers to the
+ * demands (governance/eligibility/notice.h). */
+TALLY_NODISCARD enum tally_err approval_check_add_notices(struct approval_check *checker,
+                                                          struct tally_approval *approval);
+
+#endif
