@@ -6,7 +6,7 @@
 
 #include "base/assert.h"
 #include "base/text/decimal.h"
-#include "client/build/option_words.h"
+#include "client/option_words.h"
 
 enum { LINE_SIZE = 1024 };
 

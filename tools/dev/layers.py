@@ -6,92 +6,116 @@ import pathlib
 import re
 import sys
 
-LIB = {"base", "crypto", "merkle", "state_tree", "note", "artifact", "event", "record", "receipt", "wire", "client", "recorder", "documents", "workflow", "gate", "watch",
-       "config", "policy", "state", "authority", "eligibility", "proof", "rules"}
-NODE = {"fastpath", "raft", "store", "ledger", "net", "core", "run"}
-LOG = {"log", "source", "audit", "export", "mirror"}
-SERVER = {"runtime", "supervisor", "http", "delivery", "api", "serve", "console", "notify", "tiles", "witness",
-          "signatures"}
-TOOL = LOG | SERVER | {"cli", "explain", "query", "submit", "report", "evidence", "command"}
 
-# Folder -> the folders it may include, all of which stand above it. A file directly in a top-level folder belongs
-# to that folder.
+def below(top: str, names: str) -> set[str]:
+    return {f"{top}/{name}" for name in names.split()}
+
+
+def tally(names: str) -> set[str]:
+    return below("tools/tally", names)
+
+
+CRYPTO = {"lib/crypto"}
+MERKLE = CRYPTO | {"lib/formats/merkle"}
+EVENT = CRYPTO | {"lib/formats/event"}
+FORMATS = MERKLE | below("lib/formats", "event note record receipt")
+STATE = EVENT | below("lib/governance", "policy state")
+GOVERNANCE = STATE | below("lib/governance", "authority eligibility")
+CLIENT = FORMATS | below("lib", "wire client governance/eligibility governance/proof")
+LIB = CLIENT | GOVERNANCE | below("lib", "artifact config store ledger formats/state_tree")
+LIB |= below("lib/governance", "rule_table rules") | below("lib/client", "documents read build recorder gate watch")
+HTTP = {"lib/http_server"}
+NODE = below("node", "fastpath raft store net core run")
+TOOL = LIB | tally("output submit/pending")
+LOG = tally("log log/source log/audit log/export log/mirror")
+ANSWERS = tally("explain cluster status diff review")
+SERVER = HTTP | below("tools/tally/server", "runtime delivery signatures")
+
+# Layer -> the layers that it may include, all of which come before it. A file belongs to the longest layer that is its
+# folder, a folder above it, or its path without the suffix.
 MAY = {
     "lib/base": set(),
     "lib/crypto": set(),
-    "lib/formats/merkle": {"crypto"},
-    "lib/formats/state_tree": {"crypto"},
-    "lib/artifact": {"crypto", "merkle"},
-    "lib/formats/event": {"crypto", "merkle"},
-    "lib/formats/note": {"crypto", "merkle"},
-    "lib/governance/policy": {"crypto", "event"},
-    "lib/formats/record": {"crypto", "merkle", "event", "policy"},  # a genesis holds the first policy
-    "lib/formats/receipt": {"crypto", "merkle", "note", "event", "record"},
-    "lib/governance/state": {"crypto", "state_tree", "event"},
-    "lib/governance/authority": {"crypto", "event", "policy", "state"},
-    "lib/governance/eligibility": {"crypto", "event", "policy", "state", "authority"},
-    "lib/governance/proof": {"crypto", "state_tree", "event", "record", "policy", "receipt", "note", "state", "authority", "eligibility"},
-    "lib/governance/rules": {"crypto", "event", "record", "policy", "receipt", "state", "authority", "eligibility"},
-    "lib/wire": {"crypto", "merkle", "note"},
-    "lib/client": {"crypto", "merkle", "note", "event", "record", "receipt", "eligibility", "proof", "wire"},
-    "lib/client/documents": {"crypto", "note", "event", "wire"},
-    "lib/client/workflow": {"documents", "crypto", "merkle", "note", "artifact", "event", "record", "policy", "client"},
-    "lib/client/recorder": {"crypto", "note", "event", "record", "receipt", "client"},
-    "lib/client/gate": {"crypto", "note", "artifact", "event", "receipt", "eligibility", "proof", "wire", "client", "workflow"},
-    "lib/client/watch": {"crypto", "note", "event", "receipt", "wire", "client", "gate"},
-    "lib/config": {"policy", "event"},  # a policy as YAML
+    "lib/formats/merkle": CRYPTO,
+    "lib/formats/state_tree": CRYPTO,
+    "lib/artifact": MERKLE,
+    "lib/formats/event": MERKLE,
+    "lib/formats/note": MERKLE,
+    "lib/governance/policy": EVENT,
+    "lib/formats/record": MERKLE | EVENT | {"lib/governance/policy"},  # a genesis holds the first policy
+    "lib/formats/receipt": FORMATS,
+    "lib/governance/state": EVENT | {"lib/formats/state_tree"},
+    "lib/governance/authority": STATE,
+    "lib/governance/eligibility": GOVERNANCE,
+    "lib/governance/proof": FORMATS | GOVERNANCE | {"lib/formats/state_tree"},
+    "lib/governance/rule_table": FORMATS,
+    "lib/governance/rules": FORMATS | GOVERNANCE | {"lib/governance/rule_table"},
+    "lib/store": CRYPTO,
+    "lib/ledger": FORMATS | GOVERNANCE | below("lib/governance", "proof rule_table rules") | below("lib", "formats/state_tree store"),
+    "lib/wire": MERKLE | {"lib/formats/note"},
+    "lib/http_server": CRYPTO | {"lib/wire"},
+    "lib/client": CLIENT,
+    "lib/client/documents": FORMATS | {"lib/wire"},
+    "lib/client/read": FORMATS | below("lib", "governance/policy client client/documents"),
+    "lib/client/build": FORMATS | below("lib", "artifact governance/policy client client/documents client/read"),
+    "lib/client/recorder": FORMATS | {"lib/client"},
+    "lib/client/gate": CLIENT | below("lib", "artifact client/read client/build"),
+    "lib/client/watch": FORMATS | below("lib", "wire client client/gate"),
+    "lib/config": EVENT | {"lib/governance/policy"},  # a policy as YAML
     "lib/include": set(),
     "lib/python": set(),
-    "node/fastpath": {"crypto"},
+    "node/fastpath": CRYPTO,
     "node/raft": set(),
-    "node/store": {"crypto"},
-    "node/ledger": {"crypto", "merkle", "state_tree", "event", "record", "policy", "state", "authority", "eligibility", "proof", "rules", "store"},
-    "node/net": LIB | {"store", "ledger", "raft"},  # peer_codec encodes the messages of raft.h
-    "node/core": LIB | {"raft", "store", "ledger", "net"},  # of net, the messages
-    "node/run": LIB | NODE,
+    "node/store": CRYPTO | {"lib/store"},
+    "node/net": LIB | HTTP | below("node", "store raft"),  # peer_codec encodes the messages of raft.h
+    "node/core": LIB | below("node", "raft store net"),  # of net, the messages
+    "node/run": LIB | HTTP | NODE,
     "node": LIB | NODE,
-    # Of the node only ledger/replay: docs/internals/decisions/audit-shares-apply.md.
-    "tools/tally/cli": LIB,
-    "tools/tally/log": LIB | {"cli"},
-    "tools/tally/log/source": LIB | {"cli", "log"},
-    "tools/tally/log/audit": LIB | {"cli", "log", "source", "ledger"},
-    "tools/tally/log/export": LIB | {"cli", "log", "source"},
-    "tools/tally/log/mirror": LIB | {"cli", "log", "source", "audit", "export", "ledger"},
-    "tools/tally/explain": LIB | {"cli", "log", "source", "audit", "mirror", "ledger"},
-    "tools/tally/query": LIB | {"cli", "log", "explain"},
-    "tools/tally/submit": LIB | {"cli", "log", "source", "audit", "explain", "query"},
-    "tools/tally/report": LIB | {"cli", "log", "audit", "mirror", "query", "ledger"},
-    "tools/tally/evidence": LIB | {"cli", "log", "source", "audit", "mirror", "query", "report", "ledger"},
+    "tools/tally/output": LIB,
+    "tools/tally/submit/pending": LIB,  # `tally policy explain` reads these files too
+    "tools/tally/cli": TOOL,
+    "tools/tally/log": TOOL,
+    "tools/tally/log/source": TOOL | tally("log"),
+    "tools/tally/log/audit": TOOL | tally("log log/source"),
+    "tools/tally/log/export": TOOL | tally("log log/source"),
+    "tools/tally/log/mirror": TOOL | LOG,
+    "tools/tally/explain": TOOL | LOG,
+    "tools/tally/cluster": TOOL | tally("log"),
+    "tools/tally/status": TOOL | tally("log explain"),
+    "tools/tally/diff": TOOL | tally("log review"),
+    "tools/tally/review": TOOL | tally("log status diff"),
+    "tools/tally/submit": TOOL | LOG | ANSWERS,
+    "tools/tally/report": TOOL | LOG | ANSWERS,
+    "tools/tally/evidence": TOOL | LOG | ANSWERS | tally("report"),
     "tools/tally/server/supervisor": set(),
-    "tools/tally/server/http": {"crypto", "wire"},
-    "tools/tally/server/runtime": {"cli", "http"},
-    "tools/tally/server/delivery": LIB | {"cli", "runtime"},
-    "tools/tally/server/signatures": LIB | {"cli"},
-    "tools/tally/server/api": LIB | {"signatures", "cli", "log", "mirror", "query", "report", "ledger", "runtime", "http"},
-    "tools/tally/server/console": LIB | {"mirror", "cli", "log", "explain", "query", "report", "evidence", "http", "api"},
-    "tools/tally/server/notify": LIB | {"signatures", "cli", "source", "mirror", "query", "report", "runtime", "delivery", "ledger"},
-    "tools/tally/server/tiles": LIB | LOG | {"cli", "runtime", "http", "ledger"},
-    "tools/tally/server/witness": LIB | LOG | {"cli", "report", "runtime", "http", "delivery", "notify", "tiles", "ledger"},
-    "tools/tally/server/serve": LIB | LOG | {"signatures", "cli", "runtime", "http", "delivery", "api", "console", "notify", "tiles"},
-    "tools/tally/command": LIB | TOOL,
-    "tools/signers": {"crypto"},
-    "tools/tally": {"cli", "crypto"},
-    "tests": LIB | NODE | TOOL,
+    "tools/tally/server/runtime": HTTP | tally("output"),
+    "tools/tally/server/delivery": TOOL | tally("server/runtime"),
+    "tools/tally/server/signatures": TOOL,
+    "tools/tally/server/api": TOOL | LOG | ANSWERS | SERVER | tally("report"),
+    "tools/tally/server/console": TOOL | LOG | ANSWERS | HTTP | tally("report evidence server/api"),
+    "tools/tally/server/notify": TOOL | LOG | ANSWERS | SERVER | tally("report"),
+    "tools/tally/server/tiles": TOOL | LOG | HTTP | tally("server/runtime"),
+    "tools/tally/server/witness": TOOL | LOG | SERVER | tally("report server/notify server/tiles"),
+    "tools/tally/server/serve": TOOL | LOG | SERVER | below("tools/tally/server", "api console notify tiles"),
+    "tools/signers": CRYPTO,
 }
+MAY["tools/tally/command"] = {layer for layer in MAY if layer.startswith(("lib/", "tools/tally/"))}
+MAY["tools/tally"] = CRYPTO | tally("cli output")
+MAY["tests"] = set(MAY)
 
 # The node's core is pure: no clock and no I/O. <stdlib.h> is for the memory that raft_open() takes, once.
 PURE = {"node/raft": {"stdbool.h", "stddef.h", "stdint.h", "stdlib.h", "string.h", "inttypes.h"}}
 
 # Third-party header (its first path component, or the whole name) -> files that may include it.
 THIRD = {
-    "openssl": r"lib/crypto/(hash|digest|p256|pubkey|rs256|x509/\w+)\.c|node/net/reader\w+\.[ch]|lib/wire/(tls|http)/\w+\.[ch]|tools/tally/server/http/\w+\.c|tools/tally/static\.c",  # also what others hash and sign with
+    "openssl": r"lib/crypto/(hash|digest|p256|pubkey|rs256|x509/\w+)\.c|node/net/reader\w+\.[ch]|lib/wire/(tls|http)/\w+\.[ch]|lib/http_server/\w+\.c|tools/tally/static\.c",  # also what others hash and sign with
     "sodium.h": r"lib/crypto/[\w/]+\.c|node/fastpath/known_keys\.c",
     "nng": r"lib/wire/\w+\.[ch]",
-    "event2": r"(lib/wire|tools/tally/server)/http/\w+\.c|tests/bench/bench_gateway\.c",
-    "llhttp.h": r"tools/tally/server/http/reader\.c",
+    "event2": r"lib/(wire/http|http_server)/\w+\.c|tests/bench/bench_gateway\.c",
+    "llhttp.h": r"lib/http_server/reader\.c",
     "microhttpd.h": r"node/net/monitor_http\.c",
     "rocksdb": r"node/store/store_rocksdb\w*\.[ch]",
-    "jansson.h": r"(lib/(artifact|formats/event|formats/record|client/documents|client/workflow)/[\w/]+|tools/tally/\w+/[\w/]+|tools/tally/main|node/main|node/run/memory)\.c",
+    "jansson.h": r"(lib/(artifact|formats/event|formats/record|client/documents|client/read|client/build|base)/[\w/]+|tools/tally/\w+/[\w/]+|tools/tally/main|node/main|node/run/memory)\.c",
     "zlib.h": r"lib/artifact/formats/inflate\.c|lib/wire/http/reply\.c",
     "zstd.h": r"lib/artifact/formats/inflate\.c",
     "curl": r"lib/wire/http/transport_curl\.c",
@@ -113,14 +137,7 @@ INCLUDE = re.compile(r'\s*#\s*include\s*([<"])([^>"]+)[>"]')
 
 def folder_of(path):
     """The key of MAY for a source file, or None."""
-    parts = path.parts
-    if parts[0] == "tests":
-        return "tests"
-    for count in (4, 3, 2, 1):
-        key = "/".join(parts[:count])
-        if len(parts) > count and key in MAY:
-            return key
-    return None
+    return next((key.as_posix() for key in (path.with_suffix(""), *path.parents) if key.as_posix() in MAY), None)
 
 
 def fault(path, root, folder, kind, name):
@@ -139,11 +156,10 @@ def fault(path, root, folder, kind, name):
         return None
     if "/" not in name:
         return None if (path.parent / name).exists() else f'no "{name}" beside this file'
-    own = folder.split("/")[-1]
     homes = [folder_of(pathlib.PurePath(top, name)) for top in INCLUDE_ROOTS if (root / top / name).exists()]
-    if not homes or homes[0].split("/")[-1] in {own, "base"} | MAY[folder]:  # no home: it is generated
+    if not homes or homes[0] in {folder, "lib/base"} | MAY[folder]:  # no home: it is generated
         return None
-    return f"{folder} may include {', '.join(sorted(MAY[folder] | {own, 'base'}))}"
+    return f"{folder} may not include {homes[0]}"
 
 
 def command_line_fault(name, line):
@@ -159,8 +175,8 @@ def main():
     faults = count = 0
     rooms = list(MAY)
     for place, folder in enumerate(rooms):
-        for below in MAY[folder] & {room.split("/")[-1] for room in rooms[place + 1:]}:
-            print(f"tools/dev/layers.py: {folder} may include {below}, below it in the table: no arrow runs back")
+        for other in MAY[folder] - set(rooms[:place + 1]):
+            print(f"tools/dev/layers.py: {folder} may include {other}, which is not before it in the table")
             faults += 1
     for top in ("lib", "node", "tools", "tests"):
         for path in sorted((root / top).rglob("*.[ch]")):

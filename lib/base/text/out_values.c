@@ -4,10 +4,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <tally/verify.h>
 #include <time.h>
 
 #include "base/bytes.h"
-#include "crypto/hash.h"
 
 const char *out_time_s(uint64_t time_s, char to[OUT_TIME_SIZE])
 {

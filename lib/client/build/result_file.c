@@ -9,8 +9,8 @@
 #include "client/build/defaults/test_digest.h"
 #include "client/build/measured_run.h"
 #include "client/build/metrics.h"
-#include "client/build/option_words.h"
 #include "client/build/result_values.h"
+#include "client/option_words.h"
 #include "formats/event/level.h"
 
 struct report {

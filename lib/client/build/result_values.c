@@ -6,8 +6,8 @@
 
 #include "base/text/text.h"
 #include "client/build/metrics.h"
-#include "client/build/option_words.h"
 #include "client/build/result_suite.h"
+#include "client/option_words.h"
 #include "formats/event/event_types.h"
 #include "formats/event/level.h"
 #include "formats/event/metric.h"

@@ -5,7 +5,7 @@
 
 #include "base/text/out_values.h"
 #include "client/build/defaults/find.h"
-#include "client/build/option_words.h"
+#include "client/option_words.h"
 #include "formats/event/level.h"
 
 enum tally_err take_observed(struct workflow_run *run)

@@ -14,11 +14,11 @@
 #include "base/os/disk.h"
 #include "base/text/inert.h"
 #include "base/text/text.h"
-#include "client/build/option_words.h"
 #include "client/build/register/contents.h"
 #include "client/build/register/model_card.h"
 #include "client/build/remote.h"
 #include "client/build/workflow_documents.h"
+#include "client/option_words.h"
 #include "crypto/hash.h"
 
 /* It ends the first line of a private key in PEM, also inside a JSON string. */

@@ -10,7 +10,6 @@
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "client/build/defaults/find.h"
-#include "client/build/option_words.h"
 #include "client/build/register/adapter_text.h"
 #include "client/build/register/contents_take.h"
 #include "client/build/register/described.h"
@@ -19,6 +18,7 @@
 #include "client/build/register/register_hosted.h"
 #include "client/build/register/register_names.h"
 #include "client/build/register/workflow_folder.h"
+#include "client/option_words.h"
 #include "client/read/history.h"
 
 /* Add a reference to the base model's registration. A retry reuses the earlier reference. */

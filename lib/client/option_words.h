@@ -1,7 +1,7 @@
 /* option_words - Names the options in a message as its reader gave them: as flags, or as the
  * members of a request to the HTTP API. */
-#ifndef BUILD_OPTION_WORDS_H
-#define BUILD_OPTION_WORDS_H
+#ifndef CLIENT_OPTION_WORDS_H
+#define CLIENT_OPTION_WORDS_H
 
 #include "client/command_context.h"
 

@@ -1,4 +1,4 @@
-#include "client/build/option_words.h"
+#include "client/option_words.h"
 
 #include <string.h>
 
