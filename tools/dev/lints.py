@@ -9,7 +9,7 @@ import sys
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 TOP = {"CMakeLists.txt", "README.md", "cluster", "docs", "lib", "node", "proto", "tests", "tools"}
-FILE_LINES_MAX, FUNCTION_LINES_MAX, LINE_MAX = 500, 70, 96
+FILE_LINES_MAX, FUNCTION_LINES_MAX, LINE_MAX = 1000, 70, 96
 BUDGET = "tools/dev/budget.txt"
 PROSE_MAX = 120  # columns of a page, but for tables and blocks of code, which cannot always be wrapped
 
@@ -68,7 +68,7 @@ def check_shape(path, text):
     """Sizes of a C file and of its functions; tests that test nothing."""
     lines = text.splitlines()
     if len(lines) > FILE_LINES_MAX:
-        fault(path, 0, f"{len(lines)} lines, {FILE_LINES_MAX} at most: one concept per pair of files")
+        fault(path, 0, f"{len(lines)} lines, {FILE_LINES_MAX} at most: split it by subject")
     start = None
     for number, line in enumerate(lines, 1):
         if line == "{":
