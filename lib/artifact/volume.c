@@ -10,7 +10,7 @@
 
 #include "base/os/file.h"
 
-static const char data[] = "..data/";
+static const char data_link[] = "..data/";
 static const char timestamped[] = "..[0-9][0-9][0-9][0-9]_[0-9][0-9]_[0-9][0-9]_*";
 
 static bool is_directory(int directory, const char *name)
@@ -53,7 +53,8 @@ bool volume_links_directory(int directory, const char *name)
 {
     char target[PATH_MAX];
 
-    return read_link(directory, name, target) && strncmp(target, data, sizeof data - 1) == 0 &&
-           strcmp(target + sizeof data - 1, name) == 0 && is_directory(directory, name) &&
+    return read_link(directory, name, target) &&
+           strncmp(target, data_link, sizeof data_link - 1) == 0 &&
+           strcmp(target + sizeof data_link - 1, name) == 0 && is_directory(directory, name) &&
            is_kubernetes(directory);
 }

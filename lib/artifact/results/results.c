@@ -141,11 +141,6 @@ static bool read_file(struct reader *reader, int fd, uint64_t size)
     return first == '{' && !is_rich_text;
 }
 
-enum tally_err results_read(const char *path, struct arena *arena, struct results *ret_results)
-{
-    return results_read_selected(path, NULL, "--select", arena, ret_results);
-}
-
 enum tally_err results_read_selected(const char *path, const char *select,
                                      const char *select_name, struct arena *arena,
                                      struct results *ret_results)

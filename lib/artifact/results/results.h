@@ -93,10 +93,9 @@ struct results {
 /* Parse the regular file at `path`. Its content selects the format. A file that cannot be
  * parsed is an error if its name or its beginning shows that it is meant as results, and
  * otherwise has the format RESULTS_OTHER. Errors: TALLY_E_INVALID, TALLY_E_TOO_LARGE,
- * TALLY_E_NOT_FOUND, TALLY_E_IO. */
-TALLY_NODISCARD enum tally_err results_read(const char *path, struct arena *arena,
-                                            struct results *ret_results);
-/* Like results_read(), with the value of --select, which may be NULL. It names the values to
+ * TALLY_E_NOT_FOUND, TALLY_E_IO.
+ *
+ * `select` is the value of --select, which may be NULL. It names the values to
  * take from JSON of an unknown format. Call results_narrow() for the other formats.
  * Messages call the option `select_name`, which must outlive the results. */
 TALLY_NODISCARD enum tally_err results_read_selected(const char *path, const char *select,

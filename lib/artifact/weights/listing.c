@@ -189,7 +189,7 @@ static json_t *take_value(struct pair *pair)
     return list;
 }
 
-static bool add_gguf_pair(struct listing *listing, int fd, uint64_t at, uint64_t size,
+static bool put_gguf_pair(struct listing *listing, int fd, uint64_t at, uint64_t size,
                           uint8_t *buffer)
 {
     struct pair pair = {.rest = bytes_of(buffer, size < PAIR_MAX ? (size_t)size : PAIR_MAX)};
@@ -224,7 +224,7 @@ void listing_add_gguf_pair(struct listing *listing, int fd, uint64_t at, uint64_
 
     if (buffer == NULL)
         listing->err = TALLY_E_NO_MEMORY;
-    else if (!add_gguf_pair(listing, fd, at, size, buffer))
+    else if (!put_gguf_pair(listing, fd, at, size, buffer))
         listing->err = TALLY_E_IO;
     free(buffer);
 }

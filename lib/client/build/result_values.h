@@ -2,7 +2,7 @@
  * would hold them. It needs no ledger.
  *
  * Errors, reported: TALLY_E_INVALID, TALLY_E_TOO_LARGE, TALLY_E_LEVEL, TALLY_E_NO_MEMORY, and
- * those of results_read(). One thread. */
+ * those of results_read_selected(). One thread. */
 #ifndef BUILD_RESULT_VALUES_H
 #define BUILD_RESULT_VALUES_H
 

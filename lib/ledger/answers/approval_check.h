@@ -1,4 +1,5 @@
-/* approval_check - Computes what a version still needs before it can be approved for an environment.
+/* approval_check - Computes what a version still needs before it can be approved for an
+ * environment.
  *
  * It evaluates the approval step with the current votes as a dry run, using the same rules as
  * apply, and changes no state. Only one thread may use a checker. */
@@ -34,12 +35,13 @@ TALLY_NODISCARD enum tally_err approval_check_try(struct approval_check *checker
                                                   struct tally_approval *approval,
                                                   struct tally_vote *votes);
 
-/* After approval_check_try() at feature level 5, the clauses and results that an approval would keep. */
+/* After approval_check_try() at feature level 5, the clauses and results that an approval would
+ * keep. */
 TALLY_NODISCARD enum tally_err approval_check_terms(const struct approval_check *checker,
                                                     struct terms *ret_terms);
 
-/* After approval_check_try(), append the tier that chooses the gate and the warnings for approvers to the
- * demands (governance/eligibility/notice.h). */
+/* After approval_check_try(), append the tier that chooses the gate and the warnings for
+ * approvers to the demands (governance/eligibility/notice.h). */
 TALLY_NODISCARD enum tally_err approval_check_add_notices(struct approval_check *checker,
                                                           struct tally_approval *approval);
 

@@ -15,8 +15,8 @@ struct judged_results {
     struct tally_version_result *items; /* newest first */
 };
 
-/* If `tried` is true, approval_check_try() has just evaluated this version under a policy. Otherwise no
- * clause is asked, and so no result counts. */
+/* If `tried` is true, approval_check_try() has just evaluated this version under a policy.
+ * Otherwise no clause is asked, and so no result counts. */
 TALLY_NODISCARD enum tally_err judged_results_find(const struct approval_check *checker,
                                                    const char *version, bool tried,
                                                    struct judged_results *ret_results);

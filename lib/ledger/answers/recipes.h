@@ -8,9 +8,9 @@
 
 struct store;
 
-/* Append a duty to `result` for each open recipe that the checker's person may approve, and that
- * has fewer recorded approvals than the policy requires. The duties live in the checker's arena.
- * Errors: those of the store and the entries. */
+/* Append a duty to `result` for each open recipe that the checker's person may approve, and
+ * that has fewer recorded approvals than the policy requires. The duties live in the checker's
+ * arena. Errors: those of the store and the entries. */
 TALLY_NODISCARD enum tally_err ledger_recipe_duties(struct store *store,
                                                     const struct approval_check *checker,
                                                     struct tally_approvals_result *result);

@@ -15,8 +15,8 @@ struct request_subject {
 };
 
 /* Fill the members of `row` that describe the request. The caller has set row->version, and
- * row->stuck to "". `votes` has space for REQUEST_APPROVALS_MAX. approval_check_try() judges the votes
- * and the results that the request lists. */
+ * row->stuck to "". `votes` has space for REQUEST_APPROVALS_MAX. approval_check_try() judges
+ * the votes and the results that the request lists. */
 TALLY_NODISCARD enum tally_err request_row_fill(const struct approval_check *checker,
                                                 const struct tally_hash *name,
                                                 const struct request_subject *subject,

@@ -131,7 +131,7 @@ static void *work(void *argument)
 
 /* ---- the routes, which hold the lock ----------------------------------------------------- */
 
-static struct http_response json_response(const char *text)
+static struct http_response json_text_response(const char *text)
 {
     return http_response_copy(200, "application/json", bytes_of(text, strlen(text)));
 }
@@ -184,7 +184,7 @@ static struct http_response start(struct api *api, const char *subject)
     if (job == NULL) return http_response_text(503, "the console is out of memory\n");
     job->asked_ms = clock_monotonic_ms();
     (void)snprintf(text, sizeof text, "{\"id\": \"%s\"}\n", job->id);
-    return json_response(text);
+    return json_text_response(text);
 }
 
 static struct http_response state(const struct job *job)
@@ -197,7 +197,7 @@ static struct http_response state(const struct job *job)
                    "\"documents\": %s}\n",
                    job->finished ? "true" : "false", done, total, job->finished ? job->size : 0,
                    job->api->settings.documents != NULL ? "true" : "false");
-    return json_response(text);
+    return json_text_response(text);
 }
 
 static struct http_response file(const struct job *job)

@@ -24,7 +24,7 @@ static enum tally_err read_status(struct tally_client *client)
     return err;
 }
 
-static enum tally_err ask(struct readiness *readiness)
+static enum tally_err ask_cluster(struct readiness *readiness)
 {
     struct cluster_options options = readiness->cluster;
     enum tally_err err = TALLY_OK;
@@ -45,7 +45,7 @@ const char *readiness_of_nodes(struct readiness *readiness)
 {
     if (readiness->asked_ms != 0 && clock_monotonic_ms() - readiness->asked_ms < REUSE_MS)
         return readiness->reason;
-    const enum tally_err err = ask(readiness);
+    const enum tally_err err = ask_cluster(readiness);
 
     readiness->asked_ms = clock_monotonic_ms();
     readiness->reason =
