@@ -14,6 +14,7 @@
 
 #include "artifact/formats/pickle.h"
 #include "artifact/formats/safetensors.h"
+#include "artifact/formats/tensor.h"
 #include "artifact/object.h"
 #include "base/arena.h"
 
@@ -116,5 +117,16 @@ bool adapter_base_subject(const char *name, char *to, size_t to_size);
  * compared. A name that is part of the other, as "llama-3-8b" is of "org/Llama-3-8B-4bit", does
  * not count as different. */
 bool adapter_base_differs(const char *subject, const char *name);
+
+/* ---- tensors --------------------------------------------------------------------------- */
+
+/* Compares an adapter's configuration with its tensors.
+ *
+ * A configuration can be left over from other training, so a record must not repeat a claim
+ * that the tensors contradict. Thread-safe: no shared state. */
+
+/* Does the configuration describe a full fine-tune, which MLX-LM saves under the file names of
+ * an adapter? */
+bool adapter_is_full(const struct adapter_view *config);
 
 #endif

@@ -1,17 +1,30 @@
 /* Finds inconsistencies between the files of a folder. faults_file.c checks single files. */
 #include "artifact/faults.h"
 
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <unistd.h>
 
 #include "artifact/faults_internal.h"
+#include "artifact/formats/gguf.h"
+#include "artifact/formats/pickle.h"
+#include "artifact/formats/safetensors.h"
+#include "artifact/formats/zip.h"
+#include "artifact/kind.h"
 #include "artifact/location.h"
 #include "artifact/manifest.h"
 #include "artifact/object.h"
+#include "base/bytes.h"
+#include "base/os/disk.h"
 #include "base/os/file.h"
+
+/* ---- faults ---------------------------------------------------------------------------- */
 
 enum {
     INDEX_SIZE_MAX = 256 * 1024 * 1024,
@@ -35,8 +48,9 @@ static struct fault *slot_for(struct faults *faults, enum tally_err err, const c
     return faults->count == FAULTS_MAX ? warning : &faults->list[faults->count++];
 }
 
-void faults_add(struct search *search, enum tally_err err, const char *path, const char *format,
-                ...)
+/* Add a fault, unless the path already has one. */
+__attribute__((format(printf, 4, 5))) static void
+faults_add(struct search *search, enum tally_err err, const char *path, const char *format, ...)
 {
     char why[512];
     va_list arguments;
@@ -426,6 +440,11 @@ static void look_at_neighbours(struct search *search, const char *path)
     }
 }
 
+static enum tally_err faults_file(struct search *search,
+                                  const struct tally_manifest_file *file);
+
+static void faults_hub(struct search *search);
+
 /* ---- all ----------------------------------------------------------------------------- */
 
 enum tally_err faults_find(const char *directory, const struct tally_manifest *manifest,
@@ -448,4 +467,316 @@ enum tally_err faults_find(const char *directory, const struct tally_manifest *m
         look_at_neighbours(&search, file->path);
     }
     return err;
+}
+
+/* ---- file ------------------------------------------------------------------------------ */
+
+enum { START_SIZE = 64, POINTER_SIZE_MAX = 1024, FILE_PATH_CAPACITY = 8192 };
+
+/* Pointer files that stand for large files in a clone. */
+static const struct {
+    const char *begin, *what;
+} pointers[] = {
+    {"version https://git-lfs.github.com/spec/",
+     "this is a Git LFS pointer, not the file itself; run 'git lfs pull'"},
+    {"version https://hawser.github.com/spec/",
+     "this is a Git LFS pointer, not the file itself; run 'git lfs pull'"},
+    {"# xet version",
+     "this is a Xet pointer, not the file itself; fetch the file with git-xet"},
+    {"/annex/objects/",
+     "this is a git-annex pointer, not the file itself; run 'git annex get'"},
+};
+
+/* Formats that have the same magic number at both ends. */
+static const struct {
+    const char *mark;
+    size_t size;
+} marks[] = {{"PAR1", 4}, {"ARROW1", 6}};
+
+static const char ungathered[] =
+    "which happens when DeepSpeed ZeRO-3 saves a model without gathering its weights; save it "
+    "with stage3_gather_16bit_weights_on_model_save, or run the checkpoint's zero_to_fp32.py";
+
+/* Does the file start with a plausible safetensors header size? Text never does, so a text file
+ * is not mistaken for a truncated one. */
+static bool begins_as_safetensors(int fd)
+{
+    uint8_t start[8];
+
+    return file_read_at(fd, start, sizeof start, 0) &&
+           bytes_little(start, sizeof start) <= SAFETENSORS_HEADER_MAX;
+}
+
+static enum tally_err look_at_safetensors(struct search *search, int fd, const char *path)
+{
+    struct safetensors_view view;
+    struct tally_diag why = {""};
+    struct arena *arena = NULL;
+    enum tally_err err = arena_open(0, &arena);
+
+    if (err == TALLY_OK) err = safetensors_read(fd, arena, &view, &why);
+    if (err == TALLY_E_MALFORMED && !begins_as_safetensors(fd))
+        faults_add(search, TALLY_OK, path, "despite its name, this is not a safetensors file");
+    else if (err == TALLY_E_MALFORMED)
+        faults_add(search, err, path, "%s; download or save the file again", why.text);
+    else if (err == TALLY_OK && view.hollow != NULL)
+        faults_add(search, TALLY_E_INVALID, path,
+                   "the weight tensor '%.100s' has no elements, %s", view.hollow, ungathered);
+    else if (err == TALLY_OK && view.parameters == 0)
+        faults_add(search, TALLY_E_INVALID, path, "the file contains no weights, %s",
+                   ungathered);
+    arena_close(arena);
+    return err == TALLY_E_MALFORMED ? TALLY_OK : err;
+}
+
+/* A PyTorch zip stores each tensor as a file in data/. Tensors are required only if the file
+ * name indicates a model, because trainers save their settings in the same format. */
+static void look_at_zip(struct search *search, int fd, uint64_t size, const char *path)
+{
+    const char *slash = strrchr(path, '/');
+    const char *name = slash == NULL ? path : slash + 1;
+    struct zip zip = {0};
+    struct zip_entry entry;
+    bool has_pickle = false, has_numbers = false;
+
+    if (!zip_open(fd, size, &zip)) {
+        faults_add(
+            search, TALLY_E_MALFORMED, path,
+            "the zip file is truncated (its central directory is missing); download it again");
+        return;
+    }
+    while (zip_next(&zip, &entry)) {
+        has_pickle =
+            has_pickle || (entry.name_size >= 9 &&
+                           memcmp(entry.name + entry.name_size - 9, "/data.pkl", 9) == 0);
+        has_numbers = has_numbers || (entry.size > 0 &&
+                                      memmem(entry.name, entry.name_size, "/data/", 6) != NULL);
+    }
+    zip_close(&zip);
+    if (has_pickle && !has_numbers && faults_are_weights(path) && strstr(name, "model") != NULL)
+        faults_add(search, TALLY_E_INVALID, path, "the file contains no weights, %s",
+                   ungathered);
+}
+
+static void look_at_gguf(struct search *search, int fd, uint64_t size, const char *path)
+{
+    struct tally_diag why = {""};
+    struct gguf_view view;
+
+    if (gguf_read(fd, size, &view, &why) != TALLY_OK)
+        faults_add(search, TALLY_E_MALFORMED, path, "%s; download the file again", why.text);
+    else if (view.end_unchecked)
+        faults_add(
+            search, TALLY_OK, path,
+            "its last tensor has the unknown GGUF type %u, so Tally cannot check whether "
+            "the file is complete after byte %llu; compare its size with the original's",
+            view.last_type, (unsigned long long)view.last_at);
+}
+
+static void look_at_end(struct search *search, int fd, uint64_t size, const char *path,
+                        const uint8_t *start)
+{
+    uint8_t end[8];
+
+    for (size_t i = 0; i < sizeof marks / sizeof marks[0]; i++) {
+        if (size <= marks[i].size || memcmp(start, marks[i].mark, marks[i].size) != 0) continue;
+        if (!file_read_at(fd, end, marks[i].size, size - marks[i].size) ||
+            memcmp(end, marks[i].mark, marks[i].size) != 0)
+            faults_add(search, TALLY_E_MALFORMED, path,
+                       "the file is truncated (its end marker is missing); download it again");
+    }
+}
+
+/* Describe an error response that curl or a similar tool saved instead of the file. Returns
+ * NULL for other content. */
+static const char *server_error_kind(const char *start)
+{
+    static const struct {
+        const char *begin, *what;
+    } rows[] = {
+        {"<!doctype html", "a web page"},
+        {"<html", "a web page"},
+        {"<?xml", "an XML response"},
+        {"{\"error\"", "a server error message"},
+        {"Entry not found", "'Entry not found'"},
+        {"Repository not found", "'Repository not found'"},
+        {"Invalid username or password", "'Invalid username or password'"},
+        {"Access to ", "'Access to ...'"},
+    };
+
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++)
+        if (strncasecmp(start, rows[i].begin, strlen(rows[i].begin)) == 0) return rows[i].what;
+    return NULL;
+}
+
+static enum tally_err look_inside(struct search *search, int fd,
+                                  const struct tally_manifest_file *file)
+{
+    uint8_t start[START_SIZE] = {0};
+    const size_t size = file->size < START_SIZE ? (size_t)file->size : START_SIZE;
+
+    if (!file_read_at(fd, start, size, 0)) {
+        tally_diag_set(search->diag, "%s: cannot read the file", file->path);
+        return TALLY_E_IO;
+    }
+    for (size_t i = 0; i < sizeof pointers / sizeof pointers[0]; i++) {
+        const size_t begin = strlen(pointers[i].begin);
+
+        if (file->size > POINTER_SIZE_MAX || size < begin ||
+            memcmp(start, pointers[i].begin, begin) != 0)
+            continue;
+        faults_add(search, TALLY_E_INVALID, file->path, "%s", pointers[i].what);
+        return TALLY_OK;
+    }
+    const char *answer =
+        faults_are_weights(file->path) ? server_error_kind((char *)start) : NULL;
+
+    if (answer != NULL) {
+        faults_add(search, TALLY_E_INVALID, file->path,
+                   "the file contains %s instead of weights; download it again, and log in "
+                   "first if the server requires that",
+                   answer);
+        return TALLY_OK;
+    }
+    if (faults_ends(file->path, ".safetensors"))
+        return look_at_safetensors(search, fd, file->path);
+    if (gguf_magic(start) || faults_ends(file->path, ".gguf"))
+        look_at_gguf(search, fd, file->size, file->path);
+    else if (memcmp(start, "PK\3\4", 4) == 0)
+        look_at_zip(search, fd, file->size, file->path);
+    else
+        look_at_end(search, fd, file->size, file->path, start);
+    return TALLY_OK;
+}
+
+/* Check the content of a single file. Errors: TALLY_E_IO, TALLY_E_NO_MEMORY. */
+static enum tally_err faults_file(struct search *search, const struct tally_manifest_file *file)
+{
+    char path[FILE_PATH_CAPACITY];
+    enum tally_err err = TALLY_E_IO;
+    int fd;
+
+    if (file->size == 0) {
+        if (faults_are_weights(file->path))
+            faults_add(search, TALLY_E_INVALID, file->path,
+                       "the file is empty; download it again");
+        return TALLY_OK;
+    }
+    (void)location_path(search->directory, file->path, path, sizeof path);
+    fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    if (fd < 0) {
+        tally_diag_set(search->diag, "%s: %s", path, strerror(errno));
+        return err;
+    }
+    err = look_inside(search, fd, file);
+    close(fd);
+    return err;
+}
+
+/* ---- hub ------------------------------------------------------------------------------- */
+
+/* Detects unfinished downloads of huggingface_hub. A file appears in its folder only when it is
+ * complete, so the evidence lies outside the manifest. hub.c shows the layout of the cache. */
+
+enum { METADATA_SIZE_MAX = 4096 };
+
+/* Reports whether another attempt has finished the download whose temporary file is `name`. */
+typedef bool finished(const char *directory, const char *name);
+
+/* In the cache, ETAG[.RANDOM].incomplete becomes the blob ETAG. */
+static bool blob_exists(const char *directory, const char *name)
+{
+    char path[DISK_PATH_MAX];
+
+    return snprintf(path, sizeof path, "%s/%.*s", directory, (int)strcspn(name, "."), name) <
+               DISK_PATH_MAX &&
+           disk_exists(path);
+}
+
+/* With --local-dir, HASH.ETAG[.RANDOM].incomplete results in a FILE.metadata with that ETAG. */
+static bool metadata_exists(const char *directory, const char *name)
+{
+    const char *etag = name + strcspn(name, ".") + 1;
+    DIR *entries = opendir(directory);
+    char path[DISK_PATH_MAX];
+    bool found = false;
+
+    if (entries == NULL) return false;
+    for (const struct dirent *entry; !found && (entry = readdir(entries)) != NULL;) {
+        uint8_t *data = NULL;
+        size_t size = 0;
+
+        found =
+            faults_ends(entry->d_name, ".metadata") &&
+            snprintf(path, sizeof path, "%s/%s", directory, entry->d_name) < DISK_PATH_MAX &&
+            file_read(path, METADATA_SIZE_MAX, &data, &size, NULL) == TALLY_OK &&
+            memmem(data, size, etag, strcspn(etag, ".")) != NULL;
+        free(data);
+    }
+    (void)closedir(entries);
+    return found;
+}
+
+static void look_for_incomplete(struct search *search, const char *directory,
+                                finished *is_finished)
+{
+    DIR *entries = opendir(directory);
+    char path[DISK_PATH_MAX];
+
+    if (entries == NULL) return;
+    for (const struct dirent *entry; (entry = readdir(entries)) != NULL;) {
+        if (!faults_ends(entry->d_name, ".incomplete") ||
+            is_finished(directory, entry->d_name) ||
+            snprintf(path, sizeof path, "%s/%s", directory, entry->d_name) >= DISK_PATH_MAX)
+            continue;
+        faults_add(search, TALLY_E_INVALID, path,
+                   "a download from the hub is unfinished, so files may be missing; finish it "
+                   "with 'hf download', or remove this file if it is not needed");
+    }
+    (void)closedir(entries);
+}
+
+static bool has_model_file(const struct tally_manifest *manifest)
+{
+    for (size_t i = 0; i < manifest->files_count; i++) {
+        const char *path = manifest->files[i].path;
+
+        if (faults_are_weights(path) || kind_is_standard_name(path) ||
+            pickle_by_name(path) != PICKLE_NONE || faults_ends(path, ".skops") ||
+            faults_ends(path, ".npz"))
+            return true;
+    }
+    return false;
+}
+
+/* `real` is the folder's absolute path without links. */
+static void look_at_snapshot(struct search *search, const char *real)
+{
+    static const char inner[] = "/snapshots/";
+    const char *model = strstr(real, "/models--");
+    const char *repository = model != NULL ? model : strstr(real, "/datasets--");
+    const char *end = repository == NULL ? NULL : strchr(repository + 1, '/');
+    char blobs[DISK_PATH_MAX];
+
+    if (end == NULL || strncmp(end, inner, sizeof inner - 1) != 0) return;
+    if (snprintf(blobs, sizeof blobs, "%.*s/blobs", (int)(end - real), real) < DISK_PATH_MAX)
+        look_for_incomplete(search, blobs, blob_exists);
+    if (model != NULL && strchr(end + sizeof inner - 1, '/') == NULL &&
+        !has_model_file(search->manifest))
+        faults_add(search, TALLY_E_INVALID, real,
+                   "this snapshot of the hub has no weights, so its download is unfinished; "
+                   "finish it with 'hf download'");
+}
+
+/* Look for unfinished downloads from the Hugging Face hub. */
+static void faults_hub(struct search *search)
+{
+    char *real = realpath(search->directory, NULL);
+    char downloads[DISK_PATH_MAX];
+
+    if (real != NULL) look_at_snapshot(search, real);
+    free(real);
+    if (snprintf(downloads, sizeof downloads, "%s/.cache/huggingface/download",
+                 search->directory) < DISK_PATH_MAX)
+        look_for_incomplete(search, downloads, metadata_exists);
 }

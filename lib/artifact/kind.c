@@ -7,7 +7,7 @@
 #include <strings.h>
 #include <unistd.h>
 
-#include "artifact/adapter_tensors.h"
+#include "artifact/adapter.h"
 #include "artifact/formats/gguf.h"
 #include "artifact/location.h"
 #include "artifact/object.h"

@@ -4,22 +4,88 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
+#include <limits.h>
 #include <stdbool.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <tally/inputs.h>
 #include <unistd.h>
 
-#include "artifact/copy_target.h"
 #include "artifact/leftovers.h"
 #include "artifact/location.h"
+#include "artifact/manifest_copy.h"
 #include "artifact/manifest_hash.h"
-#include "artifact/volume.h"
 #include "base/arena.h"
 #include "base/assert.h"
 #include "base/bytes.h"
+#include "base/os/file.h"
 #include "crypto/hash.h"
 #include "formats/merkle/merkle.h"
+
+/* ---- volume ---------------------------------------------------------------------------- */
+
+/* Recognises the top-level entries that a mounted volume adds to a folder.
+ *
+ * A manifest cannot include any of these entries, so ignoring them changes no manifest root.
+ * `directory` is the open folder. Thread-safe: no shared state. */
+
+static const char data_link[] = "..data/";
+static const char timestamped[] = "..[0-9][0-9][0-9][0-9]_[0-9][0-9]_[0-9][0-9]_*";
+
+static bool is_directory(int directory, const char *name)
+{
+    struct stat status;
+
+    return fstatat(directory, name, &status, 0) == 0 && S_ISDIR(status.st_mode);
+}
+
+static bool read_link(int directory, const char *name, char ret_target[PATH_MAX])
+{
+    const ssize_t size = readlinkat(directory, name, ret_target, PATH_MAX - 1);
+
+    ret_target[size < 0 ? 0 : size] = '\0';
+    return size > 0;
+}
+
+static bool is_kubernetes(int directory)
+{
+    char target[PATH_MAX];
+
+    return read_link(directory, "..data", target) &&
+           fnmatch(timestamped, target, FNM_PATHNAME) == 0 && is_directory(directory, "..data");
+}
+
+/* Is this an unreadable lost+found, or the `..data` link of a Kubernetes volume or one of the
+ * timestamped directories behind that link? */
+static bool volume_ignores(int directory, const char *name)
+{
+    if (file_belongs_to_volume(name)) {
+        const int fd = openat(directory, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+
+        if (fd >= 0) (void)close(fd);
+        return fd < 0 && errno == EACCES;
+    }
+    return (strcmp(name, "..data") == 0 || strcmp(name, "..data_tmp") == 0 ||
+            fnmatch(timestamped, name, 0) == 0) &&
+           is_directory(directory, name) && is_kubernetes(directory);
+}
+
+/* Is this a link from NAME to the directory `..data/NAME`, which is how Kubernetes presents a
+ * subdirectory? */
+static bool volume_links_directory(int directory, const char *name)
+{
+    char target[PATH_MAX];
+
+    return read_link(directory, name, target) &&
+           strncmp(target, data_link, sizeof data_link - 1) == 0 &&
+           strcmp(target + sizeof data_link - 1, name) == 0 && is_directory(directory, name) &&
+           is_kubernetes(directory);
+}
+
+/* ---- manifest -------------------------------------------------------------------------- */
 
 enum {
     FILES_MAX = 10 * 1000 * 1000,
@@ -201,7 +267,8 @@ static int compare_files(const void *a, const void *b)
     return strcmp(x->path, y->path);
 }
 
-int manifest_compare_folded(const void *a, const void *b)
+/* Compare two `const char *` for qsort(), as strcmp() does but with A-Z as a-z. */
+static int manifest_compare_folded(const void *a, const void *b)
 {
     const char *x = *(const char *const *)a, *y = *(const char *const *)b;
 
@@ -479,4 +546,177 @@ void tally_manifest_free(struct tally_manifest *manifest)
     if (manifest == NULL) return;
     arena_close(manifest->memory);
     *manifest = (struct tally_manifest){0};
+}
+
+/* ---- list ------------------------------------------------------------------------------ */
+
+/* Builds a manifest from a list of files instead of a folder. */
+
+/* Returns why no folder can contain this path, or NULL. */
+static const char *fault_of(const char *path)
+{
+    if (strlen(path) > MANIFEST_PATH_MAX) return "it is too long";
+    if (!bytes_utf8(path, strlen(path))) return "it is not valid UTF-8";
+    for (size_t depth = 0; depth <= MANIFEST_DEPTH_MAX + 1; depth++) {
+        const size_t size = strcspn(path, "/");
+
+        if (size <= 2 && strspn(path, ".") >= size)
+            return "it must be relative, and have no empty, '.' or '..' part";
+        if (path[size] == '\0') return NULL;
+        path += size + 1;
+    }
+    return "its directories are nested too deeply";
+}
+
+typedef bool folder_test(const char *folder, const struct tally_manifest *manifest);
+
+static bool is_ignored(const char *folder, const struct tally_manifest *manifest)
+{
+    (void)manifest;
+    return leftover(folder, true, 0);
+}
+
+static bool is_file(const char *folder, const struct tally_manifest *manifest)
+{
+    return manifest_find(manifest, folder) != NULL;
+}
+
+/* Returns whether `test` holds for one of the folders that lead to `path`. */
+static bool any_folder(const char *path, folder_test *test,
+                       const struct tally_manifest *manifest)
+{
+    char folder[MANIFEST_PATH_MAX + 1];
+
+    for (const char *end = strchr(path, '/'); end != NULL; end = strchr(end + 1, '/')) {
+        memcpy(folder, path, (size_t)(end - path));
+        folder[end - path] = '\0';
+        if (test(folder, manifest)) return true;
+    }
+    return false;
+}
+
+static enum tally_err list_refuse(const char *path, const char *why, struct tally_diag *diag)
+{
+    tally_diag_set(diag, "the path '%.120s' is invalid: %s", path, why);
+    return TALLY_E_INVALID;
+}
+
+static int list_compare_paths(const void *a, const void *b)
+{
+    const struct tally_manifest_file *x = a, *y = b;
+
+    return strcmp(x->path, y->path);
+}
+
+static int compare_folded(const void *a, const void *b)
+{
+    const struct tally_manifest_file *x = a, *y = b;
+
+    return manifest_compare_folded(&x->path, &y->path);
+}
+
+enum tally_err manifest_of_list(struct tally_manifest_file *files, size_t count,
+                                struct tally_manifest *ret_manifest, struct tally_diag *diag)
+{
+    struct tally_manifest manifest = {.files = files};
+
+    for (size_t i = 0; i < count; i++) {
+        const struct tally_manifest_file file = files[i];
+        const char *fault = fault_of(file.path);
+
+        if (fault != NULL) return list_refuse(file.path, fault, diag);
+        if (leftover(file.path, false, file.size) || any_folder(file.path, is_ignored, NULL))
+            continue;
+        if (file.size > INT64_MAX - manifest.size)
+            return list_refuse(file.path, "the total size exceeds 2^63 - 1 bytes", diag);
+        manifest.size += file.size;
+        files[manifest.files_count++] = file;
+    }
+    if (manifest.files_count == 0) {
+        tally_diag_set(diag, "the list contains no files other than ignored ones");
+        return TALLY_E_INVALID;
+    }
+    qsort(files, manifest.files_count, sizeof *files, compare_folded);
+    for (size_t i = 1; i < manifest.files_count; i++)
+        if (compare_folded(&files[i - 1], &files[i]) == 0)
+            return list_refuse(files[i].path,
+                               "it is listed twice, perhaps in another letter case", diag);
+    qsort(files, manifest.files_count, sizeof *files, list_compare_paths);
+    for (size_t i = 0; i < manifest.files_count; i++)
+        if (any_folder(files[i].path, is_file, &manifest))
+            return list_refuse(files[i].path, "one of its folders is listed as a file", diag);
+    manifest_root(files, manifest.files_count, &manifest.root);
+    *ret_manifest = manifest;
+    return TALLY_OK;
+}
+
+/* ---- file ------------------------------------------------------------------------------ */
+
+bool manifest_is_file(const char *path, char ret_directory[DISK_PATH_MAX])
+{
+    const char *slash = strrchr(path, '/');
+    struct stat status;
+
+    if (stat(path, &status) != 0 || !S_ISREG(status.st_mode)) return false;
+    if (slash == NULL) return snprintf(ret_directory, DISK_PATH_MAX, ".") > 0;
+    return snprintf(ret_directory, DISK_PATH_MAX, "%.*s",
+                    slash == path ? 1 : (int)(slash - path), path) < DISK_PATH_MAX;
+}
+
+static enum tally_err hash_into(const struct manifest_hash *how, const char *name,
+                                struct tally_manifest *manifest, struct tally_diag *diag)
+{
+    struct tally_manifest_file *file = arena_zalloc(manifest->memory, 1, sizeof *file);
+    const struct bytes copy = arena_copy(manifest->memory, bytes_of(name, strlen(name)));
+
+    if (file == NULL || copy.data == NULL) return TALLY_E_NO_MEMORY;
+    *file = (struct tally_manifest_file){.path = (const char *)copy.data, .size = how->size};
+    const enum tally_err err = manifest_hash(how, file, 1, diag);
+
+    if (err != TALLY_OK) return err;
+    manifest->files = file;
+    manifest->files_count = 1;
+    manifest->size = file->size;
+    manifest_root(file, 1, &manifest->root);
+    return TALLY_OK;
+}
+
+enum tally_err tally_manifest_read_file(const char *path, tally_manifest_progress *progress,
+                                        void *context, struct tally_manifest *ret_manifest,
+                                        struct tally_diag *diag)
+{
+    const char *slash = strrchr(path, '/'), *name = slash == NULL ? path : slash + 1;
+    char directory[DISK_PATH_MAX];
+    struct arena *arena = NULL;
+    struct stat status;
+
+    if (stat(path, &status) != 0) {
+        const int error = errno;
+
+        tally_diag_set(diag, "%.150s: %s", path, strerror(error));
+        return error == ENOENT || error == ENOTDIR ? TALLY_E_NOT_FOUND : TALLY_E_IO;
+    }
+    if (!manifest_is_file(path, directory) || !bytes_utf8(name, strlen(name))) {
+        tally_diag_set(diag, "%.150s: this is not a regular file with a name in UTF-8", path);
+        return TALLY_E_INVALID;
+    }
+    const struct manifest_hash how = {.root = open(directory, O_PATH | O_DIRECTORY | O_CLOEXEC),
+                                      .directory = directory,
+                                      .size = (uint64_t)status.st_size,
+                                      .progress = progress,
+                                      .context = context};
+    if (how.root < 0) {
+        tally_diag_set(diag, "%.150s: %s", directory, strerror(errno));
+        return TALLY_E_IO;
+    }
+    enum tally_err err = arena_open(0, &arena);
+    struct tally_manifest manifest = {.memory = arena};
+
+    if (err == TALLY_OK) err = hash_into(&how, name, &manifest, diag);
+    (void)close(how.root);
+    if (err == TALLY_OK)
+        *ret_manifest = manifest;
+    else
+        arena_close(arena);
+    return err;
 }

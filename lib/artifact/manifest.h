@@ -5,10 +5,12 @@
 #ifndef ARTIFACT_MANIFEST_H
 #define ARTIFACT_MANIFEST_H
 
+#include <stdbool.h>
 #include <tally/manifest.h>
 
 #include "artifact/claim.h"
 #include "artifact/manifest_hash.h"
+#include "base/os/disk.h"
 
 enum { MANIFEST_PATH_MAX = 4096 }; /* bytes */
 enum { MANIFEST_DEPTH_MAX = 64 };  /* slashes in the path of a folder */
@@ -59,11 +61,17 @@ TALLY_NODISCARD enum tally_err manifest_of_list(struct tally_manifest_file *file
                                                 struct tally_manifest *ret_manifest,
                                                 struct tally_diag *diag);
 
-/* Compare two `const char *` for qsort(), as strcmp() does but with A-Z as a-z. */
-int manifest_compare_folded(const void *a, const void *b);
-
 /* The root of the tree over `count` files in the order of their paths. */
 void manifest_root(const struct tally_manifest_file *files, size_t count,
                    struct tally_hash *ret_root);
+
+/* ---- file ------------------------------------------------------------------------------ */
+
+/* Helpers for the manifest of one file (tally/inputs.h).
+ *
+ * Thread-safe: no shared state. */
+
+/* Is `path` a regular file, or a link to one? If so, write the path of its directory. */
+bool manifest_is_file(const char *path, char ret_directory[DISK_PATH_MAX]);
 
 #endif

@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "artifact/statements/attest.h"
-#include "artifact/statements/compare.h"
 #include "base/assert.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -4,9 +4,10 @@
  * formats, and NumPy arrays of objects. A file is reported if loaders unpickle files of that
  * name, or if its content is a pickle under any name. A pickle that follows a custom header is
  * not recognised. Thread-safe: no shared state. */
-#ifndef ARTIFACT_PICKLE_H
-#define ARTIFACT_PICKLE_H
+#ifndef FORMATS_PICKLE_H
+#define FORMATS_PICKLE_H
 
+#include <stdbool.h>
 #include <stdint.h>
 #include <tally/err.h>
 
@@ -25,5 +26,16 @@ TALLY_NODISCARD enum tally_err pickle_by_content(int fd, uint64_t size,
                                                  enum pickle_kind *ret_kind);
 /* Return a phrase that explains why a file of this kind was reported. */
 const char *pickle_text(enum pickle_kind kind);
+
+/* ---- settings -------------------------------------------------------------------------- */
+
+/* Recognises the training_args.bin of Transformers, a pickle without code.
+ *
+ * The file is a PyTorch zip whose pickle builds a few known settings objects from plain values.
+ * Only the content counts, and anything unexpected gives false. Nothing is executed.
+ * Thread-safe: no shared state. */
+
+/* Examine an open file of `size` bytes. A read error or a failed allocation gives false. */
+bool pickle_holds_only_settings(int fd, uint64_t size);
 
 #endif

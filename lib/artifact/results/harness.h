@@ -32,26 +32,6 @@ struct harness {
 
 /* Return the digests and the samples of a task. The first call for a task derives them. */
 const struct harness_leaf *harness_leaf(struct harness *harness, const char *name);
-/* Set the digests of a task or a group. The caller has limited the nesting of the groups. */
-void harness_digest(struct harness *harness, struct results_task *task);
-/* Read the samples beside the result file. They are used only if they match the task's entry in
- * `task_hashes`. A file that is absent or damaged is no error. */
-void harness_samples_read(const struct harness *harness, const char *name,
-                          struct harness_samples *ret_samples);
-/* Set the model and the adapter of the results from the file's `config`. */
-void harness_model(struct reader *reader, struct elements run);
-/* Return the names of the model's arguments, separated by spaces. */
-const char *harness_model_keys(struct reader *reader, struct elements run);
-/* Return whether the file has the format of release 0.3, which has no `configs`. */
-bool harness_old_matches(struct reader *reader, struct elements document);
-void harness_old_read(struct harness *harness);
-/* Return the text of a task's value for reader_add(), which is "" for a placeholder. Returns
- * NULL for a standard error that could not be computed. */
-const char *harness_value(struct harness *harness, const char *task, struct element item);
-/* Return whether a key is of the metric of --predict_only, whose value is always 999. */
-bool harness_is_bypass(const char *key);
-/* Return why the run's options left out samples, or NULL. */
-const char *harness_why_limited(const struct harness *harness);
 
 /* In legacy_digests.c. */
 void legacy_harness_digests(struct harness *harness, const char *name,

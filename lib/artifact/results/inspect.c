@@ -7,6 +7,430 @@
 #include "artifact/formats/zip.h"
 #include "artifact/results/model_name.h"
 
+/* ---- coverage -------------------------------------------------------------------------- */
+
+/* Decides whether the metrics of an Inspect log cover the whole test. Inspect reports success
+ * even if it left most samples out of a metric. Older releases do not count those samples, and
+ * a reducer hides an epoch without a score, so the samples are examined too. */
+
+/* ---- samples ------------------------------------------------------------------------- */
+
+static bool is_nan(struct element value)
+{
+    return value.kind == JSON_KIND_NUMBER && bytes_equal(value.text, bytes_of("NaN", 3));
+}
+
+/* Some releases write NaN as null. Older model graders give "incorrect" if the grader named no
+ * grade. */
+static bool is_unscored(struct reader *reader, struct elements score)
+{
+    static const char no_grade[] = "Grade not found in model output";
+    const struct element value = element_get(score, "value");
+
+    return is_nan(value) || value.kind == JSON_KIND_NULL ||
+           reader_word_in("grader_failed scoring_failed",
+                          element_text(reader, element_get(score, "reason"))) ||
+           strncmp(element_text(reader, element_get(score, "explanation")), no_grade,
+                   sizeof no_grade - 1) == 0;
+}
+
+static const char *fault_of(struct reader *reader, struct elements sample,
+                            struct elements scores)
+{
+    const struct elements limit = element_enter(reader, sample, "limit");
+
+    if (element_is_set(element_get(sample, "error"))) return "ended with an error";
+    if (element_is_set(element_get(sample, "invalidation"))) return "were invalidated";
+    if (strcmp(element_text(reader, element_get(limit, "type")), "operator") == 0)
+        return "were stopped by the operator";
+    for (uint32_t i = 0; i < scores.count; i++)
+        if (is_unscored(reader, element_open(reader, scores.items[i]))) return "are unscored";
+    return NULL;
+}
+
+/* Hashes a model's name without its provider. */
+static void hash_model(const char *name, struct tally_hash *ret_hash)
+{
+    const char *slash = strrchr(name, '/'), *bare = slash == NULL ? name : slash + 1;
+
+    hash_sha256(bare, strlen(bare), ret_hash);
+}
+
+static void inspect_sample_digest(struct reader *reader, struct elements sample,
+                                  struct tally_hash *ret_digest);
+
+static void parse_sample(struct reader *reader, struct bytes json, struct inspect_sample *to)
+{
+    const struct elements sample = element_open_document(reader, json);
+    const struct elements scores = element_enter(reader, sample, "scores");
+    const struct elements fallbacks = element_enter(reader, sample, "model_fallbacks");
+    struct hash_state state;
+
+    hash_begin(&state);
+    element_hash_members(reader, &state, sample, "id epoch", "");
+    if (!element_is_set(element_get(sample, "id")))
+        hash_update(&state, &to->order, sizeof to->order);
+    hash_finish(&state, &to->key);
+    inspect_sample_digest(reader, sample, &to->digest);
+    legacy_inspect_sample(reader, sample, &to->legacy);
+    to->fault = fault_of(reader, sample, scores);
+    to->scores = scores.count;
+    if (fallbacks.count > 0)
+        hash_model(element_text(reader,
+                                element_get(element_open(reader, fallbacks.items[0]), "model")),
+                   &to->fell_back_from);
+}
+
+static void inspect_add_sample(struct reader *reader, struct inspect_samples *samples,
+                               struct bytes json)
+{
+    struct arena *const arena = reader->arena;
+    struct inspect_sample sample = {.order = samples->count};
+
+    if (samples->scratch == NULL &&
+        arena_open(RESULTS_MEMORY_MAX, &samples->scratch) != TALLY_OK)
+        (void)reader_allocated(reader, NULL);
+    if (reader->err != TALLY_OK) return;
+    arena_reset(samples->scratch, RESULTS_MEMORY_MAX);
+    reader->arena = samples->scratch;
+    parse_sample(reader, json, &sample);
+    reader->arena = arena;
+    struct inspect_sample *items = reader_allocated(
+        reader, arena_grow(arena, samples->items, samples->count, sizeof sample));
+
+    if (items == NULL) return;
+    samples->items = items;
+    items[samples->count++] = sample;
+}
+
+static int compare_samples(const void *first, const void *second)
+{
+    const struct inspect_sample *a = first, *b = second;
+    const int order = memcmp(&a->key, &b->key, sizeof a->key);
+
+    return order != 0 ? order : a->order < b->order ? -1 : a->order > b->order;
+}
+
+/* Drop the entries that later ones replace. */
+static void inspect_settle_samples(struct inspect_samples *samples)
+{
+    struct inspect_sample *items = samples->items;
+    uint32_t kept = 0;
+
+    if (samples->count > 0) qsort(items, samples->count, sizeof *items, compare_samples);
+    for (uint32_t i = 0; i < samples->count; i++)
+        if (i + 1 == samples->count || !hash_equal(&items[i].key, &items[i + 1].key))
+            items[kept++] = items[i];
+    samples->count = kept;
+}
+
+static const char *why_samples(struct reader *reader, struct elements spec,
+                               const struct inspect_samples *samples)
+{
+    const char *first = NULL;
+    struct tally_hash model;
+    uint32_t scores = 0, count = 0;
+
+    hash_model(element_text(reader, element_get(spec, "model")), &model);
+    for (uint32_t i = 0; i < samples->count; i++)
+        if (samples->items[i].scores > scores) scores = samples->items[i].scores;
+    for (uint32_t i = 0; i < samples->count; i++) {
+        const struct inspect_sample *sample = &samples->items[i];
+        const char *fault = sample->fault;
+
+        if (fault == NULL && sample->scores < scores) fault = "are unscored";
+        if (fault == NULL && hash_equal(&sample->fell_back_from, &model))
+            fault = "were answered by a fallback model";
+        if (first == NULL) first = fault;
+        count += fault != NULL && strcmp(fault, first) == 0 ? 1 : 0;
+    }
+    return first == NULL
+               ? NULL
+               : reader_text(reader, "%u of %u samples %s", count, samples->count, first);
+}
+
+/* ---- the header ---------------------------------------------------------------------- */
+
+/* A score counts samples after their epochs were reduced, and otherwise every epoch. A sample
+ * for which the scorer returned nothing is in neither of its counts. Lowers task->samples. */
+static const char *why_score(struct reader *reader, struct elements score,
+                             unsigned long long distinct, unsigned long long epochs,
+                             struct results_task *task)
+{
+    const unsigned long long scored = element_count(reader, score, "scored_samples"),
+                             unscored = element_count(reader, score, "unscored_samples");
+    const bool reduced = scored + unscored <= distinct;
+    const unsigned long long planned = reduced ? distinct : distinct * epochs;
+    const unsigned long long all = scored + unscored > planned ? scored + unscored : planned;
+    const char *name = element_text(reader, element_get(score, "name"));
+
+    if (!element_is_set(element_get(score, "scored_samples")))
+        return unscored == 0
+                   ? NULL
+                   : reader_text(reader, "%llu samples are unscored by %.40s", unscored, name);
+    if ((reduced ? scored : scored / epochs) < task->samples)
+        task->samples = reduced ? scored : scored / epochs;
+    return scored >= all ? NULL
+                         : reader_text(reader, "only %llu of %llu samples were scored by %.40s",
+                                       scored, all, name);
+}
+
+static const char *why_results(struct reader *reader, struct elements spec,
+                               struct elements results, struct results_task *task)
+{
+    const struct elements scores = element_enter(reader, results, "scores");
+    const struct elements stops =
+        element_enter(reader, element_enter(reader, results, "early_stopping"), "early_stops");
+    unsigned long long epochs = element_count(reader, element_enter(reader, spec, "config"),
+                                              "epochs"),
+                       all = element_count(reader, element_enter(reader, spec, "dataset"),
+                                           "samples"),
+                       completed = element_count(reader, results, "completed_samples");
+    const unsigned long long planned = element_count(reader, results, "total_samples"),
+                             logged = element_count(reader, results, "logged_samples");
+    const char *why = NULL;
+
+    if (epochs == 0) epochs = 1;
+    all = all * epochs > planned ? all * epochs : planned;
+    if (element_is_set(element_get(results, "logged_samples")) && logged < completed)
+        completed = logged;
+    task->samples = completed / epochs;
+    if (stops.count > 0)
+        why =
+            reader_text(reader, "early stopping skipped %u of %llu samples", stops.count, all);
+    else if (completed < all)
+        why = reader_text(reader, "only %llu of %llu samples were completed", completed, all);
+    else if (scores.count == 0)
+        why = "no sample was scored";
+    for (uint32_t i = 0; i < scores.count; i++) {
+        const char *lack = why_score(reader, element_open(reader, scores.items[i]),
+                                     all / epochs, epochs, task);
+
+        if (why == NULL) why = lack;
+    }
+    return why;
+}
+
+/* Set the task's number of samples, and why it is incomplete. */
+static void inspect_coverage(struct reader *reader, struct elements log,
+                             const struct inspect_samples *samples, struct results_task *task)
+{
+    const struct elements spec = element_enter(reader, log, "eval");
+    const char *status = element_text(reader, element_get(log, "status"));
+    const char *why = why_results(reader, spec, element_enter(reader, log, "results"), task);
+
+    if (strcmp(status, "success") != 0)
+        why = reader_text(reader, "the run has the status '%.20s'",
+                          status[0] == '\0' ? "started" : status);
+    else if (element_is_set(element_get(log, "invalidated")))
+        why = "samples were invalidated";
+    if (why == NULL) {
+        why = why_samples(reader, spec, samples);
+        if (why != NULL) task->samples = 0; /* the header's count is wrong */
+    }
+    task->incomplete = why;
+}
+
+/* ---- digest ---------------------------------------------------------------------------- */
+
+/* Derives the test digest of an Inspect log. It leaves out what differs between two runs of one
+ * test, and the defaults that newer releases add to the log. */
+
+/* How to reach a grader, and whether a solver shuffles the choices. */
+static const char incidental[] = "base_url api_key max_connections shuffle";
+
+/* ---- samples ------------------------------------------------------------------------- */
+
+/* Inspect names the choices A to Z, and then 1, 2 and so on. Other targets are returned as they
+ * are. */
+static struct element chosen(struct reader *reader, struct elements choices,
+                             struct element target)
+{
+    const char *text = element_text(reader, target);
+    unsigned long long index = UINT32_MAX;
+
+    if (text[0] >= 'A' && text[0] <= 'Z' && text[1] == '\0')
+        index = (unsigned long long)(text[0] - 'A');
+    else if (text[0] >= 'a' && text[0] <= 'z' && text[1] == '\0')
+        index = (unsigned long long)(text[0] - 'a');
+    else if (text[0] > '0' && strlen(text) < 6 && text[strspn(text, "0123456789")] == '\0')
+        index = 25 + strtoull(text, NULL, 10);
+    return index < choices.count ? choices.items[index] : target;
+}
+
+/* Hashes `list` as a set, with each letter replaced by the one of `choices` that it names. */
+static void hash_choices(struct reader *reader, struct hash_state *state, struct elements list,
+                         struct elements choices)
+{
+    struct tally_hash *digests =
+        reader_allocated(reader, arena_zalloc(reader->arena, list.count + 1, sizeof *digests));
+
+    if (digests == NULL) return;
+    for (uint32_t i = 0; i < list.count; i++)
+        element_digest(reader, chosen(reader, choices, list.items[i]), &digests[i]);
+    element_hash_text(state, reader_text(reader, "%u", list.count));
+    element_hash_set(state, digests, list.count);
+}
+
+static void inspect_sample_digest(struct reader *reader, struct elements sample,
+                                  struct tally_hash *ret_digest)
+{
+    const struct elements choices = element_enter(reader, sample, "choices");
+    struct element target = element_get(sample, "target");
+    struct hash_state state;
+
+    hash_begin(&state);
+    /* Messages get a random id in every run. */
+    element_hash(reader, &state, element_get(sample, "input"), "id source");
+    hash_choices(reader, &state, choices, (struct elements){0});
+    hash_choices(reader, &state,
+                 target.kind == JSON_KIND_ARRAY ? element_open(reader, target)
+                                                : (struct elements){&target, 1},
+                 choices);
+    hash_finish(&state, ret_digest);
+}
+
+/* ---- the header ---------------------------------------------------------------------- */
+
+static const char *last_segment(const char *path)
+{
+    const char *slash = strrchr(path, '/');
+
+    return slash == NULL ? path : slash + 1;
+}
+
+static bool is_default(struct reader *reader, struct element item)
+{
+    const char *text = element_text(reader, item);
+
+    if (strcmp(item.key, "epochs_reducer") == 0) {
+        const struct elements list = element_open(reader, item);
+
+        return list.count == 1 && strcmp(element_text(reader, list.items[0]), "mean") == 0;
+    }
+    return (strcmp(item.key, "epochs") == 0 && strcmp(text, "1") == 0) ||
+           (strcmp(item.key, "token_limit_type") == 0 && strcmp(text, "all") == 0) ||
+           (strcmp(item.key, "tool_calls") == 0 && strcmp(text, "loop") == 0);
+}
+
+static void hash_setting(struct reader *reader, struct hash_state *state, struct element item)
+{
+    if (item.kind == JSON_KIND_NULL || is_default(reader, item) ||
+        reader_word_in(incidental, item.key))
+        return;
+    element_hash_text(state, item.key);
+    element_hash(reader, state, item, incidental);
+}
+
+/* Hashes the arguments in the member `key` of `owner`. Newer logs include defaults, and list
+ * the given arguments in KEY_passed; then an option that is off counts as absent. `data` is the
+ * location of the data set if the samples are hashed, and otherwise NULL. */
+static void hash_arguments(struct reader *reader, struct hash_state *state,
+                           struct elements owner, const char *key, const char *data)
+{
+    const struct elements arguments = element_enter(reader, owner, key);
+    const bool has_defaults =
+        element_is_set(element_get(owner, reader_text(reader, "%s_passed", key)));
+
+    for (uint32_t i = 0; i < arguments.count; i++) {
+        const struct element item = arguments.items[i];
+        const char *file = last_segment(element_text(reader, item));
+
+        if ((has_defaults && item.kind == JSON_KIND_FALSE) ||
+            strcmp(item.key, "shuffle_choices") == 0)
+            continue;
+        if (data != NULL && (reader_word_in("seed shuffle_seed", item.key) ||
+                             (file[0] != '\0' && strcmp(file, last_segment(data)) == 0)))
+            continue;
+        hash_setting(reader, state, item);
+    }
+    element_hash_text(state, "");
+}
+
+static void hash_step(struct reader *reader, struct hash_state *state, struct elements step)
+{
+    element_hash_text(state, element_text(reader, element_get(step, "solver")));
+    hash_arguments(reader, state, step, "params", NULL);
+}
+
+/* A role such as "grader" is part of the test, unless the measured model has it. */
+static void hash_roles(struct reader *reader, struct hash_state *state, struct elements spec)
+{
+    const struct elements roles = element_enter(reader, spec, "model_roles");
+
+    for (uint32_t i = 0; i < roles.count; i++) {
+        const struct element model = element_get(element_open(reader, roles.items[i]), "model");
+
+        if (element_equal(reader, model, element_get(spec, "model"))) continue;
+        element_hash_text(state, roles.items[i].key);
+        element_hash(reader, state,
+                     roles.items[i].kind == JSON_KIND_OBJECT ? model : roles.items[i],
+                     incidental);
+    }
+    element_hash_text(state, "");
+}
+
+/* Without samples, `count` is 0. Sorts them. */
+static void hash_test(struct reader *reader, struct elements log, struct tally_hash *samples,
+                      uint32_t count, struct tally_hash *ret_digest)
+{
+    const struct elements spec = element_enter(reader, log, "eval");
+    const struct elements plan = element_enter(reader, log, "plan");
+    const struct elements steps = element_enter(reader, plan, "steps");
+    const struct elements config = element_enter(reader, spec, "config");
+    const struct elements data = element_enter(reader, spec, "dataset");
+    struct hash_state state;
+
+    hash_begin(&state);
+    element_hash_text(&state, "tally/tests/inspect/2");
+    /* The name has a prefix only if the task was run from an installed package. */
+    element_hash_text(&state, last_segment(element_text(reader, element_get(spec, "task"))));
+    element_hash_members(reader, &state, spec, "task_version scorers metrics", incidental);
+    hash_arguments(reader, &state, spec, "task_args",
+                   count == 0 ? NULL : element_text(reader, element_get(data, "location")));
+    element_hash_members(reader, &state, data, count == 0 ? "name samples" : "samples", "");
+    /* This count stands for --limit and --sample-id, which need not leave anything out. */
+    element_hash_members(reader, &state, element_enter(reader, log, "results"), "total_samples",
+                         "");
+    for (uint32_t i = 0; i < config.count; i++)
+        if (reader_word_in("epochs epochs_reducer message_limit token_limit token_limit_type "
+                           "turn_limit time_limit working_limit cost_limit",
+                           config.items[i].key))
+            hash_setting(reader, &state, config.items[i]);
+    element_hash_text(&state, "");
+    hash_roles(reader, &state, spec);
+    for (uint32_t i = 0; i < steps.count; i++)
+        hash_step(reader, &state, element_open(reader, steps.items[i]));
+    hash_step(reader, &state, element_enter(reader, plan, "finish"));
+    element_hash_set(&state, samples, count);
+    hash_finish(&state, ret_digest);
+}
+
+/* Set the task's digests. It settles the samples, because the legacy digest needs them all. */
+static void inspect_digest(struct reader *reader, struct elements log,
+                           struct inspect_samples *samples, struct results_task *task)
+{
+    enum { ALIASES = 3 };
+    struct tally_hash *aliases = reader_allocated(
+        reader, arena_zalloc(reader->arena, ALIASES + samples->count, sizeof *aliases));
+
+    if (aliases == NULL) return;
+    struct tally_hash *digests = aliases + ALIASES;
+
+    hash_test(reader, log, digests, 0, &aliases[0]);
+    legacy_inspect_digest(reader, log, digests, 0, &aliases[1]);
+    for (uint32_t i = 0; i < samples->count; i++) digests[i] = samples->items[i].legacy;
+    legacy_inspect_digest(reader, log, digests, samples->count, &aliases[2]);
+    inspect_settle_samples(samples);
+    for (uint32_t i = 0; i < samples->count; i++) digests[i] = samples->items[i].digest;
+    hash_test(reader, log, digests, samples->count, &task->digest);
+    task->aliases = aliases;
+    task->aliases_weak = samples->count == 0 ? 0 : 2;
+    task->aliases_count = ALIASES;
+}
+
+/* ---- inspect --------------------------------------------------------------------------- */
+
 enum { ENTRY_COST = 1024 }; /* bytes that each entry counts as, in addition to its size */
 
 bool inspect_matches(struct elements document)

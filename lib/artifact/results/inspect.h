@@ -21,24 +21,6 @@ struct inspect_samples {
     uint32_t count;
 };
 
-/* ---- inspect_coverage.c ---- */
-
-void inspect_add_sample(struct reader *reader, struct inspect_samples *samples,
-                        struct bytes json);
-/* Drop the entries that later ones replace. */
-void inspect_settle_samples(struct inspect_samples *samples);
-/* Set the task's number of samples, and why it is incomplete. */
-void inspect_coverage(struct reader *reader, struct elements log,
-                      const struct inspect_samples *samples, struct results_task *task);
-
-/* ---- inspect_digest.c ---- */
-
-void inspect_sample_digest(struct reader *reader, struct elements sample,
-                           struct tally_hash *ret_digest);
-/* Set the task's digests. It settles the samples, because the legacy digest needs them all. */
-void inspect_digest(struct reader *reader, struct elements log, struct inspect_samples *samples,
-                    struct results_task *task);
-
 /* ---- legacy_digests.c ---- */
 
 void legacy_inspect_sample(struct reader *reader, struct elements sample,

@@ -34,14 +34,6 @@ void plain_interpret(struct reader *reader);
  * Text that is no number is an error if the object is known to hold only metrics (`strict`). */
 void paths_add_members(struct reader *reader, const char *suite, struct elements object,
                        const char *prefix, const char *group, bool strict);
-/* Return whether the first of the selectors is a path in the document. */
-bool paths_match(struct reader *reader, struct elements document, bool is_array);
-/* Add the values that the selectors name to the task `suite`. */
-void paths_select(struct reader *reader, struct elements document, bool is_array,
-                  const char *suite);
-/* Fail with `cause`, some paths of the document, and an option that selects one of them. */
-void paths_fail(struct reader *reader, struct elements document, bool is_array,
-                const char *cause);
 
 /* ---- narrow.c ---- */
 

@@ -5,6 +5,126 @@
 #include <stdlib.h>
 #include <strings.h>
 
+#include "artifact/results/plain.h"
+#include "base/text/text.h"
+
+/* ---- number ---------------------------------------------------------------------------- */
+
+/* Parses numbers as tools and spreadsheets write them. Nothing here depends on the locale. */
+
+enum { DIGITS_EXACT = 18, DIGITS_MAX = 60, EXPONENT_DIGITS_MAX = 4 };
+
+static const char decimal_digits[] = "0123456789";
+
+/* The number is digits * 10^exponent. */
+struct scientific {
+    char digits[DIGITS_MAX + 1];
+    int count, exponent;
+};
+
+static double double_of(const struct scientific *number)
+{
+    char text[NUMBER_TEXT_SIZE];
+
+    (void)snprintf(text, sizeof text, "%se%d", number->digits, number->exponent);
+    return strtod(text, NULL);
+}
+
+/* Rounds a double to `count` significant digits. Infinity has no digits. */
+static struct scientific round_double(double value, int count)
+{
+    struct scientific number = {0};
+    char text[NUMBER_TEXT_SIZE];
+    const char *at = text;
+
+    (void)snprintf(text, sizeof text, "%.*e", count - 1, value);
+    for (; *at != 'e' && *at != '\0'; at++)
+        if (*at >= '0' && *at <= '9') number.digits[number.count++] = *at;
+    if (*at == 'e') number.exponent = (int)strtol(at + 1, NULL, 10) - (count - 1);
+    return number;
+}
+
+/* numpy.savetxt() writes 0.93 as 9.300000000000000488e-01, which has more digits than a metric.
+ * If the digits are those of a double, use the shortest text of the same double. */
+static void shorten(struct scientific *number)
+{
+    const double value = double_of(number);
+    const struct scientific again = round_double(value, number->count);
+
+    if (strcmp(again.digits, number->digits) != 0 || again.exponent != number->exponent) return;
+    for (int count = 1; count < DIGITS_EXACT; count++) {
+        *number = round_double(value, count);
+        const double parsed = double_of(number);
+
+        if (parsed <= value && parsed >= value) return;
+    }
+}
+
+/* Parses an unsigned number and returns the text after it, or NULL. */
+static const char *scan(const char *at, struct scientific *number)
+{
+    bool fraction = false, any = false;
+
+    for (; (*at >= '0' && *at <= '9') || (*at == '.' && !fraction); at++) {
+        if (*at == '.') {
+            fraction = true;
+            continue;
+        }
+        any = true;
+        number->exponent -= fraction ? 1 : 0;
+        if (number->count == DIGITS_MAX) return NULL;
+        if (number->count > 0 || *at != '0') number->digits[number->count++] = *at;
+    }
+    if (!any) return NULL;
+    if (*at != 'e' && *at != 'E') return at;
+    const char *power = at + (at[1] == '-' || at[1] == '+' ? 2 : 1);
+    const size_t size = strspn(power, decimal_digits);
+
+    if (size == 0 || size > EXPONENT_DIGITS_MAX) return NULL;
+    number->exponent += (int)strtol(at + 1, NULL, 10);
+    return power + size;
+}
+
+bool number_parse(const char *written, enum results_number *ret_kind,
+                  char ret_number[NUMBER_TEXT_SIZE])
+{
+    const char *at = written + strspn(written, " ");
+    const bool minus_sign = strncmp(at, "\xe2\x88\x92", 3) == 0; /* U+2212 */
+    const bool minus = minus_sign || *at == '-';
+    struct scientific number = {0};
+
+    if (strlen(written) >= NUMBER_TEXT_SIZE) return false;
+    memcpy(ret_number, written, strlen(written) + 1);
+    *ret_kind = RESULTS_MISSING;
+    if (*at == '\0' || reader_word_in("n/a na #n/a <na> null none -", at)) return true;
+    at += minus_sign ? 3 : minus || *at == '+' ? 1 : 0;
+    *ret_kind = RESULTS_NOT_FINITE;
+    if (reader_word_in("nan inf infinity #div/0! #num! \xe2\x88\x9e", at)) return true;
+    at = scan(at, &number);
+    if (at == NULL) return false;
+    at += strspn(at, " ");
+    const bool percent = *at == '%';
+
+    if (at[percent ? 1 : 0] != '\0') return false;
+    if (number.count > DIGITS_EXACT) shorten(&number);
+    *ret_kind = RESULTS_FINITE;
+    /* Trailing zeros depend on how the file was saved, and do not change the value. */
+    for (; number.count > 0 && number.digits[number.count - 1] == '0'; number.exponent++)
+        number.digits[--number.count] = '\0';
+    number.exponent -= percent ? 2 : 0;
+    for (; number.exponent > 0 && number.count + number.exponent <= DIGITS_EXACT;
+         number.exponent--)
+        number.digits[number.count++] = '0';
+    if (number.digits[0] == '\0' || number.digits[0] == '0')
+        (void)snprintf(ret_number, NUMBER_TEXT_SIZE, "0");
+    else
+        (void)snprintf(ret_number, NUMBER_TEXT_SIZE, "%s%se%d", minus ? "-" : "", number.digits,
+                       number.exponent);
+    return true;
+}
+
+/* ---- reader ---------------------------------------------------------------------------- */
+
 /* A message quotes the file, which may contain terminal escapes. */
 static const char *printable(char *text)
 {
@@ -140,7 +260,7 @@ static int compare_metrics(const void *first, const void *second)
     return order != 0 ? order : strcmp(a->group, b->group);
 }
 
-void reader_finish_task(struct reader *reader, struct results_task *task)
+static void reader_finish_task(struct reader *reader, struct results_task *task)
 {
     const struct results_metric *metrics = task->metrics;
     struct hash_state names;
@@ -178,4 +298,338 @@ void reader_finish(struct reader *reader)
         reader_fail(reader, TALLY_E_INVALID,
                     "it contains no metrics; a table needs the columns 'metric' and 'value', "
                     "and JSON needs members such as {\"accuracy\": 0.93}");
+}
+
+/* ---- element --------------------------------------------------------------------------- */
+
+/* Gives access to the values of a JSON document one level at a time, so that large parts that
+ * nobody needs take no memory. It accepts the bare NaN and Infinity that Python writes. */
+
+/* Each level of nesting is another pass over its content. */
+static const uint64_t scanned_max = 3 * (uint64_t)RESULTS_UNPACKED_SIZE_MAX;
+
+static int compare_keys(const void *a, const void *b)
+{
+    return strcmp(((const struct element *)a)->key, ((const struct element *)b)->key);
+}
+
+static const char *decode(struct reader *reader, struct bytes written)
+{
+    if (written.size == 0) return "";
+    uint8_t *text = reader_allocated(reader, arena_alloc(reader->arena, written.size + 1));
+
+    if (text == NULL) return "";
+    text[json_string_decode(written, text)] = '\0';
+    return (const char *)text;
+}
+
+static void fail_syntax(struct reader *reader, const struct json_scan *scan)
+{
+    size_t line = 1;
+
+    for (size_t i = 0; i < scan->at && i < scan->size; i++)
+        line += scan->data[i] == '\n' ? 1 : 0;
+    if (!bytes_utf8(scan->data, scan->size))
+        reader_fail(reader, TALLY_E_INVALID, "it is not valid UTF-8; save it as UTF-8");
+    reader_fail(reader, TALLY_E_INVALID, "it is not valid JSON: %s line %zu",
+                scan->depth >= JSON_SCAN_DEPTH ? "it is nested too deeply in"
+                : scan->at >= scan->size       ? "it ends too early, in"
+                                               : "there is a syntax error in",
+                line);
+}
+
+void element_sort(struct elements object)
+{
+    if (object.count > 0) qsort(object.items, object.count, sizeof *object.items, compare_keys);
+}
+
+static void sort_members(struct reader *reader, struct elements object)
+{
+    element_sort(object);
+    for (uint32_t i = 1; i < object.count; i++)
+        if (compare_keys(&object.items[i - 1], &object.items[i]) == 0)
+            reader_fail(reader, TALLY_E_INVALID,
+                        "an object has the key '%.128s' twice; keep one of them",
+                        object.items[i].key);
+}
+
+struct elements element_open_document(struct reader *reader, struct bytes json)
+{
+    struct json_scan scan = json_scan(json);
+    struct elements values = {0};
+    struct json_item item;
+
+    scan.python = true;
+    reader->scanned += json.size;
+    if (reader->scanned > scanned_max)
+        reader_fail(reader, TALLY_E_TOO_LARGE, "it has too much deeply nested JSON");
+    const enum json_kind outer = json_scan_next(&scan, &item);
+    bool valid = outer == JSON_KIND_OBJECT || outer == JSON_KIND_ARRAY;
+
+    while (valid && reader->err == TALLY_OK && json_scan_next(&scan, &item) != JSON_KIND_END) {
+        const size_t after_bracket = scan.at;
+
+        valid = !scan.bad && json_scan_skip(&scan, &item);
+        values.items =
+            reader_allocated(reader, arena_grow(reader->arena, values.items, values.count,
+                                                sizeof(struct element)));
+        if (!valid || values.items == NULL) break;
+        if (item.kind == JSON_KIND_OBJECT || item.kind == JSON_KIND_ARRAY)
+            item.text = bytes_of(json.data + after_bracket - 1, scan.at - after_bracket + 1);
+        values.items[values.count++] =
+            (struct element){item.kind, decode(reader, item.key), item.text};
+    }
+    if (reader->err == TALLY_OK && (!valid || json_scan_next(&scan, &item) != JSON_KIND_DONE))
+        fail_syntax(reader, &scan);
+    if (reader->err == TALLY_OK && outer == JSON_KIND_OBJECT) sort_members(reader, values);
+    return reader->err == TALLY_OK ? values : (struct elements){0};
+}
+
+struct elements element_open(struct reader *reader, struct element value)
+{
+    return value.kind == JSON_KIND_OBJECT || value.kind == JSON_KIND_ARRAY
+               ? element_open_document(reader, value.text)
+               : (struct elements){0};
+}
+
+uint32_t element_index(struct elements object, const char *key)
+{
+    const struct element wanted = {.key = key};
+    const struct element *found =
+        object.count == 0
+            ? NULL
+            : bsearch(&wanted, object.items, object.count, sizeof wanted, compare_keys);
+
+    return found == NULL ? object.count : (uint32_t)(found - object.items);
+}
+
+struct element element_get(struct elements object, const char *key)
+{
+    const uint32_t index = element_index(object, key);
+
+    return index < object.count ? object.items[index] : (struct element){0};
+}
+
+struct elements element_enter(struct reader *reader, struct elements object, const char *key)
+{
+    return element_open(reader, element_get(object, key));
+}
+
+const char *element_text(struct reader *reader, struct element value)
+{
+    return value.kind == JSON_KIND_STRING || value.kind == JSON_KIND_NUMBER
+               ? decode(reader, value.text)
+               : "";
+}
+
+uint64_t element_count(struct reader *reader, struct elements object, const char *key)
+{
+    return strtoull(element_text(reader, element_get(object, key)), NULL, 10);
+}
+
+bool element_is_set(struct element value)
+{
+    return value.kind != JSON_KIND_BAD && value.kind != JSON_KIND_NULL &&
+           value.kind != JSON_KIND_FALSE;
+}
+
+void element_hash_text(struct hash_state *state, const char *text)
+{
+    hash_update(state, text, strlen(text) + 1);
+}
+
+/* Python writes a function as "<function f at 0x7f3a5c>", with a new address in each run. */
+static void hash_string(struct hash_state *state, const char *text)
+{
+    for (const char *at; (at = strstr(text, " at 0x")) != NULL;) {
+        const char *end = at + 6 + strspn(at + 6, "0123456789abcdefABCDEF");
+
+        hash_update(state, text, (size_t)((*end == '>' ? at : end) - text));
+        text = end;
+    }
+    element_hash_text(state, text);
+}
+
+static void hash_items(struct reader *reader, struct hash_state *state, struct element value,
+                       const char *without)
+{
+    const struct elements items = element_open(reader, value);
+    const bool is_object = value.kind == JSON_KIND_OBJECT;
+
+    hash_update(state, is_object ? "{" : "[", 1);
+    for (uint32_t i = 0; i < items.count; i++) {
+        const struct element item = items.items[i];
+
+        if (is_object && (item.kind == JSON_KIND_NULL || reader_word_in(without, item.key)))
+            continue;
+        if (is_object) {
+            hash_update(state, "k", 1);
+            element_hash_text(state, item.key);
+        }
+        element_hash(reader, state, item, without);
+    }
+    hash_update(state, is_object ? "}" : "]", 1);
+}
+
+void element_hash(struct reader *reader, struct hash_state *state, struct element value,
+                  const char *without)
+{
+    enum results_number kind;
+    char number[NUMBER_TEXT_SIZE];
+    const char *text = element_text(reader, value);
+
+    if (value.kind == JSON_KIND_OBJECT || value.kind == JSON_KIND_ARRAY) {
+        hash_items(reader, state, value, without);
+    } else if (value.kind == JSON_KIND_STRING) {
+        hash_update(state, "s", 1);
+        hash_string(state, text);
+    } else if (value.kind == JSON_KIND_NUMBER) {
+        hash_update(state, "d", 1);
+        element_hash_text(state, number_parse(text, &kind, number) ? number : text);
+    } else {
+        hash_update(state,
+                    value.kind == JSON_KIND_TRUE    ? "t"
+                    : value.kind == JSON_KIND_FALSE ? "f"
+                                                    : "n",
+                    1);
+    }
+}
+
+void element_digest(struct reader *reader, struct element value, struct tally_hash *ret_digest)
+{
+    struct hash_state state;
+
+    hash_begin(&state);
+    element_hash(reader, &state, value, "");
+    hash_finish(&state, ret_digest);
+}
+
+bool element_equal(struct reader *reader, struct element a, struct element b)
+{
+    struct tally_hash first, second;
+
+    element_digest(reader, a, &first);
+    element_digest(reader, b, &second);
+    return hash_equal(&first, &second);
+}
+
+void element_hash_members(struct reader *reader, struct hash_state *state,
+                          struct elements object, const char *keys, const char *without)
+{
+    for (uint32_t i = 0; i < object.count; i++) {
+        const struct element item = object.items[i];
+
+        if (item.kind == JSON_KIND_NULL || !reader_word_in(keys, item.key)) continue;
+        element_hash_text(state, item.key);
+        element_hash(reader, state, item, without);
+    }
+    element_hash_text(state, "");
+}
+
+static int compare_digests(const void *a, const void *b)
+{
+    return memcmp(a, b, sizeof(struct tally_hash));
+}
+
+void element_hash_set(struct hash_state *state, struct tally_hash *digests, uint32_t count)
+{
+    if (count > 0) qsort(digests, count, sizeof *digests, compare_digests);
+    for (uint32_t i = 0; i < count; i++)
+        if (i == 0 || !hash_equal(&digests[i - 1], &digests[i]))
+            hash_update(state, digests[i].bytes, sizeof digests[i].bytes);
+}
+
+/* ---- narrow ---------------------------------------------------------------------------- */
+
+/* Applies --select to the metrics of a task that has been read. */
+
+enum { NAMES_SIZE = 400 };
+
+const char *selector_name(struct reader *reader, const char **at)
+{
+    const char *name = *at;
+    const size_t size = strcspn(name, "=,");
+
+    if (size == 0 || name[size] != '=') return NULL;
+    *at += size + 1;
+    return reader_text(reader, "%.*s", (int)size, name);
+}
+
+/* A selector is a whole name, or its part before a "/" or a comma. */
+static bool selects(const char *selector, size_t size, const char *name)
+{
+    return strncmp(selector, name, size) == 0 && strchr("/,", name[size]) != NULL;
+}
+
+/* Names can contain commas, so the longest selector that matches wins. Returns its size. */
+static size_t longest_selector(const struct results_task *task, const char *at)
+{
+    size_t longest = 0;
+
+    for (size_t size = 0; at[size] != '\0';) {
+        size += 1 + strcspn(at + size + 1, ",");
+        for (uint32_t i = 0; longest != size && i < task->metrics_count; i++)
+            if (selects(at, size, task->metrics[i].name)) longest = size;
+    }
+    return longest;
+}
+
+static void fail_unknown(struct reader *reader, const struct results_task *task, const char *at)
+{
+    char names[NAMES_SIZE];
+    struct text text = text_begin(names, sizeof names);
+
+    for (uint32_t i = 0; i < task->metrics_count; i++) {
+        const char *name = task->metrics[i].name;
+
+        if (i > 0 && strcmp(name, task->metrics[i - 1].name) == 0) continue;
+        if (text.at + strlen(name) + 16 > sizeof names) {
+            text_put(&text, " and more");
+            break;
+        }
+        text_put(&text, "%s'%s'", i == 0 ? "" : ", ", name);
+    }
+    reader_fail(reader, TALLY_E_INVALID, "%s names '%.*s', but the metrics are %s",
+                reader->results->select_name, (int)strcspn(at, ","), at, names);
+}
+
+/* Adds what the selector at `at` names to `kept`, and returns the text after the selector. */
+static const char *keep(struct reader *reader, const struct results_task *task, const char *at,
+                        struct results_task *kept)
+{
+    const char *name = longest_selector(task, at) > 0 ? NULL : selector_name(reader, &at);
+    const size_t size = longest_selector(task, at);
+
+    if (size == 0) fail_unknown(reader, task, at);
+    for (uint32_t i = 0; reader->err == TALLY_OK && i < task->metrics_count; i++) {
+        const struct results_metric *metric = &task->metrics[i];
+
+        if (selects(at, size, metric->name))
+            reader_add(reader, kept,
+                       name == NULL ? metric->name
+                                    : reader_text(reader, "%s%s", name, metric->name + size),
+                       metric->group, metric->number);
+    }
+    return at + size;
+}
+
+enum tally_err results_narrow(struct results *results, uint32_t index, const char *select,
+                              struct arena *arena)
+{
+    struct reader reader = {.arena = arena, .results = results, .select = select};
+    struct results_task *task = &results->tasks[index], kept = *task;
+
+    if (select == NULL || results->is_selected || strcmp(select, ".") == 0 ||
+        task->metrics_count == 0)
+        return TALLY_OK;
+    kept.metrics = NULL;
+    kept.metrics_count = 0;
+    if (kept.digest_weak) kept.digest = (struct tally_hash){0};
+    for (const char *at = select; reader.err == TALLY_OK; at++) {
+        at = keep(&reader, task, at, &kept);
+        if (*at == '\0') break;
+    }
+    reader_finish_task(&reader, &kept);
+    if (reader.err == TALLY_OK) *task = kept;
+    return reader.err;
 }

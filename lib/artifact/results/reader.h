@@ -43,7 +43,6 @@ void reader_add(struct reader *reader, struct results_task *task, const char *na
                 const char *group, const char *written);
 /* Sort the metrics, refuse duplicates, and give a weak digest to each task that has none. */
 void reader_finish(struct reader *reader);
-void reader_finish_task(struct reader *reader, struct results_task *task);
 
 /* ---- number.c ---- */
 

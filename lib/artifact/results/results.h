@@ -12,6 +12,7 @@
 #include <tally/err.h>
 
 #include "base/arena.h"
+#include "base/os/disk.h"
 #include "crypto/hash.h"
 
 enum {
@@ -106,5 +107,27 @@ TALLY_NODISCARD enum tally_err results_read_selected(const char *path, const cha
  * it is NULL or has been applied. Errors, with `why`: TALLY_E_INVALID, TALLY_E_TOO_LARGE. */
 TALLY_NODISCARD enum tally_err results_narrow(struct results *results, uint32_t index,
                                               const char *select, struct arena *arena);
+
+/* ---- output folder --------------------------------------------------------------------- */
+
+/* Finds the result files in the output folder of an evaluation tool.
+ *
+ * Files are recognised by their names, so that a damaged or unfinished result is found too and
+ * an older one is not taken in its place. Thread-safe: no shared state. */
+
+enum { OUTPUT_FOLDER_SHOWN = 3 };
+
+struct output_folder {
+    uint32_t count; /* of all result files */
+    /* The first `count` are set, in descending order of their file names. The names of one
+     * tool contain the time of the run, so its newest file comes first. */
+    char paths[OUTPUT_FOLDER_SHOWN][DISK_PATH_MAX];
+};
+
+/* Search `folder` and its subfolders, except hidden ones. Errors, with the cause in the diag:
+ * TALLY_E_IO, TALLY_E_TOO_LARGE. */
+TALLY_NODISCARD enum tally_err output_folder_search(const char *folder,
+                                                    struct output_folder *ret_found,
+                                                    struct tally_diag *diag);
 
 #endif

@@ -1,13 +1,322 @@
-/* Takes metrics from a long table, which has a row for each value, or from a wide table, which
+/* The layout of a table of results: what each column means. Internal to
+ * lib/artifact/results. One thread.
+ *
+ * Takes metrics from a long table, which has a row for each value, or from a wide table, which
  * has a column for each metric. */
-#include "artifact/results/table.h"
+#include <stdio.h>
+#include <stdlib.h>
+#include <strings.h>
 
-const char *table_cell(const struct layout *layout, uint32_t row, int column)
+#include "artifact/results/plain.h"
+
+enum { NO_COLUMN = -1 };
+
+enum column_role {
+    ROLE_IGNORED,
+    ROLE_NAMED,  /* one of the layout's `name`, `value`, `group` and `suite` */
+    ROLE_METRIC, /* of a wide table */
+    ROLE_LABEL,  /* a part of the group, which is recorded as TITLE=CELL */
+    ROLE_COUNT,  /* of samples, in a long table */
+};
+
+struct layout {
+    struct reader *reader;
+    const struct table *table;
+    uint32_t first; /* the first row with values */
+    int width;
+    int name, value; /* NO_COLUMN in a wide table */
+    int group, suite;
+    enum column_role *roles;
+    bool labels_apart; /* an empty label means that its column does not apply to the row */
+    bool has_point, has_comma; /* some number certainly has this decimal separator */
+};
+
+/* ---- table.c ---- */
+
+/* ---- table_columns.c ---- */
+
+/* ---- table_groups.c ---- */
+
+/* ---- groups ---------------------------------------------------------------------------- */
+
+/* Derives the group of a table's row from its labels, and finds the labels that would change
+ * the meaning of the table: empty ones, totals and averages. */
+
+enum { WORD_SIZE = 32 };
+
+static bool table_means_overall(const char *label)
+{
+    return reader_word_in("overall all", label);
+}
+
+static bool is_label(const struct layout *layout, int column)
+{
+    return column == layout->group || layout->roles[column] == ROLE_LABEL;
+}
+
+/* ---- totals and averages ------------------------------------------------------------- */
+
+/* Reduces "sex=Grand Total (n=9):" to "Grand_Total". A longer label becomes "". */
+static const char *word_of(const char *label, char to[WORD_SIZE])
+{
+    const size_t title = strcspn(label, "=(");
+    const char *at = label[title] == '=' ? label + title + 1 : label;
+
+    at += strspn(at, "* ");
+    size_t size = strcspn(at, "(");
+
+    while (size > 0 && strchr(" :.*", at[size - 1]) != NULL) size--;
+    (void)snprintf(to, WORD_SIZE, "%.*s", size < WORD_SIZE ? (int)size : 0, at);
+    for (char *c = to; *c != '\0'; c++)
+        if (*c == ' ' || *c == '-') *c = '_';
+    return to;
+}
+
+static bool is_sum(const char *word)
+{
+    return reader_word_in("total totals grand_total subtotal sub_total sum summe gesamt "
+                          "gesamtsumme gesamtergebnis zwischensumme insgesamt totale totaal "
+                          "\xce\xa3 \xe5\x90\x88\xe8\xae\xa1 \xe5\x90\x88\xe8\xa8\x88",
+                          word);
+}
+
+static bool is_mean(const char *word)
+{
+    return reader_word_in("mean avg macro_avg micro_avg weighted_avg macro_average "
+                          "micro_average weighted_average mittelwert std stdev",
+                          word);
+}
+
+/* These words are also ordinary categories, as in "poor, average, good". */
+static bool may_be_statistic(const char *word)
+{
+    return reader_word_in(
+        "average durchschnitt median min max difference ratio gap overall all alle", word);
+}
+
+/* A word such as "error" can be a category, but hardly in a column after the metrics. */
+static bool is_failed_measurement(const struct layout *layout, int column, const char *cell)
+{
+    bool after_metric = layout->table->separator == 0 && layout->name == NO_COLUMN;
+
+    for (int before = 0; before < column; before++)
+        after_metric |= layout->roles[before] == ROLE_METRIC;
+    if (cell[0] == '#') return strpbrk(cell, "!?") != NULL;
+    return after_metric && column != layout->group && reader_word_in("error timeout", cell);
+}
+
+static const char *table_cell(const struct layout *layout, uint32_t row, int column);
+
+static const char *table_row_name(const struct layout *layout, uint32_t row);
+
+static void check_label(const struct layout *layout, uint32_t row, int column)
+{
+    const char *cell = table_cell(layout, row, column);
+    char word[WORD_SIZE];
+    const char *last = strrchr(word_of(cell, word), '_');
+    enum results_number kind;
+    char number[NUMBER_TEXT_SIZE];
+
+    if (is_sum(word) || is_mean(word) || (last != NULL && is_sum(last + 1)))
+        reader_fail(layout->reader, TALLY_E_INVALID,
+                    "%s is labelled '%s', which may be a %s of the other rows; remove it, or "
+                    "label it 'overall' if it has the values for all samples",
+                    table_row_name(layout, row), cell, is_mean(word) ? "statistic" : "sum");
+    else if (is_failed_measurement(layout, column, cell))
+        reader_fail(layout->reader, TALLY_E_INVALID,
+                    "%s has '%s', which is a failed measurement and not a group; correct it, "
+                    "or remove its column",
+                    table_row_name(layout, row), cell);
+    else if (may_be_statistic(word) && !table_means_overall(cell))
+        reader_note(layout->reader,
+                    "%s is read as the group '%s'; if it summarises the other rows, remove it "
+                    "or label it 'overall'",
+                    table_row_name(layout, row), cell);
+    else if (cell[0] != '\0' && number_parse(cell, &kind, number) && kind != RESULTS_FINITE)
+        reader_note(layout->reader,
+                    "the label '%s' is read as a group; write 'overall' for the values of all "
+                    "samples",
+                    cell);
+}
+
+/* Refuse or remark on a row that summarises the others, such as a spreadsheet's total. */
+static void table_check_summary(const struct layout *layout, uint32_t row)
+{
+    struct reader *reader = layout->reader;
+
+    for (int column = 0; column < layout->width; column++) {
+        const char *cell = table_cell(layout, row, column);
+        const bool is_name = column == layout->name && reader->select == NULL;
+        char word[WORD_SIZE];
+
+        (void)word_of(cell, word);
+        if (is_label(layout, column))
+            check_label(layout, row, column);
+        else if ((is_name || layout->roles[column] == ROLE_IGNORED) && is_sum(word) &&
+                 (is_name || column == 0) && layout->table->count > layout->first + 1)
+            reader_fail(reader, TALLY_E_INVALID,
+                        "%s is labelled '%s', which may be a sum of the other rows; remove "
+                        "it%s",
+                        table_row_name(layout, row), cell,
+                        is_name ? reader_text(reader,
+                                              ", or name the metrics with %s ('.' is all rows)",
+                                              reader->results->select_name)
+                                : "");
+        else if (is_name && (is_mean(word) || reader_word_in("average durchschnitt", word)))
+            reader_note(reader,
+                        "%s is read as the metric '%s'; remove it if it summarises the other "
+                        "rows",
+                        table_row_name(layout, row), cell);
+    }
+}
+
+/* ---- groups -------------------------------------------------------------------------- */
+
+/* Counts the columns of labels, and those of them that are empty in a row. */
+static int count_labels(const struct layout *layout, uint32_t row, int *ret_empty)
+{
+    int count = 0;
+
+    *ret_empty = 0;
+    for (int column = 0; column < layout->width; column++) {
+        if (layout->roles[column] != ROLE_LABEL) continue;
+        count++;
+        *ret_empty += table_cell(layout, row, column)[0] == '\0' ? 1 : 0;
+    }
+    return count;
+}
+
+/* In a table of one attribute after another, each row fills at most one of several columns. */
+static bool lists_attributes_apart(const struct layout *layout)
+{
+    for (uint32_t row = layout->first; row < layout->table->count; row++) {
+        int empty = 0;
+        const int count = count_labels(layout, row, &empty);
+
+        if (count < 2 || count - empty > 1) return false;
+    }
+    return true;
+}
+
+/* Return the group of a row; "" for the overall values. */
+static const char *table_group(const struct layout *layout, uint32_t row)
+{
+    const char *group = table_cell(layout, row, layout->group);
+
+    if (table_means_overall(group)) return "";
+    for (int column = 0; column < layout->width; column++) {
+        const char *title = table_cell(layout, 0, column);
+        const char *cell = table_cell(layout, row, column);
+
+        if (layout->roles[column] != ROLE_LABEL || table_means_overall(cell)) continue;
+        if (cell[0] != '\0')
+            group =
+                reader_text(layout->reader, "%s%s%s%s%s", group, group[0] == '\0' ? "" : ",",
+                            title, title[0] == '\0' ? "" : "=", cell);
+        else if (!layout->labels_apart)
+            reader_fail(
+                layout->reader, TALLY_E_INVALID,
+                "%s has an empty label in %s; write 'overall' for the values of all samples, a "
+                "label such as 'unknown' for a group, or the label of a merged cell; a header "
+                "must have only one row",
+                table_row_name(layout, row),
+                title[0] == '\0' ? "the index"
+                                 : reader_text(layout->reader, "the column '%.60s'", title));
+    }
+    return group;
+}
+
+/* Set `labels_apart`, once the columns have their roles. */
+static void table_find_labels(struct layout *layout)
+{
+    layout->labels_apart = lists_attributes_apart(layout);
+}
+
+/* ---- overall values ------------------------------------------------------------------ */
+
+/* An average over all samples lies between the values of the groups, and a count is their sum
+ * for each attribute. If the value is one of a group, then only one outside that range can hide
+ * a gap. */
+static bool is_outside_groups(const struct results_task *task, const char *name)
+{
+    double overall = 0, low = 0, high = 0;
+    uint64_t total = 0, sum = 0;
+    bool has_overall = false, has_groups = false, all_whole = true;
+
+    for (uint32_t i = 0; i < task->metrics_count; i++) {
+        const struct results_metric *metric = &task->metrics[i];
+        uint64_t whole = 0;
+
+        if (metric->kind != RESULTS_FINITE || strcmp(metric->name, name) != 0) continue;
+        const double value = strtod(metric->number, NULL); /* it has no decimal point */
+
+        all_whole &= plain_whole_number(metric->number, &whole);
+        if (metric->group[0] == '\0') {
+            overall = value;
+            total = whole;
+            has_overall = true;
+            continue;
+        }
+        if (!has_groups || value < low) low = value;
+        if (!has_groups || value > high) high = value;
+        has_groups = true;
+        sum += whole;
+    }
+    const bool is_count =
+        all_whole && total > 0 && (plain_is_count(name) || (sum > 0 && sum % total == 0));
+
+    return has_overall && has_groups && (overall < low || (overall > high && !is_count));
+}
+
+/* Returns the label that made a row overall, unless that is the word "overall". */
+static const char *doubtful_label(const struct layout *layout, uint32_t row)
+{
+    const char *found = NULL;
+
+    for (int column = 0; column < layout->width; column++) {
+        const char *cell = table_cell(layout, row, column);
+
+        if (!is_label(layout, column)) continue;
+        if (strcasecmp(cell, "overall") == 0) return NULL;
+        if (found == NULL || found[0] == '\0') found = cell;
+    }
+    return found;
+}
+
+/* After all values were added: refuse or remark on a row that was read as overall if its value
+ * of the metric `name` suggests a group. Returns true if it has said something. */
+static bool table_doubt_overall(const struct layout *layout, uint32_t row,
+                                const struct results_task *task, const char *name)
+{
+    const char *label = doubtful_label(layout, row);
+
+    if (label == NULL || !is_outside_groups(task, name)) return false;
+    const char *doubt = reader_text(
+        layout->reader,
+        "%s has %s%s%s, which means all samples, but its %.128s is outside the range of the "
+        "groups; write 'overall' if that is right, or another label if the row is a group",
+        table_row_name(layout, row), label[0] == '\0' ? "an empty label" : "the label '", label,
+        label[0] == '\0' ? "" : "'", name);
+
+    /* Some metrics, such as the AUC, can be outside that range, so the documented forms only
+     * cause a remark. In capitals the word is more likely an abbreviation. */
+    if (strcmp(label, "ALL") == 0 ||
+        (label[0] == '\0' && (layout->name == NO_COLUMN || layout->group == NO_COLUMN)))
+        reader_fail(layout->reader, TALLY_E_INVALID, "%s", doubt);
+    else
+        reader_note(layout->reader, "%s", doubt);
+    return true;
+}
+
+/* ---- table ----------------------------------------------------------------------------- */
+
+static const char *table_cell(const struct layout *layout, uint32_t row, int column)
 {
     return column == NO_COLUMN ? "" : layout->table->rows[row].cells[column];
 }
 
-const char *table_row_name(const struct layout *layout, uint32_t row)
+/* Return "line 4" or "record 3". */
+static const char *table_row_name(const struct layout *layout, uint32_t row)
 {
     return reader_text(layout->reader, "%s %u", layout->table->separator ? "line" : "record",
                        layout->table->rows[row].line);
@@ -15,7 +324,9 @@ const char *table_row_name(const struct layout *layout, uint32_t row)
 
 /* ---- numbers ------------------------------------------------------------------------- */
 
-bool table_parse(const char *cell, enum results_number *ret_kind, char to[NUMBER_TEXT_SIZE])
+/* Parse a cell with either decimal separator. `to` receives it with a point. */
+static bool table_parse(const char *cell, enum results_number *ret_kind,
+                        char to[NUMBER_TEXT_SIZE])
 {
     char number[NUMBER_TEXT_SIZE];
 
@@ -171,6 +482,8 @@ static void check_overall_rows(const struct layout *layout, const char *suite)
     }
 }
 
+static void table_find_columns(struct layout *layout);
+
 void table_read(struct reader *reader, const struct table *table, const char *suite)
 {
     struct layout layout = {
@@ -186,4 +499,342 @@ void table_read(struct reader *reader, const struct table *table, const char *su
         add_row(&layout, row, suite);
     }
     check_overall_rows(&layout, suite);
+}
+
+/* ---- columns --------------------------------------------------------------------------- */
+
+/* Decides what each column of a table means. */
+
+enum { LABELS_CHECKED_MAX = 8 };
+
+static const char metric_titles[] = "metric metrics metric_name metrik";
+/* Such a column names a group even if it has only one label. */
+static const char attribute_titles[] =
+    "sex gender geschlecht race ethnicity age alter age_group age_band religion disability "
+    "nationality sensitive_feature sensitive_feature_0 sensitive_feature_1";
+/* Whole numbers in such a column are labels. */
+static const char category_titles[] =
+    "year jahr month quarter class label category cohort segment cluster region site zip "
+    "decile fold";
+
+/* What the cells of one column have in common. */
+struct content {
+    bool numbers;    /* some cell is a finite number, or seems to be meant as one */
+    bool fractions;  /* some cell is a finite number, but not a whole one */
+    bool not_finite; /* some cell is NaN or an infinity */
+    bool text;       /* some cell is no number, and is neither missing nor "overall" */
+    bool overall;    /* some cell is "overall" or "all" */
+    bool varies;
+};
+
+static bool is_number(const char *cell)
+{
+    enum results_number kind;
+    char text[NUMBER_TEXT_SIZE];
+
+    return table_parse(cell, &kind, text) && kind != RESULTS_MISSING;
+}
+
+/* A number with a unit or thousands separators must cause an error, and not become a label. */
+static bool resembles_number(const char *cell)
+{
+    const size_t digits = strspn(cell, "0123456789");
+
+    if (digits == 0 || cell[digits] == '\0' || strpbrk(cell, "-:/") != NULL) return false;
+    return strchr(cell, '.') != NULL ||
+           (digits <= 3 && cell[strspn(cell, "0123456789 ',")] == '\0' &&
+            strspn(cell + digits + 1, "0123456789") == 3);
+}
+
+static struct content content_of(const struct layout *layout, int column)
+{
+    struct content content = {0};
+
+    for (uint32_t row = layout->first; row < layout->table->count; row++) {
+        const char *cell = table_cell(layout, row, column);
+        enum results_number kind;
+        char number[NUMBER_TEXT_SIZE];
+        uint64_t whole = 0;
+
+        content.varies |= strcmp(cell, table_cell(layout, layout->first, column)) != 0;
+        if (table_means_overall(cell)) {
+            content.overall = true;
+        } else if (!table_parse(cell, &kind, number)) {
+            content.text = true;
+            content.numbers |= resembles_number(cell);
+        } else if (kind == RESULTS_FINITE) {
+            content.numbers = true;
+            content.fractions |= strchr(cell, '%') != NULL ||
+                                 !plain_whole_number(number + (number[0] == '-'), &whole);
+        } else {
+            content.not_finite |= kind == RESULTS_NOT_FINITE;
+        }
+    }
+    return content;
+}
+
+/* ---- columns with a fixed title ------------------------------------------------------ */
+
+static int find_column(const struct layout *layout, const char *names)
+{
+    const struct table_row *header = &layout->table->rows[0];
+    int found = NO_COLUMN;
+
+    for (uint32_t i = 0; i < header->count; i++) {
+        if (!reader_word_in(names, header->cells[i])) continue;
+        if (found != NO_COLUMN)
+            reader_fail(layout->reader, TALLY_E_INVALID,
+                        "the columns '%s' and '%s' have the same meaning; remove one",
+                        header->cells[found], header->cells[i]);
+        found = (int)i;
+    }
+    return found;
+}
+
+/* Names and values without a header, or a pandas Series with the header ",0". */
+static bool find_pairs(struct layout *layout)
+{
+    const char *left = table_cell(layout, 0, 0), *right = table_cell(layout, 0, 1);
+    enum results_number kind;
+    char number[NUMBER_TEXT_SIZE];
+
+    if (layout->name != 0 && !table_parse(right, &kind, number)) return false;
+    layout->first = layout->name == 0 || left[0] == '\0' ? 1 : 0;
+    if (layout->first == 0 && strcmp(right, "0") == 0) {
+        if (layout->group == 0 || reader_word_in(attribute_titles, left))
+            reader_fail(layout->reader, TALLY_E_INVALID,
+                        "the column beside '%s' has the title '0'; name it after its metric",
+                        left);
+        reader_note(layout->reader,
+                    "its first line is read as the metric '%.60s' with the value 0; if that "
+                    "line is the header, replace 0 by the name of the metric",
+                    left);
+    }
+    layout->name = 0;
+    layout->value = 1;
+    layout->group = layout->suite = NO_COLUMN;
+    return true;
+}
+
+/* Finds the columns of a long table, and returns false for a wide one. */
+static bool find_long_columns(struct layout *layout)
+{
+    layout->name = find_column(layout, metric_titles);
+    if (layout->name == NO_COLUMN) layout->name = find_column(layout, "name key");
+    layout->value = find_column(layout, "value metric_value wert");
+    if (layout->value == NO_COLUMN) layout->value = find_column(layout, "score result");
+    if (layout->name != NO_COLUMN && layout->value != NO_COLUMN) {
+        layout->reader->results->certain |=
+            reader_word_in(metric_titles, table_cell(layout, 0, layout->name));
+        return true;
+    }
+    if (layout->width == 2 && layout->table->separator != 0 && find_pairs(layout)) return true;
+    layout->name = layout->value = NO_COLUMN;
+    return false;
+}
+
+/* ---- the other columns --------------------------------------------------------------- */
+
+static bool is_attribute(const struct layout *layout, int column, struct content content)
+{
+    return layout->group == NO_COLUMN && !content.fractions &&
+           (content.numbers || content.text) &&
+           reader_word_in(attribute_titles, table_cell(layout, 0, column));
+}
+
+static enum column_role long_role(const struct layout *layout, int column)
+{
+    const struct content content = content_of(layout, column);
+
+    if (is_attribute(layout, column, content)) return ROLE_LABEL;
+    return plain_is_count(table_cell(layout, 0, column)) && content.numbers &&
+                   !content.fractions && !content.text
+               ? ROLE_COUNT
+               : ROLE_IGNORED;
+}
+
+static enum column_role wide_role(const struct layout *layout, int column, bool after_metric)
+{
+    const char *title = table_cell(layout, 0, column);
+    const struct content content = content_of(layout, column);
+    const bool may_label = layout->group == NO_COLUMN && content.varies;
+
+    if (is_attribute(layout, column, content)) return ROLE_LABEL;
+    if (!content.numbers) {
+        const bool words = content.text || content.overall;
+
+        if (content.not_finite && title[0] != '\0' &&
+            (!words || (after_metric && layout->table->separator != 0)))
+            return ROLE_METRIC;
+        return may_label && words ? ROLE_LABEL : ROLE_IGNORED;
+    }
+    if (may_label && !content.fractions &&
+        (content.overall || reader_word_in(category_titles, title) ||
+         (title[0] == '\0' && content.text)))
+        return ROLE_LABEL;
+    return title[0] == '\0' ? ROLE_IGNORED : ROLE_METRIC; /* a pandas index has no title */
+}
+
+static void check_title(const struct layout *layout, const char *title)
+{
+    if (is_number(title))
+        reader_fail(layout->reader, TALLY_E_INVALID,
+                    "%s must name the columns, but it has the number '%s'; add a header such "
+                    "as metric,group,value",
+                    table_row_name(layout, 0), title);
+    if (reader_word_in(metric_titles, title) || reader_word_in("value", title))
+        reader_fail(layout->reader, TALLY_E_INVALID,
+                    "it has the column '%s', but not both 'metric' and 'value'; use these two, "
+                    "or one column for each metric",
+                    title);
+}
+
+static int compare_hashes(const void *a, const void *b)
+{
+    return memcmp(a, b, sizeof(struct tally_hash));
+}
+
+/* Returns whether the suite, the group and the labels before `end` tell all rows apart. */
+static bool rows_differ(const struct layout *layout, int end)
+{
+    const uint32_t count = layout->table->count - 1;
+    struct tally_hash *keys = reader_allocated(
+        layout->reader, arena_zalloc(layout->reader->arena, count + 1, sizeof *keys));
+
+    if (keys == NULL) return false;
+    for (uint32_t row = 1; row <= count; row++) {
+        struct hash_state state;
+
+        hash_begin(&state);
+        for (int column = 0; column < layout->width; column++)
+            if ((column < end && layout->roles[column] == ROLE_LABEL) ||
+                layout->roles[column] == ROLE_NAMED)
+                element_hash_text(&state, table_cell(layout, row, column));
+        hash_finish(&state, &keys[row - 1]);
+    }
+    qsort(keys, count, sizeof *keys, compare_hashes);
+    for (uint32_t i = 1; i < count; i++)
+        if (hash_equal(&keys[i - 1], &keys[i])) return false;
+    return true;
+}
+
+/* Whole numbers before the first fractions could be labels whose title is not known. */
+static const char *possible_labels(const struct layout *layout)
+{
+    for (int column = 0; column < layout->width; column++) {
+        const char *title = table_cell(layout, 0, column);
+
+        if (layout->roles[column] != ROLE_METRIC || plain_is_count(title) ||
+            plain_is_setting(title))
+            continue;
+        const struct content content = content_of(layout, column);
+
+        if (content.fractions && layout->table->separator != 0) break;
+        if (!content.fractions && !content.text && content.numbers && content.varies &&
+            column + 1 < layout->width)
+            return title;
+    }
+    return NULL;
+}
+
+/* Text that the rows do not need to differ may be a comment, or a value with a unit. */
+static void note_spare_labels(const struct layout *layout)
+{
+    int labels = 0;
+
+    for (int column = 0; column < layout->width; column++)
+        labels += layout->roles[column] == ROLE_LABEL ? 1 : 0;
+    for (int column = 0; labels > 1 && labels <= LABELS_CHECKED_MAX && column < layout->width;
+         column++) {
+        const char *title = table_cell(layout, 0, column);
+
+        if (layout->roles[column] != ROLE_LABEL || reader_word_in(attribute_titles, title) ||
+            reader_word_in(category_titles, title))
+            continue;
+        layout->roles[column] = ROLE_IGNORED;
+        if (rows_differ(layout, layout->width))
+            reader_note(layout->reader,
+                        "the text in the column '%.60s' is read as a part of the group; remove "
+                        "the column if it holds comments or values",
+                        title);
+        layout->roles[column] = ROLE_LABEL;
+    }
+}
+
+static void find_wide_roles(struct layout *layout)
+{
+    int first_metric = layout->width;
+
+    for (int column = 0; column < layout->width; column++) {
+        const char *title = table_cell(layout, 0, column);
+
+        check_title(layout, title);
+        if (layout->roles[column] == ROLE_NAMED) continue;
+        layout->roles[column] = wide_role(layout, column, first_metric < column);
+        if (column < first_metric && layout->roles[column] == ROLE_METRIC &&
+            !plain_is_count(title) && !plain_is_setting(title))
+            first_metric = column;
+    }
+    /* Text after the metrics is a comment or a failed measurement, unless the rows need it. The
+     * keys of JSON records have no order. */
+    if (layout->table->separator != 0 && rows_differ(layout, first_metric))
+        for (int column = first_metric; column < layout->width; column++)
+            if (layout->roles[column] == ROLE_LABEL &&
+                !reader_word_in(attribute_titles, table_cell(layout, 0, column)))
+                layout->roles[column] = ROLE_IGNORED;
+    const char *numbers = possible_labels(layout);
+
+    if (!rows_differ(layout, layout->width))
+        reader_fail(layout->reader, TALLY_E_INVALID,
+                    "several rows have the same label, or none; keep one row for each group, "
+                    "and fill merged cells. If the numbers in %s%.60s%s are labels, name that "
+                    "column 'group'",
+                    numbers == NULL ? "a column" : "'", numbers == NULL ? "" : numbers,
+                    numbers == NULL ? "" : "'");
+    if (numbers != NULL && layout->group == NO_COLUMN)
+        reader_note(layout->reader,
+                    "the whole numbers in the column '%.60s' are read as a metric; if they are "
+                    "labels of groups, write them as text",
+                    numbers);
+    note_spare_labels(layout);
+}
+
+static void explain_ignored(struct layout *layout, int column)
+{
+    struct reader *reader = layout->reader;
+    const char *title = table_cell(layout, 0, column);
+    const char *cell = table_cell(layout, layout->first, column);
+    const struct content content = content_of(layout, column);
+
+    if (title[0] == '\0' && !content.text && !content.fractions) return; /* an index */
+    if (content.varies || cell[0] == '\0')
+        reader_ignore(reader, title[0] == '\0' ? "a column without a title" : title);
+    else if (reader_word_in("model", title))
+        plain_model(reader, cell);
+    else
+        reader_ignore(reader, reader_text(reader, "%.40s (always '%.40s')", title, cell));
+}
+
+/* Fill in the columns and their roles, and remark on those that are ignored. */
+static void table_find_columns(struct layout *layout)
+{
+    struct reader *reader = layout->reader;
+
+    layout->group = find_column(layout, "group slice subgroup gruppe");
+    layout->suite = find_column(layout, "suite task");
+    const bool is_long = find_long_columns(layout);
+
+    layout->roles = reader_allocated(
+        reader, arena_zalloc(reader->arena, (size_t)layout->width + 1, sizeof *layout->roles));
+    if (reader->err != TALLY_OK || layout->first >= layout->table->count) return;
+    for (int column = 0; column < layout->width; column++) {
+        if (column == layout->name || column == layout->value || column == layout->group ||
+            column == layout->suite)
+            layout->roles[column] = ROLE_NAMED;
+        else if (is_long)
+            layout->roles[column] = long_role(layout, column);
+    }
+    if (!is_long) find_wide_roles(layout);
+    for (int column = 0; column < layout->width; column++)
+        if (layout->roles[column] == ROLE_IGNORED) explain_ignored(layout, column);
 }

@@ -2,8 +2,8 @@
  *
  * The table is filled while a manifest is hashed. It takes 64 bytes for each tensor.
  * docs/reference/formats.md, "Weight digests", defines the digest of a tensor. */
-#ifndef ARTIFACT_TENSORS_H
-#define ARTIFACT_TENSORS_H
+#ifndef WEIGHTS_TENSORS_H
+#define WEIGHTS_TENSORS_H
 
 #include <stddef.h>
 #include <tally/err.h>
@@ -50,8 +50,5 @@ bool tensors_may_start(struct bytes start);
 void tensors_describe(const struct tensor_entry *entry, struct tally_hash *ret_description);
 void tensors_digest(const struct tally_hash *description, const struct tally_hash *data,
                     struct tally_hash *ret_digest);
-/* Hash a part of a file through a buffer of TENSORS_READ_SIZE bytes. False: a read failed. */
-bool tensors_hash_range(int fd, uint64_t at, uint64_t size, uint8_t *buffer,
-                        struct tally_hash *ret_hash);
 
 #endif

@@ -3,7 +3,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "artifact/results/output_folder.h"
+#include "artifact/results/results.h"
 #include "base/text/text.h"
 
 enum { NAMES_SIZE = 640 };

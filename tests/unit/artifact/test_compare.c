@@ -8,7 +8,7 @@
 #include <sys/stat.h>
 
 #include "artifact/manifest.h"
-#include "artifact/statements/compare.h"
+#include "artifact/statements/attest.h"
 #include "support/check_main.h"
 #include "support/folder.h"
 #include "support/signer.h"

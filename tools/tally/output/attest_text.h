@@ -7,7 +7,6 @@
 #include <tally/verify.h>
 
 #include "artifact/statements/attest.h"
-#include "artifact/statements/compare.h"
 #include "output/output.h"
 
 struct json_t;

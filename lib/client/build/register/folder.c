@@ -8,7 +8,6 @@
 #include "artifact/leftovers.h"
 #include "artifact/location.h"
 #include "artifact/manifest.h"
-#include "artifact/manifest_file.h"
 
 enum { SHOWN_MAX = 8, LIST_SIZE = 1024 };
 

@@ -1,0 +1,624 @@
+#include "artifact/results/plain.h"
+
+#include <stdlib.h>
+
+#include "base/text/text.h"
+
+/* ---- names ----------------------------------------------------------------------------- */
+
+/* Recognises the names of sample counts, settings and limits in plain JSON and in tables. */
+
+static const char limits[] =
+    "limit max_samples max_eval_samples max_test_samples max_predict_samples max_examples "
+    "max_instances max_eval_instances sample_limit limit_samples";
+
+bool plain_is_count(const char *name)
+{
+    return reader_word_in("n count support samples n_samples num_samples sample_count "
+                          "sample_size eval_samples n_examples num_examples anzahl",
+                          name);
+}
+
+bool plain_is_setting(const char *name)
+{
+    return reader_word_in(limits, name) || strncmp(name, "Unnamed: ", 9) == 0 ||
+           reader_word_in("seed random_seed random_state epoch epochs num_epochs "
+                          "num_train_epochs step global_step max_steps batch_size "
+                          "eval_batch_size lr learning_rate weight_decay num_fewshot n_shot "
+                          "temperature top_p max_tokens max_new_tokens max_length timestamp "
+                          "version schema_version model id run_id job_id index level_0",
+                          name);
+}
+
+bool plain_whole_number(const char *written, uint64_t *ret_number)
+{
+    enum results_number kind;
+    char number[NUMBER_TEXT_SIZE];
+
+    if (!number_parse(written, &kind, number) || kind != RESULTS_FINITE) return false;
+    const char *end = number + strspn(number, "0123456789");
+
+    if (*end != '\0' && strcmp(end, "e0") != 0) return false;
+    *ret_number = strtoull(number, NULL, 10);
+    return true;
+}
+
+static bool is_positive(const char *written)
+{
+    enum results_number kind;
+    char number[NUMBER_TEXT_SIZE];
+
+    return number_parse(written, &kind, number) && kind == RESULTS_FINITE && number[0] > '0';
+}
+
+const char *plain_sign(struct reader *reader, const char *name, const char *value)
+{
+    if (reader_word_in(limits, name) && is_positive(value))
+        return reader_text(reader, "'%s' is set, which limits the number of samples", name);
+    if ((reader_word_in("partial dry_run fast_dev_run interrupted aborted incomplete", name) &&
+         reader_word_in("true", value)) ||
+        (reader_word_in("complete completed finished", name) &&
+         reader_word_in("false", value)) ||
+        (reader_word_in("status state", name) &&
+         reader_word_in("error crashed cancelled canceled aborted killed interrupted timeout "
+                        "started running partial incomplete",
+                        value)))
+        return reader_text(reader, "'%s' is '%s'", name, value);
+    return NULL;
+}
+
+void plain_count(struct results_task *task, uint64_t count)
+{
+    if (count == 0)
+        task->incomplete = "it has no samples";
+    else if (task->samples == 0 || count < task->samples)
+        task->samples = count;
+}
+
+void plain_model(struct reader *reader, const char *model)
+{
+    if (strchr(model, '=') == NULL && strstr(model, "://") == NULL)
+        reader->results->model = model;
+}
+
+/* The counts of groups are not added up, because groups can overlap. */
+void plain_interpret(struct reader *reader)
+{
+    const struct results *results = reader->results;
+
+    for (uint32_t i = 0; reader->err == TALLY_OK && i < results->tasks_count; i++) {
+        struct results_task *task = &results->tasks[i];
+
+        for (uint32_t j = 0; j < task->metrics_count; j++) {
+            struct results_metric *metric = &task->metrics[j];
+            uint64_t count = 0;
+
+            metric->is_setting =
+                !results->certain && reader->select == NULL && plain_is_setting(metric->name);
+            if (task->incomplete == NULL)
+                task->incomplete = plain_sign(reader, metric->name, metric->number);
+            if (metric->group[0] == '\0' && plain_is_count(metric->name) &&
+                plain_whole_number(metric->number, &count))
+                plain_count(task, count);
+        }
+    }
+}
+
+/* ---- paths ----------------------------------------------------------------------------- */
+
+/* Addresses the numbers of a JSON document by paths such as "results/sums/acc" or "runs/0/f1":
+ * it adds those that --select names, and lists them for an error. */
+
+enum { LIST_SIZE = 300, LISTED_PER_OBJECT = 4, PATH_SIZE_MAX = 100, VISITS_MAX = 2000 };
+
+static bool is_value(struct reader *reader, struct element item)
+{
+    enum results_number kind = RESULTS_MISSING;
+    char number[NUMBER_TEXT_SIZE];
+
+    return item.kind == JSON_KIND_NUMBER || item.kind == JSON_KIND_NULL ||
+           (item.kind == JSON_KIND_STRING &&
+            number_parse(element_text(reader, item), &kind, number) && kind != RESULTS_MISSING);
+}
+
+void paths_add_members(struct reader *reader, const char *suite, struct elements object,
+                       const char *prefix, const char *group, bool strict)
+{
+    for (uint32_t i = 0; reader->err == TALLY_OK && i < object.count; i++) {
+        const struct element item = object.items[i];
+
+        if (!strict && prefix[0] == '\0' &&
+            reader_word_in("suite tool tests incomplete groups", item.key))
+            continue;
+        const char *name = reader_text(reader, "%s%s", prefix, item.key);
+
+        if (item.kind == JSON_KIND_OBJECT)
+            paths_add_members(reader, suite, element_open(reader, item),
+                              reader_text(reader, "%s/", name), group, strict);
+        else if (is_value(reader, item) || (strict && item.kind == JSON_KIND_STRING))
+            reader_add(reader, reader_task(reader, suite), name, group,
+                       element_text(reader, item));
+        else if (strcmp(name, "model") != 0 || reader->results->model[0] == '\0')
+            reader_ignore(reader, name);
+    }
+}
+
+/* ---- selecting ----------------------------------------------------------------------- */
+
+/* Keys can contain "/" and commas, so the longest key that matches wins. */
+static struct element step(struct elements items, bool is_array, const char **at)
+{
+    struct element found = {0};
+    size_t longest = 0;
+
+    if (is_array) {
+        uint64_t index = 0;
+
+        for (; (*at)[longest] >= '0' && (*at)[longest] <= '9' && index < items.count; longest++)
+            index = index * 10 + (uint64_t)((*at)[longest] - '0');
+        if (longest > 0 && index < items.count && strchr("/,", (*at)[longest]) != NULL)
+            found = items.items[index];
+    }
+    for (uint32_t i = 0; !is_array && i < items.count; i++) {
+        const size_t size = strlen(items.items[i].key);
+
+        if (size <= longest || strncmp(*at, items.items[i].key, size) != 0 ||
+            strchr("/,", (*at)[size]) == NULL)
+            continue;
+        found = items.items[i];
+        longest = size;
+    }
+    *at += longest;
+    return found;
+}
+
+/* Returns the value at the path that begins at *at, and advances *at only if there is one. */
+static struct element follow(struct reader *reader, struct elements items, bool is_array,
+                             const char **at)
+{
+    const char *rest = *at;
+    struct element found = step(items, is_array, &rest);
+
+    while (found.kind != JSON_KIND_BAD && *rest == '/') {
+        rest++;
+        found = step(element_open(reader, found), found.kind == JSON_KIND_ARRAY, &rest);
+    }
+    if (found.kind != JSON_KIND_BAD) *at = rest;
+    return found;
+}
+
+/* Resolves one selector. *ret_name receives its NAME, or else its path. */
+static struct element resolve(struct reader *reader, struct elements document, bool is_array,
+                              const char **at, const char **ret_name)
+{
+    const char *path = *at;
+    const struct element found = follow(reader, document, is_array, at);
+
+    if (found.kind != JSON_KIND_BAD) {
+        *ret_name = reader_text(reader, "%.*s", (int)(*at - path), path);
+        return found;
+    }
+    *ret_name = selector_name(reader, at);
+    return *ret_name == NULL ? found : follow(reader, document, is_array, at);
+}
+
+/* Return whether the first of the selectors is a path in the document. */
+static bool paths_match(struct reader *reader, struct elements document, bool is_array)
+{
+    const char *at = reader->select, *name = NULL;
+
+    return resolve(reader, document, is_array, &at, &name).kind != JSON_KIND_BAD;
+}
+
+static void paths_fail(struct reader *reader, struct elements document, bool is_array,
+                       const char *cause);
+
+/* Add the values that the selectors name to the task `suite`. */
+static void paths_select(struct reader *reader, struct elements document, bool is_array,
+                         const char *suite)
+{
+    reader->results->is_selected = true;
+    for (const char *at = reader->select; reader->err == TALLY_OK; at++) {
+        const char *selector = at, *name = "";
+        const struct element found = resolve(reader, document, is_array, &at, &name);
+        const int size = (int)(at - selector) + (int)strcspn(at, ",");
+        struct results_task *task = reader_task(reader, suite);
+
+        if (task == NULL) return;
+        const uint32_t before = task->metrics_count;
+
+        if (found.kind == JSON_KIND_OBJECT)
+            paths_add_members(reader, suite, element_open(reader, found),
+                              reader_text(reader, "%s/", name), "", false);
+        else if (is_value(reader, found))
+            reader_add(reader, task, name, "", element_text(reader, found));
+        if (reader->err == TALLY_OK && task->metrics_count == before)
+            paths_fail(reader, document, is_array,
+                       reader_text(reader,
+                                   "%s names '%.*s', which is neither a number nor an "
+                                   "object of numbers in it",
+                                   reader->results->select_name,
+                                   size > PATH_SIZE_MAX ? PATH_SIZE_MAX : size, selector));
+        if (*at == '\0') return;
+    }
+}
+
+/* ---- listing ------------------------------------------------------------------------- */
+
+struct listing {
+    struct reader *reader;
+    struct text text;
+    const char *first; /* the path for the example, or NULL */
+    uint32_t visits;
+    bool all;  /* also list what looks like settings */
+    bool more; /* some numbers are not listed */
+};
+
+static bool holds_settings(const char *key)
+{
+    return plain_is_setting(key) || strncmp(key, "config", 6) == 0 ||
+           reader_word_in("args arguments params parameters hyperparameters settings meta "
+                          "metadata env environment versions tests",
+                          key);
+}
+
+/* Lists only paths that can be typed between single quotes. */
+static void list_path(struct listing *listing, const char *path)
+{
+    bool fits = listing->text.at + strlen(path) + 3 < listing->text.size;
+
+    for (const char *c = path; *c != '\0'; c++) fits &= *c >= ' ' && *c <= '~' && *c != '\'';
+    listing->more |= !fits;
+    if (!fits) return;
+    text_put(&listing->text, "%s%s", listing->first == NULL ? "" : ", ", path);
+    if (listing->first == NULL || plain_is_count(listing->first)) listing->first = path;
+}
+
+static void list_items(struct listing *listing, struct elements items, bool is_array,
+                       const char *prefix)
+{
+    struct reader *reader = listing->reader;
+    uint32_t listed = 0;
+
+    for (uint32_t i = 0; reader->err == TALLY_OK && i < items.count; i++) {
+        const struct element item = items.items[i];
+
+        if (++listing->visits > VISITS_MAX || (is_array && i == 2)) {
+            listing->more = true;
+            return;
+        }
+        const char *path = is_array ? reader_text(reader, "%s%u", prefix, i)
+                                    : reader_text(reader, "%s%s", prefix, item.key);
+
+        if (strlen(path) > PATH_SIZE_MAX || (!is_array && item.key[0] == '\0') ||
+            (!listing->all && holds_settings(item.key)) ||
+            (item.kind == JSON_KIND_NUMBER && listed++ >= LISTED_PER_OBJECT))
+            listing->more = true;
+        else if (item.kind == JSON_KIND_NUMBER)
+            list_path(listing, path);
+        else
+            list_items(listing, element_open(reader, item), item.kind == JSON_KIND_ARRAY,
+                       reader_text(reader, "%s/", path));
+    }
+}
+
+/* Fail with `cause`, some paths of the document, and an option that selects one of them. */
+static void paths_fail(struct reader *reader, struct elements document, bool is_array,
+                       const char *cause)
+{
+    char paths[LIST_SIZE];
+    struct listing listing = {.reader = reader, .text = text_begin(paths, sizeof paths)};
+    const char *option = reader->results->select_name;
+
+    list_items(&listing, document, is_array, "");
+    if (listing.first == NULL) {
+        listing = (struct listing){.reader = reader, .text = listing.text, .all = true};
+        list_items(&listing, document, is_array, "");
+    }
+    if (listing.first == NULL)
+        reader_fail(reader, TALLY_E_INVALID, "%s; name the metrics with %s", cause, option);
+    else
+        reader_fail(reader, TALLY_E_INVALID,
+                    "%s; name the metrics, as in %s%s'%s' (a path may name a whole "
+                    "object, and NAME=PATH renames it). It has %s%s",
+                    cause, option, option[0] == '-' ? "=" : " = ", listing.first, paths,
+                    listing.more ? " and more" : "");
+}
+
+/* ---- json ------------------------------------------------------------------------------ */
+
+/* Parses JSON that no known tool wrote. Tally's own forms are an object with "metrics", a flat
+ * object of numbers, and a list of records. Of other JSON it takes what --select names. */
+
+enum { SIGN_DEPTH_MAX = 3, SIGN_SIZE_MAX = 1024 * 1024 };
+
+static const char own_members[] = "suite tool tests incomplete groups";
+
+/* ---- records ------------------------------------------------------------------------- */
+
+/* Adds the keys of a record that the header lacks. */
+static void extend_header(struct reader *reader, struct table_row *header,
+                          struct elements record)
+{
+    for (uint32_t i = 0; reader->err == TALLY_OK && i < record.count; i++) {
+        uint32_t column = 0;
+
+        while (column < header->count &&
+               strcmp(header->cells[column], record.items[i].key) != 0)
+            column++;
+        if (column < header->count) continue;
+        if (column == RESULTS_COLUMNS_MAX)
+            reader_fail(reader, TALLY_E_TOO_LARGE, "its records have more than %d keys",
+                        RESULTS_COLUMNS_MAX);
+        header->cells[header->count++] = record.items[i].key;
+    }
+}
+
+static void add_records(struct reader *reader, const char *suite, struct elements list)
+{
+    const char *titles[RESULTS_COLUMNS_MAX + 1];
+    struct table table = {.count = list.count + 1};
+
+    if (list.count > RESULTS_VALUES_MAX)
+        reader_fail(reader, TALLY_E_TOO_LARGE,
+                    "it has more than %d records; use a file with only the aggregated metrics",
+                    RESULTS_VALUES_MAX);
+    table.rows =
+        reader_allocated(reader, arena_zalloc(reader->arena, table.count, sizeof *table.rows));
+    if (reader->err != TALLY_OK || list.count == 0) return;
+    table.rows[0] = (struct table_row){.cells = titles, .line = 1};
+    for (uint32_t i = 0; reader->err == TALLY_OK && i < list.count; i++) {
+        if (list.items[i].kind != JSON_KIND_OBJECT)
+            reader_fail(reader, TALLY_E_INVALID,
+                        "element %u of the list must be an object, such as {\"metric\": "
+                        "\"accuracy\", \"value\": 0.93}",
+                        i + 1);
+        extend_header(reader, &table.rows[0], element_open(reader, list.items[i]));
+    }
+    for (uint32_t i = 0; reader->err == TALLY_OK && i < list.count; i++) {
+        const struct elements record = element_open(reader, list.items[i]);
+        struct table_row *row = &table.rows[i + 1];
+
+        *row = (struct table_row){.count = table.rows[0].count, .line = i + 1};
+        row->cells =
+            reader_allocated(reader, arena_zalloc(reader->arena, row->count, sizeof *titles));
+        for (uint32_t column = 0; row->cells != NULL && column < row->count; column++)
+            row->cells[column] = element_text(reader, element_get(record, titles[column]));
+    }
+    if (reader->err == TALLY_OK) table_read(reader, &table, suite);
+}
+
+/* ---- the form ------------------------------------------------------------------------ */
+
+bool plain_has_form(struct elements document)
+{
+    const enum json_kind kind = element_get(document, "metrics").kind;
+
+    return kind == JSON_KIND_OBJECT || kind == JSON_KIND_ARRAY;
+}
+
+/* Returns whether a value has a number inside an object. A plain list of numbers has none. */
+static bool has_named_numbers(struct element value)
+{
+    struct json_scan scan = json_scan(value.text);
+    struct json_item item;
+    uint32_t objects = 0;   /* that are open */
+    uint64_t is_object = 0; /* one bit for each depth */
+
+    if (value.kind != JSON_KIND_OBJECT && value.kind != JSON_KIND_ARRAY) return false;
+    scan.python = true;
+    while (json_scan_next(&scan, &item) != JSON_KIND_DONE && !scan.bad) {
+        const uint64_t bit = UINT64_C(1) << item.depth % JSON_SCAN_DEPTH;
+
+        if (item.kind == JSON_KIND_NUMBER && objects > 0) return true;
+        if (item.kind == JSON_KIND_OBJECT) {
+            is_object |= bit;
+            objects++;
+        } else if (item.kind == JSON_KIND_END && (is_object & bit) != 0) {
+            is_object &= ~bit;
+            objects--;
+        }
+    }
+    return false;
+}
+
+static bool is_flat(struct elements object)
+{
+    for (uint32_t i = 0; i < object.count; i++)
+        if (!reader_word_in(own_members, object.items[i].key) &&
+            has_named_numbers(object.items[i]))
+            return false;
+    return true;
+}
+
+/* A record of a long table names its number, whatever else it contains. */
+static bool names_its_value(struct elements record)
+{
+    bool name = false, value = false;
+
+    for (uint32_t i = 0; i < record.count; i++) {
+        const struct element item = record.items[i];
+
+        name |= item.kind == JSON_KIND_STRING &&
+                reader_word_in("metric metrics metric_name metrik name key", item.key);
+        value |= !has_named_numbers(item) &&
+                 reader_word_in("value metric_value wert score result", item.key);
+    }
+    return name && value;
+}
+
+static bool are_records(struct reader *reader, struct elements list)
+{
+    for (uint32_t i = 0; i < list.count && i < RESULTS_VALUES_MAX; i++) {
+        const struct elements record = element_open(reader, list.items[i]);
+
+        if (list.items[i].kind != JSON_KIND_OBJECT ||
+            (!is_flat(record) && !names_its_value(record)))
+            return false;
+    }
+    return true;
+}
+
+static void add_groups(struct reader *reader, const char *suite, struct elements document)
+{
+    const struct elements groups = element_enter(reader, document, "groups");
+
+    for (uint32_t i = 0; i < groups.count; i++) {
+        if (groups.items[i].kind != JSON_KIND_OBJECT || groups.items[i].key[0] == '\0')
+            reader_fail(reader, TALLY_E_INVALID,
+                        "'groups' must map each group to its metrics, as in {\"sex=female\": "
+                        "{\"accuracy\": 0.93}}");
+        if (reader_word_in("all", groups.items[i].key))
+            reader_note(
+                reader,
+                "the group '%s' is read as the overall values; rename it if it is a category",
+                groups.items[i].key);
+        paths_add_members(reader, suite, element_open(reader, groups.items[i]), "",
+                          groups.items[i].key, true);
+    }
+}
+
+static void add_object(struct reader *reader, const char *suite, struct elements document)
+{
+    const struct element metrics = element_get(document, "metrics");
+
+    if (metrics.kind == JSON_KIND_ARRAY)
+        add_records(reader, suite, element_open(reader, metrics));
+    else if (metrics.kind == JSON_KIND_OBJECT)
+        paths_add_members(reader, suite, element_open(reader, metrics), "", "", true);
+    else
+        paths_add_members(reader, suite, document, "", "", false);
+    add_groups(reader, suite, document);
+    if (!plain_has_form(document)) return;
+    for (uint32_t i = 0; i < document.count; i++)
+        if (!reader_word_in(own_members, document.items[i].key) &&
+            !reader_word_in("metrics samples model note run_id", document.items[i].key))
+            reader_ignore(reader, document.items[i].key);
+}
+
+static void add_values(struct reader *reader, const char *suite, struct elements document,
+                       bool is_array)
+{
+    const struct element metrics =
+        is_array ? (struct element){0} : element_get(document, "metrics");
+    const bool has_records = is_array || metrics.kind == JSON_KIND_ARRAY;
+    const bool has_form = has_records || metrics.kind == JSON_KIND_OBJECT;
+    const bool flat = !has_form && is_flat(document);
+
+    if (reader->select == NULL) {
+        if (has_records
+                ? !are_records(reader, is_array ? document : element_open(reader, metrics))
+                : !has_form && !flat) {
+            paths_fail(reader, document, is_array,
+                       "its JSON has no known format, so Tally cannot tell metrics from other "
+                       "numbers");
+            return;
+        }
+    } else if (strcmp(reader->select, ".") != 0 && !flat &&
+               (!has_form || paths_match(reader, document, is_array))) {
+        paths_select(reader, document, is_array, suite);
+        return;
+    }
+    reader->results->certain = metrics.kind == JSON_KIND_OBJECT;
+    if (is_array)
+        add_records(reader, suite, document);
+    else
+        add_object(reader, suite, document);
+}
+
+/* ---- the run ------------------------------------------------------------------------- */
+
+/* Looks for a member that shows an incomplete run, also in settings that are nested. */
+static const char *find_sign(struct reader *reader, struct elements items, uint32_t depth)
+{
+    const char *sign = NULL;
+
+    for (uint32_t i = 0; reader->err == TALLY_OK && sign == NULL && i < items.count; i++) {
+        const struct element item = items.items[i];
+
+        if (reader_word_in("tests groups metrics", item.key)) continue;
+        if (item.kind == JSON_KIND_TRUE || item.kind == JSON_KIND_FALSE)
+            sign = plain_sign(reader, item.key, item.kind == JSON_KIND_TRUE ? "true" : "false");
+        else if (item.kind == JSON_KIND_NUMBER || item.kind == JSON_KIND_STRING)
+            sign = plain_sign(reader, item.key, element_text(reader, item));
+        else if (item.kind == JSON_KIND_OBJECT && depth < SIGN_DEPTH_MAX &&
+                 item.text.size <= SIGN_SIZE_MAX)
+            sign = find_sign(reader, element_open(reader, item), depth + 1);
+    }
+    return sign;
+}
+
+const char *plain_why_incomplete(struct reader *reader, struct elements document)
+{
+    const struct element incomplete = element_get(document, "incomplete");
+    const char *why = element_text(reader, incomplete);
+
+    if (element_is_set(incomplete)) return why[0] == '\0' ? "the file says so" : why;
+    return incomplete.kind == JSON_KIND_FALSE ? NULL : find_sign(reader, document, 1);
+}
+
+/* A member such as "n_samples" at the top of the document, which need not be selected; or 0. */
+static uint64_t samples_beside(struct reader *reader, struct elements document)
+{
+    for (uint32_t i = 0; i < document.count; i++) {
+        const struct element item = document.items[i];
+        uint64_t count = 0;
+
+        if (plain_is_count(item.key) && strstr(item.key, "ample") != NULL &&
+            plain_whole_number(element_text(reader, item), &count))
+            return count;
+    }
+    return 0;
+}
+
+/* Applies the members "tests", "samples" and "incomplete" to every task. */
+static void describe_tasks(struct reader *reader, struct elements document,
+                           const char *incomplete)
+{
+    const struct element tests = element_get(document, "tests");
+    const struct element samples = element_get(document, "samples");
+    const char *hex = element_text(reader, tests);
+    uint64_t count = 0;
+    const bool counted = plain_whole_number(element_text(reader, samples), &count);
+    struct tally_hash digest = {0};
+    struct hash_state state;
+
+    if (!counted && samples.kind == JSON_KIND_NUMBER && reader->results->certain)
+        reader_fail(
+            reader, TALLY_E_INVALID,
+            "'samples' must be a whole number, the count of the samples that were scored");
+    if (element_is_set(tests) &&
+        !bytes_unhex(hex, strlen(hex), digest.bytes, sizeof digest.bytes)) {
+        hash_begin(&state);
+        element_hash_text(&state, "tally/tests/json/1");
+        element_hash(reader, &state, tests, "");
+        hash_finish(&state, &digest);
+    }
+    for (uint32_t i = 0; i < reader->results->tasks_count; i++) {
+        struct results_task *task = &reader->results->tasks[i];
+
+        task->digest = digest;
+        if (incomplete != NULL || element_get(document, "incomplete").kind == JSON_KIND_FALSE)
+            task->incomplete = incomplete;
+        if (counted) task->samples = 0; /* the member has priority over a metric */
+        if (counted) plain_count(task, count);
+        if (task->samples == 0 && reader->select != NULL)
+            task->samples = samples_beside(reader, document);
+    }
+}
+
+void plain_json_read(struct reader *reader, struct elements document, bool is_array)
+{
+    const struct elements members = is_array ? (struct elements){0} : document;
+    const struct element model = element_get(members, "model");
+    const char *suite = element_text(reader, element_get(members, "suite"));
+    const char *incomplete = plain_why_incomplete(reader, members);
+
+    reader->results->incomplete = incomplete;
+    reader->results->tool = element_text(reader, element_get(members, "tool"));
+    if (model.kind == JSON_KIND_STRING) plain_model(reader, element_text(reader, model));
+    add_values(reader, suite, document, is_array);
+    if (reader->results->tasks_count == 0) (void)reader_task(reader, suite);
+    plain_interpret(reader);
+    describe_tasks(reader, members, incomplete);
+}
