@@ -13,7 +13,7 @@
 #include "client/perform.h"
 #include "client/reach.h"
 #include "client/rpc/rpc.h"
-#include "formats/receipt/trust_memo.h"
+#include "formats/receipt/trust_chain.h"
 
 /* Implements the client's handle and its retry loop.
  *

@@ -6,7 +6,142 @@
 #include "base/limits.h"
 #include "base/text/address.h"
 
+/* ---- rates ----------------------------------------------------------------------------- */
+
+enum { EVENTS_PER_SECOND_MAX = 1000 * 1000, BURST_MAX = 100 * 1000 * 1000 };
+
+static const struct config_field rate_fields[] = {
+    {.key = "events_per_second",
+     .type = CONFIG_NUMBER,
+     .required = true,
+     .min = 1,
+     .max = EVENTS_PER_SECOND_MAX,
+     .offset = offsetof(struct node_config_rate, events_per_second)},
+    {.key = "burst",
+     .type = CONFIG_NUMBER,
+     .min = 1,
+     .max = BURST_MAX,
+     .offset = offsetof(struct node_config_rate, burst)},
+    {.key = "name",
+     .type = CONFIG_TEXT,
+     .required = true,
+     .min = 1,
+     .max = LIMIT_SUBJECT_SIZE,
+     .offset = offsetof(struct node_config_rate, name)},
+};
+enum { RATE_FIELDS = sizeof rate_fields / sizeof rate_fields[0] };
+
+static const struct config_table principal_table = {rate_fields, RATE_FIELDS,
+                                                    sizeof(struct node_config_rate)};
+/* The default has every field except the name. */
+static const struct config_table default_table = {rate_fields, RATE_FIELDS - 1,
+                                                  sizeof(struct node_config_rate)};
+
+static const struct config_field rates_fields[] = {
+    {.key = "default",
+     .type = CONFIG_MAP,
+     .offset = offsetof(struct node_config_rates, others),
+     .table = &default_table},
+    {.key = "principals",
+     .type = CONFIG_MAPS,
+     .max = NODE_CONFIG_RATES_MAX,
+     .offset = offsetof(struct node_config_rates, principals),
+     .table = &principal_table},
+};
+static const struct config_table node_config_rates_table = {
+    rates_fields, sizeof rates_fields / sizeof rates_fields[0],
+    sizeof(struct node_config_rates)};
+
+uint32_t node_config_burst(const struct node_config_rate *rate)
+{
+    return (uint32_t)(rate->burst.value != 0 ? rate->burst.value
+                                             : rate->events_per_second.value);
+}
+
+const char *node_config_principal(const struct node_config_rate *rate)
+{
+    static const char prefix[] = "principal/";
+    const char *name = rate->name.text;
+
+    return strncmp(name, prefix, sizeof prefix - 1) == 0 ? name + sizeof prefix - 1 : name;
+}
+
+/* Add the faults that the table cannot express to `config`. */
+static void node_config_rates_check(struct config *config,
+                                    const struct node_config_rates *rates)
+{
+    const struct node_config_rate *all = rates->principals.items;
+
+    for (uint32_t i = 0; i < rates->principals.count; i++) {
+        if (all[i].name.text == NULL) continue;
+        const char *name = node_config_principal(&all[i]);
+
+        if (name[0] == '\0' || strpbrk(name, "/ *") != NULL)
+            config_fault(config, all[i].name.location,
+                         "'%.80s' is not the name of a principal, such as ci or principal/ci",
+                         all[i].name.text);
+        for (uint32_t j = 0; j < i; j++)
+            if (all[j].name.text != NULL && strcmp(name, node_config_principal(&all[j])) == 0)
+                config_fault(config, all[i].name.location, "'%.80s' appears twice",
+                             all[i].name.text);
+    }
+}
+
+/* ---- readers --------------------------------------------------------------------------- */
+
 enum { PATH_MAX_SIZE = 1024 };
+
+static const char *const levels[] = {"full", "gate", NULL};
+
+static const struct config_field fields[] = {
+    {.key = "ca",
+     .type = CONFIG_PATH,
+     .required = true,
+     .min = 1,
+     .max = PATH_MAX_SIZE,
+     .offset = offsetof(struct node_config_reader, ca)},
+    {.key = "crl",
+     .type = CONFIG_PATH,
+     .min = 1,
+     .max = PATH_MAX_SIZE,
+     .offset = offsetof(struct node_config_reader, crl)},
+    {.key = "names",
+     .type = CONFIG_TEXTS,
+     .min = 1,
+     .max = NODE_CONFIG_READER_NAMES_MAX,
+     .offset = offsetof(struct node_config_reader, names)},
+    {.key = "access",
+     .type = CONFIG_CHOICE,
+     .required = true,
+     .offset = offsetof(struct node_config_reader, access),
+     .choices = levels},
+};
+static const struct config_table node_config_reader_table = {
+    fields, sizeof fields / sizeof fields[0], sizeof(struct node_config_reader)};
+
+static bool same(const struct config_text *a, const struct config_text *b)
+{
+    return a->text == NULL || b->text == NULL ? a->text == b->text
+                                              : strcmp(a->text, b->text) == 0;
+}
+
+/* Add the faults of a list of struct node_config_reader that the table cannot express. */
+static void node_config_readers_check(struct config *config, const struct config_maps *readers)
+{
+    const struct node_config_reader *all = readers->items;
+
+    for (uint32_t i = 0; i < readers->count; i++) {
+        for (uint32_t k = 0; k < i; k++) {
+            if (all[i].ca.text != NULL && same(&all[i].ca, &all[k].ca) &&
+                !same(&all[i].crl, &all[k].crl))
+                config_fault(config, all[i].location,
+                             "rules with the same 'ca' must have the same 'crl', or one of "
+                             "them would admit a revoked certificate");
+        }
+    }
+}
+
+/* ---- node config ----------------------------------------------------------------------- */
 
 static const char scheme_tls[] = "tls+tcp://";
 static const char scheme_tcp[] = "tcp://";

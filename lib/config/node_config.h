@@ -31,8 +31,63 @@
 #include <tally/err.h>
 
 #include "config/config.h"
-#include "config/node_config_rates.h"
-#include "config/node_config_readers.h"
+
+/* ---- rates ----------------------------------------------------------------------------- */
+
+/* The section `rate_limits` of a node's configuration file.
+ *
+ *   rate_limits:
+ *     default: {events_per_second: 50, burst: 500}
+ *     principals:
+ *       - {name: importer, events_per_second: 5000}
+ *
+ * Texts live in the config that was read. A struct belongs to one thread at a time. */
+
+enum { NODE_CONFIG_RATES_MAX = 1024 }; /* entries of `principals` */
+
+struct node_config_rate {
+    struct config_location location; /* line 0: no limit */
+    struct config_number events_per_second, burst;
+    struct config_text name; /* unset for the default */
+};
+
+struct node_config_rates {
+    struct config_location location;
+    struct node_config_rate others; /* the key `default` */
+    struct config_maps principals;  /* of struct node_config_rate */
+};
+
+/* Return the burst in events, which defaults to the events of one second. */
+uint32_t node_config_burst(const struct node_config_rate *rate);
+/* Return the name of an entry of `principals`, without the optional prefix "principal/". */
+const char *node_config_principal(const struct node_config_rate *rate);
+
+/* ---- readers --------------------------------------------------------------------------- */
+
+/* The section `readers` of a node's configuration file.
+ *
+ *   readers:
+ *     - {ca: readers.ca, crl: readers.crl, names: ["tally:full"], access: full}
+ *     - {ca: serving.pem, access: gate}
+ *
+ * Without the section, anyone may read. docs/operations/read-access.md explains the rules. */
+
+enum { NODE_CONFIG_READERS_MAX = 32, NODE_CONFIG_READER_NAMES_MAX = 1024 };
+
+/* The section that admits the certificates of `tally reader issue`. */
+#define NODE_CONFIG_READERS_ISSUED                                                             \
+    "readers:\n"                                                                               \
+    "  - {ca: readers.ca, crl: readers.crl, names: [\"tally:full\"], access: full}\n"          \
+    "  - {ca: readers.ca, crl: readers.crl, names: [\"tally:gate\"], access: gate}\n"
+
+struct node_config_reader {
+    struct config_location location;
+    struct config_text ca, crl; /* `crl` is optional */
+    struct config_texts names;  /* none: every certificate that `ca` issued */
+    struct config_text access;  /* "full" or "gate" */
+};
+
+/* ---- node config ----------------------------------------------------------------------- */
 
 enum { NODE_MEMORY_MIB_MIN = 256, NODE_MEMORY_MIB_DEFAULT = 512 };
 

@@ -1,10 +1,15 @@
 #include "config/policy_yaml.h"
 
+#include <stddef.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "base/text/duration.h"
 #include "base/text/text.h"
+#include "config/metrics_yaml.h"
+#include "formats/event/event_types.h"
+
+/* ---- policy yaml ----------------------------------------------------------------------- */
 
 enum { KNOWN_SIZE = 200, LIKE_SIZE = 64, LIKE_STEPS = 3 };
 
@@ -21,7 +26,9 @@ uint32_t policy_yaml_word(enum policy_word kind, const struct config_text *text,
 
 /* ---- spelling suggestions ------------------------------------------------------------ */
 
-const char *policy_yaml_like(const char *text, const char *const *words, uint32_t count)
+/* The word of a NULL-terminated or counted list that is most like `text`, or NULL when none is
+ * near. */
+static const char *policy_yaml_like(const char *text, const char *const *words, uint32_t count)
 {
     const char *best = NULL;
     size_t least = LIKE_STEPS + 1;
@@ -165,4 +172,405 @@ uint32_t policy_yaml_event(struct config *config, const struct config_text *text
         config_fault(config, text->location,
                      "unknown event type '%.60s'; 'tally events' lists the types", text->text);
     return number;
+}
+
+/* ---- clause ---------------------------------------------------------------------------- */
+
+/* Parses one clause of a policy rule: the table of its keys, and their conversion. */
+
+static const char *const inputs[] = {"if_any", "needed", NULL};
+static const char *const reviews[] = {"unreviewed", NULL};
+
+struct raw_approvals {
+    struct config_location location;
+    struct config_texts role, exclude, meaning;
+    struct config_number count, human_only;
+    struct config_text distinct, max_age;
+};
+static const struct config_field approvals_fields[] = {
+    POLICY_YAML_TEXTS("role", struct raw_approvals, role, POLICY_NAMES_MAX, true),
+    POLICY_YAML_NUMBER("count", struct raw_approvals, count, 1, POLICY_COUNT_MAX, true),
+    POLICY_YAML_WORD("distinct", struct raw_approvals, distinct, DISTINCT, false),
+    POLICY_YAML_TEXTS("exclude", struct raw_approvals, exclude, POLICY_WORDS_MAX, false),
+    POLICY_YAML_TEXTS("meaning", struct raw_approvals, meaning, POLICY_WORDS_MAX, false),
+    POLICY_YAML_TEXT("max_age", struct raw_approvals, max_age, false),
+    POLICY_YAML_BOOL("human_only", struct raw_approvals, human_only),
+};
+static const struct config_table approvals_table =
+    POLICY_YAML_TABLE(approvals_fields, struct raw_approvals);
+
+/* A recipe clause has some of the keys of an approvals clause. */
+static const struct config_field recipe_fields[] = {
+    POLICY_YAML_TEXTS("role", struct raw_approvals, role, POLICY_NAMES_MAX, true),
+    POLICY_YAML_NUMBER("count", struct raw_approvals, count, 1, POLICY_COUNT_MAX, true),
+    POLICY_YAML_TEXTS("exclude", struct raw_approvals, exclude, POLICY_WORDS_MAX, false),
+    POLICY_YAML_TEXT("max_age", struct raw_approvals, max_age, false),
+};
+static const struct config_table recipe_table =
+    POLICY_YAML_TABLE(recipe_fields, struct raw_approvals);
+
+struct raw_evidence {
+    struct config_location location;
+    struct config_text kind, suite, at_least, max_age, test_data;
+    struct config_number count, exclude_author;
+    struct config_texts by;
+    struct metrics_yaml_limits limits;
+};
+static const struct config_field evidence_fields[] = {
+    POLICY_YAML_WORD("kind", struct raw_evidence, kind, EVIDENCE, true),
+    POLICY_YAML_TEXT("suite", struct raw_evidence, suite, false),
+    POLICY_YAML_WORD("at_least", struct raw_evidence, at_least, VERDICT, false),
+    POLICY_YAML_NUMBER("count", struct raw_evidence, count, 1, POLICY_COUNT_MAX, false),
+    POLICY_YAML_TEXT("max_age", struct raw_evidence, max_age, false),
+    POLICY_YAML_TEXTS("by", struct raw_evidence, by, POLICY_NAMES_MAX, false),
+    POLICY_YAML_BOOL("exclude_author", struct raw_evidence, exclude_author),
+    POLICY_YAML_WORD("test_data", struct raw_evidence, test_data, TEST_DATA, false),
+    METRICS_YAML_LIMITS(struct raw_evidence, limits, false),
+};
+static const struct config_table evidence_table =
+    POLICY_YAML_TABLE(evidence_fields, struct raw_evidence);
+
+struct raw_field {
+    struct config_location location;
+    struct config_text name;
+    struct config_number is, is_not, at_least, at_most;
+    struct config_texts one_of, none_of;
+};
+static const struct config_field field_fields[] = {
+    POLICY_YAML_TEXT("name", struct raw_field, name, true),
+    POLICY_YAML_NUMBER("is", struct raw_field, is, 0, UINT32_MAX, false),
+    POLICY_YAML_NUMBER("is_not", struct raw_field, is_not, 0, UINT32_MAX, false),
+    POLICY_YAML_NUMBER("at_least", struct raw_field, at_least, 0, UINT32_MAX, false),
+    POLICY_YAML_NUMBER("at_most", struct raw_field, at_most, 0, UINT32_MAX, false),
+    POLICY_YAML_TEXTS("one_of", struct raw_field, one_of, POLICY_TEXTS_MAX, false),
+    POLICY_YAML_TEXTS("none_of", struct raw_field, none_of, POLICY_TEXTS_MAX, false),
+};
+static const struct config_table field_table =
+    POLICY_YAML_TABLE(field_fields, struct raw_field);
+
+struct raw_open {
+    struct config_location location;
+    struct config_text incident, breakglass;
+};
+static const struct config_field open_fields[] = {
+    POLICY_YAML_WORD("incident", struct raw_open, incident, SEVERITY, false),
+    {.key = "breakglass",
+     .type = CONFIG_CHOICE,
+     .choices = reviews,
+     .offset = offsetof(struct raw_open, breakglass)},
+};
+static const struct config_table open_table = POLICY_YAML_TABLE(open_fields, struct raw_open);
+
+struct raw_licences {
+    struct config_location location;
+    struct config_texts base, data;
+};
+static const struct config_field licences_fields[] = {
+    POLICY_YAML_TEXTS("base", struct raw_licences, base, POLICY_LICENCES_MAX, false),
+    POLICY_YAML_TEXTS("data", struct raw_licences, data, POLICY_LICENCES_MAX, false),
+};
+static const struct config_table licences_table =
+    POLICY_YAML_TABLE(licences_fields, struct raw_licences);
+
+struct raw_monitor {
+    struct config_location location;
+    struct config_text kind;
+    struct metrics_yaml_limits limits;
+};
+static const struct config_field monitor_fields[] = {
+    POLICY_YAML_WORD("kind", struct raw_monitor, kind, MONITORING, true),
+    METRICS_YAML_LIMITS(struct raw_monitor, limits, true),
+};
+static const struct config_table monitor_table =
+    POLICY_YAML_TABLE(monitor_fields, struct raw_monitor);
+
+struct raw_clause {
+    struct config_location location;
+    struct config_texts actor_role, state, not_state;
+    struct raw_approvals approvals, recipe;
+    struct raw_evidence evidence;
+    struct config_text base_ok, data_ok, delay, valid_for;
+    struct raw_field field;
+    struct raw_open open, not_open;
+    struct raw_licences licences;
+    struct raw_monitor monitor;
+};
+_Static_assert(sizeof(struct raw_clause) <= POLICY_YAML_CLAUSE_SIZE, "as the header says");
+static const struct config_field clause_fields[] = {
+    POLICY_YAML_TEXTS("actor_role", struct raw_clause, actor_role, POLICY_NAMES_MAX, false),
+    POLICY_YAML_MAP("approvals", struct raw_clause, approvals, approvals_table),
+    POLICY_YAML_MAP("recipe", struct raw_clause, recipe, recipe_table),
+    POLICY_YAML_MAP("evidence", struct raw_clause, evidence, evidence_table),
+    {.key = "base_ok",
+     .type = CONFIG_CHOICE,
+     .choices = inputs,
+     .offset = offsetof(struct raw_clause, base_ok)},
+    {.key = "data_ok",
+     .type = CONFIG_CHOICE,
+     .choices = inputs,
+     .offset = offsetof(struct raw_clause, data_ok)},
+    POLICY_YAML_MAP("licences", struct raw_clause, licences, licences_table),
+    POLICY_YAML_MAP("monitor", struct raw_clause, monitor, monitor_table),
+    POLICY_YAML_MAP("field", struct raw_clause, field, field_table),
+    POLICY_YAML_TEXT("delay", struct raw_clause, delay, false),
+    POLICY_YAML_TEXTS("state", struct raw_clause, state, POLICY_WORDS_MAX, false),
+    POLICY_YAML_TEXTS("not_state", struct raw_clause, not_state, POLICY_WORDS_MAX, false),
+    POLICY_YAML_MAP("open", struct raw_clause, open, open_table),
+    POLICY_YAML_MAP("not_open", struct raw_clause, not_open, open_table),
+    POLICY_YAML_TEXT("valid_for", struct raw_clause, valid_for, false),
+};
+const struct config_table policy_yaml_clause_table =
+    POLICY_YAML_TABLE(clause_fields, struct raw_clause);
+
+/* ---- conversion ---------------------------------------------------------------------- */
+
+static void put_approvals(struct config *config, const struct raw_approvals *raw,
+                          const struct policy_yaml_names *roles, struct policy_approvals *to)
+{
+    *to = (struct policy_approvals){
+        .roles = policy_yaml_bits(config, roles, &raw->role),
+        .count = (uint32_t)raw->count.value,
+        .distinct = (enum policy_distinct)policy_yaml_word(POLICY_WORD_DISTINCT, &raw->distinct,
+                                                           POLICY_DISTINCT_PERSON),
+        .exclude = policy_yaml_words(config, POLICY_WORD_EXCLUDE, &raw->exclude),
+        .human_only = raw->human_only.location.line == 0 || raw->human_only.value != 0,
+        .max_age_ms = policy_yaml_span(config, &raw->max_age),
+        .meanings = raw->meaning.location.line == 0
+                        ? UINT32_C(1) << POLICY_MEANING_APPROVE
+                        : policy_yaml_words(config, POLICY_WORD_MEANING, &raw->meaning)};
+    if (policy_yaml_given(&raw->max_age) && to->max_age_ms == 0)
+        config_fault(config, raw->max_age.location,
+                     "max_age must be greater than zero; omit it to allow any age");
+}
+
+static void put_recipe(struct config *config, const struct raw_approvals *raw,
+                       const struct policy_yaml_names *roles, struct policy_recipe_need *to)
+{
+    struct policy_approvals same;
+
+    put_approvals(config, raw, roles, &same);
+    *to = (struct policy_recipe_need){same.roles, same.count, same.exclude, same.max_age_ms};
+}
+
+/* Errors: TALLY_E_NO_MEMORY. */
+static enum tally_err put_evidence(struct config *config, const struct raw_evidence *raw,
+                                   const struct policy_yaml_names *roles, struct arena *arena,
+                                   struct policy_evidence_need *to)
+{
+    const char *suite = raw->suite.text != NULL ? raw->suite.text : "";
+    const struct bytes copy = arena_copy(arena, bytes_of(suite, strlen(suite)));
+
+    if (copy.data == NULL) return TALLY_E_NO_MEMORY;
+    *to = (struct policy_evidence_need){
+        .kind =
+            (enum policy_evidence_kind)policy_yaml_word(POLICY_WORD_EVIDENCE, &raw->kind, 0),
+        .suite = (const char *)copy.data,
+        .at_least = (enum policy_verdict)policy_yaml_word(POLICY_WORD_VERDICT, &raw->at_least,
+                                                          POLICY_VERDICT_PASSED),
+        .count = raw->count.location.line == 0 ? 1 : (uint32_t)raw->count.value,
+        .max_age_ms = policy_yaml_span(config, &raw->max_age),
+        .by_roles = policy_yaml_bits(config, roles, &raw->by),
+        .test_data =
+            (enum policy_test_data)policy_yaml_word(POLICY_WORD_TEST_DATA, &raw->test_data, 0),
+        .exclude_author = raw->exclude_author.value != 0};
+    if (suite[0] != '\0' && !event_segment_valid(suite))
+        config_fault(config, raw->suite.location,
+                     "'%.60s': a name may contain only a-z 0-9 . _ -", suite);
+    if (to->test_data != 0 && to->kind > POLICY_EVIDENCE_ROBUSTNESS)
+        config_fault(config, raw->test_data.location,
+                     "only evaluations have test data; remove 'test_data' from this clause");
+    if (suite[0] != '\0' && to->count > 1)
+        config_fault(config, raw->count.location,
+                     "a single suite counts once, not %u times; remove 'suite' or 'count'",
+                     to->count);
+    if (policy_yaml_given(&raw->max_age) && to->max_age_ms == 0)
+        config_fault(config, raw->max_age.location,
+                     "max_age must be greater than zero; omit it to allow any age");
+    if (raw->limits.metrics.count > 0 && to->kind > POLICY_EVIDENCE_ROBUSTNESS)
+        config_fault(config, raw->limits.metrics.location,
+                     "only evaluations have metrics; remove 'metrics' from this clause");
+    return metrics_yaml_thresholds(config, &raw->limits, true, arena, &to->thresholds);
+}
+
+static bool field_text_valid(const char *text)
+{
+    return strlen(text) <= LIMIT_NAME_SIZE;
+}
+
+/* Errors: TALLY_E_NO_MEMORY. */
+static enum tally_err put_field(struct config *config, const struct raw_field *raw,
+                                struct arena *arena, struct policy_field_need *to)
+{
+    const struct config_number *const numbers[] = {&raw->is, &raw->is_not, &raw->at_least,
+                                                   &raw->at_most};
+    const struct config_texts *const texts[] = {&raw->one_of, &raw->none_of};
+    const char *name = raw->name.text != NULL ? raw->name.text : "";
+    const struct bytes copy = arena_copy(arena, bytes_of(name, strlen(name)));
+    uint32_t found = 0;
+
+    if (copy.data == NULL) return TALLY_E_NO_MEMORY;
+    *to = (struct policy_field_need){.name = (const char *)copy.data};
+    if (name[0] != '\0' && !event_segment_valid(name))
+        config_fault(config, raw->name.location,
+                     "'%.60s': a name may contain only a-z 0-9 . _ -", name);
+    for (uint32_t i = 0; i < 4; i++) {
+        if (numbers[i]->location.line == 0) continue;
+        found++;
+        to->op = (enum policy_op)(POLICY_OP_IS + i);
+        to->number = numbers[i]->value;
+    }
+    for (uint32_t i = 0; i < 2; i++) {
+        if (texts[i]->location.line == 0) continue;
+        found++;
+        to->op = (enum policy_op)(POLICY_OP_ONE_OF + i);
+        if (texts[i]->count == 0)
+            config_fault(config, texts[i]->location, "the list must not be empty");
+        to->texts_count = texts[i]->count;
+        to->texts = policy_yaml_sorted(config, texts[i], field_text_valid,
+                                       "a value may have at most 64 characters", arena);
+        if (to->texts == NULL) return TALLY_E_NO_MEMORY;
+    }
+    if (found != 1)
+        config_fault(config, raw->location,
+                     "a field clause needs exactly one of is, is_not, at_least, at_most (for "
+                     "numbers), one_of and none_of (for strings)");
+    return TALLY_OK;
+}
+
+/* Errors: TALLY_E_NO_MEMORY. */
+static enum tally_err put_licence_list(struct config *config, const struct config_texts *raw,
+                                       struct arena *arena, struct policy_licence_list *to)
+{
+    if (raw->location.line != 0 && raw->count == 0)
+        config_fault(config, raw->location,
+                     "the list must not be empty; omit it to accept every licence");
+    to->count = raw->count;
+    to->texts = policy_yaml_sorted(config, raw, field_text_valid,
+                                   "a licence may have at most 64 characters", arena);
+    return to->texts == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+}
+
+/* Errors: TALLY_E_NO_MEMORY. */
+static enum tally_err put_licences(struct config *config, const struct raw_licences *raw,
+                                   struct arena *arena, struct policy_clause *to)
+{
+    const enum tally_err err = put_licence_list(config, &raw->base, arena, &to->licences.base);
+
+    if (raw->base.location.line == 0 && raw->data.location.line == 0)
+        config_fault(config, raw->location, "a licences clause needs 'base', 'data' or both");
+    return err == TALLY_OK ? put_licence_list(config, &raw->data, arena, &to->licences.data)
+                           : err;
+}
+
+static void put_open(struct config *config, const struct raw_open *raw, bool negated,
+                     struct policy_clause *to)
+{
+    if (policy_yaml_given(&raw->incident) == policy_yaml_given(&raw->breakglass))
+        config_fault(config, raw->location,
+                     "the clause needs exactly one of 'incident: <severity>' and 'breakglass: "
+                     "unreviewed'");
+    to->open.severity = policy_yaml_word(POLICY_WORD_SEVERITY, &raw->incident, 0);
+    to->open.negated = negated;
+}
+
+/* Determine the clause's type. It is a fault unless exactly one is given. */
+static enum policy_clause_type type_of(struct config *config, const struct raw_clause *raw)
+{
+    const struct {
+        struct config_location location;
+        enum policy_clause_type type;
+    } kinds[] = {
+        {raw->actor_role.location, POLICY_CLAUSE_ACTOR_ROLE},
+        {raw->approvals.location, POLICY_CLAUSE_APPROVALS},
+        {raw->recipe.location, POLICY_CLAUSE_RECIPE},
+        {raw->evidence.location, POLICY_CLAUSE_EVIDENCE},
+        {raw->base_ok.location, POLICY_CLAUSE_BASE_OK},
+        {raw->data_ok.location, POLICY_CLAUSE_DATA_OK},
+        {raw->licences.location, POLICY_CLAUSE_LICENCES},
+        {raw->monitor.location, POLICY_CLAUSE_MONITOR},
+        {raw->field.location, POLICY_CLAUSE_FIELD},
+        {raw->delay.location, POLICY_CLAUSE_DELAY},
+        {raw->state.location, POLICY_CLAUSE_STATE},
+        {raw->not_state.location, POLICY_CLAUSE_STATE},
+        {raw->open.location, POLICY_CLAUSE_OPEN},
+        {raw->not_open.location, POLICY_CLAUSE_OPEN},
+        {raw->valid_for.location, POLICY_CLAUSE_VALID_FOR},
+    };
+    enum policy_clause_type type = 0;
+    struct config_location first = {0, 0};
+
+    for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
+        const struct config_location location = kinds[i].location;
+        const bool later = location.line > first.line ||
+                           (location.line == first.line && location.column > first.column);
+
+        if (location.line == 0) continue;
+        if (type != 0)
+            config_fault(
+                config, later ? location : first,
+                "this list entry contains a second clause; start a new entry with '-'");
+        if (type == 0 || !later) first = location;
+        type = kinds[i].type;
+    }
+    if (type == 0 && raw->location.line != 0)
+        config_fault(config, raw->location, "the clause is empty");
+    return type;
+}
+
+enum tally_err policy_yaml_clause(struct config *config, const struct config_maps *clauses,
+                                  uint32_t index, const struct policy_yaml_names *roles,
+                                  struct arena *arena, struct policy_clause *ret_clause,
+                                  struct config_location *ret_location)
+{
+    const struct raw_clause *raw = (const struct raw_clause *)clauses->items + index;
+
+    *ret_clause = (struct policy_clause){.type = type_of(config, raw)};
+    *ret_location = raw->location;
+    switch (ret_clause->type) {
+    case POLICY_CLAUSE_ACTOR_ROLE:
+        ret_clause->actor_roles = policy_yaml_bits(config, roles, &raw->actor_role);
+        return TALLY_OK;
+    case POLICY_CLAUSE_APPROVALS:
+        put_approvals(config, &raw->approvals, roles, &ret_clause->approvals);
+        return TALLY_OK;
+    case POLICY_CLAUSE_RECIPE:
+        put_recipe(config, &raw->recipe, roles, &ret_clause->recipe);
+        return TALLY_OK;
+    case POLICY_CLAUSE_EVIDENCE:
+        return put_evidence(config, &raw->evidence, roles, arena, &ret_clause->evidence);
+    case POLICY_CLAUSE_BASE_OK:
+        ret_clause->input_needed =
+            policy_yaml_given(&raw->base_ok) && strcmp(raw->base_ok.text, inputs[1]) == 0;
+        return TALLY_OK;
+    case POLICY_CLAUSE_DATA_OK:
+        ret_clause->input_needed =
+            policy_yaml_given(&raw->data_ok) && strcmp(raw->data_ok.text, inputs[1]) == 0;
+        return TALLY_OK;
+    case POLICY_CLAUSE_LICENCES:
+        return put_licences(config, &raw->licences, arena, ret_clause);
+    case POLICY_CLAUSE_MONITOR:
+        ret_clause->monitor.kind = (enum policy_monitoring)policy_yaml_word(
+            POLICY_WORD_MONITORING, &raw->monitor.kind, 0);
+        return metrics_yaml_thresholds(config, &raw->monitor.limits, false, arena,
+                                       &ret_clause->monitor.thresholds);
+    case POLICY_CLAUSE_FIELD:
+        return put_field(config, &raw->field, arena, &ret_clause->field);
+    case POLICY_CLAUSE_DELAY:
+        ret_clause->delay_ms = policy_yaml_span(config, &raw->delay);
+        return TALLY_OK;
+    case POLICY_CLAUSE_STATE:
+        ret_clause->state.negated = raw->not_state.location.line != 0;
+        ret_clause->state.states =
+            policy_yaml_words(config, POLICY_WORD_STATE,
+                              ret_clause->state.negated ? &raw->not_state : &raw->state);
+        return TALLY_OK;
+    case POLICY_CLAUSE_OPEN:
+        put_open(config, raw->not_open.location.line != 0 ? &raw->not_open : &raw->open,
+                 raw->not_open.location.line != 0, ret_clause);
+        return TALLY_OK;
+    case POLICY_CLAUSE_VALID_FOR:
+        ret_clause->valid_for_ms = policy_yaml_span(config, &raw->valid_for);
+        return TALLY_OK;
+    }
+    return TALLY_OK;
 }

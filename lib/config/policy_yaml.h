@@ -78,9 +78,6 @@ const char *const *policy_yaml_sorted(struct config *config, const struct config
                                       struct arena *arena);
 /* Return the number of an event type (policy_words.h), or POLICY_EVENTS_COUNT after a fault. */
 uint32_t policy_yaml_event(struct config *config, const struct config_text *text);
-/* The word of a NULL-terminated or counted list that is most like `text`, or NULL when none is
- * near. */
-const char *policy_yaml_like(const char *text, const char *const *words, uint32_t count);
 
 extern const struct config_table policy_yaml_clause_table;
 enum { POLICY_YAML_CLAUSE_SIZE = 1280 }; /* of one raw clause, at most */

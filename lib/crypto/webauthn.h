@@ -66,12 +66,36 @@ const char *webauthn_fault(const struct webauthn_assertion *assertion, struct by
 
 /* For an assertion that webauthn_fault() accepts, returns NULL if its client data has the form
  * that the ledger requires: JSON from feature level 5 on, and otherwise the fixed prefix
- * (crypto/client_data.h). Otherwise returns the reason, as a static string. */
+ * (crypto/webauthn.h). Otherwise returns the reason, as a static string. */
 const char *webauthn_form_fault(const struct webauthn_assertion *assertion, bool json);
 
 /* Writes the bytes that the authenticator signs into `buffer`, and returns them. The sizes must
  * be valid (asserted). */
 struct bytes webauthn_signed(const struct webauthn_assertion *assertion,
                              uint8_t buffer[WEBAUTHN_SIGNED_SIZE_MAX]);
+
+/* ---- client data ----------------------------------------------------------------------- */
+
+/* Parses the client data of a WebAuthn assertion, in its two forms.
+ *
+ * Feature level 4 requires a fixed prefix, and ignores what follows it. Later levels require
+ * strict JSON. Most browsers write data that has both forms, and both parsers then return the
+ * same members. Replicas must agree on every input, so the rules are part of the format
+ * (docs/reference/formats.md, "Passkeys"), and tools/console/verify/client_data.js has the
+ * same.
+ *
+ * Pure; thread-safe. Nothing is allocated, and results borrow from the input. */
+
+/* The contents of two JSON strings, with their escapes. Compare them with json_string_is(). */
+struct client_data {
+    struct bytes challenge, origin;
+};
+
+/* Returns whether the data begins with the prefix of an assertion from a top-level page. */
+bool client_data_parse_prefix(struct bytes data, struct client_data *ret_members);
+
+/* Returns NULL if the data is the JSON of an assertion from a top-level page. Otherwise returns
+ * the reason, as a static string. */
+const char *client_data_parse_json(struct bytes data, struct client_data *ret_members);
 
 #endif

@@ -4,20 +4,252 @@
 #include <event2/bufferevent.h>
 #include <event2/bufferevent_ssl.h>
 #include <event2/event.h>
+#include <event2/listener.h>
+#include <event2/util.h>
+#include <linux/filter.h>
+#include <netdb.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <poll.h>
+#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <sys/queue.h>
 #include <sys/socket.h>
 
 #include "base/assert.h"
 #include "base/os/clock.h"
 #include "http_server/allocated.h"
-#include "http_server/listener.h"
-#include "http_server/writer.h"
+#include "http_server/message.h"
+
+/* ---- listener -------------------------------------------------------------------------- */
+
+/* Accepts connections, and stops without resetting one that a client has opened.
+ *
+ * Only the server's thread uses a listener. */
+
+enum { HTTP_PEER_SIZE = 64 };
+
+struct event_base;
+struct http_listener;
+
+/* Receives a non-blocking socket, which it must close, and the client's IP address. */
+typedef void http_on_accept(void *context, int fd, const char *peer);
+
+enum { HANDSHAKE_MS = 50, TCP_FLAGS_OFFSET = 13, TCP_SYN = 0x02 };
+
+struct http_listener {
+    struct evconnlistener *socket;
+    http_on_accept *on_accept;
+    void *context;
+    uint64_t stopped_ms; /* 0: it has not stopped */
+};
+
+static void on_socket(struct evconnlistener *socket, evutil_socket_t fd,
+                      struct sockaddr *address, int size, void *argument)
+{
+    const struct http_listener *listener = argument;
+    char peer[HTTP_PEER_SIZE] = "";
+    const int yes = 1;
+
+    (void)socket;
+    (void)getnameinfo(address, (socklen_t)size, peer, sizeof peer, NULL, 0, NI_NUMERICHOST);
+    (void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof yes);
+    listener->on_accept(listener->context, fd, peer);
+}
+
+/* The socket stays readable while the process is out of file descriptors. */
+static void on_error(struct evconnlistener *socket, void *argument)
+{
+    (void)argument;
+    (void)evconnlistener_disable(socket);
+}
+
+/* Take ownership of the listening socket `fd`. */
+static struct http_listener *http_listener_open(struct event_base *base, int fd,
+                                                http_on_accept *on_accept, void *context)
+{
+    struct http_listener *listener = allocated(malloc(sizeof *listener));
+
+    *listener = (struct http_listener){.on_accept = on_accept, .context = context};
+    listener->socket = allocated(evconnlistener_new(
+        base, on_socket, listener, LEV_OPT_CLOSE_ON_EXEC | LEV_OPT_CLOSE_ON_FREE, 0, fd));
+    evconnlistener_set_error_cb(listener->socket, on_error);
+    return listener;
+}
+
+/* Close the socket and free the listener. NULL is accepted. */
+static void http_listener_close(struct http_listener *listener)
+{
+    if (listener != NULL) evconnlistener_free(listener->socket);
+    free(listener);
+}
+
+/* Pause or resume. A failure of accept() pauses the listener too. */
+static void http_listener_enable(struct http_listener *listener, bool enabled)
+{
+    (void)(enabled ? evconnlistener_enable : evconnlistener_disable)(listener->socket);
+}
+
+/* Ignore new clients, but still accept those that have begun to connect.
+ *
+ * Closing the socket resets the connections in its queue, and a proxy does not repeat a POST
+ * that it has sent on one. A filter therefore drops SYN packets while the queue empties. Their
+ * clients try again after a second and are refused, which a proxy can act on. */
+static void http_listener_stop(struct http_listener *listener)
+{
+    struct sock_filter code[] = {
+        BPF_STMT(BPF_LD | BPF_B | BPF_ABS, TCP_FLAGS_OFFSET),
+        BPF_JUMP(BPF_JMP | BPF_JSET | BPF_K, TCP_SYN, 0, 1),
+        BPF_STMT(BPF_RET | BPF_K, 0),
+        BPF_STMT(BPF_RET | BPF_K, UINT32_MAX),
+    };
+    const struct sock_fprog filter = {sizeof code / sizeof code[0], code};
+
+    (void)setsockopt(evconnlistener_get_fd(listener->socket), SOL_SOCKET, SO_ATTACH_FILTER,
+                     &filter, sizeof filter);
+    listener->stopped_ms = clock_monotonic_ms();
+}
+
+/* Return whether it has stopped and accepted these clients, so that it can be closed. */
+static bool http_listener_drained(const struct http_listener *listener)
+{
+    struct pollfd queue = {.fd = evconnlistener_get_fd(listener->socket), .events = POLLIN};
+
+    return listener->stopped_ms != 0 &&
+           clock_monotonic_ms() >= listener->stopped_ms + HANDSHAKE_MS &&
+           poll(&queue, 1, 0) == 0;
+}
+
+/* ---- writer ---------------------------------------------------------------------------- */
+
+/* Writes a response, with the headers that every response has, to a buffer. */
+
+#define HTTP_RESPONSE_START "HTTP/1.1 "
+
+struct evbuffer;
+
+struct http_framing {
+    bool head_only; /* omit the body */
+    bool last;      /* the connection closes afterwards */
+    size_t started; /* the bytes of HTTP_RESPONSE_START that were sent already */
+};
+
+/* Only the server's own files may run or load, and other sites may not embed or read its
+ * responses. */
+static const char security_headers[] =
+    "Content-Security-Policy: "
+    "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; "
+    "img-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'\r\n"
+    "Cross-Origin-Resource-Policy: same-origin\r\n"
+    "Cross-Origin-Opener-Policy: same-origin\r\n"
+    "X-Content-Type-Options: nosniff\r\n"
+    "Referrer-Policy: no-referrer\r\n";
+
+/* Clients act on the number, so a rare status gets only the name of its class. */
+static const char *reason_of(unsigned status)
+{
+    static const struct {
+        unsigned status;
+        const char *text;
+    } reasons[] = {{200, "OK"},
+                   {304, "Not Modified"},
+                   {400, "Bad Request"},
+                   {401, "Unauthorized"},
+                   {403, "Forbidden"},
+                   {404, "Not Found"},
+                   {405, "Method Not Allowed"},
+                   {409, "Conflict"},
+                   {410, "Gone"},
+                   {413, "Request Entity Too Large"},
+                   {415, "Unsupported Media Type"},
+                   {500, "Internal Server Error"},
+                   {502, "Bad Gateway"},
+                   {503, "Service Unavailable"}};
+
+    for (size_t i = 0; i < sizeof reasons / sizeof reasons[0]; i++)
+        if (reasons[i].status == status) return reasons[i].text;
+    if (status < 400) return status < 300 ? "Success" : "Redirection";
+    return status < 500 ? "Client Error" : "Server Error";
+}
+
+static void free_body(const void *data, size_t size, void *body)
+{
+    (void)data;
+    (void)size;
+    free(body);
+}
+
+/* Moves the body or the file to `to`. Returns false if the response has neither. */
+static bool move_body(struct evbuffer *to, struct http_response *response)
+{
+    if (response->size == 0) return response->has_file || response->body != NULL;
+    if (!response->has_file) {
+        if (response->body == NULL || evbuffer_add_reference(to, response->body, response->size,
+                                                             free_body, response->body) != 0)
+            return false;
+        response->body = NULL;
+        return true;
+    }
+    struct evbuffer_file_segment *segment =
+        evbuffer_file_segment_new(response->file, 0, (ev_off_t)response->size,
+                                  EVBUF_FS_CLOSE_ON_FREE | EVBUF_FS_DISABLE_SENDFILE);
+    if (segment == NULL) return false;
+    response->has_file = false;
+    /* A failed call releases the segment itself. */
+    if (evbuffer_add_file_segment(to, segment, 0, -1) != 0) return false;
+    evbuffer_file_segment_free(segment);
+    return true;
+}
+
+static void put_header(struct evbuffer *to, const char *name, const char *value)
+{
+    ALLOCATED(evbuffer_add_printf(to, "%s: %s\r\n", name, value) > 0);
+}
+
+/* Append the response to `to`, and take ownership of its body or file. Afterwards its `status`
+ * and `size` describe what was written. */
+static void http_write_response(struct evbuffer *to, struct http_response *response,
+                                struct http_framing framing)
+{
+    struct evbuffer *body = allocated(evbuffer_new());
+    char date[sizeof "Thu, 01 Jan 1970 00:00:00 GMT"];
+    bool cached = false;
+
+    if (!move_body(body, response)) {
+        http_response_free(response);
+        *response = (struct http_response){.status = 500};
+    }
+    http_response_free(response);
+    const bool empty = response->status == 204 || response->status == 304;
+    ALLOCATED(evbuffer_add_printf(to, "%s%u %s\r\n%s", &HTTP_RESPONSE_START[framing.started],
+                                  response->status, reason_of(response->status),
+                                  security_headers) > 0);
+    for (const char *name = response->extra; name < response->extra + response->extra_size;) {
+        const char *value = name + strlen(name) + 1;
+
+        put_header(to, name, value);
+        cached = cached || strcasecmp(name, "Cache-Control") == 0;
+        name = value + strlen(value) + 1;
+    }
+    if (!cached) put_header(to, "Cache-Control", "no-store");
+    put_header(to, "Content-Type", response->type == NULL ? "text/plain" : response->type);
+    if (!empty)
+        ALLOCATED(evbuffer_add_printf(to, "Content-Length: %zu\r\n", response->size) > 0);
+    (void)evutil_date_rfc1123(date, sizeof date, NULL);
+    put_header(to, "Date", date);
+    put_header(to, "Connection", framing.last ? "close" : "keep-alive");
+    if (empty || framing.head_only) response->size = 0;
+    ALLOCATED(evbuffer_add(to, "\r\n", 2) == 0 &&
+              (response->size == 0 || evbuffer_add_buffer(to, body) == 0));
+    evbuffer_free(body);
+}
+
+/* ---- connections ----------------------------------------------------------------------- */
 
 enum {
     LINGER_MS = 2000,

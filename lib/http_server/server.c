@@ -2,14 +2,17 @@
 
 #include <errno.h>
 #include <event2/event.h>
+#include <pthread.h>
 #include <signal.h>
 #include <stdatomic.h>
+#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/eventfd.h>
 #include <sys/queue.h>
 #include <sys/resource.h>
+#include <tally/err.h>
 #include <unistd.h>
 
 #include "base/assert.h"
@@ -19,7 +22,118 @@
 #include "http_server/allocated.h"
 #include "http_server/connections.h"
 #include "http_server/site.h"
-#include "http_server/workers.h"
+
+/* ---- workers --------------------------------------------------------------------------- */
+
+/* A pool of threads that run tasks in order. A task can be withdrawn until it starts.
+ *
+ * The functions are called by one thread, which is not a worker. */
+
+struct http_workers;
+
+/* The caller zeroes it and embeds it in its own data. Only the pool uses the fields. */
+struct http_task {
+    bool queued;
+    TAILQ_ENTRY(http_task) link;
+};
+
+/* `worker` is the number of the thread, from 0. */
+typedef void http_run_task(struct http_task *task, unsigned worker);
+
+TAILQ_HEAD(task_list, http_task);
+
+struct http_workers {
+    http_run_task *run;
+    _Atomic unsigned started;
+    unsigned count;
+
+    pthread_mutex_t lock; /* protects `tasks`, their fields and `closed` */
+    pthread_cond_t changed;
+    struct task_list tasks;
+    bool closed;
+    pthread_t threads[];
+};
+
+/* Returns NULL when the worker must end. */
+static struct http_task *take(struct http_workers *workers)
+{
+    (void)pthread_mutex_lock(&workers->lock);
+    while (TAILQ_EMPTY(&workers->tasks) && !workers->closed)
+        (void)pthread_cond_wait(&workers->changed, &workers->lock);
+    struct http_task *task = TAILQ_FIRST(&workers->tasks);
+    if (task != NULL) {
+        TAILQ_REMOVE(&workers->tasks, task, link);
+        task->queued = false;
+    }
+    (void)pthread_mutex_unlock(&workers->lock);
+    return task;
+}
+
+static void *workers_work(void *argument)
+{
+    struct http_workers *workers = argument;
+    const unsigned number = workers->started++;
+    struct http_task *task;
+
+    while ((task = take(workers)) != NULL) workers->run(task, number);
+    return NULL;
+}
+
+static void http_workers_close(struct http_workers *workers);
+
+/* Start `count` threads. Errors: TALLY_E_NO_MEMORY. */
+static enum tally_err http_workers_open(unsigned count, http_run_task *run,
+                                        struct http_workers **ret_workers)
+{
+    struct http_workers *workers = malloc(sizeof *workers + count * sizeof workers->threads[0]);
+
+    if (workers == NULL) return TALLY_E_NO_MEMORY;
+    *workers = (struct http_workers){
+        .run = run, .lock = PTHREAD_MUTEX_INITIALIZER, .changed = PTHREAD_COND_INITIALIZER};
+    TAILQ_INIT(&workers->tasks);
+    for (; workers->count < count; workers->count++)
+        if (pthread_create(&workers->threads[workers->count], NULL, workers_work, workers) !=
+            0) {
+            http_workers_close(workers);
+            return TALLY_E_NO_MEMORY;
+        }
+    *ret_workers = workers;
+    return TALLY_OK;
+}
+
+/* Wait until all tasks have run, and free the pool. NULL is accepted. */
+static void http_workers_close(struct http_workers *workers)
+{
+    if (workers == NULL) return;
+    (void)pthread_mutex_lock(&workers->lock);
+    workers->closed = true;
+    (void)pthread_mutex_unlock(&workers->lock);
+    (void)pthread_cond_broadcast(&workers->changed);
+    for (unsigned i = 0; i < workers->count; i++) (void)pthread_join(workers->threads[i], NULL);
+    free(workers);
+}
+
+static void http_workers_add(struct http_workers *workers, struct http_task *task)
+{
+    (void)pthread_mutex_lock(&workers->lock);
+    TAILQ_INSERT_TAIL(&workers->tasks, task, link);
+    task->queued = true;
+    (void)pthread_mutex_unlock(&workers->lock);
+    (void)pthread_cond_signal(&workers->changed);
+}
+
+/* Return true if the task was waiting, and so will not run. */
+static bool http_workers_withdraw(struct http_workers *workers, struct http_task *task)
+{
+    (void)pthread_mutex_lock(&workers->lock);
+    const bool queued = task->queued;
+    if (queued) TAILQ_REMOVE(&workers->tasks, task, link);
+    task->queued = false;
+    (void)pthread_mutex_unlock(&workers->lock);
+    return queued;
+}
+
+/* ---- server ---------------------------------------------------------------------------- */
 
 enum { LINE_SIZE = 512, STATUS_LEFT = 499, STOP_CHECK_MS = 20, HANDLER_GRACE_MS = 2000 };
 

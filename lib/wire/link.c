@@ -6,13 +6,226 @@
  *   starting therefore both happen under the lock, after a check of `over`.
  * - Two flows can be in progress: receiving, and sending queued data. The one that ends last
  *   reports that the link is down. */
+#include "wire/link.h"
+
 #include <arpa/inet.h>
+#include <nng/nng.h>
+#include <pthread.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/os/clock.h"
-#include "wire/link_internal.h"
+#include "wire/byte_buffer.h"
+#include "wire/tls/session.h"
+#include "wire/wire.h"
+
+/* State shared by the files that implement a link.
+ *   link.c         socket I/O and event callbacks
+ *   link_format.c  TLS, the greeting and message framing */
+
+enum {
+    LINK_HEAD_SIZE = 8 + 4, /* a message's size and number */
+    LINK_READ_SIZE = 32 * 1024,
+};
+
+struct link {
+    atomic_uint holders;
+    struct link_config config;
+    nng_stream *stream;
+    uint64_t source; /* see link_source() */
+    void *attached;
+    void (*release_attached)(void *data);
+    nng_aio *receiving, *sending, *trying;
+    nng_aio *receiving_apart; /* used by the dedicated thread */
+    bool apart;               /* that thread exists; receiving side only */
+
+    pthread_mutex_t lock; /* guards all fields below */
+    unsigned flows;
+    bool secure, up, over;
+    char why[WIRE_REASON_SIZE];
+    struct tls_session *tls; /* NULL: none */
+    /* receiving */
+    size_t read_size;      /* bytes returned by the last read */
+    struct bytes received; /* the unconsumed part; with TLS, the session tracks it */
+    uint8_t head[LINK_HEAD_SIZE];
+    size_t head_size;
+    struct buffer *message;
+    size_t message_size; /* bytes of `message` received so far */
+    /* sending */
+    struct byte_buffer waiting, leaving;
+    size_t left; /* bytes of `leaving` already sent */
+    bool late;   /* an asynchronous send is in progress */
+
+    uint8_t bytes[LINK_READ_SIZE]; /* received */
+};
+
+/* The caller of the functions below holds the lock. */
+
+enum link_event { LINK_NOTHING, LINK_GREETED, LINK_MESSAGE };
+
+/* ---- format ---------------------------------------------------------------------------- */
+
+/* The greeting and message framing; see docs/reference/client-protocol.md. */
+
+enum {
+    GREETING_SIZE = 8,
+    SIZE_SIZE = 8, /* the length prefix; the length includes the number */
+    HEAD_SIZE = LINK_HEAD_SIZE,
+    RECORD_SIZE = 16 * 1024, /* the largest TLS record */
+};
+
+/* This bit marks the last request number before the message body. */
+#define NUMBER_BIT UINT32_C(0x80000000)
+
+static void link_is_over(struct link *link, const char *why);
+
+static void put(struct link *link, const uint8_t *data, size_t size)
+{
+    if (link->tls == NULL)
+        byte_buffer_put(&link->waiting, data, size);
+    else if (size > 0 && !tls_session_write(link->tls, data, size))
+        link_is_over(link, tls_session_why(link->tls));
+}
+
+static void greeting_of(bool dialed, uint8_t ret_greeting[GREETING_SIZE])
+{
+    const uint8_t greeting[GREETING_SIZE] = {0, 'S', 'P', 0, 0, dialed ? 0x30 : 0x31, 0, 0};
+
+    memcpy(ret_greeting, greeting, sizeof greeting);
+}
+
+static void link_flush(struct link *link);
+
+/* Advance the TLS handshake. Returns true once it is complete and the greeting is queued. */
+static bool link_shake(struct link *link)
+{
+    uint8_t greeting[GREETING_SIZE];
+
+    if (link->secure) return true;
+    if (link->tls != NULL) {
+        const enum tls_progress progress = tls_session_shake(link->tls);
+
+        if (progress == TLS_OVER) {
+            link_flush(link); /* send the alert to the other side */
+            link_is_over(link, tls_session_why(link->tls));
+        }
+        if (progress != TLS_GOES_ON) return false;
+    }
+    link->secure = true;
+    greeting_of(link->config.dialed, greeting);
+    put(link, greeting, sizeof greeting);
+    return true;
+}
+
+/* Copy up to `size` received bytes to `to`, and return how many were copied. */
+static size_t take(struct link *link, uint8_t *to, size_t size)
+{
+    size_t done = 0;
+
+    if (link->tls == NULL) {
+        done = size < link->received.size ? size : link->received.size;
+        if (done == 0) return 0;
+        memcpy(to, link->received.data, done);
+        link->received = bytes_of(link->received.data + done, link->received.size - done);
+        return done;
+    }
+    while (done < size && !link->over) {
+        size_t more = 0;
+        const enum tls_progress progress =
+            tls_session_read(link->tls, to + done, size - done, &more);
+
+        if (progress == TLS_OVER) link_is_over(link, tls_session_why(link->tls));
+        if (progress != TLS_GOES_ON) break;
+        done += more;
+    }
+    return done;
+}
+
+/* Return true once `size` bytes of the header have arrived. */
+static bool take_head(struct link *link, size_t size)
+{
+    if (link->head_size < size)
+        link->head_size += take(link, link->head + link->head_size, size - link->head_size);
+    return link->head_size >= size;
+}
+
+/* Parse the header and allocate the message. Returns true once the body can be read. */
+static bool begin_message(struct link *link)
+{
+    struct bytes_reader reader = bytes_reader(link->head, sizeof link->head);
+
+    if (link->message != NULL) return true;
+    if (!take_head(link, SIZE_SIZE)) return false;
+    const uint64_t size = bytes_get_u64(&reader);
+    if (size < HEAD_SIZE - SIZE_SIZE ||
+        size - (HEAD_SIZE - SIZE_SIZE) > link->config.message_max) {
+        link_is_over(link, "the other side sent a message with an invalid size");
+        return false;
+    }
+    if (!take_head(link, HEAD_SIZE)) return false;
+    if ((bytes_get_u32(&reader) & NUMBER_BIT) == 0) {
+        link_is_over(link, "the other side sent a message without a request number");
+        return false;
+    }
+    link->message = buffer_new((size_t)size - (HEAD_SIZE - SIZE_SIZE));
+    link->message_size = 0;
+    if (link->message == NULL) link_is_over(link, "out of memory");
+    return link->message != NULL;
+}
+
+/* Parse the next event from the received bytes. LINK_NOTHING means that more are needed. */
+static enum link_event link_next_event(struct link *link, uint32_t *ret_number,
+                                       struct buffer **ret_message)
+{
+    struct bytes_reader number = bytes_reader(link->head + SIZE_SIZE, HEAD_SIZE - SIZE_SIZE);
+    uint8_t greeting[GREETING_SIZE];
+
+    if (link->over || !link_shake(link)) return LINK_NOTHING;
+    if (!link->up) {
+        if (!take_head(link, GREETING_SIZE)) return LINK_NOTHING;
+        greeting_of(!link->config.dialed, greeting);
+        link->up = memcmp(link->head, greeting, sizeof greeting) == 0;
+        link->head_size = 0;
+        if (!link->up) link_is_over(link, "the other side uses a different protocol");
+        return link->up ? LINK_GREETED : LINK_NOTHING;
+    }
+    if (!begin_message(link)) return LINK_NOTHING;
+    link->message_size += take(link, link->message->data + link->message_size,
+                               link->message->size - link->message_size);
+    if (link->message_size < link->message->size) return LINK_NOTHING;
+    *ret_number = bytes_get_u32(&number) & ~NUMBER_BIT;
+    *ret_message = link->message;
+    link->message = NULL;
+    link->head_size = 0;
+    return LINK_MESSAGE;
+}
+
+/* Record that `size` bytes were received into link->bytes. */
+static void link_take(struct link *link, size_t size)
+{
+    link->read_size = size;
+    link->received = bytes_of(link->bytes, size);
+    if (link->tls != NULL) tls_session_take(link->tls, link->received);
+}
+
+/* Frame a message and queue it for sending. */
+static void link_put_message(struct link *link, uint32_t number, struct bytes message)
+{
+    uint8_t first[RECORD_SIZE]; /* the header shares a TLS record with the body */
+    struct bytes_writer writer = bytes_writer(first, sizeof first);
+    const size_t capacity = sizeof first - HEAD_SIZE;
+    const size_t part = message.size < capacity ? message.size : capacity;
+
+    bytes_put_u64(&writer, HEAD_SIZE - SIZE_SIZE + message.size);
+    bytes_put_u32(&writer, number | NUMBER_BIT);
+    bytes_put(&writer, message.data, part);
+    put(link, first, writer.at);
+    put(link, message.data + part, message.size - part);
+}
+
+/* ---- link ------------------------------------------------------------------------------ */
 
 enum { READS_MAX = 64 }; /* consecutive reads before other links get the thread */
 
@@ -44,7 +257,8 @@ static int try(struct link *link, void (*operation)(nng_stream *, nng_aio *), ui
     return *ret_done > 0 ? 0 : nng_aio_result(link->trying);
 }
 
-void link_is_over(struct link *link, const char *why)
+/* Mark the link as closed, and stop all I/O. */
+static void link_is_over(struct link *link, const char *why)
 {
     if (link->over) return;
     link->over = true;
@@ -52,7 +266,8 @@ void link_is_over(struct link *link, const char *why)
     nng_stream_close(link->stream);
 }
 
-void link_flush(struct link *link)
+/* Send queued bytes until the kernel accepts no more. */
+static void link_flush(struct link *link)
 {
     while (!link->late && !link->over) {
         size_t done = 0;

@@ -11,7 +11,7 @@
 #include <tally/err.h>
 
 #include "base/bytes.h"
-#include "config/node_config_readers.h"
+#include "config/node_config.h"
 #include "crypto/x509/expiry.h"
 
 struct reader_rule {

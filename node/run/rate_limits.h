@@ -2,7 +2,7 @@
 #ifndef RUN_RATE_LIMITS_H
 #define RUN_RATE_LIMITS_H
 
-#include "config/node_config_rates.h"
+#include "config/node_config.h"
 #include "core/rates.h"
 
 /* The result borrows `overrides`, which the function fills, and the names in `rates`. */

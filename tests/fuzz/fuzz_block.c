@@ -6,7 +6,7 @@
 
 #include "base/assert.h"
 #include "base/text/json_scan.h"
-#include "crypto/client_data.h"
+#include "crypto/webauthn.h"
 #include "formats/record/batch.h"
 #include "formats/record/block.h"
 #include "formats/record/record.h"

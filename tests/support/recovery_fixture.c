@@ -10,7 +10,7 @@
 #include "formats/record/batch.h"
 #include "formats/record/genesis.h"
 #include "formats/record/record.h"
-#include "formats/record/recovery_event.h"
+#include "formats/record/recovered_genesis.h"
 
 static struct proof_extra sign(struct bytes encoded, uint64_t index,
                                const struct sign_key *keys, uint32_t keys_count,

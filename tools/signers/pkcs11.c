@@ -15,7 +15,7 @@
 #include "base/text/inert.h"
 #include "crypto/hash.h"
 #include "crypto/keys/passphrase.h"
-#include "crypto/keys/signer_program.h"
+#include "crypto/keys/signer.h"
 #include "crypto/secret.h"
 
 enum { SLOTS_MAX = 1024, ATTRIBUTES_MAX = 8, VALUE_SIZE_MAX = 256, EXIT_USAGE = 64 };

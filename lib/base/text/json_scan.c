@@ -1,4 +1,4 @@
-/* crypto/client_data.c decides with this scanner which passkey signatures are valid. Without
+/* crypto/webauthn.c decides with this scanner which passkey signatures are valid. Without
  * `python`, it must therefore keep accepting exactly the same texts. */
 #include "base/text/json_scan.h"
 

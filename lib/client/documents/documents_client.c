@@ -10,7 +10,7 @@
 #include "crypto/hash.h"
 #include "crypto/keys/keyfile.h"
 #include "crypto/secret.h"
-#include "formats/note/trust_documents.h"
+#include "formats/note/trust_edit.h"
 
 /* Copies a variable without the quotes and spaces that a file of variables can leave. Returns
  * NULL if it is empty. */

@@ -8,7 +8,7 @@
 #include "client/gate/contradiction.h"
 #include "client/gate/witnessed.h"
 #include "formats/event/level.h"
-#include "formats/receipt/trust_memo.h"
+#include "formats/receipt/trust_chain.h"
 #include "governance/eligibility/mismatch.h"
 
 enum {

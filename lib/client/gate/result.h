@@ -8,7 +8,7 @@
 
 #include "base/arena.h"
 #include "base/bytes.h"
-#include "formats/receipt/trust_memo.h"
+#include "formats/receipt/trust_chain.h"
 
 enum {
     /* The maximum age of a proof that a server has just returned. It covers the tolerated clock

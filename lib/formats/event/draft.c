@@ -11,7 +11,6 @@
 #include "formats/event/event_types.h"
 #include "formats/event/json/event_describe.h"
 #include "formats/event/json/event_json.h"
-#include "formats/event/json/message_json.h"
 
 enum tally_err draft_parse(struct bytes text, struct json_t **ret_draft,
                            struct tally_diag *diag)

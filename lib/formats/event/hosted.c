@@ -1,10 +1,451 @@
 #include "formats/event/hosted.h"
 
+#include <stdbool.h>
+#include <stddef.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "crypto/hash.h"
-#include "formats/event/hosted_forms.h"
+
+/* ---- forms ----------------------------------------------------------------------------- */
+
+/* Knows how each provider spells the identifiers of its models, for hosted.c.
+ *
+ * Nothing here depends on the locale. Pure; thread-safe. */
+
+enum { HOSTED_TEXT_SIZE = 512, HOSTED_PROVIDER_SIZE = 33 }; /* with the NUL */
+
+/* The names are without the provider. See struct hosted for their meaning. */
+struct hosted_form {
+    char provider[HOSTED_PROVIDER_SIZE];
+    char id[HOSTED_TEXT_SIZE];
+    char model[HOSTED_TEXT_SIZE]; /* gives the weight digest, in lower case; "": `id` does */
+    char wider[HOSTED_TEXT_SIZE]; /* or "" */
+    const char *movable;
+};
+
+#define DIGITS  "0123456789"
+#define LETTERS "abcdefghijklmnopqrstuvwxyz"
+
+enum { PARTS_MAX = 12 };
+
+static const char alias[] = "it has no date or version, so the provider can point it to "
+                            "another model";
+
+/* ---- text ---- */
+
+/* Turns A-Z into a-z. */
+static void hosted_lower(char *text, size_t size)
+{
+    for (size_t i = 0; i < size; i++)
+        if (text[i] >= 'A' && text[i] <= 'Z') text[i] = (char)(text[i] - 'A' + 'a');
+}
+
+static void copy(char to[HOSTED_TEXT_SIZE], const char *from)
+{
+    memmove(to, from, strlen(from) + 1);
+}
+
+/* `prefix` is in lower case and matches either case. '#' in it matches any digit. */
+static bool begins(const char *text, const char *prefix)
+{
+    for (; *prefix != '\0'; text++, prefix++) {
+        char c = *text;
+
+        hosted_lower(&c, 1);
+        if (*prefix == '#' ? c < '0' || c > '9' : c != *prefix) return false;
+    }
+    return true;
+}
+
+static char *find(char *text, const char *pattern)
+{
+    for (; *text != '\0'; text++)
+        if (begins(text, pattern)) return text;
+    return NULL;
+}
+
+static bool drop(char *text, const char *prefix)
+{
+    if (!begins(text, prefix)) return false;
+    copy(text, text + strlen(prefix));
+    return true;
+}
+
+static bool only(const char *text, const char *characters)
+{
+    return text[0] != '\0' && text[strspn(text, characters)] == '\0';
+}
+
+static bool is(const char *text, const char *word)
+{
+    return strcmp(text, word) == 0;
+}
+
+/* A path, split at its slashes. The parts after the last one are "". */
+struct path {
+    char text[HOSTED_TEXT_SIZE];
+    const char *parts[PARTS_MAX];
+    size_t count;
+};
+
+static void split(const char *text, struct path *path)
+{
+    char *at = path->text;
+
+    copy(path->text, text);
+    path->count = 0;
+    for (size_t i = 0; i < PARTS_MAX; i++) {
+        path->parts[i] = at == NULL ? "" : at;
+        if (at == NULL) continue;
+        path->count++;
+        at = strchr(at, '/');
+        if (at != NULL) *at++ = '\0';
+    }
+}
+
+/* ---- OpenAI ---- */
+
+/* A checkpoint has other weights than the finished model, but it comes from the same job. */
+static void note_checkpoint(struct hosted_form *form, const char *model)
+{
+    copy(form->wider, model);
+    char *step = find(form->wider, ":ckpt-step-");
+
+    *(step != NULL ? step : form->wider) = '\0';
+}
+
+static const char *read_openai(struct hosted_form *form)
+{
+    char *id = form->id;
+
+    (void)drop(id, "responses/");
+    if (begins(id, "ftjob-") || begins(id, "ftckpt_"))
+        return "it names a job or its record; give the model, as openai:ft:BASE:ORG:SUFFIX:ID";
+    if (!begins(id, "ft:")) {
+        const bool tuned = find(id, ":ft-") != NULL;
+
+        if (!tuned) hosted_lower(id, strlen(id));
+        if (!tuned && find(id, "-####") == NULL) form->movable = alias;
+        return NULL;
+    }
+    const size_t base_end = strlen("ft:") + strcspn(id + strlen("ft:"), ":");
+
+    if (id[base_end] == '\0' || strchr(id + base_end + 1, ':') == NULL ||
+        id[strlen(id) - 1] == ':')
+        return "give the whole name of the fine-tuned model, as openai:ft:BASE:ORG:SUFFIX:ID";
+    hosted_lower(id, base_end);
+    copy(form->model, id);
+    char *date = find(form->model, "-####");
+
+    if (date != NULL && date < form->model + base_end) copy(date, id + base_end);
+    note_checkpoint(form, form->model);
+    return NULL;
+}
+
+/* ---- Azure OpenAI ---- */
+
+/* Reduces the URL or the resource id of a deployment to RESOURCE/DEPLOYMENT. */
+static void shorten_azure(char *id)
+{
+    struct path path = {0};
+
+    id[strcspn(id, "?")] = '\0';
+    split(id, &path);
+    const char *const *part = path.parts;
+
+    if (is(part[0], "https:") && is(part[3], "openai") && is(part[4], "deployments") &&
+        (strstr(part[2], ".openai.azure.") != NULL ||
+         strstr(part[2], ".cognitiveservices.azure.") != NULL ||
+         strstr(part[2], ".services.ai.azure.") != NULL))
+        (void)snprintf(id, HOSTED_TEXT_SIZE, "%.*s/%s", (int)strcspn(part[2], "."), part[2],
+                       part[5]);
+    else if (path.count == 11 && is(part[1], "subscriptions") && is(part[7], "accounts") &&
+             is(part[9], "deployments"))
+        (void)snprintf(id, HOSTED_TEXT_SIZE, "%s/%s", part[8], part[10]);
+}
+
+static const char *read_azure(struct hosted_form *form)
+{
+    char *id = form->id;
+    struct path path = {0};
+
+    hosted_lower(id, strlen(id));
+    (void)drop(id, "responses/");
+    (void)(drop(id, "o_series/") || drop(id, "gpt5_series/"));
+    shorten_azure(id);
+    split(id, &path);
+    if (path.count > 2 || !only(path.parts[path.count - 1], LETTERS DIGITS "._:-") ||
+        (path.count == 2 && !only(path.parts[0], LETTERS DIGITS "-")))
+        return "give a deployment as azure:RESOURCE/DEPLOYMENT, or the name of a fine-tuned "
+               "model as azure:BASE.ft-ID";
+    if (path.count == 2) {
+        copy(form->wider, path.parts[1]);
+        form->movable = "it names a deployment, which its owner or an automatic update can "
+                        "point to another model";
+    } else if (strstr(id, ".ft-") != NULL) {
+        note_checkpoint(form, id);
+    } else {
+        form->movable = "it names a deployment, which can be pointed to another model, and "
+                        "not its resource, so it matches that name in every resource";
+    }
+    return NULL;
+}
+
+/* ---- Bedrock ---- */
+
+/* A cross-region profile and a context window, as in us.MAKER.MODEL-v1:0:200k, select how the
+ * same model is served. */
+static void note_foundation_model(struct hosted_form *form)
+{
+    char *model = form->model;
+    const size_t first = strcspn(form->id, ".");
+
+    copy(model, form->id);
+    if (strchr(model + first + 1, '.') != NULL &&
+        (first == 2 || begins(model, "apac.") || begins(model, "global.") ||
+         begins(model, "us-gov.")))
+        copy(model, model + first + 1);
+    char *last = strrchr(model, ':');
+
+    if (last != NULL && last[1] != '\0' && is(last + 1 + strspn(last + 1, DIGITS), "k"))
+        *last = '\0';
+    if (find(model, "-v#") == NULL && find(model, ":#") == NULL) form->movable = alias;
+}
+
+/* Removes a region, such as us-east-1, and the slash after it. */
+static bool drop_region(char *id)
+{
+    const size_t size = strspn(id, LETTERS DIGITS "-");
+
+    if (size < 4 || id[2] != '-' || !begins(id + size - 2, "-#/")) return false;
+    copy(id, id + size + 1);
+    return true;
+}
+
+/* Removes a prefix with which LiteLLM selects an API or a request format for the same model. */
+static bool drop_route(char *id)
+{
+    static const char *const routes[] = {
+        "converse/",  "converse_like/", "invoke/", "async_invoke/", "chat_completions/",
+        "responses/", "mantle/",        "openai/", "nova/",         "nova-2/",
+        "llama/",     "deepseek_r1/",   "qwen2/",  "qwen3/",        "moonshot/",
+        "stability/"};
+
+    for (size_t i = 0; i < sizeof routes / sizeof routes[0]; i++)
+        if (drop(id, routes[i])) return true;
+    return false;
+}
+
+static const char *read_bedrock(struct hosted_form *form)
+{
+    static const char usage[] = "give a model id, such as bedrock:amazon.nova-pro-v1:0, or the "
+                                "whole ARN of a custom, imported or provisioned model";
+    char *id = form->id, *arn = find(id, "/arn:"), *resource = id;
+
+    if (arn != NULL) copy(id, arn + 1);
+    while (drop_route(id) || drop_region(id)) continue;
+    if (strchr(id, '%') != NULL) return "give it without percent-encoding";
+    if (begins(id, "arn:")) {
+        for (int i = 0; i < 5; i++) {
+            resource = strchr(resource, ':');
+            if (resource == NULL) return usage;
+            resource++;
+        }
+        const size_t kind = strcspn(resource, "/");
+
+        if (resource[kind] == '\0' || id[strlen(id) - 1] == '/') return usage;
+        hosted_lower(id, (size_t)(resource - id) + kind);
+        if (!begins(resource, "foundation-model/") && !begins(resource, "inference-profile/")) {
+            if (!begins(resource, "custom-model/") && !begins(resource, "imported-model/"))
+                form->movable = "it names a resource that serves a model, and its owner may be "
+                                "able to point it to another one";
+            return NULL;
+        }
+        copy(id, resource + kind + 1);
+    }
+    hosted_lower(id, strlen(id));
+    if (!only(id, LETTERS DIGITS ".:-") || strchr(id, '.') == NULL) return usage;
+    note_foundation_model(form);
+    return NULL;
+}
+
+/* ---- Vertex AI ---- */
+
+static const char vertex_usage[] =
+    "give a publisher's model, such as vertex:gemini-2.0-flash-001, or a whole resource name, "
+    "as vertex:projects/NUMBER/locations/LOCATION/endpoints/ID";
+
+/* A project has a number and a name, and only Google knows which belong together. A numeric id
+ * identifies the resource well enough for findings without either. */
+static const char *read_vertex_resource(struct hosted_form *form, const struct path *path)
+{
+    const char *const *part = path->parts;
+    const char *name = part[5], *version = name + strcspn(name, "@");
+    const bool is_model = is(part[4], "models");
+
+    if (path->count != 6 || part[1][0] == '\0' || part[3][0] == '\0' || name == version ||
+        (!is_model && (!is(part[4], "endpoints") || version[0] != '\0')))
+        return vertex_usage;
+    if (is_model && (version[0] == '\0' || !only(version + 1, DIGITS) || version[1] == '0'))
+        return "a model has several versions, and its aliases can move; end it with the "
+               "version's number, as in models/ID@1";
+    if (name + strspn(name, DIGITS) == version)
+        (void)snprintf(form->model, sizeof form->model, "locations/%s/%s/%s", part[3], part[4],
+                       name);
+    else if (!only(part[1], DIGITS))
+        return "give the project's number instead of its name, because the resource's id is "
+               "not unique without it";
+    if (!is_model)
+        form->movable = "it names an endpoint, to which its owner can deploy another model";
+    return NULL;
+}
+
+static const char *read_vertex(struct hosted_form *form)
+{
+    char *id = form->id;
+    struct path path = {0};
+
+    hosted_lower(id, strlen(id));
+    const char *host = strstr(id, "aiplatform.googleapis.com/");
+    const char *start = host == NULL ? NULL : strstr(host, "/projects/");
+
+    if (start != NULL) copy(id, start + 1);
+    char *method = strrchr(id, ':');
+
+    if (method != NULL && only(method + 1, LETTERS)) *method = '\0';
+    if (!only(id, LETTERS DIGITS "._:@/-")) return vertex_usage;
+    split(id, &path);
+    const bool in_project = is(path.parts[0], "projects");
+    const char *const *part = path.parts + (in_project ? 4 : 0);
+    const char *publisher = path.count == 2 ? part[0] : "google";
+    const char *name = path.parts[path.count - 1];
+
+    if (in_project && !is(path.parts[2], "locations")) return vertex_usage;
+    if (in_project && !is(part[0], "publishers")) return read_vertex_resource(form, &path);
+    if (is(part[0], "publishers") && is(part[2], "models") && name == part[3])
+        publisher = part[1];
+    else if (path.count > 2 || is(publisher, "endpoints"))
+        return vertex_usage;
+    if (name[0] == '\0' || publisher[0] == '\0' || name[strspn(name, DIGITS "@")] == '\0')
+        return vertex_usage;
+    copy(form->model, name);
+    /* The models of these two publishers are known by their names alone. */
+    if (is(publisher, "google") || is(publisher, "models") || is(publisher, "gemini") ||
+        is(publisher, "anthropic"))
+        copy(id, name);
+    else
+        (void)snprintf(id, HOSTED_TEXT_SIZE, "%s/%s", publisher, name);
+    if (find(id, "-00#") == NULL && find(id, "@#") == NULL) form->movable = alias;
+    return NULL;
+}
+
+/* ---- the provider ---- */
+
+static const char *read_other(struct hosted_form *form)
+{
+    const size_t size = strlen(form->provider);
+
+    if (begins(form->id, form->provider) && form->id[size] == '/')
+        copy(form->model, form->id + size + 1);
+    if (find(form->id, "20##") == NULL)
+        form->movable = "it has no date, and Tally does not know whether this provider can "
+                        "point it to another model";
+    return NULL;
+}
+
+static const struct provider {
+    const char *names[6]; /* the canonical one comes first */
+    const char *(*read)(struct hosted_form *form);
+} providers[] = {
+    {{"openai", "text-completion-openai"}, read_openai},
+    {{"azure", "azure_openai", "azure-openai", "azure_text"}, read_azure},
+    {{"bedrock", "bedrock_converse", "aws-bedrock", "amazon-bedrock"}, read_bedrock},
+    {{"vertex", "vertex_ai", "vertex-ai", "vertexai", "vertex_ai_beta"}, read_vertex},
+};
+enum { OPENAI, AZURE, BEDROCK, VERTEX, PROVIDERS };
+
+/* Removes a known provider's name and the ':' or '/' after it. */
+static const struct provider *drop_provider(char *id)
+{
+    for (size_t i = 0; i < PROVIDERS; i++)
+        for (const char *const *name = providers[i].names; *name != NULL; name++) {
+            const size_t size = strlen(*name);
+
+            if (!begins(id, *name) || (id[size] != ':' && id[size] != '/')) continue;
+            copy(id, id + size + 1);
+            return &providers[i];
+        }
+    return NULL;
+}
+
+/* The provider that alone has identifiers of this form, or NULL. */
+static const struct provider *implied_provider(char *id)
+{
+    if (begins(id, "ft:gpt-") || begins(id, "ft:o#") || begins(id, "ft:davinci") ||
+        begins(id, "ft:babbage"))
+        return &providers[OPENAI];
+    if (begins(id, "arn:aws") && find(id, ":bedrock:") != NULL) return &providers[BEDROCK];
+    return begins(id, "projects/") ? &providers[VERTEX] : NULL;
+}
+
+/* Turns LiteLLM's PROVIDER/ID into PROVIDER:ID. Only these names are taken for providers,
+ * because the name of a repository, such as meta-llama/Llama-3, has the same form. */
+static void respell_other(char *id)
+{
+    static const char *const prefixes[] = {"anthropic/",    "azure_ai/",  "bedrock_mantle/",
+                                           "cerebras/",     "deepinfra/", "deepseek/",
+                                           "fireworks_ai/", "gemini/",    "groq/",
+                                           "hosted_vllm/",  "mistral/",   "openrouter/",
+                                           "perplexity/",   "sagemaker/", "sagemaker_chat/",
+                                           "together_ai/",  "watsonx/",   "xai/"};
+
+    if (begins(id, "bedrock_mantle/")) (void)drop_region(strchr(id, '/') + 1);
+    for (size_t i = 0; i < sizeof prefixes / sizeof prefixes[0]; i++)
+        if (begins(id, prefixes[i])) id[strlen(prefixes[i]) - 1] = ':';
+}
+
+/* `text` has fewer than HOSTED_TEXT_SIZE visible ASCII characters. Returns why it is refused,
+ * as a static text, or NULL. */
+static const char *hosted_form_read(const char *text, struct hosted_form *ret_form)
+{
+    static const char usage[] = "give it as PROVIDER:ID, such as openai:gpt-4o-2024-08-06; the "
+                                "provider is openai, azure, bedrock, vertex or another name";
+    struct hosted_form *form = ret_form;
+    char *id = form->id;
+
+    *form = (struct hosted_form){.movable = NULL};
+    copy(id, text);
+    const struct provider *known = drop_provider(id);
+
+    if (known == NULL) known = implied_provider(id);
+    if (known != NULL) {
+        char rest[HOSTED_TEXT_SIZE];
+
+        copy(rest, id);
+        const struct provider *second = drop_provider(rest);
+        /* These two serve OpenAI's open models, whose names begin with "openai/". */
+        const bool resells = known == &providers[BEDROCK] || known == &providers[VERTEX];
+
+        if (second == known)
+            copy(id, rest);
+        else if (second != NULL && !(resells && second == &providers[OPENAI]))
+            return "it names two providers";
+        (void)snprintf(form->provider, sizeof form->provider, "%s", known->names[0]);
+        return id[0] == '\0' ? usage : known->read(form);
+    }
+    respell_other(id);
+    const size_t size = strcspn(id, ":");
+
+    if (size >= sizeof form->provider || id[size] == '\0' || id[size + 1] == '\0') return usage;
+    memcpy(form->provider, id, size);
+    hosted_lower(form->provider, size);
+    if (!only(form->provider, LETTERS DIGITS "_-") || is(form->provider, "ft") ||
+        is(form->provider, "arn") || begins(id + size, "://"))
+        return usage;
+    copy(id, id + size + 1);
+    return read_other(form);
+}
 
 /* ---- hashes ---- */
 

@@ -6,8 +6,54 @@
 #ifndef MERKLE_TILE_TREE_H
 #define MERKLE_TILE_TREE_H
 
+#include <stddef.h>
+#include <stdint.h>
+#include <tally/err.h>
+#include <tally/verify.h>
+
+#include "base/bytes.h"
+#include "base/limits.h"
 #include "formats/merkle/merkle.h"
-#include "formats/merkle/tile_layout.h"
+
+/* ---- layout ---------------------------------------------------------------------------- */
+
+/* Lays out a log as C2SP tlog-tiles files (docs/reference/formats.md, "Export").
+ *
+ * A tree of `size` leaves is divided into tiles of 256 hashes. Tile (level, index) holds the
+ * hashes of the perfect subtrees of 256^level leaves, starting at subtree index * 256; level 0
+ * holds leaf hashes. A bundle holds the leaves of one level 0 tile. The last tile of a level
+ * may be partial, in which case its file name gives its width (its number of hashes).
+ *
+ * The functions are pure. */
+
+enum {
+    TILES_WIDTH = 256,    /* hashes of a full tile */
+    TILES_HEIGHT = 8,     /* the levels of the tree that a tile spans */
+    TILES_LEVELS = 8,     /* 0..7: sizes are below 2^63 */
+    TILES_BUNDLE = -1,    /* in place of a level: the entries */
+    TILES_PATH_SIZE = 64, /* of a path with its NUL */
+    TILES_BUNDLE_SIZE_MAX = TILES_WIDTH * (2 + LIMIT_RECORD_SIZE),
+    TILES_TILE_SIZE_MAX = TILES_WIDTH * TALLY_HASH_BYTES,
+};
+
+/* Formats a path such as "tile/0/x001/x234/067" or "tile/entries/000.p/17". `width` is 1..256;
+ * a width below 256 denotes a partial tile. */
+void tiles_path(int level, uint64_t index, uint32_t width, char ret_path[TILES_PATH_SIZE]);
+/* Returns the width of a tile in a tree of `size` leaves, from 0 (the tile does not exist) to
+ * 256. TILES_BUNDLE counts as level 0. */
+uint32_t tiles_width(int level, uint64_t index, uint64_t size);
+
+/* Splits a bundle of exactly `width` leaves into `ret_leaves`, which point into the bundle.
+ * Error: TALLY_E_MALFORMED (the wrong number of leaves, an empty leaf, or trailing bytes). */
+TALLY_NODISCARD enum tally_err tiles_bundle_split(struct bytes bundle, uint32_t width,
+                                                  struct bytes *ret_leaves,
+                                                  struct tally_diag *diag);
+/* Returns the number of bytes that a leaf occupies in a bundle. */
+size_t tiles_leaf_size(size_t leaf_size);
+/* Appends a leaf of 1..LIMIT_RECORD_SIZE bytes to a bundle. */
+void tiles_bundle_put(struct bytes_writer *writer, struct bytes leaf);
+
+/* ---- tile tree ------------------------------------------------------------------------- */
 
 /* Reads the first `width` hashes of a tile, for example from a directory or over HTTP. */
 typedef enum tally_err tile_read(void *context, uint32_t level, uint64_t index, uint32_t width,

@@ -1,16 +1,22 @@
 /* Evaluates trust files. trust_parse.c reads them, and trust_put.c writes them. */
 #include "formats/note/trust.h"
-#include "formats/note/trust_history.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
 
 #include "base/assert.h"
 #include "base/text/base64.h"
 #include "base/text/decimal.h"
 #include "base/text/lines.h"
+#include "base/text/redact.h"
 #include "formats/merkle/merkle.h"
 #include "formats/note/cosignature.h"
 #include "formats/note/note.h"
-#include <string.h>
-#include <strings.h>
+#include "formats/note/trust_history.h"
+
+/* ---- trust ----------------------------------------------------------------------------- */
 
 _Static_assert(TRUST_WITNESSES_MAX <= 32, "a set of witnesses is a uint32_t");
 _Static_assert((int)TRUST_GROUP == (int)TRUST_WITNESSES_MAX, "witness numbers end there");
@@ -429,4 +435,492 @@ uint32_t trust_stolen_keys(const struct trust *trust)
         if (trust_group_of_voters(trust, group) && least > 0) return (uint32_t)least;
     }
     return 0;
+}
+
+/* ---- parse ----------------------------------------------------------------------------- */
+
+/* Parses trust files. Parsing continues after an error, so that one run reports all errors. */
+
+enum {
+    MEMBERS_MAX = TRUST_WITNESSES_MAX + TRUST_GROUPS_MAX,
+    WORDS_MAX = 3 + MEMBERS_MAX, /* the longest line: a group of everything */
+};
+
+_Static_assert(WORDS_MAX >= 4 + LIMIT_GENESIS_SIGNERS, "a line of root keys fits");
+
+struct parser {
+    struct trust *trust;
+    uint32_t line; /* from 1 */
+    uint32_t words_count;
+    struct bytes words[WORDS_MAX];
+    bool has_quorum;
+    bool used[TRUST_GROUP + TRUST_GROUPS_MAX]; /* is a member of a group already */
+    uint32_t faults_count;
+    struct tally_diag faults;
+    size_t faults_size;
+};
+
+static void fault(struct parser *parser, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+
+static void fault(struct parser *parser, const char *format, ...)
+{
+    char text[120];
+    va_list args;
+
+    va_start(args, format);
+    const int size = vsnprintf(text, sizeof text, format, args);
+    va_end(args);
+    ASSERT(size >= 0);
+    parser->faults_count++;
+    const size_t capacity = sizeof parser->faults.text - parser->faults_size;
+    const int added =
+        snprintf(parser->faults.text + parser->faults_size, capacity, "%sline %u: %s",
+                 parser->faults_count > 1 ? "; " : "", (unsigned)parser->line, text);
+    ASSERT(added >= 0);
+    parser->faults_size += (size_t)added < capacity ? (size_t)added : capacity - 1;
+}
+
+/* A word as a truncated C string, for error messages. */
+struct shown {
+    char text[49];
+};
+
+static struct shown show(struct bytes word)
+{
+    struct shown shown = {""};
+    const size_t most = sizeof shown.text - 1;
+
+    if (word.size > 0) memcpy(shown.text, word.data, word.size < most ? word.size : most);
+    return shown;
+}
+
+static bool word_is(struct bytes word, const char *text)
+{
+    return bytes_equal(word, bytes_of(text, strlen(text)));
+}
+
+static bool word_number(struct bytes word, uint64_t max, uint64_t *ret_value)
+{
+    return decimal_parse((const char *)word.data, word.size, max, ret_value);
+}
+
+static bool word_hash(struct bytes word, struct tally_hash *ret_hash)
+{
+    return bytes_unhex((const char *)word.data, word.size, ret_hash->bytes, TALLY_HASH_BYTES);
+}
+
+static void copy_word(struct bytes word, char *to, size_t capacity)
+{
+    ASSERT(word.size < capacity);
+    memset(to, 0, capacity);
+    memcpy(to, word.data, word.size);
+}
+
+/* Split at spaces and tabs; too many words are an error. After its first two words a line may
+ * end with a comment, as in third-party files, but a name may also begin with '#'. */
+static bool split_words(struct parser *parser, struct bytes line)
+{
+    parser->words_count = 0;
+    for (size_t at = 0; at < line.size;) {
+        if (line.data[at] == ' ' || line.data[at] == '\t') {
+            at++;
+            continue;
+        }
+        const size_t begin = at;
+        while (at < line.size && line.data[at] != ' ' && line.data[at] != '\t') at++;
+        const struct bytes word = bytes_of(line.data + begin, at - begin);
+        if (parser->words_count >= 2 && word.data[0] == '#' &&
+            trust_find_name(parser->trust, word) == TRUST_NOBODY)
+            return true;
+        if (parser->words_count == WORDS_MAX) {
+            fault(parser, "the line has too many words");
+            return false;
+        }
+        parser->words[parser->words_count++] = word;
+    }
+    return true;
+}
+
+/* ---- `# tally` lines ------------------------------------------------------------------ */
+
+static void parse_roots(struct parser *parser)
+{
+    struct trust *trust = parser->trust;
+    const uint32_t count = parser->words_count < 4 ? 0 : parser->words_count - 4;
+    uint64_t threshold = 0;
+
+    if (trust->roots_count > 0) {
+        fault(parser, "`# tally root` appears twice");
+        return;
+    }
+    if (count < 1 || count > LIMIT_GENESIS_SIGNERS ||
+        !word_number(parser->words[3], count, &threshold) || threshold == 0) {
+        fault(parser, "expected `# tally root <threshold> <hex key ids...>`");
+        return;
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        if (!word_hash(parser->words[4 + i], &trust->roots[i])) {
+            fault(parser, "a root key id is not 64 hex digits");
+            return;
+        }
+        for (uint32_t j = 0; j < i; j++) {
+            if (memcmp(&trust->roots[i], &trust->roots[j], sizeof trust->roots[i]) != 0)
+                continue;
+            fault(parser, "a root key is listed twice");
+            return;
+        }
+    }
+    trust->roots_threshold = (uint32_t)threshold;
+    trust->roots_count = count;
+}
+
+static void parse_last_checkpoint(struct parser *parser)
+{
+    struct trust *trust = parser->trust;
+    const struct bytes root = parser->words[4];
+
+    if (trust->has_checkpoint) {
+        fault(parser, "`# tally checkpoint` appears twice");
+    } else if (parser->words_count != 5 ||
+               !word_number(parser->words[3], MERKLE_SIZE_MAX - 1, &trust->checkpoint_size) ||
+               base64_decoded_size((const char *)root.data, root.size) != TALLY_HASH_BYTES ||
+               !base64_decode((const char *)root.data, root.size,
+                              trust->checkpoint_root.bytes)) {
+        fault(parser, "expected `# tally checkpoint <size> <base64 root>`");
+    } else {
+        trust->has_checkpoint = true;
+    }
+}
+
+/* `# tally <word> <number>`, a number above 0, once. */
+static void parse_one_number(struct parser *parser, uint64_t *ret_value)
+{
+    const struct shown word = show(parser->words[2]);
+    uint64_t value = 0;
+
+    if (*ret_value != 0)
+        fault(parser, "`# tally %s` appears twice", word.text);
+    else if (parser->words_count != 4 || !word_number(parser->words[3], INT64_MAX, &value) ||
+             value == 0)
+        fault(parser, "expected `# tally %s <number above 0>`", word.text);
+    else
+        *ret_value = value;
+}
+
+/* An unknown word followed by a number looks like a directive. It is an error, because the user
+ * may rely on it. Any other text after `# tally` is a comment. */
+static void parse_other(struct parser *parser)
+{
+    const struct bytes value = parser->words[3];
+
+    if (parser->words_count > 3 && value.data[0] >= '0' && value.data[0] <= '9')
+        fault(parser, "unknown directive `# tally %s`", show(parser->words[2]).text);
+}
+
+/* Parse `# tally-tls ...`, which other programs treat as a comment. */
+static void parse_tls(struct parser *parser, struct bytes line)
+{
+    struct trust *trust = parser->trust;
+    struct trust_tls *tls = &trust->tls[trust->tls_count];
+
+    if (!split_words(parser, line)) return;
+    if (trust->tls_count == LIMIT_MEMBERS) {
+        fault(parser, "the file has more than %d TLS keys", LIMIT_MEMBERS);
+    } else if (parser->words_count != 4 || parser->words[2].size > LIMIT_NAME_SIZE ||
+               !bytes_unhex((const char *)parser->words[3].data, parser->words[3].size,
+                            tls->key, sizeof tls->key)) {
+        fault(parser, "expected `# tally-tls <member> <64 hex digits>`");
+    } else {
+        copy_word(parser->words[2], tls->name, sizeof tls->name);
+        trust->tls_count++;
+    }
+}
+
+/* Parse `# tally-require ...`, which other programs treat as a comment. The user relies on this
+ * line, so a comment that resembles it is an error. */
+static void parse_requirement(struct parser *parser, struct bytes line)
+{
+    if (!trust_requirement_line(line) || !split_words(parser, line)) return;
+    if (parser->words_count == 3 && word_is(parser->words[0], "#") &&
+        word_is(parser->words[1], "tally-require") &&
+        word_is(parser->words[2], "verified-answers"))
+        parser->trust->needs_proofs = true;
+    else
+        fault(parser, "unknown requirement; expected `" TRUST_REQUIRE_LINE "`");
+}
+
+/* Parse a line that begins with '#'. Only `# tally ...` can be a directive. */
+static void parse_comment(struct parser *parser, struct bytes line)
+{
+    struct trust *trust = parser->trust;
+    static const char ours[] = "# tally ", tls[] = "# tally-tls ";
+
+    if (line.size >= sizeof tls - 1 && memcmp(line.data, tls, sizeof tls - 1) == 0)
+        parse_tls(parser, line);
+    parse_requirement(parser, line);
+    if (line.size < sizeof ours - 1 || memcmp(line.data, ours, sizeof ours - 1) != 0) return;
+    if (!split_words(parser, line) || parser->words_count < 3) return;
+    const struct bytes word = parser->words[2];
+    if (word_is(word, "ledger")) {
+        if (trust->has_ledger)
+            fault(parser, "`# tally ledger` appears twice");
+        else if (parser->words_count != 4 || !word_hash(parser->words[3], &trust->ledger_id))
+            fault(parser, "expected `# tally ledger <64 hex digits>`");
+        else
+            trust->has_ledger = true;
+    } else if (word_is(word, "config")) {
+        parse_one_number(parser, &trust->config_version);
+    } else if (word_is(word, "expires")) {
+        parse_one_number(parser, &trust->expires_s);
+    } else if (word_is(word, "root")) {
+        parse_roots(parser);
+    } else if (word_is(word, "checkpoint")) {
+        parse_last_checkpoint(parser);
+    } else {
+        parse_other(parser);
+    }
+}
+
+/* ---- C2SP lines ----------------------------------------------------------------------- */
+
+static bool new_name(struct parser *parser, struct bytes name)
+{
+    if (name.size > LIMIT_KEY_NAME_SIZE)
+        fault(parser, "a name is longer than %d bytes", LIMIT_KEY_NAME_SIZE);
+    else if (word_is(name, "none"))
+        fault(parser, "the name `none` is reserved");
+    else if (trust_find_name(parser->trust, name) != TRUST_NOBODY)
+        fault(parser, "the name %s is defined twice", show(name).text);
+    else
+        return true;
+    return false;
+}
+
+/* Parse a key of this type, or of an unknown type. */
+static bool parse_key(struct parser *parser, struct bytes word, enum vkey_type type,
+                      struct vkey *ret_key)
+{
+    struct tally_diag detail = {""};
+
+    if (vkey_parse_any((const char *)word.data, word.size, ret_key, &detail) != TALLY_OK)
+        fault(parser, "key: %s", detail.text);
+    else if (ret_key->type == (type == VKEY_ED25519 ? VKEY_COSIGNATURE : VKEY_ED25519))
+        fault(parser, "the key has type 0x%02x, but this line needs 0x%02x",
+              (unsigned)ret_key->type, (unsigned)type);
+    else
+        return true;
+    return false;
+}
+
+/* Word number `position` is an optional URL, and must be the last word. */
+static bool parse_url(struct parser *parser, uint32_t position, char *url)
+{
+    if (parser->words_count > position && parser->words[position].size <= TRUST_URL_MAX &&
+        url[0] == '\0')
+        copy_word(parser->words[position], url, TRUST_URL_MAX + 1);
+    if (parser->words_count > position + 1) fault(parser, "unexpected text after the URL");
+    return parser->words_count <= position + 1;
+}
+
+static void parse_log(struct parser *parser)
+{
+    struct trust *trust = parser->trust;
+    struct trust_log *log = &trust->logs[trust->logs_count];
+
+    if (trust->logs_count == TRUST_LOGS_MAX) {
+        fault(parser, "the file has more than %d log keys", TRUST_LOGS_MAX);
+        return;
+    }
+    if (parser->words_count < 2) {
+        fault(parser, "expected `log <vkey> [<url>]`");
+        return;
+    }
+    if (!parse_key(parser, parser->words[1], VKEY_ED25519, &log->key) ||
+        !parse_url(parser, 2, trust->log_url))
+        return;
+    for (uint32_t i = 0; i < trust->logs_count; i++) {
+        if (strcmp(trust->logs[i].key.name, log->key.name) != 0)
+            fault(parser, "the key belongs to a log other than %.60s", trust->logs[i].key.name);
+        else if (vkey_clashes(&trust->logs[i].key, &log->key))
+            fault(parser, "the log key appears twice");
+        else
+            continue;
+        return;
+    }
+    log->line = parser->line;
+    if (log->key.type == VKEY_ED25519) trust->logs_count++;
+}
+
+static void parse_witness(struct parser *parser)
+{
+    struct trust *trust = parser->trust;
+    struct trust_witness *witness = &trust->witnesses[trust->witnesses_count];
+
+    if (trust->witnesses_count == TRUST_WITNESSES_MAX) {
+        fault(parser, "the file has more than %d witnesses", TRUST_WITNESSES_MAX);
+        return;
+    }
+    if (parser->words_count < 3) {
+        fault(parser, "expected `witness <name> <vkey> [<url>]`");
+        return;
+    }
+    if (!new_name(parser, parser->words[1]) ||
+        !parse_key(parser, parser->words[2], VKEY_COSIGNATURE, &witness->key) ||
+        !parse_url(parser, 3, witness->url))
+        return;
+    for (uint32_t i = 0; i < trust->witnesses_count; i++) {
+        if (!vkey_clashes(&trust->witnesses[i].key, &witness->key)) continue;
+        fault(parser, "witness %.60s already has this key", trust->witnesses[i].name);
+        return;
+    }
+    copy_word(parser->words[1], witness->name, sizeof witness->name);
+    witness->line = parser->line;
+    trust->witnesses_count++;
+}
+
+static void parse_group(struct parser *parser)
+{
+    struct trust *trust = parser->trust;
+    struct trust_group *group = &trust->groups[trust->groups_count];
+    uint64_t threshold = 0;
+
+    if (trust->groups_count == TRUST_GROUPS_MAX) {
+        fault(parser, "the file has more than %d groups", TRUST_GROUPS_MAX);
+        return;
+    }
+    if (parser->words_count < 4) {
+        fault(parser, "expected `group <name> all|any|<k> <members...>`");
+        return;
+    }
+    if (!new_name(parser, parser->words[1])) return;
+    const uint32_t count = parser->words_count - 3;
+    if (word_is(parser->words[2], "all")) {
+        threshold = count;
+    } else if (word_is(parser->words[2], "any")) {
+        threshold = 1;
+    } else if (!word_number(parser->words[2], count, &threshold) || threshold == 0) {
+        fault(parser, "the threshold must be all, any or 1 to %u", (unsigned)count);
+        return;
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        const struct bytes name = parser->words[3 + i];
+        const uint8_t member = trust_find_name(trust, name);
+
+        if (member == TRUST_NOBODY) {
+            fault(parser, "%s is not defined before this line", show(name).text);
+            return;
+        }
+        if (parser->used[member]) {
+            fault(parser, "%s is already a member of a group", show(name).text);
+            return;
+        }
+        parser->used[member] = true;
+        group->members[i] = member;
+    }
+    copy_word(parser->words[1], group->name, sizeof group->name);
+    group->line = parser->line;
+    group->threshold = (uint8_t)threshold;
+    group->members_count = (uint8_t)count;
+    trust->groups_count++;
+}
+
+static void parse_quorum(struct parser *parser)
+{
+    if (parser->has_quorum) {
+        fault(parser, "`quorum` appears twice");
+        return;
+    }
+    parser->has_quorum = true; /* even a bad one: it is reported once */
+    if (parser->words_count != 2) {
+        fault(parser, "expected `quorum <name>|none`");
+        return;
+    }
+    parser->trust->quorum = trust_find_name(parser->trust, parser->words[1]);
+    if (parser->trust->quorum == TRUST_NOBODY && !word_is(parser->words[1], "none"))
+        fault(parser, "%s is not defined before this line", show(parser->words[1]).text);
+}
+
+static void parse_line(struct parser *parser, struct bytes line)
+{
+    /* C2SP: tab, newline, printable ASCII, and any byte with the high bit. */
+    for (size_t i = 0; i < line.size; i++) {
+        if ((line.data[i] >= 0x20 && line.data[i] != 0x7F) || line.data[i] == '\t') continue;
+        fault(parser, "the line contains a control character");
+        return;
+    }
+    while (line.size > 0 && (line.data[0] == ' ' || line.data[0] == '\t'))
+        line = bytes_of(line.data + 1, line.size - 1);
+    if (line.size == 0) return;
+    if (line.data[0] == '#') {
+        parse_comment(parser, line);
+        return;
+    }
+    if (!split_words(parser, line)) return;
+    if (word_is(parser->words[0], "log"))
+        parse_log(parser);
+    else if (word_is(parser->words[0], "witness"))
+        parse_witness(parser);
+    else if (word_is(parser->words[0], "group"))
+        parse_group(parser);
+    else if (word_is(parser->words[0], "quorum"))
+        parse_quorum(parser);
+    else
+        fault(parser, "unknown keyword %s", show(parser->words[0]).text);
+}
+
+static bool is_extended_by(struct bytes word, const char *text)
+{
+    return strlen(text) > word.size && memcmp(text, word.data, word.size) == 0;
+}
+
+/* Could this last line be the start of a stricter one? A cut leaves any other line invalid or
+ * no weaker: keys and hashes have a fixed size, and a shorter expiry time is earlier. */
+static bool may_be_cut(const struct parser *parser, struct bytes line)
+{
+    struct parser last = {.trust = parser->trust};
+    const struct bytes *words = last.words;
+    const uint32_t count = split_words(&last, line) ? last.words_count : 0;
+    bool cut = false;
+
+    if (count > 0 && word_is(words[0], "#"))
+        return count == 1 || (count == 2 && is_extended_by(words[1], "tally-tls ")) ||
+               (count == 2 && is_extended_by(words[1], "tally-require")) ||
+               (word_is(words[1], "tally") && (count == 3 || word_is(words[2], "config")));
+    if (count != 2 || !word_is(words[0], "quorum")) return false;
+    for (uint32_t i = 0; i < last.trust->witnesses_count; i++)
+        cut = cut || is_extended_by(words[1], last.trust->witnesses[i].name);
+    for (uint32_t i = 0; i < last.trust->groups_count; i++)
+        cut = cut || is_extended_by(words[1], last.trust->groups[i].name);
+    return cut;
+}
+
+enum tally_err trust_parse(const void *data, size_t size, struct trust *ret_trust,
+                           struct tally_diag *diag)
+{
+    struct bytes rest = bytes_of(data, size);
+    struct bytes line = {0};
+    struct parser parser = {.trust = ret_trust};
+
+    if (size > LIMIT_TRUST_FILE_SIZE) {
+        tally_diag_set(diag, "trust file: the file is larger than %d bytes",
+                       LIMIT_TRUST_FILE_SIZE);
+        return TALLY_E_TOO_LARGE;
+    }
+    if (redact_refuses(data, size, "trust file", diag)) return TALLY_E_MALFORMED;
+    *ret_trust = (struct trust){.quorum = TRUST_NOBODY};
+    for (parser.line = 1; lines_take(&rest, &line); parser.line++) parse_line(&parser, line);
+    if (may_be_cut(&parser, rest))
+        fault(&parser, "the final newline is missing, so the file may be truncated; if it is "
+                       "complete, add a newline");
+    else
+        parse_line(&parser, rest);
+    if (!parser.has_quorum) fault(&parser, "the file has no `quorum` line");
+    if (ret_trust->logs_count == 0) fault(&parser, "the file has no valid `log` line");
+    if (parser.faults_count > 0) {
+        tally_diag_set(diag, "trust file: %s", parser.faults.text);
+        return TALLY_E_MALFORMED;
+    }
+    ASSERT(trust_valid(ret_trust));
+    return TALLY_OK;
 }

@@ -13,15 +13,16 @@
 #ifndef NOTE_TRUST_H
 #define NOTE_TRUST_H
 
-#include "base/bytes.h"
-#include "base/limits.h"
-#include "crypto/vkey.h"
-#include "formats/note/checkpoint.h"
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <tally/err.h>
 #include <tally/verify.h>
+
+#include "base/bytes.h"
+#include "base/limits.h"
+#include "crypto/vkey.h"
+#include "formats/note/checkpoint.h"
 
 enum {
     TRUST_LOGS_MAX = 32,

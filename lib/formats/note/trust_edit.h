@@ -38,4 +38,37 @@ TALLY_NODISCARD enum tally_err trust_edit(struct bytes text, const struct trust 
                                           const struct trust_edit *edit,
                                           struct bytes_writer *writer, struct tally_diag *diag);
 
+/* ---- carry ----------------------------------------------------------------------------- */
+
+/* Writes a trust file for other members, with the requirements of an old one.
+ *
+ * Unlike trust_update(), it replaces the old file's rule for its members, so it also works if
+ * none of them remains. It keeps the outside witnesses with their URLs, what the quorum needs
+ * of them when all members cosign, the log's URL, and every line that the parser ignores.
+ * Thread-safe. */
+
+/* Write the new file, without history lines. `old` is the parsed form of `text`. `now` has the
+ * new `# tally` lines, logs and voters, and the one group of trust_file_policy(); the function
+ * may rename its voters and its group. The caller must parse the result, which fails if it has
+ * too many witnesses or groups. */
+void trust_carry(struct bytes text, const struct trust *old, struct trust *now,
+                 struct bytes_writer *writer);
+
+/* Does the file tell its members apart, for example by site? trust_carry() cannot keep that. */
+bool trust_has_custom_members(const struct trust *trust);
+
+/* ---- documents ------------------------------------------------------------------------- */
+
+/* The line of a trust file that names the ledger's document store.
+ *
+ * It is a comment to verifiers, and trust_edit() writes it. Thread-safe. */
+
+#define TRUST_DOCUMENTS_WORD "tally-documents"
+
+/* Copy the URL, which is not validated, from the text of a trust file. It is "" if the file
+ * names none. Errors: TALLY_E_MALFORMED (the line is incomplete or appears twice). */
+TALLY_NODISCARD enum tally_err trust_documents_url(struct bytes text,
+                                                   char ret_url[TRUST_URL_MAX + 1],
+                                                   struct tally_diag *diag);
+
 #endif

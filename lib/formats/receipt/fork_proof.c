@@ -3,12 +3,212 @@
 
 #include <string.h>
 
+#include "base/limits.h"
+#include "base/text/base64.h"
+#include "base/text/decimal.h"
+#include "base/text/lines.h"
 #include "crypto/hash.h"
 #include "formats/note/cosignature.h"
+#include "formats/note/export_checkpoint.h"
 #include "formats/note/note.h"
+#include "formats/receipt/config_proof.h"
 #include "formats/receipt/recovery_proof.h"
 #include "formats/receipt/trust_chain.h"
+#include "formats/record/proof_extra.h"
 #include "formats/record/record.h"
+
+/* ---- file ------------------------------------------------------------------------------ */
+
+static const char *const note_words[] = {"first ", "second "};
+static const char *const link_words[] = {"first-link ", "second-link "};
+static const char *const leaf_words[] = {"first-leaf ", "second-leaf "};
+
+/* ---- parsing ---- */
+
+struct parser {
+    struct bytes rest;
+    uint32_t number; /* of the next line, or of the faulty one */
+    struct arena *arena;
+    bool no_memory;
+};
+
+static bool starts_with(struct bytes data, const char *word)
+{
+    return data.size >= strlen(word) && memcmp(data.data, word, strlen(word)) == 0;
+}
+
+bool fork_file_is(struct bytes data)
+{
+    return starts_with(data, "tally-fork ");
+}
+
+/* Get the rest of the next line if it starts with `word`. The line is not consumed. */
+static bool peek(const struct parser *parser, const char *word, struct bytes *ret_value)
+{
+    struct bytes rest = parser->rest, line;
+
+    if (!lines_take(&rest, &line) || !starts_with(line, word)) return false;
+    *ret_value = bytes_of(line.data + strlen(word), line.size - strlen(word));
+    return true;
+}
+
+static bool consume(struct parser *parser)
+{
+    struct bytes line;
+
+    parser->number++;
+    return lines_take(&parser->rest, &line);
+}
+
+/* Consume a line of `word` and 1 to `count_max` items of `unit` bytes in base64. */
+static bool take_base64(struct parser *parser, const char *word, size_t unit, size_t count_max,
+                        struct bytes *ret_data)
+{
+    struct bytes text;
+
+    if (!peek(parser, word, &text) || !base64_decode((const char *)text.data, text.size, NULL))
+        return false;
+    const size_t size = base64_decoded_size((const char *)text.data, text.size);
+    if (size == 0 || size % unit != 0 || size / unit > count_max) return false;
+    uint8_t *data = arena_alloc(parser->arena, size);
+
+    if (data == NULL) parser->no_memory = true;
+    *ret_data = bytes_of(data, size);
+    return data != NULL && base64_decode((const char *)text.data, text.size, data) &&
+           consume(parser);
+}
+
+static bool take_hash(struct parser *parser, const char *word, struct tally_hash *ret_hash)
+{
+    struct bytes data;
+
+    if (!take_base64(parser, word, TALLY_HASH_BYTES, 1, &data)) return false;
+    memcpy(ret_hash->bytes, data.data, TALLY_HASH_BYTES);
+    return true;
+}
+
+static void take_links(struct parser *parser, const char *word, struct fork_side *side)
+{
+    struct bytes *links = arena_zalloc(parser->arena, PROOF_EXTRA_CHAIN_MAX, sizeof *links);
+
+    if (links == NULL) parser->no_memory = true;
+    side->links = links;
+    while (links != NULL && side->links_count < PROOF_EXTRA_CHAIN_MAX &&
+           take_base64(parser, word, 1, LIMIT_PROOF_FILE_SIZE, &links[side->links_count]))
+        side->links_count++;
+}
+
+static bool take_leaf(struct parser *parser, const char *word, struct fork_side *side)
+{
+    struct bytes data;
+
+    if (!take_base64(parser, word, TALLY_HASH_BYTES, 1 + TALLY_PROOF_HASHES_MAX, &data))
+        return false;
+    memcpy(side->leaf.bytes, data.data, TALLY_HASH_BYTES);
+    memcpy(side->path.hashes, data.data + TALLY_HASH_BYTES, data.size - TALLY_HASH_BYTES);
+    side->path.count = (uint32_t)(data.size / TALLY_HASH_BYTES - 1);
+    return true;
+}
+
+/* Returns NULL, or a description of the line that was expected. */
+static const char *take_file(struct parser *parser, struct fork_file *file)
+{
+    struct merkle_proof *proof = &file->consistency;
+    struct bytes value;
+
+    if (!peek(parser, "tally-fork v1", &value) || value.size > 0 || !consume(parser))
+        return "`tally-fork v1`";
+    for (int i = 0; i < FORK_SIDES; i++)
+        if (!take_base64(parser, note_words[i], 1, LIMIT_NOTE_SIZE, &file->sides[i].note))
+            return i == FORK_FIRST ? "`first <note in base64>`" : "`second <note in base64>`";
+    if (!take_hash(parser, "prefix ", &file->prefix)) return "`prefix <hash in base64>`";
+    while (proof->count < TALLY_PROOF_HASHES_MAX &&
+           take_hash(parser, "", &proof->hashes[proof->count]))
+        proof->count++;
+    for (int i = 0; i < FORK_SIDES; i++) take_links(parser, link_words[i], &file->sides[i]);
+    if (parser->rest.size == 0) return NULL;
+    if (!peek(parser, "divergence ", &value) ||
+        !decimal_parse((const char *)value.data, value.size, MERKLE_SIZE_MAX - 1,
+                       &file->divergence) ||
+        !consume(parser))
+        return "a hash, a link, `divergence <index>` or the end of the file";
+    for (int i = 0; i < FORK_SIDES; i++)
+        if (!take_leaf(parser, leaf_words[i], &file->sides[i]))
+            return i == FORK_FIRST ? "`first-leaf <hashes in base64>`"
+                                   : "`second-leaf <hashes in base64>`";
+    if (!take_base64(parser, "record ", 1, LIMIT_RECORD_SIZE, &file->record))
+        return "`record <record in base64>`";
+    return parser->rest.size == 0 ? NULL : "the end of the file";
+}
+
+enum tally_err fork_file_parse(struct bytes data, struct arena *arena,
+                               struct fork_file *ret_file, struct tally_diag *diag)
+{
+    struct parser parser = {.rest = data, .number = 1, .arena = arena};
+
+    if (data.size > LIMIT_PROOF_FILE_SIZE) {
+        tally_diag_set(diag, "fork proof: the file is larger than %d bytes",
+                       LIMIT_PROOF_FILE_SIZE);
+        return TALLY_E_MALFORMED;
+    }
+    *ret_file = (struct fork_file){.divergence = 0};
+    const char *expected = take_file(&parser, ret_file);
+
+    if (parser.no_memory) return TALLY_E_NO_MEMORY;
+    if (expected == NULL) return TALLY_OK;
+    tally_diag_set(diag, "fork proof: line %u: expected %s", (unsigned)parser.number, expected);
+    return TALLY_E_MALFORMED;
+}
+
+/* ---- writing ---- */
+
+static void put_line(struct bytes_writer *writer, const char *word, struct bytes data)
+{
+    bytes_put_text(writer, word);
+    base64_put(writer, data);
+    bytes_put_text(writer, "\n");
+}
+
+static void put_divergence(struct bytes_writer *writer, const struct fork_file *file)
+{
+    struct tally_hash hashes[1 + TALLY_PROOF_HASHES_MAX];
+    char digits[DECIMAL_TEXT_MAX];
+
+    bytes_put_text(writer, "divergence ");
+    bytes_put(writer, digits, decimal_format(file->divergence, digits));
+    bytes_put_text(writer, "\n");
+    for (int i = 0; i < FORK_SIDES; i++) {
+        const struct merkle_proof *path = &file->sides[i].path;
+
+        hashes[0] = file->sides[i].leaf;
+        memcpy(hashes + 1, path->hashes, path->count * sizeof *hashes);
+        put_line(writer, leaf_words[i], bytes_of(hashes, (1 + path->count) * sizeof *hashes));
+    }
+    put_line(writer, "record ", file->record);
+}
+
+enum tally_err fork_file_format(const struct fork_file *file, struct arena *arena,
+                                struct bytes *ret_data)
+{
+    uint8_t *space = arena_alloc(arena, LIMIT_PROOF_FILE_SIZE);
+
+    if (space == NULL) return TALLY_E_NO_MEMORY;
+    struct bytes_writer writer = bytes_writer(space, LIMIT_PROOF_FILE_SIZE);
+
+    bytes_put_text(&writer, "tally-fork v1\n");
+    for (int i = 0; i < FORK_SIDES; i++) put_line(&writer, note_words[i], file->sides[i].note);
+    put_line(&writer, "prefix ", bytes_of(file->prefix.bytes, TALLY_HASH_BYTES));
+    for (uint32_t i = 0; i < file->consistency.count; i++)
+        put_line(&writer, "", bytes_of(file->consistency.hashes[i].bytes, TALLY_HASH_BYTES));
+    for (int i = 0; i < FORK_SIDES; i++)
+        for (uint32_t link = 0; link < file->sides[i].links_count; link++)
+            put_line(&writer, link_words[i], file->sides[i].links[link]);
+    if (file->record.size > 0) put_divergence(&writer, file);
+    *ret_data = bytes_of(space, writer.at);
+    return writer.bad ? TALLY_E_TOO_LARGE : TALLY_OK;
+}
+
+/* ---- fork proof ------------------------------------------------------------------------ */
 
 static enum tally_err unproven(struct tally_diag *diag, const char *why)
 {
@@ -18,8 +218,10 @@ static enum tally_err unproven(struct tally_diag *diag, const char *why)
 
 /* ---- signers ---- */
 
-enum tally_err fork_signers(struct bytes trust, const struct fork_side *side,
-                            struct fork_signed *ret_signed, struct tally_diag *diag)
+/* Find the membership that signed a side's note, following its links only as far as needed.
+ * Errors: those of fork_proof_verify(). */
+static enum tally_err fork_signers(struct bytes trust, const struct fork_side *side,
+                                   struct fork_signed *ret_signed, struct tally_diag *diag)
 {
     struct trust_chain *chain = NULL;
     struct tally_diag why = {""};
@@ -88,10 +290,13 @@ static enum tally_err find_keys(const struct fork_file *file, struct fork_verdic
 
 /* ---- trees ---- */
 
-/* The loop is that of RFC 9162 2.1.3.2, but it skips the siblings on the right. */
-void fork_root_before(const struct tally_hash *node, uint64_t index, uint64_t last,
-                      const struct tally_hash *path, uint32_t path_count,
-                      struct tally_hash *ret_root)
+/* Compute the root of all leaves up to the end of node `index`, in a level whose last node is
+ * `last`, from the node's hash and its path. If `node` is NULL, the root excludes the node.
+ *
+ * The loop is that of RFC 9162 2.1.3.2, but it skips the siblings on the right. */
+static void fork_root_before(const struct tally_hash *node, uint64_t index, uint64_t last,
+                             const struct tally_hash *path, uint32_t path_count,
+                             struct tally_hash *ret_root)
 {
     bool empty = node == NULL;
 
@@ -107,8 +312,11 @@ void fork_root_before(const struct tally_hash *node, uint64_t index, uint64_t la
     }
 }
 
-enum tally_err fork_check_prefix(const struct fork_file *file, const struct fork_signed *sides,
-                                 struct tally_diag *diag)
+/* Check that the prefix belongs to the second of the two sides' trees, and differs from the
+ * first. Errors: TALLY_E_PROOF. */
+static enum tally_err fork_check_prefix(const struct fork_file *file,
+                                        const struct fork_signed *sides,
+                                        struct tally_diag *diag)
 {
     const struct checkpoint *first = &sides[FORK_FIRST].checkpoint;
     const struct checkpoint *second = &sides[FORK_SECOND].checkpoint;
@@ -236,4 +444,238 @@ enum tally_err fork_proof_verify(struct bytes trust, struct bytes proof, struct 
     if (first_ms != second_ms) err = check_recovery(trust, file, arena, verdict, diag);
     if (err == TALLY_OK) *ret_verdict = verdict;
     return err;
+}
+
+/* ---- make ------------------------------------------------------------------------------ */
+
+/* Builds fork proofs. fork_proof.c verifies them. */
+
+struct maker {
+    struct bytes trust;
+    struct arena *arena;
+    struct tally_diag *diag;
+    const struct fork_history *histories[FORK_SIDES];
+    struct fork_signed sides[FORK_SIDES];
+    struct fork_file file;
+};
+
+static enum tally_err missing_tiles(const struct maker *maker, int side)
+{
+    tally_diag_set(maker->diag, "no fork is proven: the tree of %llu records is not available",
+                   (unsigned long long)maker->sides[side].checkpoint.size);
+    return TALLY_E_NOT_FOUND;
+}
+
+/* A consistency proof is the last perfect subtree of the old tree, followed by its path. */
+bool fork_prefix_of(const struct merkle_proof *proof, uint64_t size,
+                    const struct checkpoint *larger, struct tally_hash *ret_prefix)
+{
+    if (proof->count == 0 || (size & (size - 1)) == 0 || size >= larger->size) return false;
+    const int level = __builtin_ctzll(size);
+
+    fork_root_before(&proof->hashes[0], (size - 1) >> level, (larger->size - 1) >> level,
+                     proof->hashes + 1, proof->count - 1, ret_prefix);
+    return tally_verify_consistency(size, ret_prefix, larger->size, &larger->root,
+                                    proof->hashes, proof->count) == TALLY_OK;
+}
+
+static enum tally_err prove_prefix(struct maker *maker)
+{
+    const struct fork_history *history = maker->histories[FORK_SECOND];
+    const struct checkpoint *second = &maker->sides[FORK_SECOND].checkpoint;
+    const uint64_t size = maker->sides[FORK_FIRST].checkpoint.size;
+
+    maker->file.prefix = second->root;
+    if (size == second->size) return TALLY_OK;
+    if (history->tree.read == NULL) {
+        if (history->consistency == NULL ||
+            !fork_prefix_of(history->consistency, size, second, &maker->file.prefix))
+            return missing_tiles(maker, FORK_SECOND);
+        maker->file.consistency = *history->consistency;
+        return TALLY_OK;
+    }
+    const enum tally_err err = merkle_root_at(&history->tree, size, &maker->file.prefix);
+
+    return err != TALLY_OK ? err
+                           : merkle_prove_consistency(&history->tree, size, second->size,
+                                                      &maker->file.consistency);
+}
+
+/* Search for the largest size at which both trees have the same root. */
+static enum tally_err find_divergence(struct maker *maker)
+{
+    uint64_t same = 0, different = maker->sides[FORK_FIRST].checkpoint.size;
+
+    while (same + 1 < different) {
+        const uint64_t size = same + (different - same) / 2;
+        struct tally_hash roots[FORK_SIDES];
+
+        for (int i = 0; i < FORK_SIDES; i++) {
+            const enum tally_err err =
+                merkle_root_at(&maker->histories[i]->tree, size, &roots[i]);
+
+            if (err != TALLY_OK) return err;
+        }
+        *(hash_equal(&roots[FORK_FIRST], &roots[FORK_SECOND]) ? &same : &different) = size;
+    }
+    maker->file.divergence = same;
+    return TALLY_OK;
+}
+
+static enum tally_err prove_divergence(struct maker *maker, const struct fork_history *later)
+{
+    struct fork_file *file = &maker->file;
+
+    for (int i = 0; i < FORK_SIDES; i++)
+        if (maker->histories[i]->tree.read == NULL) return missing_tiles(maker, i);
+    enum tally_err err = find_divergence(maker);
+
+    for (int i = 0; i < FORK_SIDES && err == TALLY_OK; i++) {
+        const struct merkle_reader *tree = &maker->histories[i]->tree;
+
+        err = tree->read(tree->ctx, 0, file->divergence, &file->sides[i].leaf);
+        if (err == TALLY_OK)
+            err = merkle_prove_inclusion(tree, file->divergence,
+                                         maker->sides[i].checkpoint.size, &file->sides[i].path);
+    }
+    if (err != TALLY_OK) return err;
+    return later->record(later->tree.ctx, file->divergence, maker->arena, &file->record);
+}
+
+/* Put the smaller tree first, and find the signers of both. */
+static enum tally_err take_notes(struct maker *maker)
+{
+    struct export_checkpoint parsed[FORK_SIDES];
+    enum tally_err err = TALLY_OK;
+
+    for (int i = 0; i < FORK_SIDES && err == TALLY_OK; i++)
+        err = export_checkpoint_parse(maker->histories[i]->note, &parsed[i], maker->diag);
+    if (err != TALLY_OK) return err;
+    const int swapped = parsed[0].checkpoint.size > parsed[1].checkpoint.size ? 1 : 0;
+
+    if (swapped == 1) {
+        const struct fork_history *larger = maker->histories[FORK_FIRST];
+
+        maker->histories[FORK_FIRST] = maker->histories[FORK_SECOND];
+        maker->histories[FORK_SECOND] = larger;
+    }
+    for (int i = 0; i < FORK_SIDES && err == TALLY_OK; i++) {
+        const struct fork_history *history = maker->histories[i];
+        struct fork_side *side = &maker->file.sides[i];
+
+        side->note = history->note;
+        side->links_count = proof_extra_chain_fits(history->links, history->links_count);
+        if (side->links_count > 0)
+            side->links = history->links + (history->links_count - side->links_count);
+        maker->sides[i].checkpoint = parsed[i ^ swapped].checkpoint;
+        if (maker->trust.data != NULL)
+            err = fork_signers(maker->trust, side, &maker->sides[i], maker->diag);
+    }
+    return err;
+}
+
+static enum tally_err make(struct bytes trust, const struct fork_history *one,
+                           const struct fork_history *other, struct arena *arena,
+                           struct bytes *ret_proof, const struct fork_verdict **ret_verdict,
+                           struct tally_diag *diag)
+{
+    struct maker *maker = arena_zalloc(arena, 1, sizeof *maker);
+
+    if (maker == NULL) return TALLY_E_NO_MEMORY;
+    maker->trust = trust;
+    maker->arena = arena;
+    maker->diag = diag;
+    maker->histories[FORK_FIRST] = one;
+    maker->histories[FORK_SECOND] = other;
+    enum tally_err err = take_notes(maker);
+
+    if (err == TALLY_OK) err = prove_prefix(maker);
+    if (err != TALLY_OK) return err;
+    const struct fork_signed *first = &maker->sides[FORK_FIRST];
+    const uint64_t second_ms = maker->sides[FORK_SECOND].recovered_ms;
+
+    if (hash_equal(&maker->file.prefix, &first->checkpoint.root)) {
+        tally_diag_set(diag, "no fork is proven: one tree contains the other");
+        return TALLY_E_PROOF;
+    }
+    if (first->recovered_ms != second_ms)
+        err = prove_divergence(
+            maker,
+            maker->histories[first->recovered_ms > second_ms ? FORK_FIRST : FORK_SECOND]);
+    if (err == TALLY_OK) err = fork_file_format(&maker->file, arena, ret_proof);
+    if (err != TALLY_OK) return err;
+    if (trust.data != NULL)
+        return fork_proof_verify(trust, *ret_proof, arena, ret_verdict, diag);
+    *ret_verdict = NULL;
+    return fork_check_prefix(&maker->file, maker->sides, diag);
+}
+
+/* ---- histories with different members ---- */
+
+static bool has_cosigner(const struct fork_verdict *verdict)
+{
+    for (uint32_t i = 0; i < verdict->keys_count; i++)
+        if (verdict->keys[i]->type == VKEY_COSIGNATURE) return true;
+    return false;
+}
+
+/* Does the other history have the same change? Its note may have other cosignatures. */
+static bool shares_change(const struct fork_history *other, const struct config_proof *change,
+                          struct arena *scratch)
+{
+    struct config_proof proof;
+
+    for (uint32_t i = 0; i < other->links_count; i++) {
+        arena_reset(scratch, 0);
+        if (config_proof_read(other->links[i], scratch, &proof, NULL) == TALLY_OK &&
+            proof.index == change->index && proof.time_ms == change->time_ms &&
+            bytes_equal(proof.encoded, change->encoded))
+            return true;
+    }
+    return false;
+}
+
+/* Return the history up to its first membership change that the other one lacks. */
+static struct fork_history until_own_change(const struct fork_history *history,
+                                            const struct fork_history *other,
+                                            struct arena *arena)
+{
+    struct fork_history shorter = *history;
+    struct arena *scratch = NULL;
+    struct config_proof change;
+
+    if (arena_open(0, &scratch) != TALLY_OK) return shorter;
+    for (uint32_t i = 0; i < history->links_count; i++) {
+        if (config_proof_read(history->links[i], arena, &change, NULL) != TALLY_OK ||
+            shares_change(other, &change, scratch))
+            continue;
+        shorter.note = change.note;
+        shorter.links_count = i;
+        shorter.consistency = NULL;
+        break;
+    }
+    arena_close(scratch);
+    return shorter;
+}
+
+enum tally_err fork_proof_make(struct bytes trust, const struct fork_history *one,
+                               const struct fork_history *other, struct arena *arena,
+                               struct bytes *ret_proof, const struct fork_verdict **ret_verdict,
+                               struct tally_diag *diag)
+{
+    const enum tally_err err = make(trust, one, other, arena, ret_proof, ret_verdict, diag);
+
+    if (err != TALLY_OK || trust.data == NULL) return err;
+    if ((*ret_verdict)->authorised || has_cosigner(*ret_verdict)) return TALLY_OK;
+    const struct fork_history earlier[] = {until_own_change(one, other, arena),
+                                           until_own_change(other, one, arena)};
+    const struct fork_verdict *verdict = NULL;
+    struct bytes proof;
+
+    if (make(trust, &earlier[0], &earlier[1], arena, &proof, &verdict, NULL) == TALLY_OK &&
+        verdict != NULL && !verdict->authorised && has_cosigner(verdict)) {
+        *ret_proof = proof;
+        *ret_verdict = verdict;
+    }
+    return TALLY_OK;
 }

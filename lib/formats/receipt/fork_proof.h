@@ -11,9 +11,52 @@
 #include <stdbool.h>
 #include <stdint.h>
 #include <tally/err.h>
+#include <tally/verify.h>
 
+#include "base/arena.h"
+#include "base/bytes.h"
+#include "formats/merkle/merkle.h"
 #include "formats/note/trust.h"
-#include "formats/receipt/fork_file.h"
+
+/* ---- file ------------------------------------------------------------------------------ */
+
+/* Parses and writes the `tally-fork v1` file (docs/reference/formats.md, "Fork
+ * proofs").
+ *
+ * Nothing is verified here; fork_proof.h does that. Thread-safe. */
+
+enum { FORK_FIRST, FORK_SECOND, FORK_SIDES };
+
+/* What the file says about one of the two histories. */
+struct fork_side {
+    struct bytes note;
+    const struct bytes *links; /* proofs of membership changes (trust_chain.h), oldest first */
+    uint32_t links_count;      /* at most PROOF_EXTRA_CHAIN_MAX */
+    struct tally_hash leaf;    /* with a divergence: the leaf hash at that index */
+    struct merkle_proof path;  /* and its inclusion path under the note */
+};
+
+struct fork_file {
+    struct fork_side sides[FORK_SIDES]; /* the first note's tree is not the larger one */
+    struct tally_hash prefix;           /* root of the second tree at the size of the first */
+    struct merkle_proof consistency;    /* from `prefix` to the second note's root */
+    /* Only for histories that a recovery separates. `record.size` is 0 otherwise. */
+    uint64_t divergence; /* index of the first record that differs */
+    struct bytes record; /* the record at that index in the more recently recovered history */
+};
+
+/* Does the data begin as a fork proof of any version does? */
+bool fork_file_is(struct bytes data);
+/* Parse a file into the arena. Errors: TALLY_E_MALFORMED (also above LIMIT_PROOF_FILE_SIZE),
+ * TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err fork_file_parse(struct bytes data, struct arena *arena,
+                                               struct fork_file *ret_file,
+                                               struct tally_diag *diag);
+/* Write a file into the arena. Errors: TALLY_E_TOO_LARGE, TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err fork_file_format(const struct fork_file *file,
+                                                struct arena *arena, struct bytes *ret_data);
+
+/* ---- fork proof ------------------------------------------------------------------------ */
 
 /* One of the two notes, and the membership that accepted it. */
 struct fork_signed {
@@ -86,21 +129,5 @@ bool fork_prefix_of(const struct merkle_proof *proof, uint64_t size,
                     const struct checkpoint *larger, struct tally_hash *ret_prefix);
 
 /* The following functions are shared by the builder and the verifier. */
-
-/* Find the membership that signed a side's note, following its links only as far as needed.
- * Errors: those of fork_proof_verify(). */
-TALLY_NODISCARD enum tally_err fork_signers(struct bytes trust, const struct fork_side *side,
-                                            struct fork_signed *ret_signed,
-                                            struct tally_diag *diag);
-/* Check that the prefix belongs to the second of the two sides' trees, and differs from the
- * first. Errors: TALLY_E_PROOF. */
-TALLY_NODISCARD enum tally_err fork_check_prefix(const struct fork_file *file,
-                                                 const struct fork_signed *sides,
-                                                 struct tally_diag *diag);
-/* Compute the root of all leaves up to the end of node `index`, in a level whose last node is
- * `last`, from the node's hash and its path. If `node` is NULL, the root excludes the node. */
-void fork_root_before(const struct tally_hash *node, uint64_t index, uint64_t last,
-                      const struct tally_hash *path, uint32_t path_count,
-                      struct tally_hash *ret_root);
 
 #endif

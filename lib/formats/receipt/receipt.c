@@ -1,5 +1,4 @@
 #include "formats/receipt/receipt.h"
-#include "formats/merkle/merkle.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -10,10 +9,71 @@
 #include "crypto/sign.h"
 #include "formats/event/event.h"
 #include "formats/event/event_types.h"
+#include "formats/merkle/merkle.h"
 #include "formats/note/tlogproof.h"
 #include "formats/receipt/trust_chain.h"
 #include "formats/record/batch.h"
 #include "formats/record/record.h"
+
+/* ---- format ---------------------------------------------------------------------------- */
+
+/* Writes proof files, and reads their extra data and paths. */
+
+enum tally_err receipt_format(const struct receipt_parts *parts, struct arena *arena,
+                              struct bytes *ret_file)
+{
+    const struct bytes extra = proof_extra_encode(&parts->extra, arena);
+
+    if (extra.data == NULL) return TALLY_E_NO_MEMORY;
+    const size_t size_max =
+        tlogproof_size_max(extra.size, parts->path_count, parts->checkpoint.size);
+    uint8_t *data = arena_alloc(arena, size_max);
+    if (data == NULL) return TALLY_E_NO_MEMORY;
+    struct bytes_writer writer = bytes_writer(data, size_max);
+
+    tlogproof_put(&writer, extra, parts->index, parts->path, parts->path_count,
+                  parts->checkpoint);
+    ASSERT(!writer.bad);
+    *ret_file = bytes_of(data, writer.at);
+    return TALLY_OK;
+}
+
+enum tally_err receipt_read_extra(const struct tlogproof *proof, struct arena *arena,
+                                  struct proof_extra *ret_extra, struct tally_diag *diag)
+{
+    const size_t size = tlogproof_extra_size(proof);
+
+    if (size == 0 || size > PROOF_EXTRA_SIZE_MAX + PROOF_EXTRA_CHAIN_SIZE_MAX) {
+        tally_diag_set(diag, size == 0 ? "proof file: the record (`extra`) is missing"
+                                       : "proof file: its extra data is too large");
+        return TALLY_E_MALFORMED;
+    }
+    uint8_t *extra = arena_alloc(arena, size);
+    if (extra == NULL) return TALLY_E_NO_MEMORY;
+    tlogproof_extra(proof, extra);
+    return proof_extra_decode(bytes_of(extra, size), arena, ret_extra, diag);
+}
+
+enum tally_err receipt_add_chain(struct bytes file, const struct bytes *links,
+                                 size_t links_count, struct arena *arena,
+                                 struct bytes *ret_file)
+{
+    struct tlogproof proof;
+    struct receipt_parts parts;
+    enum tally_err err = tlogproof_parse(file.data, file.size, &proof, NULL);
+
+    if (err == TALLY_OK) err = receipt_read_extra(&proof, arena, &parts.extra, NULL);
+    if (err != TALLY_OK) return err;
+    parts.index = proof.index;
+    parts.path = proof.hashes;
+    parts.path_count = proof.hashes_count;
+    parts.checkpoint = proof.checkpoint;
+    parts.extra.chain_count = proof_extra_chain_fits(links, links_count);
+    parts.extra.chain = links + (links_count - parts.extra.chain_count);
+    return receipt_format(&parts, arena, ret_file);
+}
+
+/* ---- receipt --------------------------------------------------------------------------- */
 
 /* Decoding the extra data and the record, each with its canonical form, stays far below. */
 enum { ARENA_SIZE_MAX = 8 * 1024 * 1024 };
@@ -491,4 +551,31 @@ void tally_receipt_free(struct tally_receipt *receipt)
     receipt_judge_close(checked->own_judge);
     arena_close(checked->arena);
     free(checked);
+}
+
+/* ---- verify ---------------------------------------------------------------------------- */
+
+/* The functions of tally/receipt.h that verify a single receipt. */
+
+enum tally_err tally_receipt_verify(const void *trust, size_t trust_size, const void *proof,
+                                    size_t proof_size, const uint8_t *manifest_root,
+                                    enum tally_verdict *ret_verdict,
+                                    struct tally_receipt **ret_receipt, struct tally_diag *diag)
+{
+    const struct receipt_verifier by = {bytes_of(trust, trust_size), false, NULL};
+
+    return receipt_verify(by, bytes_of(proof, proof_size), manifest_root, ret_verdict,
+                          ret_receipt, diag);
+}
+
+enum tally_err tally_receipt_verify_members(const void *trust, size_t trust_size,
+                                            const void *proof, size_t proof_size,
+                                            enum tally_verdict *ret_verdict,
+                                            struct tally_receipt **ret_receipt,
+                                            struct tally_diag *diag)
+{
+    const struct receipt_verifier by = {bytes_of(trust, trust_size), true, NULL};
+
+    return receipt_verify(by, bytes_of(proof, proof_size), NULL, ret_verdict, ret_receipt,
+                          diag);
 }

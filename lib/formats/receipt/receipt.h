@@ -17,7 +17,6 @@
 #include "formats/note/tlogproof.h"
 #include "formats/note/trust.h"
 #include "formats/receipt/trust_chain.h"
-#include "formats/receipt/trust_memo.h"
 #include "formats/record/proof_extra.h"
 
 /* Everything that a receipt consists of. */

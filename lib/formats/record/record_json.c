@@ -7,7 +7,7 @@
 #include "event.pb-c.h"
 #include "formats/event/canon.h"
 #include "formats/event/event.h"
-#include "formats/event/json/message_json.h"
+#include "formats/event/json/event_json.h"
 #include "formats/record/record.h"
 #include "ledger.pb-c.h"
 

@@ -11,8 +11,12 @@
 #include <stdbool.h>
 #include <stdint.h>
 #include <tally/err.h>
+#include <tally/verify.h>
 
+#include "base/arena.h"
 #include "base/bytes.h"
+#include "crypto/sign.h"
+#include "formats/event/ledger_config.h"
 
 /* Return the next record in the body of a HISTORY block. Its data is NULL at the end, and
  * `body->bad` is then set if the body is malformed. */
@@ -63,5 +67,27 @@ TALLY_NODISCARD enum tally_err recovered_read(const char *path, recovered_visit 
 /* Copy the file durably. Errors: TALLY_E_IO, TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err recovered_copy(const char *from, const char *to,
                                               struct tally_diag *diag);
+
+/* ---- recovery event -------------------------------------------------------------------- */
+
+/* Encodes the ledger.recovered event, which the root keys sign to hand a
+ * ledger over to a new cluster (docs/reference/formats.md, "Recovery"). Thread-safe. */
+
+/* The input for a ledger.recovered event. All pointers are borrowed for the call. */
+struct recovery_spec {
+    struct tally_hash ledger_id;
+    const char *name; /* of the ledger */
+    uint64_t size, time_ms;
+    struct tally_hash root;
+    const struct ledger_config *config;
+    uint32_t roots_threshold, roots_count;
+    const uint8_t (*roots)[SIGN_PUBLIC_BYTES]; /* the current root keys, in any order */
+    uint32_t signers_count;                    /* 1..LIMIT_EVENT_SIGNERS */
+    const struct tally_hash *signers;          /* ids of the keys that will sign, any order */
+    struct bytes reader_authorities, revoked_readers; /* as in struct event_recovery */
+};
+/* Encode the event, for the newest feature level. The same input gives the same event. Nothing
+ * is validated; event_decode() does that. `data` is NULL if out of memory. */
+struct bytes recovery_event_encode(const struct recovery_spec *spec, struct arena *arena);
 
 #endif

@@ -9,7 +9,7 @@
 #include <tally/status.h>
 
 #include "base/bytes.h"
-#include "formats/receipt/trust_memo.h"
+#include "formats/receipt/trust_chain.h"
 #include "governance/state/entry.h"
 
 /* As tally_status_verify_at(), but with outside witnesses assumed present, and without

@@ -53,8 +53,5 @@ enum tally_err http_exchange_fail(struct http_exchange *exchange, const char *fa
 bool http_exchange_add_header(struct http_exchange *exchange, struct bytes name,
                               struct bytes value);
 bool http_exchange_add_body(struct http_exchange *exchange, const void *data, size_t size);
-/* Decodes the body and moves it to *ret_reply. Errors: TALLY_E_IO, TALLY_E_NO_MEMORY. */
-TALLY_NODISCARD enum tally_err http_exchange_finish(struct http_exchange *exchange,
-                                                    struct http_reply *ret_reply);
 
 #endif

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "base/os/clock.h"
-#include "config/node_config_readers.h"
+#include "config/node_config.h"
 #include "crypto/x509/certificate.h"
 #include "crypto/x509/pem.h"
 #include "run/run_internal.h"

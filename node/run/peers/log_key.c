@@ -14,7 +14,7 @@
 #include "base/os/clock.h"
 #include "base/os/file.h"
 #include "crypto/secret.h"
-#include "formats/record/genesis_key.h"
+#include "formats/record/genesis.h"
 #include "formats/record/record.h"
 #include "run/run_internal.h"
 

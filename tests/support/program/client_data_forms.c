@@ -1,4 +1,4 @@
-/* client_data_forms - Prints what both parsers of crypto/client_data.h find in each line of
+/* client_data_forms - Prints what both parsers of crypto/webauthn.h find in each line of
  * hex: for the prefix and then for JSON, "-" or "CHALLENGE:ORIGIN" in hex. */
 #include <stdio.h>
 #include <string.h>
@@ -6,7 +6,7 @@
 #include "base/assert.h"
 #include "base/limits.h"
 #include "base/text/json_scan.h"
-#include "crypto/client_data.h"
+#include "crypto/webauthn.h"
 
 static void print_string(struct bytes written, char after)
 {

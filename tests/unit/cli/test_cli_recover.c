@@ -9,7 +9,6 @@
 #include "formats/event/level.h"
 #include "formats/event/member_line.h"
 #include "formats/record/recovered_genesis.h"
-#include "formats/record/recovery_event.h"
 #include "governance/rule_table/rules.h"
 #include "governance/state/endpoint_index.h"
 #include "ledger/storage/entries.h"

@@ -10,7 +10,6 @@
 #include "formats/event/member_line.h"
 #include "formats/note/trust.h"
 #include "formats/record/genesis.h"
-#include "formats/record/genesis_key.h"
 #include "governance/policy/policy.h"
 #include "ledger/ledger.h"
 #include "support/check_main.h"

@@ -7,7 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "config/node_config_readers.h"
+#include "config/node_config.h"
 #include "net/readers.h"
 #include "run/serve/access.h"
 #include "support/check_main.h"

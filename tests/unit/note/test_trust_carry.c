@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "base/text/text.h"
-#include "formats/note/trust_carry.h"
 #include "formats/note/trust_edit.h"
 #include "support/check_main.h"
 

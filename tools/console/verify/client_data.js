@@ -1,5 +1,5 @@
 // Parses the client data of a WebAuthn assertion, in the two forms of docs/reference/formats.md ("Passkeys"). It must
-// agree with lib/crypto/client_data.c on every input.
+// agree with lib/crypto/webauthn.c on every input.
 import { decode } from './bytes.js';
 
 /** @typedef {{challenge: string, origin: string}} Members */

@@ -1,4 +1,4 @@
-/* tiles - Builds the tiles of a log, in the layout of formats/merkle/tile_layout.h.
+/* tiles - Builds the tiles of a log, in the layout of formats/merkle/tile_tree.h.
  *
  * The functions have no side effects except through callbacks, and are thread-safe. */
 #ifndef LOG_TILES_H
@@ -11,7 +11,7 @@
 #include <tally/verify.h>
 
 #include "base/bytes.h"
-#include "formats/merkle/tile_layout.h"
+#include "formats/merkle/tile_tree.h"
 
 /* Receives each tile when it is full, and the partial tiles at the end. An error stops the
  * caller. */

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "config/config_yaml.h"
+#include "config/config.h"
 #include "review/dossier_work.h"
 
 enum { SETTINGS_SIZE_MAX = 256 * 1024, KEYS_MAX = 100, KEY_SIZE_MAX = 512 };

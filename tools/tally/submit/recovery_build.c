@@ -8,7 +8,7 @@
 #include "formats/receipt/config_proof.h"
 #include "formats/receipt/trust_file.h"
 #include "formats/record/genesis.h"
-#include "formats/record/recovery_event.h"
+#include "formats/record/recovered_genesis.h"
 #include "log/audit/audit.h"
 #include "output/out.h"
 

@@ -7,6 +7,7 @@
 #ifndef JSON_EVENT_JSON_H
 #define JSON_EVENT_JSON_H
 
+#include <protobuf-c/protobuf-c.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <tally/err.h>
@@ -26,5 +27,22 @@ TALLY_NODISCARD enum tally_err event_json_decode(struct bytes json, struct arena
 TALLY_NODISCARD enum tally_err event_json_encode(struct bytes event, bool pretty,
                                                  struct arena *arena, struct bytes *ret_json,
                                                  struct tally_diag *diag);
+
+/* ---- message --------------------------------------------------------------------------- */
+
+/* Converts protobuf messages to JSON, for event_json and record_json.
+ *
+ * The caller releases a returned json_t or passes it to message_json_text(). NULL means out of
+ * memory. Thread-safe. */
+
+struct json_t; /* of jansson */
+
+struct json_t *message_json(const ProtobufCMessage *message);
+/* Bytes as lower-case hex. */
+struct json_t *message_json_bytes(struct bytes bytes);
+/* Serialise `json` with a terminating NUL, and release it. With `pretty` the text is indented
+ * by two spaces; otherwise it is one line. Errors: TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err message_json_text(struct json_t *json, bool pretty,
+                                                 struct arena *arena, struct bytes *ret_json);
 
 #endif

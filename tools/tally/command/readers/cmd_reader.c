@@ -11,7 +11,7 @@
 #include "command/readers/reader_folder.h"
 #include "command/readers/reading.h"
 #include "command/readers/recorded.h"
-#include "config/node_config_readers.h"
+#include "config/node_config.h"
 #include "crypto/x509/authority.h"
 #include "output/out.h"
 

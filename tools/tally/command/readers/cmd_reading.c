@@ -12,7 +12,7 @@
 #include "crypto/x509/authority.h"
 #include "crypto/x509/pem.h"
 #include "formats/event/event_types.h"
-#include "formats/event/json/message_json.h"
+#include "formats/event/json/event_json.h"
 #include "formats/event/level.h"
 #include "output/out.h"
 #include "submit/members.h"

@@ -4,7 +4,7 @@
 
 #include "base/assert.h"
 #include "base/os/clock.h"
-#include "formats/note/trust_carry.h"
+#include "formats/note/trust_edit.h"
 #include "formats/receipt/trust_file.h"
 
 static struct tally_diag *next_loss(struct new_trust *made)
