@@ -6,7 +6,71 @@
 
 #include "base/assert.h"
 #include "base/text/decimal.h"
-#include "client/option_words.h"
+#include "base/text/text.h"
+
+/* ---- option words ---------------------------------------------------------------------- */
+
+static bool begins(const char *text, const char *prefix)
+{
+    return strncmp(text, prefix, strlen(prefix)) == 0;
+}
+
+/* Returns the size of the option name at `at`, which may be a conversion such as %.64s. */
+static size_t name_size(const char *at)
+{
+    if (at[0] != '%') return strspn(at, "abcdefghijklmnopqrstuvwxyz0123456789-");
+    const size_t size = 1 + strspn(at + 1, ".0123456789");
+
+    return at[size] == 's' ? size + 1 : 0;
+}
+
+/* Returns the size of a command line, or of a flag without a member, that begins at `at`. */
+static size_t verbatim_size(const char *at)
+{
+    if (begins(at, "'tally ")) return 1 + strcspn(at + 1, "'");
+    if (begins(at, "run: tally ")) return strlen(at);
+    if (begins(at, "--documents") || (begins(at, "--commit") && !begins(at, "--commitments")))
+        return 2 + name_size(at + 2);
+    return 0;
+}
+
+/* Writes the member for the flag at `at`, and returns the text after it. */
+static const char *put_member(struct text *text, const char *at)
+{
+    /* These placeholders are left out, because no member names a file. */
+    static const char *const paths[] = {"=FILE", "=DIR", "=POLICY"};
+    const size_t size = name_size(at + 2);
+
+    text_put(text, "'%.*s'", (int)size, at + 2);
+    at += 2 + size;
+    for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++)
+        if (begins(at, paths[i])) return at + strlen(paths[i]);
+    if (*at != '=') return at;
+    text_put(text, " = ");
+    return at + 1;
+}
+
+const char *option_words(const struct command_context *context, const char *text,
+                         char to[OPTION_WORDS_SIZE])
+{
+    if (context->remote == NULL) return text;
+    struct text copy = text_begin(to, OPTION_WORDS_SIZE);
+
+    for (const char *at = text; *at != '\0';) {
+        const size_t kept = verbatim_size(at), size = kept > 0 ? kept : 1;
+
+        if (kept == 0 && begins(at, "--") && name_size(at + 2) > 0) {
+            at = put_member(&copy, at);
+        } else {
+            text_put(&copy, "%.*s", (int)size, at);
+            at += size;
+        }
+    }
+    /* A truncated format could end inside a conversion. */
+    return strlen(to) < OPTION_WORDS_SIZE - 1 ? to : text;
+}
+
+/* ---- command context ------------------------------------------------------------------- */
 
 enum { LINE_SIZE = 1024 };
 

@@ -1,17 +1,484 @@
 #include "client/build/result_file.h"
 
+#include <ctype.h>
+#include <dirent.h>
+#include <inttypes.h>
 #include <jansson.h>
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
+#include <sys/stat.h>
 
+#include "artifact/results/results.h"
+#include "artifact/weights.h"
+#include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "client/build/defaults/find.h"
-#include "client/build/defaults/test_digest.h"
-#include "client/build/measured_run.h"
 #include "client/build/metrics.h"
 #include "client/build/result_values.h"
-#include "client/option_words.h"
+#include "client/build/workflow.h"
+#include "client/command_context.h"
+#include "client/read/history.h"
 #include "formats/event/level.h"
+
+/* ---- test digest ----------------------------------------------------------------------- */
+
+/* Chooses the test digest that an evaluation from a result file records.
+ *
+ * A ledger may know the file's test under an alias: the digest that an earlier release derived,
+ * or that of a run without samples. Only equal digests are compared and clear failures, so the
+ * evaluation continues with the digest that is in use. One thread. */
+
+/* Where a digest is in use. A higher rank has priority. */
+enum rank { RANK_NONE, RANK_MODEL, RANK_RECIPE, RANK_VERSION };
+
+struct use {
+    enum rank rank;
+    uint64_t index; /* of the record */
+    struct tally_hash digest;
+};
+
+struct search {
+    const struct workflow_run *run;
+    const struct results_task *task;
+    struct arena *arena;
+    char model[LIMIT_SUBJECT_SIZE + 1]; /* its subject */
+    struct use same;                    /* the best use of a digest of the task */
+    struct use alias;                   /* the best use of another digest of the task */
+    struct use other;                   /* the best use of any other digest */
+};
+
+static bool is_weak(const struct results_task *task, const struct tally_hash *digest)
+{
+    for (uint32_t i = 0; i < task->aliases_weak; i++)
+        if (hash_equal(digest, &task->aliases[i])) return true;
+    return false;
+}
+
+static bool is_of_task(const struct results_task *task, const struct tally_hash *digest)
+{
+    for (uint32_t i = 0; i < task->aliases_count; i++)
+        if (hash_equal(digest, &task->aliases[i])) return true;
+    return hash_equal(digest, &task->digest);
+}
+
+/* `test` is an evaluation or a suite of a recipe. The records of one rank arrive in order. */
+static void consider(struct search *search, const json_t *test, enum rank rank, uint64_t index)
+{
+    const json_t *own = search->run->payload;
+    struct use use = {.rank = rank, .index = index};
+
+    if (!json_equal(json_object_get(test, "suite"), json_object_get(own, "suite")) ||
+        !json_equal(json_object_get(test, "category"), json_object_get(own, "category")) ||
+        !out_hash_in(test, "suite_digest", &use.digest))
+        return;
+    /* A weak digest does not pass to a new version, where easier data could then clear a
+     * failure. */
+    if (!is_of_task(search->task, &use.digest) ||
+        (rank == RANK_MODEL && is_weak(search->task, &use.digest))) {
+        if (rank >= search->other.rank) search->other = use;
+        return;
+    }
+    const bool differs = !hash_equal(&use.digest, &search->same.digest);
+    /* The first result began the series, and the last recipe replaces the others. */
+    const bool better =
+        rank > search->same.rank || (rank == RANK_RECIPE && rank == search->same.rank);
+
+    if (differs) search->alias = better ? search->same : use;
+    if (better) search->same = use;
+}
+
+static enum tally_err search_results(struct search *search, struct tally_diag *diag)
+{
+    const struct workflow_run *run = search->run;
+    const char *suite = json_string_value(json_object_get(run->payload, "suite"));
+    static const enum event_type types[] = {EVENT_EVALUATION_RECORDED,
+                                            EVENT_EVALUATION_RETRACTED, 0};
+    struct history history = {0};
+    const enum tally_err err =
+        history_read_types(run->cluster, search->model, types, search->arena, &history, diag);
+
+    for (uint32_t i = 0; err == TALLY_OK && i < history.count; i++) {
+        const struct event *event = &history.events[i].event;
+
+        if (event->type != EVENT_EVALUATION_RECORDED ||
+            strcmp(event->judged.suite, suite) != 0 ||
+            history_is_retracted(&history, &event->hash))
+            continue;
+        json_t *payload = history_payload(event, search->arena);
+
+        consider(search, payload,
+                 strcmp(event->subject, run->subject) == 0 ? RANK_VERSION : RANK_MODEL,
+                 history.events[i].index);
+        json_decref(payload);
+    }
+    return err;
+}
+
+/* A recipe names its tests for models that have no result yet. */
+static enum tally_err search_recipes(struct search *search, struct tally_diag *diag)
+{
+    struct history history = {0};
+    const enum tally_err err = history_read(search->run->cluster, NULL, EVENT_RECIPE_PROPOSED,
+                                            search->arena, &history, diag);
+
+    for (uint32_t i = 0; err == TALLY_OK && i < history.count; i++) {
+        const struct event *event = &history.events[i].event;
+
+        if (!recipe_patterns_match(&event->recipe.models, "", strchr(search->model, '/') + 1))
+            continue;
+        json_t *recipe = history_payload(event, search->arena);
+        const json_t *suites = json_object_get(recipe, "suites");
+
+        for (size_t n = 0; n < json_array_size(suites); n++)
+            consider(search, json_array_get(suites, n), RANK_RECIPE, history.events[i].index);
+        json_decref(recipe);
+    }
+    return err;
+}
+
+static void tell(const struct search *search)
+{
+    const struct command_context *context = search->run->context;
+    const struct use *same = &search->same, *other = &search->other, *alias = &search->alias;
+    char hex[2 * TALLY_HASH_BYTES + 1];
+    const bool is_alias = !hash_equal(&same->digest, &search->task->digest);
+
+    if (is_alias && is_weak(search->task, &same->digest))
+        context_note(context,
+                     "the test digest is the one that record %llu has, which does not cover "
+                     "the questions; check that they are the same, or give them with --tests",
+                     (unsigned long long)same->index);
+    else if (is_alias)
+        context_note(context, "the test digest is the one that record %llu has for this test",
+                     (unsigned long long)same->index);
+    else if (search->task->samples_not_found)
+        context_note(context,
+                     "the test digest does not cover the questions, because this run's "
+                     "samples_*.jsonl is not beside %s; give the harness's output folder",
+                     search->run->report);
+    if (other->rank > same->rank) {
+        bytes_hex(other->digest.bytes, TALLY_HASH_BYTES, hex);
+        context_note(context,
+                     "record %llu has this suite with another test digest, and results of "
+                     "different tests are not compared and do not clear each other's failures; "
+                     "only if the test is the same, repeat the command with --tests=%s",
+                     (unsigned long long)other->index, hex);
+    } else if (alias->rank != RANK_NONE) {
+        bytes_hex(alias->digest.bytes, TALLY_HASH_BYTES, hex);
+        context_note(context,
+                     "record %llu has this test under another digest; to be compared with that "
+                     "record too, repeat the command with --tests=%s",
+                     (unsigned long long)alias->index, hex);
+    }
+}
+
+/* Set `suite_digest`; the category and the suite must be set. A failed look-up is only noted.
+ * Errors, reported: TALLY_E_NO_MEMORY. */
+static enum tally_err find_test_digest(struct workflow_run *run,
+                                       const struct results_task *task)
+{
+    struct search search = {.run = run, .task = task, .same.digest = task->digest};
+    const char *name = strchr(run->subject, '/') + 1;
+    struct tally_diag diag = {""};
+
+    /* A retry must produce the same event. */
+    if (run->earlier != NULL && is_of_task(task, &run->before->judged.suite_digest))
+        return workflow_set_hash(run, "suite_digest", run->before->judged.suite_digest.bytes);
+    (void)snprintf(search.model, sizeof search.model, "model/%.*s", (int)strcspn(name, "/"),
+                   name);
+    enum tally_err err = arena_open(0, &search.arena);
+
+    if (err == TALLY_OK) err = search_results(&search, &diag);
+    if (err == TALLY_OK) err = search_recipes(&search, &diag);
+    arena_close(search.arena);
+    if (err == TALLY_E_NO_MEMORY) return context_fail(run->context, err, NULL);
+    if (err != TALLY_OK)
+        context_note(
+            run->context,
+            "warning: cannot look up the test digests of earlier results (%s); if they "
+            "have another one, give it with --tests",
+            diag.text[0] == '\0' ? tally_err_text(err) : diag.text);
+    tell(&search);
+    return workflow_set_hash(run, "suite_digest", search.same.digest.bytes);
+}
+
+/* ---- measured run ---------------------------------------------------------------------- */
+
+enum {
+    KIND_ADAPTER = 1, /* of VersionKind in event.proto */
+    KIND_HUMAN = 1,   /* of PrincipalKind */
+    NAME_SIZE = 64,   /* of each recorded name, so that a remark always fits after two */
+    REMARK_SIZE = LIMIT_MEASURED_MODEL_SIZE - 2 * NAME_SIZE - 16,
+    FOLDER_MIB_MAX = 2048,
+};
+
+/* Take the samples of the selected task. It refuses a --samples that the file contradicts. */
+static enum tally_err measured_run_samples(struct workflow_run *run,
+                                           const struct result_values *file)
+{
+    const uint64_t samples = file->task->samples;
+    const uint64_t typed = context_number(run->context, "samples", samples);
+
+    if (samples == 0 || samples > METRIC_SAMPLES_MAX || file->level < LEVEL_EVIDENCE)
+        return TALLY_OK;
+    if (typed != samples)
+        return context_failf(run->context, TALLY_E_INVALID,
+                             "--samples=%" PRIu64 " contradicts %s, which has %" PRIu64
+                             " samples; leave the option out",
+                             typed, file->path, samples);
+    return workflow_set(run, "samples", json_integer((json_int_t)samples));
+}
+
+/* ---- which model was measured ---- */
+
+struct question {
+    struct workflow_run *run;
+    const struct results *results;
+    const char *name;            /* the adapter, or else the model */
+    const struct event *version; /* the registration of the evaluated version */
+    struct history versions;     /* the registrations of its model */
+};
+
+static const char *last_segment(const char *name)
+{
+    const char *last = name;
+
+    for (const char *at = name; *at != '\0'; at++)
+        if (strchr("/\\", *at) != NULL && at[1] != '\0') last = at + 1;
+    return last;
+}
+
+static bool same_last_segment(const char *a, const char *b)
+{
+    const size_t size = strcspn(last_segment(a), "/\\");
+
+    return size > 0 && size == strcspn(last_segment(b), "/\\") &&
+           strncasecmp(last_segment(a), last_segment(b), size) == 0;
+}
+
+/* Is it a model's folder, and small enough to hash without keeping the user waiting? */
+static bool is_small_model(const char *path)
+{
+    DIR *folder = opendir(path);
+    uint64_t size = 0;
+    bool configured = false;
+
+    if (folder == NULL) return false;
+    for (const struct dirent *entry; (entry = readdir(folder)) != NULL;) {
+        struct stat info;
+
+        configured |= workflow_word_in("config.json adapter_config.json", entry->d_name);
+        if (fstatat(dirfd(folder), entry->d_name, &info, 0) == 0)
+            size += (uint64_t)info.st_size;
+    }
+    (void)closedir(folder);
+    return configured && size >> 20 < FOLDER_MIB_MAX;
+}
+
+static bool read_weights(const struct question *question, struct weight_digests *ret_weights)
+{
+    struct tally_manifest manifest;
+
+    if (question->run->context->remote != NULL || !is_small_model(question->name) ||
+        weights_read_folder(question->name, NULL, NULL, &manifest, ret_weights, NULL) !=
+            TALLY_OK)
+        return false;
+    tally_manifest_free(&manifest);
+    return true;
+}
+
+static const struct event_artifact *artifact_of(const struct event *registration)
+{
+    return event_artifact(registration, event_type_info(registration->type)->artifact);
+}
+
+static bool has_weights(const struct event *registration, const struct weight_digests *weights)
+{
+    const struct event_artifact *artifact = artifact_of(registration);
+    uint32_t shared = 0;
+
+    for (uint32_t i = 0; i < artifact->primary_count; i++)
+        for (uint32_t k = 0; k < weights->primary_count; k++)
+            if (hash_equal(&artifact->digests[i], &weights->digests[k])) shared++;
+    return shared == weights->primary_count;
+}
+
+static const char *skip_word(const char *at, const char *word)
+{
+    return strncasecmp(at, word, strlen(word)) == 0 ? at + strlen(word) : at;
+}
+
+/* Does the name end in MODEL/VERSION, in a spelling such as scorer-v2 or scorer@2? */
+static bool names_version(const char *name, const char *subject)
+{
+    static const char separators[] = "/\\-_:@";
+    char model[LIMIT_SUBJECT_SIZE + 1];
+    const char *version = last_segment(subject);
+    const size_t size = strcspn(find_short_version(subject, model), "/");
+
+    for (const char *at = name; *at != '\0'; at++) {
+        if ((at != name && isalnum((unsigned char)at[-1])) ||
+            strncasecmp(at, model, size) != 0 || strspn(at + size, separators) == 0)
+            continue;
+        const char *rest = at + size + strspn(at + size, separators);
+        const char *bare = skip_word(skip_word(rest, "version"), "v");
+
+        bare += strspn(bare, separators);
+        if ((rest == last_segment(rest) && same_last_segment(rest, version)) ||
+            (bare == last_segment(bare) && same_last_segment(bare, version)))
+            return true;
+    }
+    return false;
+}
+
+static bool names_base(const struct question *question)
+{
+    json_t *payload = history_payload(question->version, question->run->arena);
+    const char *configured =
+        json_string_value(json_object_get(json_object_get(payload, "config"), "base_name"));
+    const char *base = question->version->version_registered.base;
+    const bool named = same_last_segment(question->name, base) ||
+                       (configured != NULL && same_last_segment(question->name, configured));
+
+    json_decref(payload);
+    return named;
+}
+
+/* Say why the measured model may not be the version. The text stays empty without a sign of
+ * that. The content of a folder has priority over its name. Returns whether the model is
+ * recognisably another version or the base. */
+static bool put_remark(const struct question *question, struct text *text)
+{
+    const struct results *results = question->results;
+    struct weight_digests weights;
+    const bool hashed =
+        artifact_of(question->version)->primary_count > 0 && read_weights(question, &weights);
+
+    if (hashed ? has_weights(question->version, &weights)
+               : names_version(question->name, question->version->subject))
+        return false;
+    for (uint32_t i = 0; i < question->versions.count; i++) {
+        const struct event *other = &question->versions.events[i].event;
+
+        if (hashed ? !has_weights(other, &weights)
+                   : !names_version(question->name, other->subject))
+            continue;
+        text_put(text, "%s version %s, not of this version",
+                 hashed ? "the weights of" : "the name of", last_segment(other->subject));
+        return true;
+    }
+    if (results->adapter[0] == '\0' && names_base(question)) {
+        text_put(text, "the name of the base, not of this version");
+        return true;
+    }
+    if (results->adapter[0] == '\0' && results->names_adapters &&
+        question->version->version_registered.kind == KIND_ADAPTER)
+        text_put(text, "the report names no adapter, but this version is one");
+    else if (hashed)
+        text_put(text, "a folder with other weights than this version");
+    return false;
+}
+
+/* A path can contain a person's name, and a record is permanent. Only its end is kept. */
+static void put_name(struct text *text, const char *name)
+{
+    const size_t size = strlen(name);
+    const char *kept = name;
+    char encoded[LIMIT_METRIC_NAME_SIZE + 1];
+
+    if (name[0] == '/' || name[0] == '~' || strchr(name, '\\') != NULL ||
+        strstr(name, ":/") != NULL || strstr(name, "../") != NULL)
+        kept = last_segment(name);
+    if (size - (size_t)(kept - name) > NAME_SIZE) kept = name + size - NAME_SIZE;
+    while (*kept != '\0' &&
+           (((unsigned char)*kept & 0xc0) == 0x80 || !result_name_encode(kept, encoded) ||
+            strlen(encoded) > NAME_SIZE - (kept == name ? 0 : 3)))
+        kept++;
+    text_put(text, "%s%s", kept == name ? "" : "...", *kept == '\0' ? "" : encoded);
+}
+
+static enum tally_err find_versions(struct question *question)
+{
+    const char *subject = question->run->subject;
+    char model[LIMIT_SUBJECT_SIZE + 1];
+    const size_t kind_size = strcspn(subject, "/") + 1;
+
+    (void)snprintf(model, sizeof model, "%.*s",
+                   (int)(kind_size + strcspn(subject + kind_size, "/")), subject);
+    const enum tally_err err =
+        find_history(question->run, model, EVENT_VERSION_REGISTERED, &question->versions);
+
+    for (uint32_t i = 0; err == TALLY_OK && i < question->versions.count; i++)
+        if (strcmp(question->versions.events[i].event.subject, subject) == 0)
+            question->version = &question->versions.events[i].event;
+    return err;
+}
+
+/* No approver may ever see what a service records, so a warning would not be enough. */
+static enum tally_err refuse_service(struct workflow_run *run, const char *path,
+                                     const char *measured)
+{
+    char principal[LIMIT_SUBJECT_SIZE + 1];
+    struct history history = {0};
+
+    if (run->signer == NULL || run->signer->name == NULL) return TALLY_OK;
+    (void)snprintf(principal, sizeof principal, "principal/%s", run->signer->name);
+    const enum tally_err err =
+        find_history(run, principal, EVENT_PRINCIPAL_REGISTERED, &history);
+
+    if (err != TALLY_OK || history.count == 0 ||
+        history.events[0].event.principal_registered.kind == KIND_HUMAN)
+        return err;
+    return context_failf(run->context, TALLY_E_INVALID,
+                         "%s seems to be about another model: it names %s; measure the version "
+                         "itself under a name of its own, or let a person record this result",
+                         path, measured);
+}
+
+/* Take the model of an evaluation. It refuses --measured-model if the file names one, and a
+ * service's result of the base or of another version. Unless
+ * the caller is remote, this hashes the model folder that the file names, if it exists here. */
+static enum tally_err measured_run_model(struct workflow_run *run,
+                                         const struct result_values *file)
+{
+    const struct results *results = &file->results;
+    const bool has_model = results->model[0] != '\0', has_adapter = results->adapter[0] != '\0';
+    struct question question = {.run = run,
+                                .results = results,
+                                .name = has_adapter ? results->adapter : results->model};
+    char measured[LIMIT_MEASURED_MODEL_SIZE + 1], remark[REMARK_SIZE + 1] = "";
+    struct text text = text_begin(measured, sizeof measured),
+                why = text_begin(remark, sizeof remark);
+
+    if (!has_model && !has_adapter) return TALLY_OK;
+    if (workflow_has(run, "measured_model"))
+        return context_failf(run->context, TALLY_E_INVALID,
+                             "%s names the measured model; leave out --measured-model",
+                             file->path);
+    enum tally_err err = find_versions(&question);
+
+    if (err != TALLY_OK) return err;
+    const bool is_other = question.version != NULL && put_remark(&question, &why);
+
+    if (has_model) put_name(&text, results->model);
+    if (has_model && has_adapter) text_put(&text, " + ");
+    if (has_adapter) put_name(&text, results->adapter);
+    if (remark[0] != '\0') text_put(&text, MEASURED_RUN_WARNING "%s)", remark);
+    if (is_other && !file->is_failure) err = refuse_service(run, file->path, measured);
+    if (err != TALLY_OK) return err;
+    if (remark[0] != '\0') {
+        context_note(run->context,
+                     "%s may be about another model: it names %s; if so, measure the version "
+                     "itself, and retract this result",
+                     file->path, measured);
+    }
+    return file->level < LEVEL_EVIDENCE
+               ? TALLY_OK
+               : workflow_set(run, "measured_model", json_string(measured));
+}
+
+/* ---- result file ----------------------------------------------------------------------- */
 
 struct report {
     struct workflow_run *run;

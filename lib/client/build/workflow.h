@@ -144,8 +144,6 @@ const char *workflow_option(const char *field, char to[WORKFLOW_OPTION_SIZE]);
 /* Write the allowed values of a FORM_ENUM field, such as "low, medium, high". Returns `to`. */
 const char *workflow_words(const struct event_message *message, const struct event_field *field,
                            char to[WORKFLOW_WORDS_SIZE]);
-/* Return whether this is the field `mode`, whose only value is offered as the flag --add. */
-bool workflow_is_add(const struct event_field *field);
 /* Return whether `text` is "none", which leaves out a field that the command would fill. */
 bool workflow_is_none(const struct workflow *row, const struct event_field *field,
                       const char *text);

@@ -2,14 +2,209 @@
 #include "client/gate/ask.h"
 
 #include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <tally/status.h>
 
 #include "base/os/clock.h"
-#include "client/gate/contradiction.h"
-#include "client/gate/witnessed.h"
+#include "client/gate/fetch.h"
+#include "client/gate/result.h"
+#include "client/read/cluster.h"
 #include "formats/event/level.h"
+#include "formats/note/trust.h"
+#include "formats/receipt/receipt.h"
 #include "formats/receipt/trust_chain.h"
 #include "governance/eligibility/mismatch.h"
+
+/* ---- contradiction --------------------------------------------------------------------- */
+
+/* Separates a yes that contradicts the trust file, which no gate accepts, from
+ * one that only cannot be verified. The client's rules for threads apply. */
+
+/* A node's yes, and what came of its proof. */
+struct claimed_yes {
+    const struct tally_question *question;
+    bool sent_proof;
+    const struct tally_status *status; /* what the proof shows; NULL unless it is valid */
+    enum tally_err defect;             /* why the proof is missing or unusable, or TALLY_OK */
+};
+
+/* Returns true if the file has saved a newer checkpoint than that of a proof.
+ *
+ * A recovery may have dropped the checkpoint that the file has saved. */
+static bool contradiction_predates(const struct trust_chain *chain,
+                                   const struct tally_receipt *receipt)
+{
+    const struct trust *trust = trust_chain_now(chain);
+
+    return trust->has_checkpoint && receipt->size < trust->checkpoint_size &&
+           receipt_recovered_ms(receipt) == trust_chain_recovered_ms(chain);
+}
+
+/* Checks that a node which sent no proof belongs to the file's ledger. Errors:
+ * TALLY_E_WRONG_LEDGER, TALLY_E_SIGNATURE, TALLY_E_MALFORMED, and those of the client. */
+static enum tally_err contradiction_of_node(struct cluster cluster, const struct trust *trust,
+                                            struct tally_diag *diag)
+{
+    const struct tally_status_result *status = NULL;
+    struct trust_checkpoint found;
+    struct tally_diag why = {""};
+    enum tally_err err = cluster.calls->status(cluster.client, &status, diag);
+
+    if (err != TALLY_OK) return err;
+    if (memcmp(status->ledger_id, trust->ledger_id.bytes, TALLY_HASH_BYTES) != 0) {
+        tally_diag_set(&why, "the node belongs to another ledger than %.160s",
+                       trust_origin(trust));
+        err = TALLY_E_WRONG_LEDGER;
+    } else if (status->checkpoint.size > 0) {
+        err = trust_check_later(trust, status->checkpoint.data, status->checkpoint.size, &found,
+                                &why);
+    }
+    cluster.calls->free_result(status);
+    if (err == TALLY_OK || err == TALLY_E_QUORUM) return TALLY_OK;
+    tally_diag_set(diag, "%s", why.text);
+    return err;
+}
+
+/* Returns an error if the yes contradicts the file. That is either its defect, and `diag` is
+ * unchanged, or TALLY_E_STALE or TALLY_E_PROOF. */
+static enum tally_err contradiction_of_yes(const struct trust_chain *chain,
+                                           const struct claimed_yes *yes,
+                                           struct tally_diag *diag)
+{
+    const struct trust *trust = trust_chain_now(chain);
+
+    if (trust->expires_s != 0 && clock_wall_ms() / 1000 >= trust->expires_s) {
+        tally_diag_set(diag,
+                       "the trust file has expired; ask the ledger's operator for a new copy");
+        return TALLY_E_STALE;
+    }
+    if (yes->status != NULL && contradiction_predates(chain, yes->status->receipt)) {
+        tally_diag_set(diag, "the status proof is older than the checkpoint in the "
+                             "trust file; the node is withholding newer records");
+        return TALLY_E_STALE;
+    }
+    switch (yes->defect) {
+    case TALLY_OK:
+    case TALLY_E_QUORUM:
+    case TALLY_E_STALE:
+    case TALLY_E_TOO_LARGE:
+    case TALLY_E_TIMEOUT:
+    case TALLY_E_BUSY:
+        return TALLY_OK;
+    case TALLY_E_LEVEL: /* members have TLS keys only at levels that have status proofs */
+        if (yes->sent_proof || trust->tls_count == 0 || yes->question->strict ||
+            yes->question->base_root != NULL || yes->question->weights_count > 0)
+            return TALLY_OK;
+        tally_diag_set(diag, "the node sent no status proof, although the trust file is "
+                             "of a feature level that has them; check the node's URL, "
+                             "and report this to the ledger's operator");
+        return TALLY_E_PROOF;
+    default:
+        return yes->defect;
+    }
+}
+
+/* ---- witnessed ------------------------------------------------------------------------- */
+
+/* Obtains a status proof that outside witnesses cosigned.
+ *
+ * A node knows the newest records, but has no outside cosignatures. The tile server has them,
+ * but lags. A yes therefore needs both, and either one can say no. Thread-safe. */
+
+struct witnessed_query {
+    struct bytes file;         /* the trust file */
+    const struct trust *trust; /* its parsed form */
+    const struct tally_question *question;
+    const struct tally_answer *reply; /* the node's answer to it */
+    bool proves_endpoint;             /* ask for the endpoint, and not for the node's lookups */
+    uint32_t timeout_ms;
+};
+
+/* Reports that a yes is not witnessed, and `why`. Returns TALLY_E_QUORUM. */
+static enum tally_err witnessed_not_yet(const struct trust *trust, const char *why,
+                                        struct tally_diag *diag)
+{
+    const uint32_t outsiders = trust_outsiders(trust);
+    char names[61] = ""; /* as many as fit */
+    size_t used = 0;
+
+    for (uint32_t i = 0; i < trust->witnesses_count && used < sizeof names; i++)
+        if ((outsiders >> i & 1) != 0)
+            used += (size_t)snprintf(names + used, sizeof names - used, "%s%s",
+                                     used > 0 ? ", " : "", trust->witnesses[i].name);
+    tally_diag_set(diag,
+                   "the node's yes is not witnessed: %s; try again, or check the tile server "
+                   "and the witnesses (%s)",
+                   why, names);
+    return TALLY_E_QUORUM;
+}
+
+static enum tally_err verify(const struct witnessed_query *query, struct bytes proof,
+                             struct gate_result **ret_result, struct tally_diag *diag)
+{
+    struct gate_result *result = NULL;
+    struct tally_diag why = {""};
+    enum tally_err err = gate_result_of_proof(query->question, query->reply, query->file, NULL,
+                                              proof, &result, &why);
+
+    if (err == TALLY_OK && result->status->receipt->unwitnessed) err = TALLY_E_QUORUM;
+    if (err == TALLY_OK)
+        err = tally_status_check_age(result->status, clock_wall_ms(), STATUS_NEW_MS, &why);
+    if (err == TALLY_OK) {
+        *ret_result = result;
+        return err;
+    }
+    gate_result_free(result);
+    if (err == TALLY_E_NO_MEMORY) return err;
+    if (err == TALLY_E_QUORUM)
+        return witnessed_not_yet(query->trust,
+                                 "the tile server's checkpoint lacks cosignatures", diag);
+    if (err == TALLY_E_LEVEL && query->question->weights_count > 0) {
+        tally_diag_set(diag, "%s", why.text);
+        return err;
+    }
+    if (err == TALLY_E_STALE || err == TALLY_E_LEVEL || err == TALLY_E_LOST) {
+        tally_diag_set(diag, "the tile server has no current proof: %.200s", why.text);
+        return TALLY_E_STALE;
+    }
+    tally_diag_set(diag,
+                   "the tile server sent an invalid status proof (%.140s); report this to the "
+                   "ledger's operator",
+                   why.text);
+    return err == TALLY_E_SPLIT_VIEW ? err : TALLY_E_PROOF;
+}
+
+/* Fetches the tile server's proof, and verifies it against the whole trust file and the clock.
+ * Waiting can remove the errors TALLY_E_QUORUM, TALLY_E_STALE and TALLY_E_TIMEOUT, but not
+ * TALLY_E_PROOF, TALLY_E_SPLIT_VIEW and the others of gate_fetch(). */
+static enum tally_err witnessed_fetch(const struct witnessed_query *query,
+                                      struct gate_result **ret_result, struct tally_diag *diag)
+{
+    struct tally_question question =
+        query->proves_endpoint ? *query->question
+                               : gate_question_looked_up(query->question, query->reply);
+    char *proof = NULL;
+    size_t size = 0;
+
+    if (question.check.manifest_root == NULL)
+        question.check.manifest_root = query->reply->check.manifest_root;
+    if (question.check.endpoint != NULL) question.check.environment = NULL;
+    enum tally_err err =
+        gate_fetch(query->trust->log_url, &question, query->timeout_ms, &proof, &size, diag);
+
+    if (err == TALLY_E_NOT_FOUND)
+        return witnessed_not_yet(query->trust, "no cosigned checkpoint covers it yet", diag);
+    if (err == TALLY_E_BUSY)
+        return witnessed_not_yet(query->trust, "the tile server is not ready to prove it",
+                                 diag);
+    if (err == TALLY_OK) err = verify(query, bytes_of(proof, size), ret_result, diag);
+    free(proof);
+    return err;
+}
+
+/* ---- ask ------------------------------------------------------------------------------- */
 
 enum {
     PAUSE_MS_FIRST = 10, /* between rounds; it doubles each time */

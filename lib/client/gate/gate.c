@@ -1,10 +1,130 @@
 #include "client/gate/gate.h"
 
 #include <string.h>
+#include <tally/gate.h>
+#include <tally/hosted.h>
 
+#include "artifact/weights.h"
+#include "base/os/clock.h"
 #include "client/gate/ask.h"
 #include "client/gate/cache.h"
-#include "client/gate/prompts.h"
+#include "client/gate/gate_files.h"
+#include "client/gate/result.h"
+#include "client/perform.h"
+#include "crypto/hash.h"
+#include "formats/event/content_key.h"
+#include "formats/event/hosted.h"
+
+/* ---- hosted ---------------------------------------------------------------------------- */
+
+/* Implements tally/hosted.h. */
+
+_Static_assert(sizeof((struct tally_hosted){0}.identifier) == HOSTED_SIZE_MAX + 1 &&
+                   sizeof((struct tally_hosted){0}.digests) ==
+                       HOSTED_ASKS_COUNT * sizeof(struct tally_hash),
+               "the public structure has the sizes of formats/event/hosted.h");
+
+enum tally_err tally_hosted_read(const char *identifier, const struct tally_hash *files_root,
+                                 bool any_prompt, struct tally_hosted *ret_hosted,
+                                 struct tally_diag *diag)
+{
+    struct tally_hosted found = {.movable = ""};
+    struct tally_hash *files = &found.digests[HOSTED_ASKS_FILES];
+    struct hosted hosted;
+    const enum tally_err err = hosted_parse(identifier, &hosted, diag);
+
+    if (err != TALLY_OK) return err;
+    if (files_root != NULL && any_prompt) {
+        tally_diag_set(diag, "give either the files of a hosted model or accept any prompt, "
+                             "but not both");
+        return TALLY_E_INVALID;
+    }
+    hosted_any_files(files);
+    if (files_root != NULL && (hash_is_zero(files_root) || hash_equal(files_root, files))) {
+        tally_diag_set(diag, "no folder has the manifest root that was given");
+        return TALLY_E_INVALID;
+    }
+    if (files_root != NULL)
+        *files = *files_root;
+    else if (!any_prompt)
+        hosted_no_files(files);
+    memcpy(found.identifier, hosted.identifier, sizeof found.identifier);
+    if (hosted.movable != NULL) found.movable = hosted.movable;
+    hosted_digest(hosted.identifier, &found.digests[HOSTED_ASKS_DIGEST]);
+    found.digests[HOSTED_ASKS_WEIGHTS] = hosted.weights;
+    hosted_root(&found.digests[HOSTED_ASKS_DIGEST], files, &found.root);
+    *ret_hosted = found;
+    return TALLY_OK;
+}
+
+void tally_hosted_ask(const struct tally_hosted *hosted, struct tally_question *question)
+{
+    question->check.manifest_root = hosted->root.bytes;
+    question->weights = hosted->digests;
+    question->weights_count = HOSTED_ASKS_COUNT;
+}
+
+/* ---- offline --------------------------------------------------------------------------- */
+
+/* tally_gate_verify(), the gate whose only source is one status proof. */
+
+static enum tally_err offline_decide(const void *context, const struct tally_gate *gate,
+                                     const struct tally_question *question,
+                                     struct gate_result **ret_result, struct tally_diag *diag)
+{
+    const struct bytes *proof = context;
+    struct tally_status *status = NULL;
+    /* Unlike a gate that asks a node, this one requires the outside witnesses even for a no. */
+    const enum tally_err err =
+        tally_status_verify_at(gate->trust, gate->trust_size, proof->data, proof->size,
+                               question, clock_wall_ms(), &status, diag);
+
+    tally_status_free(status);
+    if (err != TALLY_OK) return err;
+    return gate_result_of_proof(question, NULL, bytes_of(gate->trust, gate->trust_size), NULL,
+                                *proof, ret_result, diag);
+}
+
+enum tally_err tally_gate_verify(const struct tally_gate *gate, const void *proof,
+                                 size_t proof_size, const struct tally_question *question,
+                                 struct tally_gate_result **ret_result, struct tally_diag *diag)
+{
+    const struct bytes bytes = bytes_of(proof, proof_size);
+    struct gate_result *result = NULL;
+
+    if (gate->trust == NULL) {
+        tally_diag_set(diag, "a status proof can be verified only with a trust file");
+        return TALLY_E_INVALID;
+    }
+    const enum tally_err err =
+        gate_prompts_decide((struct gate_source){.decide = offline_decide, .context = &bytes},
+                            gate, question, &result, diag);
+
+    if (err != TALLY_OK) return err;
+    gate_result_refuse_mismatch(result);
+    *ret_result = &result->public;
+    return TALLY_OK;
+}
+
+/* ---- read ------------------------------------------------------------------------------ */
+
+/* tally_gate_read(), which reads a folder once for everything that a plain check needs. */
+
+enum tally_err tally_gate_read(const char *directory, tally_manifest_progress *progress,
+                               void *context, struct tally_manifest *ret_manifest,
+                               struct tally_hash *ret_behaviour, struct tally_diag *diag)
+{
+    struct weight_digests weights;
+    const enum tally_err err =
+        weights_read_folder(directory, progress, context, ret_manifest, &weights, diag);
+
+    if (err == TALLY_OK)
+        behaviour_key(&weights.behaviour, weights.digests, weights.primary_count,
+                      ret_behaviour);
+    return err;
+}
+
+/* ---- gate ------------------------------------------------------------------------------ */
 
 static enum tally_err check_arguments(const struct tally_gate *gate,
                                       const struct tally_question *question,
@@ -132,5 +252,75 @@ enum tally_err gate_take_no(const struct tally_gate *gate,
                                    &result);
     gate_reply_free(&reply);
     if (err == TALLY_OK) *ret_result = &result->public;
+    return err;
+}
+
+/* ---- older calls ----------------------------------------------------------------------- */
+
+/* The calls of tally/status.h that ask a node. They are narrower forms of the gate. */
+
+enum tally_err tally_client_answer_witnessed(struct tally_client *client, const void *trust,
+                                             size_t trust_size,
+                                             const struct tally_question *question,
+                                             const struct tally_answer **ret_answer,
+                                             struct tally_diag *diag)
+{
+    const struct tally_gate gate = {.trust = trust != NULL ? trust : "",
+                                    .trust_size = trust_size};
+    struct tally_gate_result *found = NULL;
+    struct buffer *encoded = NULL;
+    struct result *result = NULL;
+    enum tally_err err = tally_gate_check(client, &gate, question, &found, diag);
+
+    if (err != TALLY_OK) return err;
+    /* The caller frees the answer like that of a node. */
+    struct rpc_response response = {.kind = RPC_CHECK, .answer = *found->answer};
+
+    if (question->check.proof) response.answer.check.proof = found->proof;
+    err = rpc_response_encode(&response, &encoded, diag);
+    if (err == TALLY_OK) err = client_result_new(buffer_bytes(encoded), &result, diag);
+    if (err == TALLY_OK) *ret_answer = &result->response.answer;
+    buffer_release(encoded);
+    tally_gate_result_free(found);
+    return err;
+}
+
+/* The public struct comes first, so a pointer to it can be cast to this struct. */
+struct cache_result {
+    struct tally_cache_result public;
+    struct tally_gate_result *found;
+};
+
+void tally_cache_result_free(struct tally_cache_result *result)
+{
+    if (result != NULL) tally_gate_result_free(((struct cache_result *)result)->found);
+}
+
+enum tally_err tally_cache_answer(struct tally_client *client, const struct tally_cache *cache,
+                                  const struct tally_question *question,
+                                  struct tally_cache_result **ret_result,
+                                  struct tally_diag *diag)
+{
+    const struct tally_gate gate = {.trust = cache->trust,
+                                    .trust_size = cache->trust_size,
+                                    .cache = cache->directory != NULL ? cache->directory : "",
+                                    .max_age_ms = cache->max_age_ms,
+                                    .source = cache->source};
+    struct tally_gate_result *found = NULL;
+    enum tally_err err = tally_gate_check(client, &gate, question, &found, diag);
+
+    if (err != TALLY_OK) return err;
+    const struct gate_result *whole = (const struct gate_result *)found;
+    struct cache_result *to = arena_alloc(whole->arena, sizeof *to);
+
+    if (to != NULL && found->verified) {
+        *to = (struct cache_result){
+            {found->status, found->proof, found->cached, found->age_ms, found->warning}, found};
+        *ret_result = &to->public;
+        return TALLY_OK;
+    }
+    err = to == NULL ? TALLY_E_NO_MEMORY : whole->defect; /* a no without a usable proof */
+    tally_diag_set(diag, "%s", found->unverified);
+    tally_gate_result_free(found);
     return err;
 }

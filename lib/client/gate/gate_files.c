@@ -2,12 +2,232 @@
 
 #include <string.h>
 
+#include "artifact/leftovers.h"
+#include "client/build/register/prompts.h"
 #include "client/gate/cache.h"
-#include "client/gate/folder.h"
-#include "client/gate/prompts.h"
 #include "crypto/hash.h"
+#include "formats/event/content_key.h"
 #include "formats/event/hosted.h"
+#include "formats/event/prompts.h"
 #include "formats/receipt/trust_chain.h"
+
+/* ---- prompts --------------------------------------------------------------------------- */
+
+static struct tally_hash hash_at(const uint8_t *bytes)
+{
+    struct tally_hash hash;
+
+    memcpy(hash.bytes, bytes, sizeof hash.bytes);
+    return hash;
+}
+
+/* Is the question about `files` as prompts for its base? Sets *ret_weights to the base's root
+ * if it is. */
+static bool gate_prompts_are_asked(const struct tally_gate_files *files,
+                                   const struct tally_question *question,
+                                   struct tally_hash *ret_weights)
+{
+    struct tally_hash root;
+
+    if (files->manifest == NULL || files->directory == NULL || question->base_root == NULL ||
+        question->check.manifest_root == NULL)
+        return false;
+    const struct tally_hash weights = hash_at(question->base_root);
+
+    prompts_root(&weights, &files->manifest->root, &root);
+    if (memcmp(root.bytes, question->check.manifest_root, sizeof root.bytes) != 0) return false;
+    *ret_weights = weights;
+    return true;
+}
+
+static bool is_unknown(const struct gate_result *result)
+{
+    return result->answer.check.answer == TALLY_E_ABSENT;
+}
+
+/* `plain` is the answer about the files alone; NULL after the error `err`. A cache or a single
+ * proof may have an answer about the version only. */
+static bool may_be_prompts(struct gate_source source, const struct tally_gate *gate,
+                           const struct tally_question *question,
+                           const struct gate_result *plain, enum tally_err err)
+{
+    const struct tally_manifest *manifest = gate->artifact.manifest;
+
+    if (question->base_root == NULL || question->check.manifest_root == NULL ||
+        hosted_is_asked(question->check.manifest_root, question->weights,
+                        question->weights_count) ||
+        (manifest != NULL && prompts_weights_file(manifest) != NULL))
+        return false;
+    if (plain == NULL)
+        return !source.has_nodes || (gate->cache != NULL && err == TALLY_E_TIMEOUT);
+    return !gate_is_yes(plain) && (manifest != NULL || is_unknown(plain));
+}
+
+static enum tally_err gate_files_decide(struct gate_source source,
+                                        const struct tally_gate *gate,
+                                        const struct tally_question *question,
+                                        struct gate_result **ret_result,
+                                        struct tally_diag *diag);
+
+enum tally_err gate_prompts_decide(struct gate_source source, const struct tally_gate *gate,
+                                   const struct tally_question *question,
+                                   struct gate_result **ret_result, struct tally_diag *diag)
+{
+    struct gate_result *plain = NULL, *prompts = NULL;
+    enum tally_err err = gate_files_decide(source, gate, question, &plain, diag);
+
+    if (may_be_prompts(source, gate, question, plain, err)) {
+        const struct tally_hash weights = hash_at(question->base_root);
+        const struct tally_hash files = hash_at(question->check.manifest_root);
+        struct tally_question bound = *question;
+        struct tally_gate again = *gate;
+        struct tally_diag why = {""};
+        struct tally_hash root;
+
+        prompts_root(&weights, &files, &root);
+        bound.check.manifest_root = root.bytes;
+        /* Do not wait for the nodes a second time. */
+        if (plain == NULL || plain->public.cached) again.source = TALLY_CACHE_OFFLINE;
+        const enum tally_err second = gate_files_decide(source, &again, &bound, &prompts, &why);
+
+        if (second == TALLY_OK && !is_unknown(prompts)) {
+            gate_result_free(plain);
+            *ret_result = prompts;
+            return TALLY_OK;
+        }
+        gate_result_free(prompts);
+        /* Without the second answer, it is not known that the files are unregistered. */
+        if (second != TALLY_OK && plain != NULL && is_unknown(plain) && source.has_nodes &&
+            !plain->public.cached) {
+            gate_result_free(plain);
+            tally_diag_set(diag, "%s", why.text);
+            return second;
+        }
+    }
+    if (err == TALLY_OK) *ret_result = plain;
+    return err;
+}
+
+/* ---- folder ---------------------------------------------------------------------------- */
+
+/* Returns 1 if the contents list this key, and otherwise 0. */
+static size_t count_key(struct tally_contents listed, const struct tally_hash *key)
+{
+    for (size_t i = 0; i < listed.count; i++)
+        if (hash_equal(&listed.keys[i], key)) return 1;
+    return 0;
+}
+
+static size_t count_digest(struct tally_contents listed, const struct tally_hash *digest)
+{
+    struct tally_hash key;
+
+    content_key(digest, &key);
+    return count_key(listed, &key);
+}
+
+static bool has_digest(const struct weight_digests *weights, const struct tally_hash *digest)
+{
+    for (uint32_t i = 0; i < weights->count; i++)
+        if (hash_equal(&weights->digests[i], digest)) return true;
+    return false;
+}
+
+/* `others` is the number of keys that are neither the root nor the digest of level 3. */
+static enum tally_err count_differences(struct gate_folder *folder,
+                                        struct tally_contents listed, size_t others,
+                                        size_t *ret_found)
+{
+    const struct weight_digests *weights = &folder->weights;
+    struct weight_digests data;
+    const enum tally_err err = weights_of_data(folder->files->manifest, &data);
+    size_t found = 0;
+
+    if (err != TALLY_OK) return err;
+    for (uint32_t i = 0; i < weights->count; i++)
+        found += count_digest(listed, &weights->digests[i]);
+    *ret_found = found;
+    /* The same files may have been registered as a data set before. */
+    if (!has_digest(weights, &data.digests[0]))
+        others -= count_digest(listed, &data.digests[0]);
+    if (others == 0) return TALLY_OK;
+    if (weights->count - found > folder->omitted) folder->omitted = weights->count - found;
+    if (others - found > folder->invented) folder->invented = others - found;
+    return TALLY_OK;
+}
+
+static enum tally_err read_files(struct gate_folder *folder, struct weight_digests *weights,
+                                 struct tally_diag *diag)
+{
+    const enum tally_err err = weights_read(folder->files->directory, folder->files->manifest,
+                                            NULL, NULL, weights, diag);
+
+    if (err != TALLY_OK) return err;
+    behaviour_key(&weights->behaviour, weights->digests, weights->primary_count,
+                  &folder->behaviour);
+    return hash_is_zero(&folder->prompts_for)
+               ? TALLY_OK
+               : prompts_bind(folder->files->manifest, &folder->prompts_for, weights);
+}
+
+/* Reads the files to set `behaviour`, unless it is known or there are no files. Errors: those
+ * of weights_read(). */
+static enum tally_err gate_folder_find_behaviour(struct gate_folder *folder,
+                                                 struct tally_diag *diag)
+{
+    struct weight_digests weights;
+
+    if (folder->files->manifest == NULL || folder->hosted || !hash_is_zero(&folder->behaviour))
+        return TALLY_OK;
+    return read_files(folder, &weights, diag);
+}
+
+/* Compares the folder with the contents in a yes, and sets *ret_unlisted if `weights` has a
+ * digest that they lack. It reads the files once at most, and only if `strict` is set or the
+ * registration has no digests. Errors: those of weights_read(). */
+static enum tally_err gate_folder_compare(struct gate_folder *folder,
+                                          struct tally_contents listed, bool strict,
+                                          bool *ret_unlisted, struct tally_diag *diag)
+{
+    const struct tally_manifest *manifest = folder->files->manifest;
+    struct weight_digests *weights = &folder->weights;
+    enum tally_err err = TALLY_OK;
+    size_t found = 0;
+
+    *ret_unlisted = false;
+    if (manifest == NULL || folder->hosted || listed.count == 0) return TALLY_OK;
+    /* The digest of level 3 follows from the manifest alone. */
+    const bool has_name = weights_name(manifest, &weights->name);
+    const size_t names = has_name ? count_digest(listed, &weights->name) : 0;
+    /* The root is listed if any registration of these files began without a digest. */
+    struct tally_hash root = manifest->root;
+
+    if (!hash_is_zero(&folder->prompts_for))
+        prompts_root(&folder->prompts_for, &manifest->root, &root);
+    const size_t roots = count_key(listed, &root);
+    const size_t others = listed.count - names - roots;
+
+    if (!folder->read && (strict || roots > 0 || others == 0)) {
+        err = read_files(folder, weights, diag);
+        folder->read = err == TALLY_OK;
+    }
+    if (folder->read) err = count_differences(folder, listed, others, &found);
+    *ret_unlisted = found < weights->count || (has_name && names == 0);
+    return err;
+}
+
+const char *gate_folder_unchecked_file(const struct gate_folder *folder)
+{
+    const struct tally_manifest *manifest = folder->files->manifest;
+
+    if (manifest == NULL || folder->files->copied) return NULL;
+    for (size_t i = 0; i < manifest->ignored_count; i++)
+        if (leftover_runs(manifest->ignored[i]) || leftover_loads(manifest->ignored[i]))
+            return manifest->ignored[i];
+    return NULL;
+}
+
+/* ---- gate files ------------------------------------------------------------------------ */
 
 enum { ARTIFACT, BASE, FOLDERS };
 
@@ -292,9 +512,14 @@ static bool is_behind(const struct tally_gate_files *files, const uint8_t *root)
            memcmp(files->manifest->root.bytes, root, TALLY_HASH_BYTES) == 0;
 }
 
-enum tally_err gate_files_decide(struct gate_source source, const struct tally_gate *gate,
-                                 const struct tally_question *question,
-                                 struct gate_result **ret_result, struct tally_diag *diag)
+/* Answers the question, and repeats it with the weight digests that the registrations lack.
+ * Errors: those of `decide` and of weights_read(); TALLY_E_INVALID if the files are not those
+ * of the question. */
+static enum tally_err gate_files_decide(struct gate_source source,
+                                        const struct tally_gate *gate,
+                                        const struct tally_question *question,
+                                        struct gate_result **ret_result,
+                                        struct tally_diag *diag)
 {
     const uint8_t *root = question->check.manifest_root;
     const bool hosted = hosted_is_asked(root, question->weights, question->weights_count);

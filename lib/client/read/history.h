@@ -70,9 +70,6 @@ TALLY_NODISCARD enum tally_err history_event(struct cluster cluster,
 TALLY_NODISCARD enum tally_err history_since(struct cluster cluster, uint64_t time_ms,
                                              struct arena *arena, uint64_t *ret_index,
                                              struct tally_diag *diag);
-/* Append the events of `more` to `history`. Errors: TALLY_E_NO_MEMORY. */
-TALLY_NODISCARD enum tally_err history_join(struct history *history, const struct history *more,
-                                            struct arena *arena);
 /* The event with this hash, or NULL. */
 const struct history_event *history_find(const struct history *history,
                                          const struct tally_hash *event_hash);
@@ -112,5 +109,19 @@ TALLY_NODISCARD enum tally_err history_policy(struct cluster cluster, uint64_t v
 TALLY_NODISCARD enum tally_err history_policy_now(struct cluster cluster, struct arena *arena,
                                                   struct history_policy *ret_policy,
                                                   struct tally_diag *diag);
+
+/* ---- cursor ---------------------------------------------------------------------------- */
+
+/* Reads the log from a position that survives disaster recoveries.
+ *
+ * A recovered log reuses the indexes of the lost records, so a position also names the history
+ * that it belongs to. The recoveries are unverified responses. One thread for each client. */
+
+/* Works like tally_client_follow(), on any cluster. */
+TALLY_NODISCARD enum tally_err cursor_read(struct cluster cluster,
+                                           const struct tally_log_query *query,
+                                           struct tally_log_cursor *cursor,
+                                           const struct tally_log_result **ret_result,
+                                           struct tally_diag *diag);
 
 #endif

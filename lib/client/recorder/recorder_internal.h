@@ -125,12 +125,6 @@ void *recorder_send(void *context);
 void *recorder_prove(void *context);
 void *recorder_witness(void *context);
 
-/* The caller of these three functions does not hold the lock. The first takes ownership of an
- * event and its verified receipt, and ends the event now or once it is witnessed. */
-void recorder_take_receipt(struct tally_service *service, struct queued_event *queued,
-                           struct tally_receipt *receipt, struct bytes file);
-/* Removes `kept` frames from the outbox, once all receipts so far have been reported. */
-void recorder_batch_proven(struct tally_service *service, uint32_t kept);
 /* Ends the events that wait for witnesses, after the threads have stopped. */
 void recorder_end_awaited(struct tally_service *service);
 

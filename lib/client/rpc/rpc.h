@@ -158,4 +158,12 @@ TALLY_NODISCARD enum tally_err rpc_response_decode(struct bytes bytes, struct ar
 struct buffer *rpc_error_encode(enum tally_err code, const char *message,
                                 const char *leader_url);
 
+/* ---- kind ------------------------------------------------------------------------------ */
+
+/* The names of the kinds of requests. Thread-safe. */
+
+/* Return the name of the field of the message Request that has this number (an enum rpc_kind),
+ * or "unknown". The text is static. */
+const char *rpc_kind_name(unsigned kind);
+
 #endif

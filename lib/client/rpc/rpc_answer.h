@@ -6,6 +6,7 @@
 #ifndef RPC_RPC_ANSWER_H
 #define RPC_RPC_ANSWER_H
 
+#include <tally/client.h>
 #include <tally/effects.h>
 #include <tally/eligibility.h>
 
@@ -33,5 +34,36 @@ TALLY_NODISCARD enum tally_err rpc_effects_read(const void *message, struct aren
 TALLY_NODISCARD enum tally_err rpc_answer_of_check(const struct tally_check_result *check,
                                                    struct arena *arena,
                                                    struct tally_answer *ret_answer);
+
+/* ---- inputs ---------------------------------------------------------------------------- */
+
+/* Converts the licences and training data of an approvals result to and from their
+ * messages. Results live in the arena and borrow from the argument. Thread-safe. */
+
+struct Tally__ApprovalsResponse;
+
+/* Returns false if memory runs out. */
+bool rpc_inputs_fill(struct arena *arena, const struct tally_approvals_result *from,
+                     struct Tally__ApprovalsResponse *to);
+/* Errors: TALLY_E_MALFORMED, TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err rpc_inputs_take(struct arena *arena,
+                                               const struct Tally__ApprovalsResponse *from,
+                                               struct tally_approvals_result *to,
+                                               struct tally_diag *diag);
+
+/* ---- metrics --------------------------------------------------------------------------- */
+
+/* Converts the metrics of an approvals result to and from their messages. Results
+ * live in the arena and borrow from the argument. Thread-safe. */
+
+struct Tally__ApprovalsResponse;
+
+/* Complete the approvals that `to` already has. Returns false if memory runs out. */
+bool rpc_metrics_fill(struct arena *arena, const struct tally_approvals_result *from,
+                      struct Tally__ApprovalsResponse *to);
+/* Errors: TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err rpc_metrics_take(struct arena *arena,
+                                                const struct Tally__ApprovalsResponse *from,
+                                                struct tally_approvals_result *to);
 
 #endif

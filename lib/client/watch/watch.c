@@ -1,17 +1,556 @@
 /* The functions of tally/watch.h. They wait for no node and no file, so a thread that is stuck
  * cannot extend a yes. */
+#include <pthread.h>
 #include <signal.h>
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <tally/client.h>
+#include <tally/watch.h>
 
 #include "base/limits.h"
 #include "base/os/clock.h"
+#include "base/os/file.h"
 #include "client/forks.h"
+#include "client/gate/cache.h"
+#include "client/gate/gate.h"
 #include "client/gate/result.h"
 #include "client/perform.h"
 #include "client/reach.h"
-#include "client/watch/watch_internal.h"
+#include "client/rpc/rpc.h"
+#include "client/watch/lease.h"
+#include "crypto/secret.h"
 #include "formats/receipt/trust_chain.h"
+
+/* ---- rotation -------------------------------------------------------------------------- */
+
+/* Chooses the node for each turn of a watch.
+ *
+ * The rotation has its own position in the client's list of nodes. A node's redirects and
+ * errors move the client within one turn, but never change which node gets the next one. All
+ * nodes stay connected, so a node that is down is skipped without a wait.
+ *
+ * The URLs that nodes supply are unverified, like those of redirects. They get turns only if
+ * the caller named fewer than three nodes, or most of the named ones are unreachable. A faulty
+ * minority therefore cannot lengthen a round. The client's rules for threads apply. */
+
+struct rotation {
+    struct tally_client *client; /* borrowed */
+    size_t at;                   /* the node of the last turn */
+};
+
+enum { NAMED_ENOUGH = 3 }; /* the smallest cluster that tolerates a faulty node */
+
+static size_t connected_among(struct reach *reach, size_t count)
+{
+    size_t connected = 0;
+
+    for (size_t i = 0; i < count; i++) connected += reach_probe(reach, i) == REACH_UP;
+    return connected;
+}
+
+/* Returns how many of the client's nodes get turns, and dials them. */
+static size_t in_use(struct reach *reach)
+{
+    const size_t named = reach_named(reach);
+
+    if (2 * connected_among(reach, named) > named && named >= NAMED_ENOUGH) return named;
+    (void)connected_among(reach, reach_count(reach));
+    return reach_count(reach);
+}
+
+/* Starts at a random node, so that watches spread over the cluster. */
+static struct rotation rotation_begin(struct tally_client *client)
+{
+    struct reach *reach = client_reach(client);
+    const struct rotation rotation = {client, secret_random_u64() % in_use(reach)};
+
+    reach_select(reach, rotation.at);
+    return rotation;
+}
+
+/* Makes the client's next call begin at another node. If only one URL is reachable, the client
+ * reconnects to it, because it may belong to a load balancer.
+ *
+ * A node whose handshake failed gets its turn, because it may be a new member. The call then
+ * follows the change of membership, or goes on to the next node. */
+static void rotation_next(struct rotation *rotation)
+{
+    struct reach *reach = client_reach(rotation->client);
+    const size_t count = in_use(reach);
+    size_t next = rotation->at;
+
+    for (size_t step = 1; step <= count; step++) {
+        next = (rotation->at + step) % count;
+        if (reach_probe(reach, next) != REACH_DOWN) break;
+    }
+    client_prefer(rotation->client, ""); /* a response may have asked for the next call */
+    reach_select(reach, next);
+    if (next == rotation->at && reach_probe(reach, next) == REACH_UP) reach_redial(reach);
+    rotation->at = next;
+}
+
+/* Adds the usable ones of these URLs, which are separated by commas. */
+static void rotation_learn(struct rotation *rotation, const char *urls)
+{
+    struct reach *reach = client_reach(rotation->client);
+
+    for (size_t i = 0; i < LIMIT_MEMBERS && urls[0] != '\0'; i++) {
+        const size_t size = strcspn(urls, ",");
+        char url[LIMIT_URL_SIZE + 1];
+
+        if (size >= sizeof url) break;
+        (void)snprintf(url, sizeof url, "%.*s", (int)size, urls);
+        reach_learn(reach, url);
+        urls += size + (urls[size] == ',');
+    }
+    (void)in_use(reach);
+}
+
+/* Returns true if the caller named one URL, and no other one is connected. */
+static bool rotation_is_alone(const struct rotation *rotation)
+{
+    struct reach *reach = client_reach(rotation->client);
+
+    for (size_t i = 1; i < reach_count(reach); i++)
+        if (reach_probe(reach, i) == REACH_UP) return false;
+    return reach_named(reach) == 1;
+}
+
+/* The state that a watch shares with its threads.
+ *   watch.c        the functions of tally/watch.h
+ *   watch_turns.c  the threads
+ *
+ * Usually one thread alternates between confirming the yes and waiting for a no. If the trust
+ * file requires outside witnesses when the watch opens, each job has its own thread and client,
+ * so that a slow tile server cannot delay a node's no. */
+
+struct watch_worker {
+    struct tally_watch *watch;
+    struct tally_client *client;
+    bool confirms, listens;
+    pthread_t thread;
+};
+
+struct tally_watch {
+    /* These do not change while threads run. */
+    struct arena *arena; /* owns what the next three borrow */
+    struct tally_question question;
+    const char *cache, *trust_file;
+    bool needs_proof;
+    struct tally_hash behaviour; /* the key of the files behind the first yes, or zeros */
+    struct watch_worker workers[2];
+    size_t started; /* threads */
+
+    pthread_mutex_t lock; /* guards the rest, and is never held during I/O */
+    pthread_cond_t changed;
+    struct buffer *trust; /* the newest valid content, or NULL */
+    struct lease lease;
+    char member_urls[LIMIT_MEMBERS * (LIMIT_URL_SIZE + 1)]; /* from the last held check */
+    struct tally_gate_result *news; /* for tally_watch_next(), or NULL */
+    /* Once a no has been seen, the threads stop. `news` is then that no, or NULL if `end` is an
+     * error. It is withheld until `clearing_until_ms` while a cached yes is being removed. */
+    bool stopping;
+    bool ended; /* it stopped because of a no, and not because it was closed */
+    enum tally_err end;
+    struct tally_diag end_why;
+    uint64_t clearing_until_ms;
+    size_t running; /* threads */
+    bool abandoned; /* tally_watch_close() has returned, so the last thread frees the watch */
+};
+
+/* ---- turns ----------------------------------------------------------------------------- */
+
+/* The threads of a watch. A turn at a node has three steps:
+ *   1. Ask for the answer in the node's own state.
+ *   2. Confirm the yes with gate_confirm().
+ *   3. Have the node hold a check until the turn ends.
+ * The first and the last step can only end the watch; their yes confirms nothing. */
+
+enum {
+    ANSWER_MS = 1000,      /* the timeout of a check without a proof, in addition to its wait */
+    POLL_MS = 1000,        /* between checks at a node that does not hold them */
+    CLEARING_MS = 500,     /* how long a no waits for the removal of a cached yes */
+    ALONE_AFTER_TURNS = 3, /* other members have had time to connect */
+};
+
+/* The state of one thread. */
+struct turns {
+    struct tally_watch *watch;
+    struct tally_client *client;
+    struct rotation rotation;
+    uint64_t count;
+    bool trust_was_valid; /* when the file was last read */
+    bool has_others;      /* the ledger may have other members than the node that was asked */
+    bool told_alone, told_cache;
+};
+
+/* ---- shared state ---- */
+
+static void note(struct tally_watch *watch, const char *what, const char *why)
+{
+    pthread_mutex_lock(&watch->lock);
+    lease_note(&watch->lease, what, why);
+    pthread_cond_broadcast(&watch->changed);
+    pthread_mutex_unlock(&watch->lock);
+}
+
+/* Sleeps until a monotonic time. Returns false if the watch is stopping. */
+static bool sleep_until(struct tally_watch *watch, uint64_t until_ms)
+{
+    const uint64_t now_ms = clock_monotonic_ms();
+    const struct timespec until = clock_deadline(until_ms > now_ms ? until_ms - now_ms : 0);
+
+    pthread_mutex_lock(&watch->lock);
+    while (!watch->stopping && until_ms > now_ms)
+        if (pthread_cond_timedwait(&watch->changed, &watch->lock, &until) != 0) break;
+    const bool goes_on = !watch->stopping;
+
+    pthread_mutex_unlock(&watch->lock);
+    return goes_on;
+}
+
+/* Returns the gate for one call. The caller must release *ret_trust. */
+static struct tally_gate gate_of(struct tally_watch *watch, struct buffer **ret_trust)
+{
+    struct tally_gate gate = {.artifact.behaviour = watch->behaviour,
+                              .needs_proof = watch->needs_proof,
+                              .cache = watch->cache,
+                              .source = TALLY_CACHE_ONLINE};
+
+    pthread_mutex_lock(&watch->lock);
+    gate.max_age_ms = watch->lease.max_age_ms;
+    *ret_trust = watch->trust == NULL ? NULL : buffer_hold(watch->trust);
+    pthread_mutex_unlock(&watch->lock);
+    if (*ret_trust != NULL) {
+        gate.trust = buffer_bytes(*ret_trust).data;
+        gate.trust_size = buffer_bytes(*ret_trust).size;
+    }
+    return gate;
+}
+
+static void watch_stop(struct tally_watch *watch);
+
+/* Ends the watch with a no, which it takes, or else with an error. The first end counts. */
+static void finish(struct tally_watch *watch, struct tally_gate_result *no, enum tally_err err,
+                   const struct tally_diag *why, uint32_t clearing_ms)
+{
+    struct tally_gate_result *unused = no;
+
+    pthread_mutex_lock(&watch->lock);
+    if (!watch->stopping) {
+        unused = watch->news;
+        watch->news = no;
+        watch->ended = true;
+        watch->end = err;
+        watch->end_why = *why;
+        watch->clearing_until_ms = clock_boot_ms() + clearing_ms;
+        watch_stop(watch);
+    }
+    pthread_mutex_unlock(&watch->lock);
+    tally_gate_result_free(unused);
+}
+
+/* ---- confirming ---- */
+
+/* Another trust file may date the ledger's history differently, so the lease forgets the newest
+ * position. */
+static void adopt_trust(struct tally_watch *watch, struct bytes content)
+{
+    pthread_mutex_lock(&watch->lock);
+    if (watch->trust == NULL || !bytes_equal(buffer_bytes(watch->trust), content)) {
+        struct buffer *copy = buffer_copy(content);
+
+        if (copy != NULL) {
+            buffer_release(watch->trust);
+            watch->trust = copy;
+            watch->lease.newest = (struct lease_position){0};
+        }
+    }
+    pthread_mutex_unlock(&watch->lock);
+}
+
+/* Reads `trust_file`, and adopts its content if that is valid. The caller does not hold the
+ * lock. Errors: those of file_read() and trust_chain_open(). */
+static enum tally_err watch_read_trust(struct tally_watch *watch, struct tally_diag *diag)
+{
+    struct trust_chain *chain = NULL;
+    uint8_t *data = NULL;
+    size_t size = 0;
+    enum tally_err err =
+        file_read(watch->trust_file, LIMIT_TRUST_FILE_SIZE, &data, &size, diag);
+
+    if (err == TALLY_OK) err = trust_chain_open(bytes_of(data, size), &chain, diag);
+    if (err == TALLY_OK) adopt_trust(watch, bytes_of(data, size));
+    trust_chain_close(chain);
+    free(data);
+    return err;
+}
+
+static void read_trust(struct turns *turns)
+{
+    struct tally_diag why = {""};
+    const bool valid = watch_read_trust(turns->watch, &why) == TALLY_OK;
+
+    if (!valid && turns->trust_was_valid)
+        note(turns->watch, "the trust file is unusable, so its last content stays in use",
+             why.text);
+    turns->trust_was_valid = valid;
+}
+
+/* Passes a yes, which it takes, or a failure to the lease. Returns true if that renews it. */
+static bool report(struct tally_watch *watch, struct tally_gate_result *yes, enum tally_err err,
+                   const struct tally_diag *why, uint64_t sent_ms)
+{
+    const struct lease_yes facts = err == TALLY_OK ? lease_yes_of(yes) : (struct lease_yes){0};
+    enum lease_news news = LEASE_REFUSED;
+
+    pthread_mutex_lock(&watch->lock);
+    if (err == TALLY_OK)
+        news = lease_confirm(&watch->lease, &facts, sent_ms);
+    else
+        lease_fail(&watch->lease, err, why->text, sent_ms);
+    if (news == LEASE_CHANGED && !watch->stopping) {
+        struct tally_gate_result *unread = watch->news;
+
+        watch->news = yes;
+        yes = unread;
+    }
+    pthread_cond_broadcast(&watch->changed);
+    pthread_mutex_unlock(&watch->lock);
+    tally_gate_result_free(yes);
+    return news != LEASE_REFUSED;
+}
+
+/* The other thread may have seen a no, and cleared the cache before this one stored its yes. */
+static void uncache_if_ended(struct tally_watch *watch, const struct tally_gate *gate)
+{
+    const struct cache cache = {gate, &watch->question};
+    struct tally_diag why = {""};
+
+    pthread_mutex_lock(&watch->lock);
+    const bool ended = watch->ended;
+
+    pthread_mutex_unlock(&watch->lock);
+    if (ended && gate->cache != NULL && cache_forget(&cache, NULL, &why) != TALLY_OK)
+        note(watch, "the cache could not be cleared", why.text);
+}
+
+/* Returns true if a node has confirmed the yes. */
+static bool confirm(struct turns *turns)
+{
+    struct tally_watch *watch = turns->watch;
+    struct tally_gate_result *result = NULL;
+    struct tally_diag why = {""};
+    struct buffer *trust = NULL;
+
+    if (watch->trust_file != NULL) read_trust(turns);
+    const struct tally_gate gate = gate_of(watch, &trust);
+    const uint64_t sent_ms = clock_boot_ms();
+
+    client_set_terms(turns->client, (struct client_terms){LEASE_TURN_MS, true});
+    const enum tally_err err =
+        gate_confirm((struct cluster){&cluster_client_calls, turns->client}, &gate,
+                     &watch->question, &result, &why);
+
+    uncache_if_ended(watch, &gate);
+    buffer_release(trust);
+    if (err != TALLY_OK) return report(watch, NULL, err, &why, sent_ms);
+    if (result->answer->check.answer != TALLY_OK) {
+        finish(watch, result, TALLY_OK, &why, 0);
+        return false;
+    }
+    if (result->warning[0] != '\0' && !turns->told_cache)
+        note(watch, "the cache is not being updated", result->warning);
+    turns->told_cache = result->warning[0] != '\0';
+    return report(watch, result, TALLY_OK, &why, sent_ms);
+}
+
+/* ---- listening ---- */
+
+/* Works like gate_take_no(), but the caller keeps the answer. */
+static enum tally_err result_of_no(const struct tally_watch *watch,
+                                   const struct tally_gate *gate,
+                                   const struct tally_answer *answer,
+                                   struct tally_gate_result **ret_no, struct tally_diag *diag)
+{
+    const struct rpc_response response = {.kind = RPC_CHECK, .answer = *answer};
+    struct buffer *encoded = NULL;
+    struct result *copy = NULL;
+    enum tally_err err = rpc_response_encode(&response, &encoded, diag);
+
+    if (err == TALLY_OK) err = client_result_new(buffer_bytes(encoded), &copy, diag);
+    buffer_release(encoded);
+    if (err != TALLY_OK) return err;
+    return gate_take_no(gate, &watch->question, &copy->response.answer, ret_no, diag);
+}
+
+static void clear_cache(struct tally_watch *watch, const struct tally_answer *answer)
+{
+    struct buffer *trust = NULL;
+    const struct tally_gate gate = gate_of(watch, &trust);
+    struct tally_gate_result *no = NULL;
+    struct tally_diag why = {""};
+    const enum tally_err err = result_of_no(watch, &gate, answer, &no, &why);
+
+    tally_gate_result_free(no);
+    buffer_release(trust);
+    pthread_mutex_lock(&watch->lock);
+    if (err != TALLY_OK && watch->end == TALLY_OK) {
+        watch->end = err;
+        watch->end_why = why;
+    }
+    watch->clearing_until_ms = 0;
+    pthread_cond_broadcast(&watch->changed);
+    pthread_mutex_unlock(&watch->lock);
+}
+
+/* The no is ready before the cache is touched, because a lock or a disk can block. */
+static void take_no(struct tally_watch *watch, const struct tally_answer *answer)
+{
+    static const struct tally_gate uncached;
+    struct tally_gate_result *no = NULL;
+    struct tally_diag why = {""};
+    const enum tally_err err = result_of_no(watch, &uncached, answer, &no, &why);
+
+    finish(watch, no, err, &why, watch->cache == NULL ? 0 : CLEARING_MS);
+    if (watch->cache != NULL) clear_cache(watch, answer);
+}
+
+/* A linearizable read needs the leader, and a proof needs cosigners. If faulty members withhold
+ * either, an honest node cannot serve the other steps, and the client moves on to a faulty one.
+ * This step needs nobody else. A node may lag, so its no counts only if it follows the yes. */
+static void ask_own_state(struct turns *turns)
+{
+    struct tally_watch *watch = turns->watch;
+    struct tally_question question = watch->question;
+    const struct tally_answer *answer = NULL;
+
+    question.check.proof = false;
+    client_set_terms(turns->client, (struct client_terms){ANSWER_MS, false});
+    if (client_answer(turns->client, &question, &answer, NULL) != TALLY_OK) return;
+    pthread_mutex_lock(&watch->lock);
+    const bool later = lease_precedes(&watch->lease, answer->check.size);
+
+    pthread_mutex_unlock(&watch->lock);
+    if (later && answer->check.answer != TALLY_OK) take_no(watch, answer);
+    tally_client_result_free(answer);
+}
+
+/* Only held checks return the members' URLs, so a thread that sends none needs them too. */
+static void learn_members(struct turns *turns, const char *urls)
+{
+    struct tally_watch *watch = turns->watch;
+
+    rotation_learn(&turns->rotation, urls);
+    pthread_mutex_lock(&watch->lock);
+    if (strlen(urls) < sizeof watch->member_urls)
+        memcpy(watch->member_urls, urls, strlen(urls) + 1);
+    pthread_mutex_unlock(&watch->lock);
+}
+
+static void take_learned_members(struct turns *turns)
+{
+    char urls[sizeof turns->watch->member_urls];
+
+    pthread_mutex_lock(&turns->watch->lock);
+    memcpy(urls, turns->watch->member_urls, sizeof urls);
+    pthread_mutex_unlock(&turns->watch->lock);
+    rotation_learn(&turns->rotation, urls);
+}
+
+/* Sends one check that the node may hold. A node that predates held checks refuses the request,
+ * and gets an ordinary check instead. Failures are left to the next confirmation. */
+static void listen_once(struct turns *turns, uint32_t wait_ms)
+{
+    struct rpc_request request = {
+        .kind = RPC_CHECK, .hold_ms = wait_ms, .question = turns->watch->question};
+    const struct tally_answer *answer = NULL;
+    struct result *result = NULL;
+
+    request.question.check.proof = false;
+    client_set_terms(turns->client, (struct client_terms){ANSWER_MS, true});
+    enum tally_err err = client_perform(turns->client, &request, wait_ms, &result, NULL);
+
+    if (err == TALLY_OK) {
+        answer = &result->response.answer;
+        turns->has_others = result->response.member_urls[0] != '\0';
+        if (answer->check.answer == TALLY_OK)
+            learn_members(turns, result->response.member_urls);
+    } else if (err == TALLY_E_MALFORMED) {
+        turns->has_others = true;
+        err = client_answer(turns->client, &request.question, &answer, NULL);
+    }
+    if (err != TALLY_OK) return;
+    if (answer->check.answer != TALLY_OK) take_no(turns->watch, answer);
+    tally_client_result_free(answer);
+}
+
+static void listen_until(struct turns *turns, uint64_t until_ms)
+{
+    for (uint64_t now_ms; (now_ms = clock_monotonic_ms()) < until_ms;) {
+        const uint64_t again_ms = now_ms + POLL_MS;
+
+        listen_once(turns, (uint32_t)(until_ms - now_ms));
+        if (!sleep_until(turns->watch, again_ms < until_ms ? again_ms : until_ms)) return;
+    }
+}
+
+static void tell_if_alone(struct turns *turns)
+{
+    if (turns->told_alone || turns->count < ALONE_AFTER_TURNS || !turns->has_others ||
+        !rotation_is_alone(&turns->rotation))
+        return;
+    turns->told_alone = true;
+    note(turns->watch, "the watch reaches only one URL, whose node could hide a revocation",
+         "name all nodes, unless the URL belongs to a load balancer");
+}
+
+/* ---- turns ---- */
+
+/* With a single URL the first turn is short, because its end supplies the other members. */
+static uint32_t turn_ms(struct turns *turns)
+{
+    if (turns->count == 0 && rotation_is_alone(&turns->rotation)) return LEASE_TURN_MS_MIN;
+    pthread_mutex_lock(&turns->watch->lock);
+    const uint32_t ms = lease_turn_ms(&turns->watch->lease, clock_wall_ms());
+
+    pthread_mutex_unlock(&turns->watch->lock);
+    return ms;
+}
+
+static void watch_leave(struct tally_watch *watch);
+
+/* The pthread function of a struct watch_worker. */
+static void *watch_worker_main(void *context)
+{
+    const struct watch_worker *worker = context;
+    struct turns turns = {.watch = worker->watch,
+                          .client = worker->client,
+                          .rotation = rotation_begin(worker->client)};
+
+    for (; sleep_until(turns.watch, 0); turns.count++) {
+        const uint64_t began_ms = clock_monotonic_ms();
+
+        if (!worker->listens) take_learned_members(&turns);
+        if (worker->listens && turns.count > 0) ask_own_state(&turns);
+        /* After a failure the node is still asked for a no, which the failure may hide. */
+        const bool failed = worker->confirms && !confirm(&turns);
+        const uint64_t until_ms = (failed ? clock_monotonic_ms() : began_ms) + turn_ms(&turns);
+
+        if (worker->listens) {
+            listen_until(&turns, until_ms);
+            tell_if_alone(&turns);
+        }
+        if (sleep_until(turns.watch, until_ms)) rotation_next(&turns.rotation);
+    }
+    watch_leave(turns.watch);
+    return NULL;
+}
+
+/* ---- watch ----------------------------------------------------------------------------- */
 
 enum {
     LOOK_MS = 500,  /* how soon a wait notices a suspension or a step of the wall clock */
@@ -32,7 +571,8 @@ static void watch_free(struct tally_watch *watch)
     free(watch);
 }
 
-void watch_stop(struct tally_watch *watch)
+/* Makes the threads stop soon. The caller holds the lock. */
+static void watch_stop(struct tally_watch *watch)
 {
     watch->stopping = true;
     for (size_t i = 0; i < 2; i++)
@@ -41,7 +581,8 @@ void watch_stop(struct tally_watch *watch)
     pthread_cond_broadcast(&watch->changed);
 }
 
-void watch_leave(struct tally_watch *watch)
+/* The last call of a thread. */
+static void watch_leave(struct tally_watch *watch)
 {
     pthread_mutex_lock(&watch->lock);
     const bool last = --watch->running == 0 && watch->abandoned;

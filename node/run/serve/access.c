@@ -4,7 +4,7 @@
 
 #include "base/os/clock.h"
 #include "base/text/text.h"
-#include "client/rpc/rpc_kind.h"
+#include "client/rpc/rpc.h"
 #include "governance/state/reading.h"
 #include "ledger/apply/drill.h"
 #include "run/run_internal.h"

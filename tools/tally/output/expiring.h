@@ -4,7 +4,7 @@
 #ifndef OUTPUT_EXPIRING_H
 #define OUTPUT_EXPIRING_H
 
-#include "client/expiry_notice.h"
+#include "client/credentials.h"
 #include "output/output.h"
 
 /* The credentials of a process. The paths are borrowed, and any may be NULL. */

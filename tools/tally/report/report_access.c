@@ -2,7 +2,7 @@
 #include <jansson.h>
 #include <string.h>
 
-#include "client/read/delegations_text.h"
+#include "client/read/delegations.h"
 #include "crypto/sign.h"
 #include "output/out.h"
 #include "report/report.h"

@@ -4,7 +4,7 @@
 #ifndef STATUS_DELEGATIONS_H
 #define STATUS_DELEGATIONS_H
 
-#include "client/read/delegations_text.h"
+#include "client/read/delegations.h"
 #include "output/output.h"
 
 struct entries;

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/count.h"
-#include "client/read/delegations_text.h"
+#include "client/read/delegations.h"
 #include "governance/policy/policy_text.h"
 #include "governance/rule_table/rules.h"
 #include "governance/rules/subjects.h"

@@ -8,7 +8,7 @@
 #include "client/build/register/contents.h"
 #include "client/build/register/model_card.h"
 #include "client/build/workflow_documents.h"
-#include "client/option_words.h"
+#include "client/command_context.h"
 #include "client/read/names.h"
 #include "crypto/hash.h"
 #include "formats/event/level.h"

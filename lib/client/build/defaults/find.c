@@ -9,7 +9,7 @@
 #include "base/text/duration.h"
 #include "base/text/out_values.h"
 #include "client/build/metrics.h"
-#include "client/option_words.h"
+#include "client/command_context.h"
 #include "client/read/history.h"
 #include "crypto/hash.h"
 #include "crypto/pubkey.h"

@@ -53,9 +53,6 @@ enum tally_err find_request(struct workflow_run *run);
 /* The open request that is approved or rejected, and the fields that are copied from it. */
 enum tally_err find_approved(struct workflow_run *run);
 enum tally_err find_rejected(struct workflow_run *run);
-/* Set the field `request` to the only request that can still be completed, and return it. */
-enum tally_err find_open_request(struct workflow_run *run,
-                                 const struct tally_approval **ret_row);
 /* The caller's own vote or request; with --approval, the transition that approved the
  * version. */
 enum tally_err find_withdrawn(struct workflow_run *run);
@@ -85,12 +82,6 @@ enum tally_err find_under_way(struct workflow_run *run);
 enum tally_err find_alias(struct workflow_run *run);
 /* The previous segment of the same kind of log. The period ends at the current time. */
 enum tally_err find_previous_segment(struct workflow_run *run);
-
-/* Set to_ms to the present time, unless an option gives it. */
-enum tally_err find_end_now(struct workflow_run *run);
-/* Set the deployment's name, and its root in `field`, unless options give them. */
-enum tally_err find_set_deployment(struct workflow_run *run, const char *deployment,
-                                   const char *field, const uint8_t manifest_root[32]);
 
 /* ---- one of the live versions: live.c ---- */
 

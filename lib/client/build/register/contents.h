@@ -9,6 +9,8 @@
 
 #include <tally/manifest.h>
 
+#include "artifact/weights/tensors.h"
+#include "client/build/workflow.h"
 #include "client/documents/documents.h"
 #include "formats/event/erasure_index.h"
 
@@ -98,5 +100,25 @@ struct content_tensors {
  * CONTENT_PRESENT, the result is zeroed. */
 enum content_state contents_tensors(struct contents *contents,
                                     struct content_tensors *ret_tensors);
+
+/* ---- take ------------------------------------------------------------------------------ */
+
+/* Adds the documents that describe an artifact to its registration: the model
+ * card, the list of files, the small text files and the list of tensors.
+ *
+ * Each is a commitment with a new salt, so the ledger does not help to guess a text, and no two
+ * registrations share a document. contents.h reads them back. One thread. */
+
+#define CONTENTS_WITHHOLD_ARGUMENT "PATTERN[,...]"
+#define CONTENTS_WITHHOLD_TEXT                                                                 \
+    "files whose text is kept out of the document store, as paths inside DIR in which * "      \
+    "matches anything"
+
+/* Stage the documents of run->manifest, except for the files of the option "withhold", and say
+ * in a note what they hold. `tensors` was opened with tensors_open_listed(), or is NULL. A
+ * remote caller's texts are those that it has uploaded. Errors, reported: TALLY_E_INVALID (a
+ * pattern matches no file), TALLY_E_MISMATCH (a file changed after it was hashed),
+ * TALLY_E_NO_MEMORY, and those of files. */
+TALLY_NODISCARD enum tally_err contents_take(struct workflow_run *run, struct tensors *tensors);
 
 #endif

@@ -8,6 +8,7 @@
 #define REGISTER_DIFFERENCES_H
 
 #include <stdbool.h>
+#include <tally/eligibility.h>
 #include <tally/err.h>
 #include <tally/manifest.h>
 
@@ -34,5 +35,18 @@ TALLY_NODISCARD enum tally_err differences_describe(struct cluster cluster, cons
  * files. False: there is no memory. */
 TALLY_NODISCARD bool differences_add_aliases(const struct tally_manifest *manifest,
                                              struct json_t *aliases);
+
+/* ---- same weights ---------------------------------------------------------------------- */
+
+/* Finds a registered version that has the same weights as an unknown folder.
+ *
+ * The result only explains an answer; no verdict depends on it. One thread for each client. */
+
+/* Like tally_client_same_weights(), through a struct cluster. */
+TALLY_NODISCARD enum tally_err same_weights_find(struct cluster cluster,
+                                                 const char *environment, const char *directory,
+                                                 const struct tally_manifest *manifest,
+                                                 struct tally_same_weights *ret_same,
+                                                 struct tally_diag *diag);
 
 #endif

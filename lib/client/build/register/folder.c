@@ -1,5 +1,6 @@
 #include "client/build/register/folder.h"
 
+#include <jansson.h>
 #include <stdio.h>
 #include <string.h>
 #include <tally/inputs.h>
@@ -8,6 +9,15 @@
 #include "artifact/leftovers.h"
 #include "artifact/location.h"
 #include "artifact/manifest.h"
+#include "artifact/weights.h"
+#include "base/os/disk.h"
+#include "base/text/out_values.h"
+#include "client/build/register/contents.h"
+#include "client/build/register/differences.h"
+#include "client/build/remote.h"
+#include "crypto/hash.h"
+
+/* ---- folder ---------------------------------------------------------------------------- */
 
 enum { SHOWN_MAX = 8, LIST_SIZE = 1024 };
 
@@ -134,4 +144,188 @@ enum tally_err folder_check(const struct command_context *context, const char *d
                      SHOWN_MAX);
     arena_close(arena);
     return err == TALLY_OK ? refused : context_fail(context, err, &diag);
+}
+
+/* ---- workflow -------------------------------------------------------------------------- */
+
+static bool add_alias(json_t *aliases, const char *kind, const struct tally_hash *digest)
+{
+    return json_array_append_new(aliases,
+                                 json_pack("{s:s, s:o}", "kind", kind, "digest",
+                                           out_json_hex(digest->bytes, TALLY_HASH_BYTES))) == 0;
+}
+
+json_t *workflow_artifacts(const struct workflow_run *run, const char *role,
+                           const struct weight_digests *weights)
+{
+    const struct tally_manifest *manifest = &run->manifest;
+    json_t *aliases = json_array();
+    bool ok = hash_is_zero(&weights->name) || add_alias(aliases, "weights", &weights->name);
+
+    for (uint32_t i = 0; ok && i < weights->count; i++)
+        ok = add_alias(aliases,
+                       i < weights->primary_count ? EVENT_ALIAS_PRIMARY : EVENT_ALIAS_SECONDARY,
+                       &weights->digests[i]);
+    if (ok && !hash_is_zero(&weights->behaviour))
+        ok = add_alias(aliases, EVENT_ALIAS_BEHAVIOUR, &weights->behaviour);
+    if (ok && run->row->type == EVENT_VERSION_REGISTERED)
+        ok = differences_add_aliases(manifest, aliases);
+    if (!ok) {
+        json_decref(aliases);
+        return NULL;
+    }
+    return json_pack("[{s:s, s:o, s:o, s:o, s:o}]", "role", role, "manifest_root",
+                     out_json_hex(manifest->root.bytes, TALLY_HASH_BYTES), "size",
+                     out_json_number(manifest->size), "file_count",
+                     out_json_number(manifest->files_count), "aliases", aliases);
+}
+
+static enum tally_err hash_files(struct workflow_run *run, struct tensors *tensors)
+{
+    const struct command_context *context = run->context;
+    struct tally_diag diag = {""};
+
+    if (run->row->type == EVENT_DATASET_REGISTERED)
+        return folder_or_file_read(context, context->directory, &run->manifest);
+    const enum tally_err err =
+        manifest_read_with(context->directory, tensors == NULL ? NULL : tensors_reader(tensors),
+                           context->progress, context->context, &run->manifest, &diag);
+
+    if (context->progress != NULL) context->progress(context->context, 0, 0);
+    return err == TALLY_OK ? TALLY_OK : context_fail(context, err, &diag);
+}
+
+/* Read run->manifest, and the tensors in the same pass unless `tensors` is NULL. */
+static enum tally_err read_manifest(struct workflow_run *run, struct tensors *tensors,
+                                    const uint8_t *recorded)
+{
+    const struct command_context *context = run->context;
+    struct tally_manifest whole = {0};
+    enum tally_err err = hash_files(run, tensors);
+
+    if (err != TALLY_OK) return err;
+    if (recorded != NULL && folder_recorded(context, context->directory, &run->manifest,
+                                            recorded, &whole) == &whole) {
+        tally_manifest_free(&run->manifest);
+        run->manifest = whole;
+    } else {
+        tally_manifest_free(&whole);
+    }
+    folder_tell(context, &run->manifest);
+    err = folder_check(context, context->directory, &run->manifest, false);
+    if (err != TALLY_OK) context_note(context, "nothing was recorded");
+    return err;
+}
+
+static enum tally_err set_artifacts(struct workflow_run *run, const char *role,
+                                    struct tensors *tensors)
+{
+    struct tally_diag diag = {""};
+    struct weight_digests weights = {0};
+    enum tally_err err = TALLY_OK;
+
+    if (tensors != NULL)
+        err =
+            weights_of_model(run->context->directory, &run->manifest, tensors, &weights, &diag);
+    else if (run->row->type == EVENT_DATASET_REGISTERED)
+        err = weights_of_data(&run->manifest, &weights);
+    else
+        (void)weights_name(&run->manifest, &weights.name); /* code has no weight digests */
+    if (err != TALLY_OK) return context_fail(run->context, err, &diag);
+    if (weights.omitted > 0)
+        context_note(
+            run->context,
+            "warning: a registration holds %d weight digests, so %zu are left out, and "
+            "findings do not follow those files; register a folder with fewer model files "
+            "or checkpoints to avoid this",
+            WEIGHTS_DIGESTS_MAX, weights.omitted);
+    return json_object_set_new(run->event, "artifacts",
+                               workflow_artifacts(run, role, &weights)) == 0
+               ? TALLY_OK
+               : context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
+}
+
+/* A pending event keeps its aliases, which an earlier release may have chosen differently. */
+static bool keep_earlier(struct workflow_run *run, const struct event_artifact *earlier)
+{
+    return run->earlier != NULL && earlier != NULL && run->before->artifacts_count == 1 &&
+           hash_equal(&earlier->manifest_root, &run->manifest.root) &&
+           json_object_set(run->event, "artifacts",
+                           json_object_get(run->earlier, "artifacts")) == 0;
+}
+
+enum tally_err workflow_folder(struct workflow_run *run, const char *role,
+                               const uint8_t *recorded)
+{
+    const struct event_artifact *earlier =
+        run->before != NULL ? event_artifact(run->before, role) : NULL;
+    const bool model = run->row->type == EVENT_VERSION_REGISTERED ||
+                       run->row->type == EVENT_BASE_MODEL_REGISTERED;
+    struct tensors *tensors = NULL;
+
+    if (model && tensors_open_listed(&tensors) != TALLY_OK)
+        return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
+    enum tally_err err =
+        read_manifest(run, tensors, earlier != NULL ? earlier->manifest_root.bytes : recorded);
+    if (err == TALLY_OK && !keep_earlier(run, earlier)) err = set_artifacts(run, role, tensors);
+    if (err == TALLY_OK && model) err = contents_take(run, tensors);
+    tensors_close(tensors);
+    return err;
+}
+
+enum tally_err workflow_described(struct workflow_run *run, const char *role)
+{
+    const struct remote_artifact *artifact = run->context->remote->artifact;
+    const bool listed = artifact->manifest.files_count > 0;
+    const bool model = run->row->type == EVENT_VERSION_REGISTERED ||
+                       run->row->type == EVENT_BASE_MODEL_REGISTERED;
+    struct weight_digests weights = artifact->weights;
+    enum tally_err err = TALLY_OK;
+
+    run->manifest = artifact->manifest;
+    if (!model && weights.count > 0)
+        return context_failf(run->context, TALLY_E_INVALID,
+                             "only a version or a base takes weight digests");
+    if (artifact->pickle && run->row->type != EVENT_VERSION_REGISTERED)
+        return context_failf(run->context, TALLY_E_INVALID, "only a version takes 'pickle'");
+    if (listed && run->row->type == EVENT_DATASET_REGISTERED)
+        err = weights_of_data(&run->manifest, &weights);
+    else if (listed)
+        (void)weights_name(&run->manifest, &weights.name);
+    if (model && weights.count == 0)
+        context_note(run->context,
+                     "warning: the artifact has no weight digests, so findings do not follow "
+                     "its weights into a folder that packages them differently");
+    else if (run->row->type == EVENT_VERSION_REGISTERED && hash_is_zero(&weights.behaviour))
+        context_note(run->context,
+                     "the artifact has no behaviour digest, so at feature level 5 a failure "
+                     "of any artifact with the same weights counts against it");
+    if (err != TALLY_OK || json_object_set_new(run->event, "artifacts",
+                                               workflow_artifacts(run, role, &weights)) != 0)
+        return context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
+    return model ? contents_take(run, NULL) : TALLY_OK;
+}
+
+enum tally_err workflow_base_folder(struct workflow_run *run, const char *role)
+{
+    const struct command_context *given = run->context;
+    const char *id = given->directory;
+    struct command_context cached = *given;
+    struct tally_diag diag = {""};
+    char path[DISK_PATH_MAX];
+    enum tally_err err =
+        location_is_given(id) ? TALLY_E_INVALID : tally_hub_find(id, path, sizeof path, &diag);
+
+    if (err == TALLY_E_INVALID) return workflow_folder(run, role, NULL);
+    if (err != TALLY_OK) return context_fail(given, err, &diag);
+    context_note(given, "reading %s from %s", id, path);
+    cached.directory = path;
+    run->context = &cached;
+    err = workflow_folder(run, role, NULL);
+    run->context = given;
+    if (err == TALLY_OK && !workflow_has(run, "name"))
+        err = workflow_set(run, "name", json_stringn(id, strcspn(id, "@")));
+    if (err == TALLY_OK && !workflow_has(run, "revision"))
+        err = workflow_set(run, "revision", json_string(strrchr(path, '/') + 1));
+    return err;
 }

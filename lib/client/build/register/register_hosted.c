@@ -5,7 +5,7 @@
 #include "artifact/weights.h"
 #include "base/text/out_values.h"
 #include "client/build/defaults/find.h"
-#include "client/build/register/contents_take.h"
+#include "client/build/register/contents.h"
 #include "client/build/register/folder.h"
 #include "client/build/remote.h"
 #include "crypto/hash.h"

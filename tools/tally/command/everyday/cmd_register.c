@@ -1,4 +1,4 @@
-#include "client/build/register/contents_take.h"
+#include "client/build/register/contents.h"
 #include "client/build/register/prompts.h"
 #include "command/commands.h"
 #include "command/options.h"

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "client/build/measured_run.h"
+#include "client/build/result_file.h"
 #include "diff/diff_print.h"
 #include "output/out.h"
 #include "review/document_view.h"

@@ -3,7 +3,7 @@
 
 #include "base/os/clock.h"
 #include "client/build/workflow.h"
-#include "client/read/delegations_text.h"
+#include "client/read/delegations.h"
 #include "command/commands.h"
 #include "command/options.h"
 #include "log/cluster.h"

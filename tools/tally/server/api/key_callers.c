@@ -6,7 +6,7 @@
 
 #include "base/alloc.h"
 #include "base/os/clock.h"
-#include "client/documents/credential.h"
+#include "client/documents/documents_server.h"
 #include "formats/event/draft.h"
 #include "governance/rule_table/rules.h"
 #include "http_server/bearer.h"

@@ -2,7 +2,7 @@
 #include <tally/receipt.h>
 
 #include "base/limits.h"
-#include "client/read/cursor.h"
+#include "client/read/history.h"
 #include "client/receipt_renew.h"
 #include "log/cluster.h"
 #include "server/api/log_watch.h"

@@ -1,15 +1,162 @@
-/* Looks up approval requests, votes and stage transitions by querying a node. */
 #include <jansson.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "base/assert.h"
 #include "base/limits.h"
+#include "base/os/disk.h"
 #include "base/text/out_values.h"
 #include "client/build/defaults/find.h"
-#include "client/build/readable.h"
+#include "client/build/discussion.h"
+#include "client/build/workflow.h"
+#include "client/build/workflow_documents.h"
+#include "client/documents/inventory.h"
+#include "client/read/history.h"
 #include "crypto/hash.h"
 #include "formats/event/level.h"
+
+/* ---- recipe ---------------------------------------------------------------------------- */
+
+/* The fields of recipe.* events. */
+
+enum { JSON_SIZE_MAX = 1024 * 1024 };
+
+/* The library reads the payload as JSON, which is checked with the rest of the event. */
+static enum tally_err read_json(struct workflow_run *run, const char *path)
+{
+    struct tally_diag diag = {""};
+    struct bytes text = {0};
+    json_error_t error;
+    enum tally_err err = disk_read(path, JSON_SIZE_MAX, run->arena, &text, &diag);
+
+    if (err != TALLY_OK) return context_fail(run->context, err, &diag);
+    json_t *file =
+        json_loadb((const char *)text.data, text.size, JSON_REJECT_DUPLICATES, &error);
+    json_t *terms = json_object_get(file, "terms");
+    if (!json_is_object(terms))
+        err = context_failf(
+            run->context, TALLY_E_INVALID,
+            "'%s' is not JSON with the key 'terms', as 'tally recipe show --json' "
+            "prints it; only the command 'tally recipe propose' reads YAML",
+            path);
+    else if (json_object_update(run->payload, terms) != 0)
+        err = context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
+    json_decref(file);
+    return err;
+}
+
+enum tally_err find_recipe(struct workflow_run *run)
+{
+    const char *path = context_text(run->context, "file");
+    const enum tally_err err = find_require_level(run, LEVEL_ELIGIBILITY, "--recipe");
+
+    if (err != TALLY_OK) return err;
+    return run->recipe == NULL ? read_json(run, path) : run->recipe(run, path);
+}
+
+enum tally_err find_proposal(struct workflow_run *run)
+{
+    struct history history;
+
+    if (workflow_has(run, "proposal")) return TALLY_OK;
+    const enum tally_err err = find_history(run, run->subject, EVENT_RECIPE_PROPOSED, &history);
+    if (err != TALLY_OK) return err;
+    if (history.count == 0)
+        return context_failf(run->context, TALLY_E_NOT_FOUND,
+                             "%s was never proposed; 'tally recipe list' shows the recipes",
+                             run->subject);
+    return workflow_set_hash(run, "proposal", history.events[0].event.hash.bytes);
+}
+
+/* ---- readable -------------------------------------------------------------------------- */
+
+/* Warns the author of an approval request about documents that an approver could not
+ * read. One thread. */
+
+enum { LISTED_MAX = 5 };
+
+static enum tally_err add_subject(struct workflow_run *run, const char *subject,
+                                  struct inventory *inventory, struct tally_diag *diag)
+{
+    struct history history;
+    enum tally_err err = history_read(run->cluster, subject, 0, run->arena, &history, diag);
+
+    for (uint32_t i = 0; err == TALLY_OK && i < history.count; i++)
+        err = inventory_add(inventory, history.events[i].index, &history.events[i].event);
+    return err;
+}
+
+static void warn_lacking(const struct workflow_run *run, const struct documents *store,
+                         const struct inventory_entry *entry, bool missing)
+{
+    char hex[OUT_HEX_SIZE];
+
+    context_note(run->context,
+                 "warning: approvers cannot read the %s of record %llu, because it is %s the "
+                 "document store %s (%s)",
+                 entry->role, (unsigned long long)entry->index,
+                 missing ? "not in" : "damaged in", store->path,
+                 out_hex(entry->id.hash.bytes, hex));
+}
+
+static enum tally_err warn(struct workflow_run *run, const struct inventory *inventory,
+                           struct tally_diag *diag)
+{
+    uint32_t stored = run->staged == NULL ? 0 : 1, lacking = 0;
+    struct documents store;
+    enum tally_err err = workflow_store(run, &store, diag);
+
+    for (uint32_t i = 0; err == TALLY_OK && i < inventory->count; i++) {
+        const struct inventory_entry *entry = &inventory->entries[i];
+
+        if (entry->erased) continue;
+        err = documents_verify(&store, &entry->id, diag);
+        stored += err == TALLY_OK;
+        if (err != TALLY_E_NOT_FOUND && err != TALLY_E_CORRUPT) continue;
+        if (lacking++ < LISTED_MAX) warn_lacking(run, &store, entry, err == TALLY_E_NOT_FOUND);
+        err = TALLY_OK;
+    }
+    if (err != TALLY_OK) return err;
+    if (lacking > 0)
+        context_note(run->context,
+                     "to supply the %u lacking document%s, run 'tally documents upload' where "
+                     "the events were recorded, 'tally documents restore DIR' if another "
+                     "folder has them, or 'tally documents add FILE'",
+                     lacking, lacking == 1 ? "" : "s");
+    if (stored > 0 && !store.configured)
+        context_note(run->context,
+                     "warning: approvers cannot read this request's documents, because they "
+                     "are only in your private folder; name the team's store with "
+                     "%s, and run 'tally documents upload'",
+                     DOCUMENTS_VARIABLE);
+    return TALLY_OK;
+}
+
+/* Looks in the store for the documents that the events of run->subject name, and those of the
+ * change request `change`, which may be NULL. The request does not depend on the result, so a
+ * failure is only a further warning. */
+static void readable_warn(struct workflow_run *run, const struct history_event *change)
+{
+    struct inventory inventory = {0};
+    struct tally_diag diag = {""};
+
+    if (run->context->remote != NULL) return; /* the warnings would name the server's files */
+    enum tally_err err = add_subject(run, run->subject, &inventory, &diag);
+    if (err == TALLY_OK && change != NULL)
+        err = add_subject(run, change->event.subject, &inventory, &diag);
+    inventory_finish(&inventory);
+    if (err == TALLY_OK && (inventory.count > 0 || run->staged != NULL))
+        err = warn(run, &inventory, &diag);
+    inventory_close(&inventory);
+    if (err == TALLY_OK) return;
+    context_note(run->context,
+                 "warning: cannot check that approvers can read the documents: %s", diag.text);
+    if (run->context->documents != NULL) run->context->documents->warned = true;
+}
+
+/* ---- stage ----------------------------------------------------------------------------- */
+
+/* Looks up approval requests, votes and stage transitions by querying a node. */
 
 /* The two stages that a version can have in an environment. */
 static const char registered[] = "registered", approved[] = "approved";
@@ -318,8 +465,9 @@ enum tally_err find_rejected(struct workflow_run *run)
     return err == TALLY_OK ? workflow_set_hash(run, "manifest_root", row->manifest_root) : err;
 }
 
-enum tally_err find_open_request(struct workflow_run *run,
-                                 const struct tally_approval **ret_row)
+/* Set the field `request` to the only request that can still be completed, and return it. */
+static enum tally_err find_open_request(struct workflow_run *run,
+                                        const struct tally_approval **ret_row)
 {
     const enum tally_err err = find_open(run, false, ret_row);
 
@@ -462,4 +610,63 @@ enum tally_err find_transition(struct workflow_run *run, const char *version)
     }
     run->cluster.calls->free_result(where);
     return err;
+}
+
+/* ---- question -------------------------------------------------------------------------- */
+
+/* Looks up the request of a question, and the question of an answer. */
+
+static enum tally_err find_discussed(struct workflow_run *run,
+                                     const struct tally_approval **ret_row)
+{
+    const enum tally_err err =
+        find_require_level(run, LEVEL_EVIDENCE, "a question or an answer");
+
+    return err == TALLY_OK ? find_open_request(run, ret_row) : err;
+}
+
+enum tally_err find_asked(struct workflow_run *run)
+{
+    const struct tally_approval *row = NULL;
+
+    return find_discussed(run, &row);
+}
+
+enum tally_err find_question(struct workflow_run *run)
+{
+    const char *name = context_text(run->context, "question");
+    const struct history_event *found = NULL;
+    const struct tally_approval *row = NULL;
+    char person[LIMIT_NAME_SIZE + 16];
+    struct find_choice choice = {0};
+    struct tally_hash hash;
+    struct history history;
+    enum tally_err err = find_discussed(run, &row);
+
+    if (err == TALLY_OK) err = find_history(run, run->subject, 0, &history);
+    if (err != TALLY_OK) return err;
+    (void)snprintf(person, sizeof person, "principal/%s", run->signer->name);
+    memcpy(hash.bytes, row->request, sizeof hash.bytes);
+    const struct history_event *request = history_find(&history, &hash);
+
+    for (uint32_t i = 0; i < history.count; i++) {
+        const struct history_event *item = &history.events[i];
+
+        if (!discussion_has(&history, request, &item->event) ||
+            event_ref(&item->event, REL_CAUSED_BY) != NULL)
+            continue;
+        if (name != NULL ? find_is_named(item, name)
+                         : strcmp(item->event.actor, person) != 0 &&
+                               !discussion_is_answered(&history, request, &item->event))
+            find_add(&choice, item);
+    }
+    err = find_choose(run, &choice, "question",
+                      name != NULL ? "--question names no question about the open request; "
+                                     "'tally pending' shows their numbers"
+                                   : "no question of another person is unanswered; to add to "
+                                     "a question, name it with --question",
+                      &found);
+    if (err != TALLY_OK) return err;
+    return find_set_refs(run, TALLY_OK,
+                         json_pack("[o]", find_ref("REL_CAUSED_BY", found->event.hash.bytes)));
 }

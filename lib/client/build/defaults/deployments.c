@@ -1,0 +1,578 @@
+#include <jansson.h>
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+
+#include "base/text/out_values.h"
+#include "client/build/defaults/find.h"
+#include "client/command_context.h"
+#include "client/read/history.h"
+#include "crypto/hash.h"
+#include "formats/event/level.h"
+
+/* ---- deploy ---------------------------------------------------------------------------- */
+
+/* Looks up deployments, log segments and aliases. */
+
+/* Query the endpoint's live and in-progress deployments. The caller frees *ret_result. */
+static enum tally_err ask_endpoint(struct workflow_run *run,
+                                   const struct tally_live_result **ret_result)
+{
+    const struct tally_live_query query = {.endpoint = run->subject};
+    struct tally_diag diag = {""};
+    const enum tally_err err =
+        run->cluster.calls->live(run->cluster.client, &query, ret_result, &diag);
+
+    return err == TALLY_OK ? TALLY_OK : cluster_refused(run->context, err, &diag);
+}
+
+/* A new deployment is named after its time: d-20260301t120000. */
+static enum tally_err name_deployment(struct workflow_run *run)
+{
+    const time_t time = (time_t)(run->now_ms / 1000);
+    struct tm parts;
+    char name[32];
+
+    if (workflow_has(run, "deployment")) return TALLY_OK;
+    if (gmtime_r(&time, &parts) == NULL ||
+        strftime(name, sizeof name, "d-%Y%m%dt%H%M%S", &parts) == 0)
+        return context_failf(
+            run->context, TALLY_E_INVALID,
+            "cannot derive a deployment name from the system clock; give --deployment=NAME");
+    return workflow_set(run, "deployment", json_string(name));
+}
+
+enum tally_err find_started(struct workflow_run *run)
+{
+    const char *version = json_string_value(json_object_get(run->payload, "version"));
+    const enum tally_err err = find_transition(run, version);
+
+    return err == TALLY_OK ? name_deployment(run) : err;
+}
+
+/* Set the deployment's name, and its root in `field`, unless options give them. */
+static enum tally_err find_set_deployment(struct workflow_run *run, const char *deployment,
+                                          const char *field, const uint8_t manifest_root[32])
+{
+    enum tally_err err = TALLY_OK;
+
+    if (deployment[0] == '\0')
+        return context_failf(
+            run->context, TALLY_E_NOT_FOUND,
+            "no deployment is in progress at %s; start one with 'tally deploy start'",
+            run->subject);
+    if (!workflow_has(run, "deployment"))
+        err = workflow_set(run, "deployment", json_string(deployment));
+    if (err == TALLY_OK && !workflow_has(run, field))
+        err = workflow_set_hash(run, field, manifest_root);
+    return err;
+}
+
+enum tally_err find_under_way(struct workflow_run *run)
+{
+    const struct tally_live_result *result = NULL;
+    enum tally_err err = ask_endpoint(run, &result);
+
+    if (err != TALLY_OK) return err;
+    err = find_set_deployment(run, result->endpoints[0].next_deployment, "manifest_root",
+                              result->endpoints[0].next_root);
+    run->cluster.calls->free_result(result);
+    return err;
+}
+
+/* ---- serving artifacts --------------------------------------------------------------- */
+
+/* Set to_ms to the present time, unless an option gives it. */
+static enum tally_err find_end_now(struct workflow_run *run)
+{
+    return workflow_has(run, "to_ms")
+               ? TALLY_OK
+               : workflow_set(run, "to_ms", out_json_number(run->now_ms));
+}
+
+enum tally_err find_previous_segment(struct workflow_run *run)
+{
+    const char *kind = json_string_value(json_object_get(run->payload, "kind"));
+    json_t *payload = NULL, *root = NULL;
+    struct history history;
+    enum tally_err err = find_end_now(run);
+
+    if (err == TALLY_OK) err = find_history(run, run->subject, EVENT_OPLOG_ANCHORED, &history);
+    if (err != TALLY_OK || workflow_has(run, "previous_root")) return err;
+    for (uint32_t i = history.count; i > 0 && root == NULL; i--) {
+        payload = history_payload(&history.events[i - 1].event, run->arena);
+        const char *other = json_string_value(json_object_get(payload, "kind"));
+        if (other != NULL && strcmp(kind, other) == 0)
+            root = json_incref(json_object_get(payload, "root"));
+        json_decref(payload);
+    }
+    return root == NULL ? TALLY_OK : workflow_set(run, "previous_root", root);
+}
+
+/* ---- aliases ------------------------------------------------------------------------- */
+
+static bool same_alias(const struct workflow_run *run, const struct event *event)
+{
+    const char *environment = workflow_environment(run->context);
+
+    return strcmp(event->alias.alias, context_text(run->context, "alias")) == 0 &&
+           strcmp(event->environment, environment == NULL ? "" : environment) == 0;
+}
+
+enum tally_err find_alias(struct workflow_run *run)
+{
+    static const enum event_type types[] = {EVENT_ALIAS_SET, EVENT_ALIAS_REMOVED, 0};
+    const char *version = json_string_value(json_object_get(run->payload, "version"));
+    struct tally_diag diag = {""};
+    const struct event *last = NULL;
+    struct tally_hash root;
+    struct history history;
+    enum tally_err err =
+        history_read_types(run->cluster, run->subject, types, run->arena, &history, &diag);
+
+    if (err != TALLY_OK) return cluster_refused(run->context, err, &diag);
+    for (uint32_t i = 0; i < history.count; i++)
+        if (same_alias(run, &history.events[i].event)) last = &history.events[i].event;
+    if (last != NULL && last->type == EVENT_ALIAS_SET)
+        err = workflow_set_hash(run, "old_root", last->alias.new_root.bytes);
+    if (err != TALLY_OK || version == NULL) return err; /* alias.removed */
+    err = find_root(run, version, &root);
+    return err == TALLY_OK ? workflow_set_hash(run, "new_root", root.bytes) : err;
+}
+
+/* ---- rollback target ------------------------------------------------------------------- */
+
+/* Finds the default target of a rollback.
+ *
+ * The target is the artifact that became live at the endpoint before the one that is rolled
+ * back. If the endpoint has ever served several versions at once, other models are skipped, and
+ * so are artifacts whose last deployment there ended in a rollback. If the target may not
+ * run, the newest such artifact before it that may run is preferred. One thread. */
+
+struct rollback_target {
+    bool found;
+    bool same_model; /* only versions of the same model were considered */
+    bool skipped;    /* a newer target may not run */
+    struct tally_hash manifest_root;
+    const char *version; /* in the arena; "" if it is not known */
+};
+
+enum { TRIES_MAX = 32 }; /* targets that are checked */
+
+/* The artifact that an event makes live, or NULL. */
+static const struct tally_hash *made_live(const struct event *event)
+{
+    if (event->type == EVENT_DEPLOYMENT_ROLLED_BACK) return &event->deployment.to_root;
+    return event->type == EVENT_DEPLOYMENT_ACTIVATED ? &event->deployment.manifest_root : NULL;
+}
+
+/* Was this artifact ever deployed here as a version of the same model as `version`? */
+static bool is_same_model(const struct history *history, const struct tally_hash *root,
+                          const char *version)
+{
+    const size_t size = (size_t)(strrchr(version, '/') - version) + 1;
+
+    for (uint32_t i = 0; i < history->count; i++) {
+        const struct event *event = &history->events[i].event;
+
+        if (event->type == EVENT_DEPLOYMENT_STARTED &&
+            hash_equal(&event->deployment.manifest_root, root) &&
+            strncmp(event->deployment.version, version, size) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* The version as which this artifact was last deployed here, or "". */
+static const char *version_of(const struct history *history, const struct tally_hash *root)
+{
+    for (uint32_t i = history->count; i > 0; i--) {
+        const struct event *event = &history->events[i - 1].event;
+
+        if (event->type == EVENT_DEPLOYMENT_STARTED &&
+            hash_equal(&event->deployment.manifest_root, root))
+            return event->deployment.version;
+    }
+    return "";
+}
+
+/* Was this artifact rolled back, and not made live again since? */
+static bool is_rolled_back(const struct history *history, const struct tally_hash *root)
+{
+    for (uint32_t i = history->count; i > 0; i--) {
+        const struct event *event = &history->events[i - 1].event;
+
+        if (made_live(event) == NULL) continue;
+        if (hash_equal(made_live(event), root)) return false;
+        if (event->type == EVENT_DEPLOYMENT_ROLLED_BACK &&
+            hash_equal(&event->deployment.manifest_root, root))
+            return true;
+    }
+    return false;
+}
+
+static enum tally_err may_run(struct cluster cluster, const char *endpoint,
+                              const struct tally_hash *root, bool *ret_may_run,
+                              struct tally_diag *diag)
+{
+    const struct tally_check_query query = {.manifest_root = root->bytes, .endpoint = endpoint};
+    const struct tally_check_result *result = NULL;
+    const enum tally_err err = cluster.calls->check(cluster.client, &query, &result, diag);
+
+    if (err != TALLY_OK) return err;
+    *ret_may_run = result->answer == TALLY_OK;
+    cluster.calls->free_result(result);
+    return TALLY_OK;
+}
+
+/* Find the target in the events of the endpoint at which `from` is live. Errors: as
+ * history_read. */
+static enum tally_err rollback_target_find(struct cluster cluster,
+                                           const struct tally_serving *from,
+                                           struct arena *arena,
+                                           struct rollback_target *ret_target,
+                                           struct tally_diag *diag)
+{
+    static const enum event_type types[] = {
+        EVENT_DEPLOYMENT_STARTED, EVENT_DEPLOYMENT_ACTIVATED, EVENT_DEPLOYMENT_ROLLED_BACK, 0};
+    struct history history;
+    bool earlier = false; /* before the last event that made `from` live */
+    bool runs = false;
+    uint32_t tries = 0;
+    enum tally_err err =
+        history_read_types(cluster, from->subject, types, arena, &history, diag);
+
+    *ret_target = (struct rollback_target){.found = false};
+    if (err != TALLY_OK) return err;
+    for (uint32_t i = 0; i < history.count; i++)
+        if (history.events[i].event.deployment.mode != 0) ret_target->same_model = true;
+    for (uint32_t i = history.count; i > 0 && !runs && tries < TRIES_MAX; i--) {
+        const struct tally_hash *root = made_live(&history.events[i - 1].event);
+
+        if (root == NULL) continue;
+        if (memcmp(root->bytes, from->manifest_root, sizeof root->bytes) == 0) {
+            earlier = true;
+            continue;
+        }
+        if (!earlier ||
+            ((ret_target->same_model || ret_target->found) &&
+             (!is_same_model(&history, root, from->version) || is_rolled_back(&history, root))))
+            continue;
+        tries++;
+        err = may_run(cluster, from->subject, root, &runs, diag);
+        if (err != TALLY_OK) return err;
+        if (ret_target->found && !runs) continue;
+        ret_target->skipped = ret_target->found;
+        ret_target->found = true;
+        ret_target->manifest_root = *root;
+        ret_target->version = version_of(&history, root);
+    }
+    return TALLY_OK;
+}
+
+/* ---- live ------------------------------------------------------------------------------ */
+
+/* Selects the live version at an endpoint that a command applies to. */
+
+/* The deployment name with which an artifact that was only observed is retired. */
+static const char observed[] = "observed";
+
+/* Returns whether the item is live and matches the root in the payload's `field`, the name of
+ * --deployment and `version`. A value that is absent matches any item. */
+static bool fits(const struct workflow_run *run, const char *field, const char *version,
+                 const struct tally_serving *item)
+{
+    const char *root = json_string_value(json_object_get(run->payload, field));
+    const char *name = json_string_value(json_object_get(run->payload, "deployment"));
+    char hex[OUT_HEX_SIZE], own[LIMIT_SUBJECT_SIZE + 1];
+
+    return item->how == TALLY_SERVING_LIVE &&
+           (root == NULL || strcmp(root, out_hex(item->manifest_root, hex)) == 0) &&
+           (name == NULL || strcmp(name, item->name) == 0) &&
+           (version == NULL || strcmp(version, item->version) == 0 ||
+            strcmp(version, find_short_version(item->version, own)) == 0);
+}
+
+/* The only live version that fits the options; NULL if none does. If several do, they are
+ * listed as values of `option`: TALLY_E_INVALID. It sets run->serving. */
+static enum tally_err choose(struct workflow_run *run, const char *field, const char *option,
+                             const struct tally_serving **ret_item)
+{
+    const struct tally_serving_query query = {.endpoint = run->subject,
+                                              .without_answers = true};
+    struct tally_diag diag = {""};
+    const char *named = context_text(run->context, option);
+    char version[LIMIT_SUBJECT_SIZE + 1];
+    uint32_t count = 0, listed = 0;
+    const enum tally_err err =
+        run->cluster.calls->serving(run->cluster.client, &query, &run->serving, &diag);
+
+    *ret_item = NULL;
+    if (err != TALLY_OK) return cluster_refused(run->context, err, &diag);
+    for (size_t i = 0; i < run->serving->items_count; i++) {
+        const struct tally_serving *item = &run->serving->items[i];
+
+        if (!fits(run, field, NULL, item)) continue;
+        *ret_item = item;
+        /* One artifact can be live as several versions. */
+        if (named != NULL && fits(run, field, named, item)) return TALLY_OK;
+        count++;
+    }
+    if (count <= 1) return TALLY_OK;
+    for (size_t i = 0; i < run->serving->items_count && listed < FIND_CHOICES_MAX; i++) {
+        const struct tally_serving *item = &run->serving->items[i];
+
+        if (!fits(run, field, NULL, item)) continue;
+        context_note(run->context, "--%s=%s: deployment %s", option,
+                     find_short_version(item->version, version), item->name);
+        listed++;
+    }
+    return context_failf(run->context, TALLY_E_INVALID,
+                         "%u versions are live at %s: choose one with --%s=MODEL/VERSION",
+                         count, run->subject, option);
+}
+
+static enum tally_err fail_not_live(struct workflow_run *run)
+{
+    return context_failf(
+        run->context, TALLY_E_NOT_FOUND,
+        "no matching deployment is live at %s; 'tally status' lists what is serving",
+        run->subject);
+}
+
+enum tally_err take_version(struct workflow_run *run)
+{
+    const char *text = context_text(run->context, "version");
+    char subject[LIMIT_SUBJECT_SIZE + 1];
+    struct tally_hash root;
+
+    if (text == NULL) return TALLY_OK;
+    if (workflow_has(run, "manifest_root"))
+        return context_failf(
+            run->context, TALLY_E_INVALID,
+            "--version and --root both name the artifact: give only one of them");
+    enum tally_err err =
+        workflow_subject(run->context, "version", SUBJECT_VERSION, text, subject);
+    if (err == TALLY_OK) err = find_root(run, subject, &root);
+    return err == TALLY_OK ? workflow_set_hash(run, "manifest_root", root.bytes) : err;
+}
+
+/* An observation of the artifact that the options name, if possible one that names no replica;
+ * or NULL. */
+static const struct tally_serving *observation(const struct workflow_run *run)
+{
+    const char *root = json_string_value(json_object_get(run->payload, "manifest_root"));
+    const struct tally_serving *found = NULL;
+    char hex[OUT_HEX_SIZE];
+
+    for (size_t i = 0; root != NULL && i < run->serving->items_count; i++) {
+        const struct tally_serving *item = &run->serving->items[i];
+
+        if (item->how == TALLY_SERVING_OBSERVED && (found == NULL || item->name[0] == '\0') &&
+            strcmp(root, out_hex(item->manifest_root, hex)) == 0)
+            found = item;
+    }
+    return found;
+}
+
+enum tally_err find_retired(struct workflow_run *run)
+{
+    const struct tally_serving *item = NULL;
+    enum tally_err err = choose(run, "manifest_root", "version", &item);
+
+    if (err != TALLY_OK) return err;
+    if (item != NULL)
+        return find_set_deployment(run, item->name, "manifest_root", item->manifest_root);
+    item = observation(run);
+    if (item == NULL) return fail_not_live(run);
+    if (item->name[0] != '\0')
+        return context_failf(
+            run->context, TALLY_E_NOT_FOUND,
+            "the artifact is not deployed at %s, but replica %s serves it; stop "
+            "the replica, or if it is gone, run 'tally observe --stopped "
+            "--replica=%s'",
+            run->subject, item->name, item->name);
+    err = find_require_level(run, LEVEL_ELIGIBILITY,
+                             "retiring an artifact that was only observed");
+    return err != TALLY_OK || workflow_has(run, "deployment")
+               ? err
+               : workflow_set(run, "deployment", json_string(observed));
+}
+
+enum tally_err find_rolled_back(struct workflow_run *run)
+{
+    const struct tally_serving *item = NULL;
+    struct tally_diag diag = {""};
+    struct rollback_target target;
+    enum tally_err err = choose(run, "from_root", "from", &item);
+
+    if (err != TALLY_OK) return err;
+    if (item == NULL) return fail_not_live(run);
+    err = find_set_deployment(run, item->name, "from_root", item->manifest_root);
+    if (err != TALLY_OK || workflow_has(run, "to_root")) return err;
+    err = rollback_target_find(run->cluster, item, run->arena, &target, &diag);
+    if (err != TALLY_OK) return cluster_refused(run->context, err, &diag);
+    if (!target.found)
+        return context_failf(
+            run->context, TALLY_E_NOT_FOUND,
+            "cannot find a rollback target: %s was live at %s before; name the "
+            "target with --to=MODEL/VERSION",
+            target.same_model ? "no suitable version of this model" : "nothing", run->subject);
+    if (target.skipped)
+        context_note(run->context,
+                     "the version that was live before may not run, so the target is an "
+                     "earlier one%s%s; --to names another",
+                     target.version[0] == '\0' ? "" : ", ", target.version);
+    return workflow_set_hash(run, "to_root", target.manifest_root.bytes);
+}
+
+enum tally_err find_monitored(struct workflow_run *run)
+{
+    const struct tally_serving *item = NULL;
+    enum tally_err err = find_end_now(run);
+
+    if (err != TALLY_OK || workflow_has(run, "manifest_root")) return err;
+    err = choose(run, "manifest_root", "version", &item);
+    if (err != TALLY_OK) return err;
+    if (item == NULL)
+        return context_failf(
+            run->context, TALLY_E_NOT_FOUND,
+            "no deployment is live at %s; name the served artifact with --root=DIR",
+            run->subject);
+    return workflow_set_hash(run, "manifest_root", item->manifest_root);
+}
+
+/* ---- observed -------------------------------------------------------------------------- */
+
+/* Completes the event of `tally observe`. */
+
+enum tally_err take_observed(struct workflow_run *run)
+{
+    const bool stopped = workflow_has(run, "stopped"), named = workflow_has(run, "replica");
+
+    if (!workflow_has(run, "manifest_root") && !(stopped && named))
+        return context_failf(
+            run->context, TALLY_E_INVALID, "--root is missing%s",
+            stopped ? OPTION_WORDS(run->context, "; give it, --replica or both") : "");
+    if (stopped && (workflow_has(run, "mode") || workflow_has(run, "claimed_version")))
+        return context_failf(run->context, TALLY_E_INVALID,
+                             "--stopped cannot be used with --add or --claimed-version");
+    if (!stopped && !workflow_has(run, "method"))
+        return context_failf(run->context, TALLY_E_INVALID, "--method is missing");
+    if (!stopped && !named) return TALLY_OK;
+    return find_require_level(run, LEVEL_ENDPOINTS, named ? "--replica" : "--stopped");
+}
+
+/* Sets run->unchanged if the endpoint's observations would stay the same. */
+static enum tally_err find_unchanged(struct workflow_run *run, const char *replica)
+{
+    const struct tally_serving_query query = {.endpoint = run->subject,
+                                              .without_answers = true};
+    const char *root = json_string_value(json_object_get(run->payload, "manifest_root"));
+    struct tally_diag diag = {""};
+    char hex[OUT_HEX_SIZE];
+    size_t same = 0, others = 0;
+    const enum tally_err err =
+        run->cluster.calls->serving(run->cluster.client, &query, &run->serving, &diag);
+
+    if (err != TALLY_OK) return cluster_refused(run->context, err, &diag);
+    for (size_t i = 0; i < run->serving->items_count; i++) {
+        const struct tally_serving *item = &run->serving->items[i];
+
+        if (item->how != TALLY_SERVING_OBSERVED || strcmp(item->name, replica) != 0) continue;
+        if (root == NULL || strcmp(root, out_hex(item->manifest_root, hex)) == 0)
+            same++;
+        else
+            others++;
+    }
+    if (workflow_has(run, "stopped") && same == 0)
+        (void)snprintf(run->unchanged, sizeof run->unchanged,
+                       "there is no such observation %s%s",
+                       replica[0] == '\0' ? "without a replica" : "of replica ", replica);
+    if (!workflow_has(run, "stopped") && same > 0 && (others == 0 || workflow_has(run, "mode")))
+        (void)snprintf(run->unchanged, sizeof run->unchanged,
+                       "replica %s is already observed to serve this artifact", replica);
+    return TALLY_OK;
+}
+
+enum tally_err find_observed(struct workflow_run *run)
+{
+    const char *replica = json_string_value(json_object_get(run->payload, "replica"));
+    enum tally_err err = find_now(run);
+
+    if (err == TALLY_OK && (replica != NULL || workflow_has(run, "stopped")))
+        err = find_unchanged(run, replica == NULL ? "" : replica);
+    return err;
+}
+
+/* ---- emergency ------------------------------------------------------------------------- */
+
+/* Looks up the emergency under which an action is taken, and counts its uses. */
+
+enum tally_err find_emergency(struct workflow_run *run)
+{
+    const char *text = context_text(run->context, "emergency");
+    char incident[LIMIT_SUBJECT_SIZE + 1], actor[LIMIT_NAME_SIZE + 16];
+    const struct history_event *opening = NULL;
+    struct history history;
+
+    if (text == NULL) return TALLY_OK;
+    (void)snprintf(actor, sizeof actor, "principal/%s", run->signer->name);
+    enum tally_err err =
+        workflow_subject(run->context, "emergency", SUBJECT_INCIDENT, text, incident);
+    if (err == TALLY_OK) err = find_history(run, incident, 0, &history);
+    if (err != TALLY_OK) return err;
+    for (uint32_t i = 0; i < history.count; i++) {
+        const struct event *event = &history.events[i].event;
+
+        if (event->type == EVENT_BREAKGLASS_OPENED && strcmp(event->actor, actor) == 0)
+            opening = &history.events[i];
+    }
+    if (opening == NULL)
+        return context_failf(
+            run->context, TALLY_E_NOT_FOUND,
+            "you have not opened an emergency for %s; open one with 'tally breakglass open'",
+            incident);
+    return find_set_refs(
+        run, TALLY_OK, json_pack("[o]", find_ref("REL_CAUSED_BY", opening->event.hash.bytes)));
+}
+
+static uint32_t count_uses(const struct history *history, const struct tally_hash *opening)
+{
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < history->count; i++) {
+        const struct event_ref *cause = event_ref(&history->events[i].event, REL_CAUSED_BY);
+
+        count += cause != NULL && hash_equal(&cause->event_hash, opening) ? 1 : 0;
+    }
+    return count;
+}
+
+enum tally_err find_uses(struct workflow_run *run)
+{
+    static const enum event_type actions[] = {
+        EVENT_DEPLOYMENT_ROLLED_BACK, EVENT_DEPLOYMENT_RETIRED, EVENT_VERSION_QUARANTINED};
+    const char *text = json_string_value(json_object_get(run->payload, "opening"));
+    struct tally_log_query query = {.subject = NULL};
+    struct tally_diag diag = {""};
+    struct history_event opened;
+    struct tally_hash opening;
+    uint32_t uses = 0;
+
+    if (workflow_has(run, "uses") || text == NULL ||
+        !bytes_unhex(text, strlen(text), opening.bytes, sizeof opening.bytes))
+        return TALLY_OK;
+    enum tally_err err = history_event(run->cluster, &opening, run->arena, &opened, &diag);
+    if (err != TALLY_OK) return cluster_refused(run->context, err, &diag);
+    query.from = opened.index; /* it cannot be used before it was opened */
+    for (size_t i = 0; i < sizeof actions / sizeof actions[0]; i++) {
+        struct history history;
+
+        query.type = actions[i];
+        err = history_query(run->cluster, &query, run->arena, &history, &diag);
+        if (err != TALLY_OK) return cluster_refused(run->context, err, &diag);
+        uses += count_uses(&history, &opening);
+    }
+    return uses == 0 ? TALLY_OK : workflow_set(run, "uses", json_integer(uses));
+}

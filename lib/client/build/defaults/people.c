@@ -1,0 +1,302 @@
+#include <jansson.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/os/disk.h"
+#include "base/text/out_values.h"
+#include "base/text/text.h"
+#include "client/build/defaults/find.h"
+#include "client/read/delegations.h"
+#include "client/read/history.h"
+#include "crypto/hash.h"
+#include "crypto/keys/public_file.h"
+#include "formats/event/delegation.h"
+#include "formats/event/level.h"
+
+/* ---- delegation ------------------------------------------------------------------------ */
+
+/* The fields of `tally delegation grant` and `tally delegation revoke`. */
+
+/* The words that --events accepts for the types of a whole task. */
+static const char *const tasks[][2] = {
+    {"train", "base_model.registered dataset.registered code.registered model.created "
+              "run.started run.completed run.failed version.registered attestation.attached"},
+    {"evaluate", "evaluation.recorded"},
+    {"release", "change.requested approval.requested stage.transitioned alias.set "
+                "alias.removed"},
+    {"deploy", "deployment.started deployment.activated deployment.failed "
+               "deployment.rolled_back deployment.retired"},
+    {"monitor", "deployment.observed monitoring.reported oplog.anchored incident.opened"},
+    {"retire", "version.deprecated version.retired model.archived"},
+};
+
+/* Insert a text into an ascending list, unless the list has it. */
+static void insert_sorted(json_t *list, const char *text)
+{
+    size_t at = 0;
+    int order = 1;
+
+    while (at < json_array_size(list) &&
+           (order = strcmp(json_string_value(json_array_get(list, at)), text)) < 0)
+        at++;
+    if (order != 0) (void)json_array_insert_new(list, at, json_string(text));
+}
+
+static enum tally_err add_types(struct workflow_run *run, const char *word, json_t *list)
+{
+    const char *names = word;
+    bool found = false;
+
+    for (size_t i = 0; i < sizeof tasks / sizeof tasks[0]; i++)
+        if (strcmp(word, tasks[i][0]) == 0) names = tasks[i][1];
+    for (size_t i = 0; i < EVENT_TYPES_COUNT; i++) {
+        if (!workflow_word_in(names, event_types[i]->name)) continue;
+        if (!delegation_type_allowed(event_types[i]))
+            return context_failf(run->context, TALLY_E_INVALID,
+                                 "--events: %s cannot be delegated; a person must sign each "
+                                 "such event",
+                                 event_types[i]->name);
+        insert_sorted(list, event_types[i]->name);
+        found = true;
+    }
+    if (found) return TALLY_OK;
+    return context_failf(run->context, TALLY_E_INVALID,
+                         "--events: '%.200s' is neither an event type nor one of train, "
+                         "evaluate, release, deploy, monitor, retire",
+                         word);
+}
+
+static enum tally_err add_scope(struct workflow_run *run, const char *scope, json_t *list)
+{
+    if (!delegation_scope_valid(scope))
+        return context_failf(run->context, TALLY_E_INVALID,
+                             "--scope: '%.200s' is not the start of a subject, such as "
+                             "dataset, model/credit-scorer or model/support-*",
+                             scope);
+    insert_sorted(list, scope);
+    if (json_array_size(list) <= DELEGATION_SCOPES_MAX) return TALLY_OK;
+    return context_failf(run->context, TALLY_E_INVALID,
+                         "--scope: a delegation has at most %d scopes; use a wider scope or a "
+                         "second delegation",
+                         DELEGATION_SCOPES_MAX);
+}
+
+static enum tally_err take_list(struct workflow_run *run, const char *option, const char *field,
+                                enum tally_err (*add)(struct workflow_run *, const char *,
+                                                      json_t *))
+{
+    const char *text = context_text(run->context, option);
+    char one[2 * LIMIT_SUBJECT_SIZE];
+    json_t *list = json_array();
+    enum tally_err err = TALLY_OK;
+
+    while (err == TALLY_OK && text_part(&text, one, sizeof one)) err = add(run, one, list);
+    if (err == TALLY_OK) return workflow_set(run, field, list);
+    json_decref(list);
+    return err;
+}
+
+enum tally_err take_delegation(struct workflow_run *run)
+{
+    enum tally_err err = take_list(run, "scope", "scopes", add_scope);
+
+    if (err == TALLY_OK) err = take_list(run, "events", "types", add_types);
+    return err == TALLY_OK ? find_require_level(run, LEVEL_ELIGIBILITY, "a delegation") : err;
+}
+
+enum tally_err find_delegation(struct workflow_run *run)
+{
+    const struct history_event *chosen = NULL;
+    struct find_choice choice = {.count = 0};
+    struct tally_diag diag = {""};
+    struct delegation_list list;
+    enum tally_err err;
+
+    if (workflow_has(run, "delegation")) return TALLY_OK;
+    err =
+        delegation_list_read(run->cluster, run->subject, run->now_ms, run->arena, &list, &diag);
+    if (err != TALLY_OK) return cluster_refused(run->context, err, &diag);
+    for (uint32_t i = 0; i < list.count; i++)
+        if (!delegation_has_ended(&list.items[i])) find_add(&choice, list.items[i].grant);
+    err = find_choose(run, &choice, "delegation", "it has no current delegation", &chosen);
+    return err == TALLY_OK ? workflow_set_hash(run, "delegation", chosen->event.hash.bytes)
+                           : err;
+}
+
+/* ---- passkey --------------------------------------------------------------------------- */
+
+/* Checks the public key file of a passkey before the key is enrolled. */
+
+static enum tally_err check_ledger(struct workflow_run *run, const char *path,
+                                   const struct public_file *file)
+{
+    const struct tally_status_result *status = NULL;
+    struct tally_diag diag = {""};
+    struct tally_hash ledger_id;
+    char theirs[OUT_HEX_SIZE], ours[OUT_HEX_SIZE];
+
+    if (run->ledger_id != NULL) {
+        ledger_id = *run->ledger_id;
+    } else {
+        const enum tally_err err =
+            run->cluster.calls->status(run->cluster.client, &status, &diag);
+
+        if (err != TALLY_OK) return cluster_refused(run->context, err, &diag);
+        memcpy(ledger_id.bytes, status->ledger_id, TALLY_HASH_BYTES);
+        run->cluster.calls->free_result(status);
+    }
+    if (memcmp(&ledger_id, &file->ledger_id, sizeof ledger_id) == 0) return TALLY_OK;
+    return context_failf(run->context, TALLY_E_INVALID,
+                         "%s: the passkey was created for ledger %.16s, but this is ledger "
+                         "%.16s; invite the person to a console of this ledger",
+                         path, out_hex(file->ledger_id.bytes, theirs),
+                         out_hex(ledger_id.bytes, ours));
+}
+
+/* A passkey whose trial assertion the ledger would refuse could never sign. */
+static enum tally_err check_level(struct workflow_run *run, const char *path,
+                                  const struct public_file *file)
+{
+    uint32_t level = 0;
+
+    if (file->json_fault != NULL) {
+        const enum tally_err err = find_level(run, &level);
+
+        if (err != TALLY_OK) return err;
+    }
+    if (level >= LEVEL_AUTHENTICATORS)
+        return context_failf(run->context, TALLY_E_MALFORMED,
+                             "%s: the passkey's trial signature is invalid (%s); ask its owner "
+                             "to use another browser or device",
+                             path, file->json_fault);
+    if (pubkey_type(pubkey_bytes(&file->key)) == PUBKEY_PASSKEY_RS256)
+        return find_require_level(run, LEVEL_AUTHENTICATORS, "an RS256 passkey");
+    if (file->prefix_fault != NULL)
+        return find_require_level(run, LEVEL_AUTHENTICATORS,
+                                  "the client data of this passkey's browser or device");
+    return find_require_level(run, LEVEL_TYPED_KEYS, "a passkey");
+}
+
+enum tally_err take_passkey(struct workflow_run *run)
+{
+    const char *path = context_text(run->context, "public-key");
+    const char *principal = workflow_bare_name(SUBJECT_PRINCIPAL, run->subject);
+    char code[PUBLIC_FILE_CODE_SIZE];
+    struct tally_diag diag = {""};
+    struct public_file file;
+
+    if (run->context->remote != NULL) return TALLY_OK; /* the option is not a path */
+    enum tally_err err = public_file_load(path, &file, &diag);
+    if (err != TALLY_OK) return context_fail(run->context, err, &diag);
+    const struct bytes origin = pubkey_origin(pubkey_bytes(&file.key));
+    if (origin.size == 0) return TALLY_OK;
+    if (file.credential_size == 0)
+        return context_failf(run->context, TALLY_E_INVALID,
+                             "%s only names a passkey, and cannot be enrolled; use the file "
+                             "that the page of 'tally key invite' saved",
+                             path);
+    if (strcmp(file.name, principal) != 0)
+        return context_failf(run->context, TALLY_E_INVALID,
+                             "%s: the passkey was created for the principal %s, not %s; check "
+                             "--principal, or send a new link from 'tally key invite'",
+                             path, file.name, principal);
+    err = check_ledger(run, path, &file);
+    if (err == TALLY_OK) err = check_level(run, path, &file);
+    if (err != TALLY_OK) return err;
+    context_note(run->context, "the passkey has the code %s, and signs only at %.*s",
+                 public_file_code(&file, code), (int)origin.size, (const char *)origin.data);
+    return workflow_set(run, "credential_id",
+                        out_json_hex(file.credential_id, file.credential_size));
+}
+
+/* ---- policy ---------------------------------------------------------------------------- */
+
+/* The fields of a policy.published event: the encoded policy, its version and its
+ * predecessor. */
+
+/* A policy that 'tally policy compile' wrote. */
+static enum tally_err read_compiled(struct workflow_run *run, const char *path,
+                                    struct bytes *ret_policy)
+{
+    struct tally_diag diag = {""};
+
+    if (path == NULL)
+        return context_failf(
+            run->context, TALLY_E_INVALID,
+            "--file=POLICY is missing; give a file that 'tally policy compile' wrote");
+    const enum tally_err err = disk_read(path, POLICY_SIZE_MAX, run->arena, ret_policy, &diag);
+    return err == TALLY_OK ? TALLY_OK : context_fail(run->context, err, &diag);
+}
+
+/* The ledger would only call the policy malformed, so explain what it needs. */
+static enum tally_err check_policy_level(struct workflow_run *run, struct bytes encoded,
+                                         uint32_t level)
+{
+    struct tally_diag diag = {""};
+    struct policy policy;
+    const enum tally_err err = policy_decode(encoded, run->arena, &policy, &diag);
+
+    if (err != TALLY_OK) return context_fail(run->context, err, &diag);
+    if (policy_level(&policy) <= level) return TALLY_OK;
+    return context_failf(run->context, TALLY_E_LEVEL,
+                         "the policy %s needs feature level %u, but the ledger is at level %u: "
+                         "run 'tally cluster upgrade' first, or omit --file to publish an "
+                         "built-in policy in the edition for this level",
+                         policy.name, policy_level(&policy), level);
+}
+
+static enum tally_err set_compiled(struct workflow_run *run, struct tally_hash *ret_digest)
+{
+    const char *path = context_text(run->context, "file");
+    struct tally_diag diag = {""};
+    struct bytes policy = {0};
+    uint32_t level = 0;
+    enum tally_err err = cluster_level(run->cluster, &level, &diag);
+
+    if (err != TALLY_OK) return cluster_refused(run->context, err, &diag);
+    err = run->policy == NULL
+              ? read_compiled(run, path, &policy)
+              : run->policy(run->context->context, path, strrchr(run->subject, '/') + 1, level,
+                            run->arena, &policy);
+    if (err == TALLY_OK) err = check_policy_level(run, policy, level);
+    if (err != TALLY_OK) return err;
+    policy_digest(policy, ret_digest);
+    char *hex = arena_alloc(run->arena, 2 * policy.size + 1);
+    if (hex != NULL) bytes_hex(policy.data, policy.size, hex);
+    return workflow_set(run, "policy", hex == NULL ? NULL : json_string(hex));
+}
+
+/* Handles a repeated publication of the newest policy. Nothing needs recording if that version
+ * is already in force, rather than only scheduled. */
+static enum tally_err find_unchanged(struct workflow_run *run, uint64_t version)
+{
+    struct tally_diag diag = {""};
+    struct history_policy now;
+    const enum tally_err err = history_policy_now(run->cluster, run->arena, &now, &diag);
+
+    if (err != TALLY_OK) return cluster_refused(run->context, err, &diag);
+    if (now.version == version)
+        (void)snprintf(run->unchanged, sizeof run->unchanged,
+                       "this policy is already in force as version %llu",
+                       (unsigned long long)version);
+    return TALLY_OK;
+}
+
+enum tally_err find_policy(struct workflow_run *run)
+{
+    struct tally_diag diag = {""};
+    struct history history;
+    struct tally_hash digest, previous;
+    enum tally_err err = history_policies(run->cluster, run->arena, &history, &diag);
+
+    if (err != TALLY_OK) return cluster_refused(run->context, err, &diag);
+    const struct history_event *last = history_newest(&history, EVENT_POLICY_PUBLISHED);
+    const uint64_t version = last == NULL ? 0 : last->event.policy_published.version;
+
+    err = set_compiled(run, &digest);
+    if (err == TALLY_OK) err = workflow_set(run, "version", out_json_number(version + 1));
+    if (err != TALLY_OK || last == NULL) return err;
+    policy_digest(last->event.policy_published.policy, &previous);
+    if (hash_equal(&previous, &digest)) err = find_unchanged(run, version);
+    return err == TALLY_OK ? workflow_set_hash(run, "previous_digest", previous.bytes) : err;
+}
