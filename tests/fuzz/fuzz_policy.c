@@ -4,7 +4,7 @@
 
 #include "base/assert.h"
 #include "formats/event/level.h"
-#include "governance/policy/policy_survey.h"
+#include "governance/policy/policy_gate.h"
 #include "support/ledger/policy_random.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

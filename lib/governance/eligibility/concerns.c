@@ -3,10 +3,530 @@
 #include <inttypes.h>
 
 #include "crypto/hash.h"
-#include "governance/eligibility/exempt_data.h"
-#include "governance/eligibility/failures.h"
+#include "governance/eligibility/ancestry.h"
+#include "governance/eligibility/inquiry.h"
 #include "governance/eligibility/legacy/passes.h"
+#include "governance/eligibility/provenance.h"
+#include "governance/eligibility/requirements.h"
+#include "governance/eligibility/training_data.h"
+#include "governance/policy/policy_clauses.h"
 #include "governance/policy/policy_words.h"
+
+/* ---- evidence -------------------------------------------------------------------------- */
+
+enum tally_err evidence_open(struct inquiry *inquiry, const struct provenance *provenance,
+                             const struct terms *terms, struct evidence *ret_evidence)
+{
+    const struct entries *entries = inquiry->entries;
+    const struct tally_hash *list = registration_results(&provenance->items[0].registration);
+    struct evidence_results *results = &ret_evidence->results;
+
+    *ret_evidence =
+        (struct evidence){inquiry, provenance, terms, {.count = 0}, 0, {.count = 0}};
+    enum tally_err err = results_count(entries, list, &results->count);
+
+    if (err == TALLY_OK) err = ancestry_authors(inquiry, provenance, &ret_evidence->authors);
+    if (err != TALLY_OK || results->count == 0) return err;
+    results->items = arena_zalloc(entries->arena, results->count, sizeof *results->items);
+    if (results->items == NULL) return TALLY_E_NO_MEMORY;
+    for (uint32_t i = 0; i < results->count && err == TALLY_OK; i++)
+        err = result_get(entries, list, i, &results->items[i]);
+    if (err != TALLY_OK) return err;
+    return owning_subject_of(entries, provenance->items[0].subject, &ret_evidence->model);
+}
+
+/* ---- people ---- */
+
+/* The id in principal/<id> or giver/<id>. */
+static struct bytes id_of(struct bytes party)
+{
+    const uint8_t *slash = party.size == 0 ? NULL : memchr(party.data, '/', party.size);
+
+    return slash == NULL ? party : bytes_of(slash, party.size - (size_t)(slash - party.data));
+}
+
+static bool is_author(const struct evidence *evidence, struct bytes party)
+{
+    for (uint32_t i = 0; i < evidence->authors.count; i++)
+        if (bytes_equal(id_of(text_bytes(evidence->authors.items[i])), id_of(party)))
+            return true;
+    return false;
+}
+
+static bool has_author(const struct evidence *evidence, const struct parties *parties)
+{
+    for (uint32_t i = 0; i < parties->count; i++)
+        if (is_author(evidence, parties->items[i])) return true;
+    return false;
+}
+
+static bool had_role(const struct result *result, const struct names *roles)
+{
+    for (uint32_t i = 0; i < roles->count; i++)
+        if (names_have(&result->roles, roles->items[i])) return true;
+    return !result->has_roles;
+}
+
+/* ---- one result and one clause ---- */
+
+/* A view has two persons: whoever recorded the baselines, and the recorder of the result. The
+ * role bit stands for all roles of the clause's `by`. */
+enum { BASELINE_RECORDER, RECORDER, PERSONS, ROLE_BIT = 1 };
+
+static struct policy_evidence_need need_of(const struct requirement *clause)
+{
+    return (struct policy_evidence_need){.kind =
+                                             (enum policy_evidence_kind)clause->evidence_kind,
+                                         .suite = clause->suite,
+                                         .at_least = (enum policy_verdict)clause->at_least,
+                                         .by_roles = clause->by.count > 0 ? ROLE_BIT : 0,
+                                         .exclude_author = clause->exclude_author,
+                                         .thresholds = clause->thresholds,
+                                         .test_data = (enum policy_test_data)clause->test_data};
+}
+
+/* What a result must be if no clause is about it. */
+static struct requirement any_pass(uint8_t kind, const char *suite)
+{
+    return (struct requirement){
+        .evidence_kind = kind, .suite = suite, .at_least = POLICY_VERDICT_PASSED};
+}
+
+static bool was_for(const struct terms *terms, const struct approval_pass *pass,
+                    const struct requirement *clause)
+{
+    return pass->requirement != 0 &&
+           terms->requirements.items[pass->requirement - 1].fingerprint == clause->fingerprint;
+}
+
+enum tally_err evidence_baselines(struct arena *arena, const struct terms *terms,
+                                  const struct requirement *clause, struct policy_view *view)
+{
+    struct policy_result *baselines = NULL;
+
+    view->version_in_use = NULL;
+    view->baselines_count = 0;
+    for (uint32_t i = 0; i < terms->passes_count; i++) {
+        const struct approval_pass *pass = &terms->passes[i];
+
+        if (!pass->compared || !was_for(terms, pass, clause)) continue;
+        baselines = arena_grow(arena, baselines, view->baselines_count, sizeof *baselines);
+        if (baselines == NULL) return TALLY_E_NO_MEMORY;
+        baselines[view->baselines_count++] =
+            (struct policy_result){.kind = (enum policy_evidence_kind)pass->kind,
+                                   .suite = pass->suite,
+                                   .test_digest = pass->tests,
+                                   .metrics = pass->baseline,
+                                   .by = BASELINE_RECORDER};
+        view->version_in_use = "the version that was in use";
+    }
+    view->baselines = baselines;
+    return TALLY_OK;
+}
+
+/* Judge a measured result by all thresholds of the approval. */
+static enum tally_err put_limits(const struct evidence *evidence, struct policy_view *view,
+                                 struct policy_result *facts)
+{
+    const struct requirements *kept = &evidence->terms->requirements;
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < kept->count && err == TALLY_OK; i++) {
+        const struct policy_evidence_need need = need_of(&kept->items[i]);
+
+        if (!requirement_accepts_tests(&kept->items[i], &facts->test_digest)) continue;
+        err = evidence_baselines(evidence->inquiry->entries->arena, evidence->terms,
+                                 &kept->items[i], view);
+        if (err == TALLY_OK) policy_evidence_limit(&need, view, facts);
+    }
+    return err;
+}
+
+/* `facts` has what `result` does not tell: the metrics, the data, the model and the
+ * artifact. */
+static enum tally_err clause_counts(const struct evidence *evidence,
+                                    const struct requirement *clause,
+                                    const struct result *result, struct policy_result facts,
+                                    bool *ret_counts)
+{
+    struct arena *arena = evidence->inquiry->entries->arena;
+    const struct policy_evidence_need need = need_of(clause);
+    const struct policy_person persons[PERSONS] = {
+        [BASELINE_RECORDER].roles = ROLE_BIT,
+        [RECORDER].roles = had_role(result, &clause->by) ? ROLE_BIT : 0};
+    struct policy_view view = {.persons = persons,
+                               .persons_count = PERSONS,
+                               .authors =
+                                   has_author(evidence, &result->by) ? 1U << RECORDER : 0};
+    const struct bytes recorder = text_bytes(clause->recorder);
+    bool reuses = false;
+    enum tally_err err = TALLY_OK;
+
+    facts.kind = (enum policy_evidence_kind)result->kind;
+    facts.suite = (const char *)arena_copy(arena, result->suite).data;
+    facts.verdict = (enum policy_verdict)result->verdict;
+    facts.measured = result->measured;
+    facts.by = RECORDER;
+    if (facts.suite == NULL) return TALLY_E_NO_MEMORY;
+    if (facts.measured && facts.limits == POLICY_LIMITS_NONE)
+        err = put_limits(evidence, &view, &facts);
+    if (err == TALLY_OK) err = evidence_baselines(arena, evidence->terms, clause, &view);
+    if (err == TALLY_OK && recorder.size > 0 && !result->may_coincide) /* a recipe's clause */
+        err = result_reuses_report(evidence->inquiry->entries, result, &reuses);
+    *ret_counts = err == TALLY_OK && !reuses &&
+                  requirement_accepts_tests(clause, &facts.test_digest) &&
+                  (recorder.size == 0 || bytes_equal(recorder, result->by.items[0])) &&
+                  policy_evidence_read(&need, &view, &facts) == READING_PASS;
+    return err;
+}
+
+static void put_data(const struct evidence *evidence, const struct test_data_list *list,
+                     uint32_t number, struct policy_result *facts)
+{
+    facts->training_data = training_data_of(evidence->provenance, list, number);
+    facts->names_data = number < list->count && list->items[number].named;
+}
+
+/* The approval itself judged the results that it depends on, with the roles and the baselines
+ * of that moment. That also holds for a clause of a later policy that demands no more. */
+static bool was_counted(const struct terms *terms, const struct requirement *clause,
+                        const struct result *result)
+{
+    for (uint32_t i = 0; i < terms->passes_count; i++) {
+        const struct approval_pass *pass = &terms->passes[i];
+
+        if (pass->index != result->index || !was_for(terms, pass, clause)) continue;
+        const struct requirement *met = &terms->requirements.items[pass->requirement - 1];
+
+        if (met == clause ||
+            (hash_is_zero(&clause->tests) && met->test_data >= clause->test_data &&
+             thresholds_imply(&met->thresholds, &clause->thresholds)))
+            return true;
+    }
+    return false;
+}
+
+enum tally_err evidence_counts(const struct evidence *evidence,
+                               const struct requirement *clause, uint32_t number,
+                               bool *ret_counts)
+{
+    const struct entries *entries = evidence->inquiry->entries;
+    const struct result *result = &evidence->results.items[number];
+    const struct terms *terms = evidence->terms;
+    struct measurement measurement = {.index = 0};
+    struct test_data_list data = {.count = 0};
+    enum tally_err err;
+
+    *ret_counts = false;
+    if (!requirement_about(clause, result->kind, result->suite)) return TALLY_OK;
+    err = inquiry_pass_counts(evidence->inquiry, &result->event, result->index, ret_counts);
+    if (err != TALLY_OK || !*ret_counts || was_counted(terms, clause, result)) return err;
+    if (result->measured || clause->thresholds.count > 0)
+        err = measurement_get(entries, result, number, &measurement);
+    if (err == TALLY_OK && clause->test_data != 0)
+        err = test_data_get(entries, &result->list, &data);
+    /* An approval below feature level 5 could rely on the results of any model. */
+    struct policy_result facts = {
+        .test_digest = measurement.test_digest,
+        .metrics = measurement.metrics,
+        .of_other_model = result->owning_subject != evidence->model &&
+                          (terms->complete || result->index > terms->changed_index),
+        .of_copy =
+            !hash_equal(&result->root, &evidence->provenance->items[0].registration.root)};
+
+    put_data(evidence, &data, number, &facts);
+    return err == TALLY_OK ? clause_counts(evidence, clause, result, facts, ret_counts) : err;
+}
+
+/* ---- remedies ---- */
+
+const char *remedy_text(struct inquiry *inquiry, const struct remedy *remedy)
+{
+    if (remedy->impossible)
+        return "; a pass cannot clear it for this approval, because the recipe's evaluator is "
+               "an "
+               "author, so retract or override it, or have people approve the version again "
+               "after an independent pass";
+    if (remedy->refused_index == 0) return "";
+    return inquiry_text(
+        inquiry, "; the newer result in record %" PRIu64 " %s", remedy->refused_index,
+        remedy->by_author ? "is by an author, so someone else must repeat the test"
+                          : "does not meet the terms of the approval");
+}
+
+static void refuse(struct remedy *remedy, uint64_t index, bool by_author)
+{
+    if (index > remedy->refused_index)
+        *remedy = (struct remedy){.refused_index = index, .by_author = by_author};
+}
+
+/* Did the result stop counting only because an author retracted it? Below feature level 5 the
+ * retractor was not stored, and counts as one. */
+static enum tally_err lost_by_author(const struct evidence *evidence,
+                                     const struct approval_pass *lost, bool *ret_by_author)
+{
+    const struct inquiry *inquiry = evidence->inquiry;
+    bool compromised = true;
+    const enum tally_err err = compromise_check_record(inquiry->entries, &inquiry->compromises,
+                                                       lost->index, &compromised);
+
+    *ret_by_author = false;
+    for (uint32_t i = 0; i < evidence->results.count && !compromised; i++) {
+        const struct result *result = &evidence->results.items[i];
+
+        if (result->index != lost->index) continue;
+        *ret_by_author =
+            result->retractor[0] == '\0' || is_author(evidence, text_bytes(result->retractor));
+    }
+    return err;
+}
+
+enum tally_err evidence_replaces(const struct evidence *evidence,
+                                 const struct approval_pass *lost, struct remedy *ret_remedy)
+{
+    const struct requirement plain = any_pass(lost->kind, lost->suite);
+    const struct requirement *clause =
+        lost->requirement == 0 ? &plain
+                               : &evidence->terms->requirements.items[lost->requirement - 1];
+    bool authors_may = false;
+    enum tally_err err = lost_by_author(evidence, lost, &authors_may);
+
+    *ret_remedy = (struct remedy){.found = false};
+    for (uint32_t i = 0; i < evidence->results.count && err == TALLY_OK; i++) {
+        const struct result *result = &evidence->results.items[i];
+        const bool by_author = has_author(evidence, &result->by);
+        bool valid = false, counts = false;
+
+        if (result->index <= lost->index || result->kind != lost->kind ||
+            !bytes_equal(result->suite, text_bytes(lost->suite)))
+            continue;
+        err = inquiry_pass_counts(evidence->inquiry, &result->event, result->index, &valid);
+        if (err == TALLY_OK) err = evidence_counts(evidence, clause, i, &counts);
+        ret_remedy->found = counts && (authors_may || !by_author);
+        if (ret_remedy->found) break;
+        if (valid)
+            refuse(ret_remedy, result->index, by_author && (counts || clause->exclude_author));
+    }
+    return err;
+}
+
+/* A clause for any suite does not demand its metrics of a suite that never supplied them. */
+static bool is_exempt(const struct terms *terms, const struct requirement *clause,
+                      const struct finding *failure, const struct pass *pass)
+{
+    for (uint32_t i = 0; i < terms->passes_count; i++)
+        if (was_for(terms, &terms->passes[i], clause) &&
+            strcmp(terms->passes[i].suite, failure->label) == 0)
+            return false;
+    return clause->suite[0] == '\0' && thresholds_judge(&clause->thresholds, &pass->metrics,
+                                                        NULL, NULL) == THRESHOLD_LACKING;
+}
+
+static enum tally_err pass_clears(const struct evidence *evidence,
+                                  const struct requirement *clause,
+                                  const struct finding *failure,
+                                  const struct evidence_pass *found, struct remedy *remedy)
+{
+    const struct pass *pass = found->pass;
+    const bool by_author =
+        is_author(evidence, text_bytes(pass->actor)) || has_author(evidence, &pass->result.by);
+    const bool authors_may = is_author(evidence, text_bytes(failure->actor)) ||
+                             strcmp(failure->actor, pass->actor) == 0;
+    struct policy_result facts = {.test_digest = failure->test_digest,
+                                  .metrics = pass->metrics,
+                                  .of_copy = !hash_equal(&pass->result.root, &found->root),
+                                  .limits = POLICY_LIMITS_MET};
+    struct test_data data = pass->data;
+    enum tally_err err = TALLY_OK;
+
+    put_data(evidence, &(struct test_data_list){1, &data}, 0, &facts);
+    if (by_author && !authors_may)
+        remedy->found = false;
+    else if (!pass->result.has_roles) /* only its recorder is known */
+        remedy->found = !by_author || !clause->exclude_author;
+    else if (is_exempt(evidence->terms, clause, failure, pass))
+        remedy->found = true;
+    else
+        err = clause_counts(evidence, clause, &pass->result, facts, &remedy->found);
+    if (!remedy->found)
+        refuse(remedy, pass->index, by_author && (!authors_may || clause->exclude_author));
+    return err;
+}
+
+static bool is_about_failure(const struct requirement *clause, const struct finding *failure)
+{
+    return requirement_about(clause, failure->detail, text_bytes(failure->label)) &&
+           requirement_accepts_tests(clause, &failure->test_digest);
+}
+
+static bool needs_an_author(const struct evidence *evidence, const struct finding *failure)
+{
+    const struct requirements *kept = &evidence->terms->requirements;
+
+    for (uint32_t i = 0; i < kept->count; i++) {
+        const struct requirement *clause = &kept->items[i];
+        const struct bytes recorder = text_bytes(clause->recorder);
+
+        if (recorder.size > 0 && is_about_failure(clause, failure) &&
+            is_author(evidence, recorder))
+            return true;
+    }
+    return false;
+}
+
+/* Do these passes, which are newer and valid, clear the failure? */
+static enum tally_err evidence_clears_failure(const struct evidence *evidence,
+                                              const struct finding *failure,
+                                              const struct evidence_pass *passes,
+                                              uint32_t count, struct remedy *ret_remedy)
+{
+    const struct requirements *kept = &evidence->terms->requirements;
+    const struct requirement plain = any_pass(failure->detail, failure->label);
+    enum tally_err err = TALLY_OK;
+
+    *ret_remedy = (struct remedy){.found = true};
+    for (uint32_t i = 0; i <= kept->count && ret_remedy->found && err == TALLY_OK; i++) {
+        const struct requirement *clause = i == 0 ? &plain : &kept->items[i - 1];
+
+        if (!is_about_failure(clause, failure)) continue;
+        *ret_remedy = (struct remedy){.found = false};
+        for (uint32_t k = 0; k < count && !ret_remedy->found && err == TALLY_OK; k++)
+            err = pass_clears(evidence, clause, failure, &passes[k], ret_remedy);
+    }
+    ret_remedy->impossible = !ret_remedy->found && needs_an_author(evidence, failure) &&
+                             !is_author(evidence, text_bytes(failure->actor));
+    return err;
+}
+
+/* ---- exempt data ----------------------------------------------------------------------- */
+
+/* Applies the overrides that exempt one data set from a finding. */
+
+static bool names_a_data_set(const struct finding *finding)
+{
+    for (uint32_t i = 0; i < finding->endings_count; i++)
+        if (bytes_begin_with(text_bytes(finding->endings[i].version), text_bytes("dataset/")))
+            return true;
+    return false;
+}
+
+static enum tally_err add_inputs(struct arena *arena, const struct provenance_item *item,
+                                 struct names *reached)
+{
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < item->registration.inputs.count && err == TALLY_OK; i++)
+        err = names_add(arena, reached, item->registration.inputs.items[i]);
+    for (uint32_t i = 0; item->what != ITEM_DATA && i < item->registration.keys.count; i++)
+        for (uint32_t k = 0; k < item->contents[i].claims_count && err == TALLY_OK; k++)
+            err = names_add(arena, reached, item->contents[i].claims[k].input);
+    return err;
+}
+
+static const struct provenance_item *data_named(const struct provenance *provenance,
+                                                const char *subject)
+{
+    for (uint32_t i = 0; i < provenance->count; i++)
+        if (provenance->items[i].what == ITEM_DATA &&
+            strcmp(provenance->items[i].subject, subject) == 0)
+            return &provenance->items[i];
+    return NULL;
+}
+
+/* Is the item a data set that is exempt from the finding, or is it in the provenance only as a
+ * source of exempt data sets? Errors: those of the entries.
+ *
+ * Follows the inputs of everything but exempt data sets, until it reaches the item. */
+static enum tally_err exempt_data(const struct inquiry *inquiry,
+                                  const struct provenance *provenance,
+                                  const struct provenance_item *item,
+                                  const struct finding *finding, bool *ret_exempt)
+{
+    struct arena *arena = inquiry->entries->arena;
+    struct names reached = {.count = 0};
+
+    *ret_exempt = item->what == ITEM_DATA && names_a_data_set(finding);
+    if (!*ret_exempt) return TALLY_OK;
+    enum tally_err err = names_add(arena, &reached, provenance->items[0].subject);
+
+    for (uint32_t i = 0; i < provenance->count && err == TALLY_OK; i++)
+        if (provenance->items[i].what != ITEM_DATA)
+            err = add_inputs(arena, &provenance->items[i], &reached);
+    for (uint32_t i = 0; i < reached.count && err == TALLY_OK && *ret_exempt; i++) {
+        const struct provenance_item *data = data_named(provenance, reached.items[i]);
+        bool exempt = false;
+
+        if (data == NULL) continue;
+        err = inquiry_ended(inquiry, finding, ENDING_FOR_VERSION, data->subject, &exempt);
+        if (err != TALLY_OK || exempt) continue;
+        *ret_exempt = data != item;
+        err = add_inputs(arena, data, &reached);
+    }
+    return err;
+}
+
+/* ---- failures -------------------------------------------------------------------------- */
+
+/* Finds the passes that clear a failure for a version, from feature level 5 on. */
+
+struct failures_search {
+    struct inquiry *inquiry;
+    const struct finding *failure;
+    uint32_t count;
+    struct evidence_pass *passes;
+};
+
+/* Add the newer valid passes of this artifact whose authority covers `subject` (NULL: all). */
+static enum tally_err add_passes(struct failures_search *search,
+                                 const struct registration *artifact, const char *subject)
+{
+    const struct entries *entries = search->inquiry->entries;
+    const struct finding *failure = search->failure;
+    const struct test test = {failure->detail, failure->label, failure->test_digest};
+    struct passes passes;
+    enum tally_err err = passes_get(entries, registration_results(artifact), &test, &passes);
+
+    for (uint32_t i = 0; i < passes.count && err == TALLY_OK; i++) {
+        const struct pass *pass = &passes.items[i];
+        bool valid = false;
+
+        if (pass->index > failure->index &&
+            (subject == NULL || authority_covers(&pass->authority, subject)))
+            err = inquiry_pass_counts(search->inquiry, &pass->event, pass->index, &valid);
+        if (!valid) continue;
+        search->passes =
+            arena_grow(entries->arena, search->passes, search->count, sizeof *search->passes);
+        if (search->passes == NULL) return TALLY_E_NO_MEMORY;
+        search->passes[search->count++] = (struct evidence_pass){pass, artifact->root};
+    }
+    return err;
+}
+
+/* Set concern->remedy. concern->binding must reflect the failure's authority alone. Errors:
+ * those of the entries. */
+static enum tally_err failure_find_remedy(const struct evidence *evidence,
+                                          struct concern *concern)
+{
+    const struct finding *failure = concern->finding;
+    const struct provenance_item *target = concern->item,
+                                 *version = evidence->provenance->items;
+    const char *covered = concern->binding ? target->subject : NULL;
+    struct failures_search search = {.inquiry = evidence->inquiry, .failure = failure};
+    struct registration failed;
+    enum tally_err err = content_registration(search.inquiry->entries, failure->subject,
+                                              &failure->root, &failed);
+
+    if (err == TALLY_OK) err = add_passes(&search, &failed, covered);
+    if (err == TALLY_OK && failed.index != target->registration.index)
+        err = add_passes(&search, &target->registration, covered);
+    if (err == TALLY_OK && target != version)
+        err = add_passes(&search, &version->registration, version->subject);
+    if (err != TALLY_OK) return err;
+    return evidence_clears_failure(evidence, failure, search.passes, search.count,
+                                   &concern->remedy);
+}
+
+/* ---- concerns -------------------------------------------------------------------------- */
 
 struct search {
     struct inquiry *inquiry;

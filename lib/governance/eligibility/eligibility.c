@@ -7,9 +7,221 @@
 #include "formats/event/hosted.h"
 #include "governance/eligibility/hosted.h"
 #include "governance/eligibility/legacy/bridge.h"
-#include "governance/eligibility/unlisted.h"
 #include "governance/eligibility/warnings.h"
 #include "governance/state/legacy/weights.h"
+
+/* ---- unlisted -------------------------------------------------------------------------- */
+
+/* Judges an approved version again, with the weight digests of a question that the
+ * registrations of the version and its base do not list.
+ *
+ * This is a second verdict, and not part of the first, because further inputs can make a
+ * release binding, and digests from a caller must never turn a no into a yes. Results live in
+ * the inquiry's arena; errors are those of the entries. */
+
+struct unlisted {
+    enum reason reason;      /* REASON_NONE: the version may still run */
+    const char *why;         /* set with any other reason */
+    uint64_t valid_until_ms; /* 0: no end is known */
+};
+
+static enum tally_err find_keys(struct arena *arena,
+                                const struct eligibility_question *question,
+                                const struct provenance *listed, struct found_keys *ret_found)
+{
+    enum tally_err err = TALLY_OK;
+    bool of_base = false;
+
+    *ret_found = (struct found_keys){.version.count = 0};
+    for (uint32_t i = 0; i < question->weights_count && err == TALLY_OK; i++) {
+        struct tally_hash key;
+
+        if (hash_is_zero(&question->weights[i])) {
+            if (listed->declared_count < 2) break;
+            of_base = true;
+            continue;
+        }
+        content_key(&question->weights[i], &key);
+        if (!hashes_have(&listed->items[of_base ? 1 : 0].registration.keys, &key))
+            err = hashes_add(arena, of_base ? &ret_found->base : &ret_found->version, &key);
+    }
+    return err;
+}
+
+static bool has_finding(const struct concerns *concerns, uint64_t index)
+{
+    for (uint32_t i = 0; i < concerns->count; i++)
+        if (concerns->items[i].finding->index == index) return true;
+    return false;
+}
+
+/* Every finding blocks a new approval, binding or not. One that the approval escaped only
+ * because a digest was not listed therefore counts now. Others can attribute an input at any
+ * time, so theirs may not have been there to escape. */
+static bool was_escaped(const struct verdict *listed, const struct concern *concern)
+{
+    const struct finding *finding = concern->finding;
+
+    return concern->reason != REASON_NONE && finding->index < listed->stage.index &&
+           concern_in_effect(concern, listed->stage.time_ms) &&
+           provenance_by_makers(concern->item) &&
+           !has_finding(&listed->concerns, finding->index);
+}
+
+static void find_reason(struct inquiry *inquiry, const struct verdict *listed,
+                        const struct verdict *verdict, struct unlisted *unlisted)
+{
+    /* Reasons that both verdicts have are for the rules of the ledger's level to decide. */
+    unlisted->reason = reason_first(verdict->reasons & ~listed->reasons);
+    if (unlisted->reason != REASON_NONE)
+        unlisted->why = verdict_text(inquiry, verdict, unlisted->reason);
+    for (uint32_t i = 0; i < verdict->concerns.count; i++) {
+        const struct concern *concern = &verdict->concerns.items[i];
+
+        if (concern->reason >= unlisted->reason || !was_escaped(listed, concern)) continue;
+        unlisted->reason = concern->reason;
+        unlisted->why = concern_text(inquiry, &verdict->concerns, concern);
+    }
+    if (unlisted->reason != REASON_NONE)
+        unlisted->why = inquiry_text(
+            inquiry, "%s, according to weight digests that were not registered", unlisted->why);
+}
+
+/* `listed` is the verdict without the digests, and `warnings` receives those that they add. No
+ * entry is read if the registrations list every digest. */
+static enum tally_err unlisted_judge(struct inquiry *inquiry,
+                                     const struct eligibility_question *question,
+                                     const struct verdict *listed, struct warnings *warnings,
+                                     struct unlisted *ret_unlisted)
+{
+    struct found_keys found;
+    struct verdict verdict;
+    enum tally_err err =
+        find_keys(inquiry->entries->arena, question, &listed->concerns.provenance, &found);
+
+    *ret_unlisted = (struct unlisted){.reason = REASON_NONE};
+    if (err != TALLY_OK || found.version.count + found.base.count == 0) return err;
+    inquiry->found = &found;
+    err = verdict_find(inquiry, listed->version, listed->environment, &verdict);
+    inquiry->found = NULL;
+    if (err != TALLY_OK) return err;
+    find_reason(inquiry, listed, &verdict, ret_unlisted);
+    if (ret_unlisted->reason != REASON_NONE) return TALLY_OK;
+    ret_unlisted->valid_until_ms = verdict.valid_until_ms;
+    warnings_of_findings(inquiry, &verdict, warnings);
+    err = warnings_of_history(inquiry, &verdict, warnings);
+    return err == TALLY_OK ? warnings_of_terms(inquiry, &verdict, warnings) : err;
+}
+
+/* Finds a version that has one of the question's weight digests, preferring one that is
+ * approved in the environment. *ret_version must be "", and stays so if there is none. */
+static enum tally_err unlisted_same_weights(const struct entries *entries,
+                                            const struct eligibility_question *question,
+                                            const char **ret_version)
+{
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < question->weights_count && err == TALLY_OK; i++) {
+        struct tally_hash key;
+        struct content content;
+
+        if (hash_is_zero(&question->weights[i])) break; /* those of the base follow */
+        content_key(&question->weights[i], &key);
+        err = content_get(entries, &key, &content);
+        for (uint32_t k = content.versions.count; k > 0 && err == TALLY_OK; k--) {
+            const char *version = content.versions.items[k - 1];
+            struct stage stage;
+
+            err = stage_get(entries, version, question->environment, &stage);
+            if (stage.approved || (*ret_version)[0] == '\0') *ret_version = version;
+            if (stage.approved) return err;
+        }
+    }
+    return err;
+}
+
+/* ---- queries --------------------------------------------------------------------------- */
+
+/* Implements the smaller queries of eligibility.h. */
+
+enum tally_err eligibility_environment(const struct entries *entries, struct bytes environment)
+{
+    struct setting setting;
+    const enum tally_err err = setting_of_environment(entries, environment, &setting);
+
+    if (err != TALLY_OK || setting.grade != 0) return err;
+    tally_diag_set(entries->diag, "the environment '%.*s' is not registered",
+                   (int)environment.size, (const char *)environment.data);
+    return TALLY_E_NOT_FOUND;
+}
+
+enum tally_err eligibility_review(const struct entries *entries, const char *version,
+                                  struct bytes environment, uint64_t time_ms,
+                                  const struct tally_warning **ret_warnings, size_t *ret_count)
+{
+    struct warnings warnings = {.count = 0};
+    struct inquiry inquiry;
+    struct verdict verdict;
+    enum tally_err err = inquiry_open(entries, time_ms, &inquiry);
+
+    if (err == TALLY_OK) err = verdict_find(&inquiry, version, environment, &verdict);
+    if (err == TALLY_OK) err = warnings_of_history(&inquiry, &verdict, &warnings);
+    if (err == TALLY_OK) warnings_of_relatives(&inquiry, &verdict, &warnings);
+    if (err == TALLY_OK && verdict.registration.keys.count == 1 &&
+        hashes_have(&verdict.registration.keys, &verdict.registration.root))
+        warnings_add(&inquiry, &warnings, "no_weight_digests", verdict.registration.index,
+                     "the registration lists no weight digests, so findings against the same "
+                     "weights under another name do not appear here; only a check of the files "
+                     "can find them");
+    if (err == TALLY_OK) hosted_warn_approvers(&inquiry, &verdict.registration, &warnings);
+    *ret_warnings = warnings.items;
+    *ret_count = warnings.count;
+    return inquiry.out_of_memory ? TALLY_E_NO_MEMORY : err;
+}
+
+enum tally_err eligibility_obstacle(const struct entries *entries, const char *version,
+                                    uint64_t time_ms, const char **ret_text, bool *ret_final)
+{
+    const uint32_t final = REASON(REVOKED) | REASON(INPUT_REVOKED);
+    struct inquiry inquiry;
+    struct verdict verdict;
+    uint32_t reasons;
+    enum tally_err err = inquiry_open(entries, time_ms, &inquiry);
+
+    *ret_text = NULL;
+    *ret_final = false;
+    if (err == TALLY_OK) err = verdict_find(&inquiry, version, text_bytes(""), &verdict);
+    if (err != TALLY_OK) return err;
+    if (inquiry.governance.level < LEVEL_ELIGIBILITY)
+        return bridge_obstacle(entries, &verdict.registration.root, ret_text, ret_final);
+    reasons = verdict.reasons & ~(REASON(RETIRED) | REASON(NOT_APPROVED));
+    *ret_final = (reasons & final) != 0;
+    if (*ret_final) reasons &= final;
+    if (reasons != 0) *ret_text = verdict_text(&inquiry, &verdict, reason_first(reasons));
+    return inquiry.out_of_memory ? TALLY_E_NO_MEMORY : TALLY_OK;
+}
+
+enum tally_err eligibility_contains(const struct entries *entries,
+                                    const struct tally_hash *root,
+                                    const struct tally_hash *digest, bool *ret_contains)
+{
+    struct tally_hash key;
+    struct content artifact;
+    enum tally_err err = content_get(entries, root, &artifact);
+
+    *ret_contains = false;
+    content_key(digest, &key);
+    for (uint32_t i = 0; i < artifact.versions.count && err == TALLY_OK && !*ret_contains;
+         i++) {
+        struct registration registration;
+
+        err = registration_get(entries, artifact.versions.items[i], &registration);
+        *ret_contains = err == TALLY_OK && hashes_have(&registration.keys, &key);
+    }
+    return err;
+}
+
+/* ---- eligibility ----------------------------------------------------------------------- */
 
 static const struct {
     const char *word;

@@ -8,8 +8,8 @@
  * Ownership  Everything in an answer lives in entries->arena.
  * Errors     Those of the entries (state/entry.h), unless a function documents others.
  * Threads    Thread-safe if each thread has its own arena. */
-#ifndef GOVERNANCE_ELIGIBILITY_ELIGIBILITY_H
-#define GOVERNANCE_ELIGIBILITY_ELIGIBILITY_H
+#ifndef ELIGIBILITY_ELIGIBILITY_H
+#define ELIGIBILITY_ELIGIBILITY_H
 
 #include <tally/eligibility.h>
 

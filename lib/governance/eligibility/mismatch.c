@@ -5,10 +5,10 @@
 #include "formats/event/hosted.h"
 #include "formats/event/level.h"
 #include "governance/eligibility/hosted.h"
-#include "governance/state/endpoint_index.h"
 #include "governance/state/governance.h"
 #include "governance/state/hosted_index.h"
 #include "governance/state/registration.h"
+#include "governance/state/serving.h"
 
 bool mismatch_is(const struct endpoint *endpoint, bool ever_deployed, const struct served *item)
 {

@@ -1,10 +1,27 @@
 #include "governance/eligibility/verdict.h"
 
 #include <inttypes.h>
+#include <string.h>
 
 #include "governance/authority/in_force.h"
 #include "governance/eligibility/legacy/passes.h"
 #include "governance/eligibility/legacy/terms.h"
+
+/* ---- same ------------------------------------------------------------------------------ */
+
+bool eligibility_same(const struct tally_answer *a, const struct tally_answer *b)
+{
+    if (a->check.answer != b->check.answer || strcmp(a->reason, b->reason) != 0 ||
+        a->valid_until_ms != b->valid_until_ms || a->warnings_count != b->warnings_count)
+        return false;
+    for (size_t i = 0; i < a->warnings_count; i++)
+        if (strcmp(a->warnings[i].type, b->warnings[i].type) != 0 ||
+            strcmp(a->warnings[i].text, b->warnings[i].text) != 0)
+            return false;
+    return true;
+}
+
+/* ---- verdict --------------------------------------------------------------------------- */
 
 enum { VERSION_SIZE_MAX = sizeof "model//version/" - 1 + 2 * LIMIT_NAME_SIZE };
 

@@ -3,8 +3,10 @@
  * eligibility_answer() chooses among the verdicts of an artifact's versions, and the deployment
  * rules read the same verdicts. Results live in the inquiry's arena; errors are those of the
  * entries. */
-#ifndef GOVERNANCE_ELIGIBILITY_VERDICT_H
-#define GOVERNANCE_ELIGIBILITY_VERDICT_H
+#ifndef ELIGIBILITY_VERDICT_H
+#define ELIGIBILITY_VERDICT_H
+
+#include <tally/eligibility.h>
 
 #include "governance/eligibility/concerns.h"
 #include "governance/state/serving.h"
@@ -47,5 +49,13 @@ uint32_t verdict_against_rollback(const struct verdict *verdict);
 /* A sentence for people about one of its reasons, or about a yes for REASON_NONE. */
 const char *verdict_text(struct inquiry *inquiry, const struct verdict *verdict,
                          enum reason reason);
+
+/* ---- same ------------------------------------------------------------------------------ */
+
+/* Decides whether two answers differ for the operator of an artifact. Pure;
+ * thread-safe. */
+
+/* Do they have the same status, reason, end of the yes, and types and texts of warnings? */
+bool eligibility_same(const struct tally_answer *a, const struct tally_answer *b);
 
 #endif

@@ -1,8 +1,8 @@
 /* warnings - Collects the warnings about a version: adverse facts that do not end its approval.
  * Results live in the inquiry's arena; errors are those of the entries.
  * docs/reference/eligibility.md lists the warning types. */
-#ifndef GOVERNANCE_ELIGIBILITY_WARNINGS_H
-#define GOVERNANCE_ELIGIBILITY_WARNINGS_H
+#ifndef ELIGIBILITY_WARNINGS_H
+#define ELIGIBILITY_WARNINGS_H
 
 #include <tally/eligibility.h>
 

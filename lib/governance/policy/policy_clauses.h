@@ -3,6 +3,7 @@
 #define POLICY_POLICY_CLAUSES_H
 
 #include "governance/policy/policy_decide.h"
+#include "governance/policy/policy_text.h"
 
 /* Does the clause hold in a rule with this effect? It must not be an APPROVALS clause. If it
  * does not hold, the `lack`, `have` and `need` of *miss are set. */
@@ -44,5 +45,15 @@ static inline bool policy_result_incomplete(const struct policy_result *result)
 }
 /* Does an evidence clause with this `test_data` accept the data of the result? */
 bool policy_test_data_accepted(enum policy_test_data need, const struct policy_result *result);
+
+/* ---- recipe ---------------------------------------------------------------------------- */
+
+/* Evaluates the `recipe` clause, which holds if the event names a recipe that
+ * enough people have approved. Pure and thread-safe. */
+
+/* Return the set of view->recipe_approvals that count for a `recipe` clause that holds, in a
+ * rule that matches. If the set is empty, `why` gets a sentence with the cause. */
+uint32_t policy_recipe_counted(const struct policy *policy, const struct policy_view *view,
+                               char why[POLICY_TEXT_SIZE]);
 
 #endif

@@ -4,8 +4,8 @@
 
 #include "formats/event/level.h"
 #include "governance/authority/in_force.h"
-#include "governance/state/endpoint_index.h"
 #include "governance/state/governance.h"
+#include "governance/state/serving.h"
 #include "governance/state/shown.h"
 
 /* A decoded request has "" for absent names. */

@@ -3,7 +3,7 @@
 #include "base/assert.h"
 #include "governance/authority/person.h"
 #include "governance/rules/failures.h"
-#include "governance/rules/release/comments.h"
+#include "governance/rules/release/requests.h"
 
 static void check_actor(const struct decide_facts *facts, const struct event *event,
                         struct failures *failures)

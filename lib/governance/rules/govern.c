@@ -6,10 +6,8 @@
 #include "governance/rules/authorisation.h"
 #include "governance/rules/people/passkeys.h"
 #include "governance/rules/release/approval_terms.h"
-#include "governance/rules/release/comments.h"
 #include "governance/rules/release/endpoints.h"
-#include "governance/rules/release/versions_in_use.h"
-#include "governance/rules/release/votes.h"
+#include "governance/rules/release/requests.h"
 #include "governance/state/period.h"
 #include "governance/state/reading.h"
 

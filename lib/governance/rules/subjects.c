@@ -7,7 +7,7 @@
 #include "formats/event/level.h"
 #include "governance/rules/failures.h"
 #include "governance/rules/govern.h"
-#include "governance/state/endpoint_index.h"
+#include "governance/state/serving.h"
 
 /* ---- the subjects that an event names ---- */
 

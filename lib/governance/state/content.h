@@ -12,8 +12,8 @@
 
 #include "formats/event/content_key.h"
 #include "governance/state/finding.h"
-#include "governance/state/measurements.h"
 #include "governance/state/registration.h"
+#include "governance/state/results.h"
 #include "governance/state/test_data.h"
 
 enum {

@@ -6,8 +6,8 @@
  *   'p' id         struct principal; `id` is a principal without "principal/"
  *   'z' role name  struct roster
  *   'Z' hash       u64: the record since which a principal has a role: role_since_get() */
-#ifndef ENTRY_PEOPLE_H
-#define ENTRY_PEOPLE_H
+#ifndef STATE_PEOPLE_H
+#define STATE_PEOPLE_H
 
 #include "crypto/pubkey.h"
 #include "formats/event/roles.h"
@@ -108,5 +108,21 @@ enum { PARTIES_SIZE_MAX = 1 + PARTIES_MAX * (2 + LIMIT_SUBJECT_SIZE) };
 void parties_encode(struct bytes_writer *writer, const struct parties *parties);
 /* A count above PARTIES_MAX puts the reader into its error state. */
 void parties_decode(struct bytes_reader *reader, struct parties *ret_parties);
+
+/* ---- giver ----------------------------------------------------------------------------- */
+
+/* Stores until when a service can depend on a delegation by each person (entry.h).
+ *
+ *   key                    value
+ *   'H' 'g', 0, principal  u64: a ledger time; only from LEVEL_EVIDENCE on
+ *
+ * It is the latest expiry among the person's delegations that were granted or used at that
+ * level. It is not lowered when a delegation ends early. No answer reads this entry. */
+
+/* `person` is principal/<id>. The time is 0 for a person without such a delegation. */
+TALLY_NODISCARD enum tally_err giver_until_get(const struct entries *entries,
+                                               struct bytes person, uint64_t *ret_until_ms);
+TALLY_NODISCARD enum tally_err giver_until_put(const struct entries *entries,
+                                               struct bytes person, uint64_t until_ms);
 
 #endif

@@ -4,6 +4,8 @@
 #include "governance/state/subject.h"
 #include "governance/state/value.h"
 
+/* ---- serving --------------------------------------------------------------------------- */
+
 static void decode_served(struct value_reader *reader, void *ret)
 {
     struct served *served = ret;
@@ -176,4 +178,145 @@ enum tally_err service_put(const struct entries *entries, const struct tally_has
 
     key_of_service(root, environment, &key);
     return value_put(entries, &key, encode_service, service);
+}
+
+/* ---- endpoint index -------------------------------------------------------------------- */
+
+/* `root` is NULL for the entry of the environment. Returns false if the path is longer than
+ * that of any endpoint. */
+static bool key_of(const char *endpoint, const struct tally_hash *root,
+                   struct entry_key *ret_key)
+{
+    const struct bytes parts[] = {
+        text_bytes(endpoint), bytes_of(root == NULL ? NULL : root->bytes, TALLY_HASH_BYTES)};
+
+    if (parts[0].size > strlen("endpoint/") + LIMIT_NAME_SIZE) return false;
+    entry_key_parts('E', parts, root == NULL ? 1 : 2, ret_key);
+    return true;
+}
+
+static void decode_text(struct value_reader *reader, void *ret)
+{
+    *(const char **)ret = value_string(reader);
+}
+
+/* An absent entry gives "". */
+static enum tally_err get(const struct entries *entries, const char *endpoint,
+                          const struct tally_hash *root, const char **ret_text)
+{
+    struct entry_key key;
+
+    *ret_text = "";
+    if (!key_of(endpoint, root, &key)) return TALLY_OK;
+    return value_get(entries, &key, "index of an endpoint", decode_text, (void *)ret_text);
+}
+
+/* An unchanged text is not written, so an artifact that was never deployed has no entry. */
+static enum tally_err set(const struct entries *entries, const char *endpoint,
+                          const struct tally_hash *root, const char *text)
+{
+    struct entry_key key;
+    const char *old;
+    const enum tally_err err = get(entries, endpoint, root, &old);
+
+    if (err != TALLY_OK || strcmp(old, text) == 0) return err;
+    if (!key_of(endpoint, root, &key)) return entry_damaged(entries, "path of an endpoint");
+    return entry_put(entries, &key, bytes_of(text, strlen(text) + 1));
+}
+
+enum tally_err endpoint_index_environment(const struct entries *entries, const char *endpoint,
+                                          const char **ret_environment)
+{
+    const enum tally_err err = get(entries, endpoint, NULL, ret_environment);
+
+    if (err != TALLY_OK || (*ret_environment)[0] != '\0') return err;
+    tally_diag_set(entries->diag, "%s is not registered", endpoint);
+    return TALLY_E_NOT_FOUND;
+}
+
+enum tally_err endpoint_index_model(const struct entries *entries, const char *endpoint,
+                                    const struct tally_hash *root, const char **ret_model)
+{
+    const enum tally_err err = get(entries, endpoint, root, ret_model);
+
+    if ((*ret_model)[0] == '\0') *ret_model = NULL;
+    return err;
+}
+
+enum tally_err endpoint_index_read_marker(const struct entries *entries, const char *endpoint)
+{
+    static const struct tally_hash zeros;
+    const char *unused;
+
+    return get(entries, endpoint, &zeros, &unused);
+}
+
+void endpoint_index_artifacts_prefix(const char *endpoint, struct entry_key *ret_key)
+{
+    entry_key_make('E', endpoint, strlen(endpoint) + 1, ret_key);
+}
+
+enum tally_err endpoint_index_register(const struct entries *entries, const char *endpoint,
+                                       const char *environment)
+{
+    return set(entries, endpoint, NULL, environment);
+}
+
+/* ---- deployments ---- */
+
+static bool same_item(const struct served *a, const struct served *b)
+{
+    return a->how == b->how && hash_equal(&a->manifest_root, &b->manifest_root) &&
+           strcmp(a->version, b->version) == 0;
+}
+
+/* Update the entry of an item that was added or removed. */
+static enum tally_err update_item(const struct entries *entries, const char *endpoint,
+                                  const struct endpoint *next, const struct served *item)
+{
+    const char *model;
+
+    if (item->how == SERVED_OBSERVED) return TALLY_OK;
+    const enum tally_err err = endpoint_model(entries, next, &item->manifest_root, &model);
+
+    return err == TALLY_OK
+               ? set(entries, endpoint, &item->manifest_root, model == NULL ? "" : model)
+               : err;
+}
+
+/* The items that both lists have in the same order change nothing. Events remove items and
+ * append others, so one pass finds nearly all of those, and it is harmless to miss one. */
+enum tally_err endpoint_index_update(const struct entries *entries, const char *endpoint,
+                                     const struct endpoint *next)
+{
+    struct endpoint old;
+    enum tally_err err = endpoint_get(entries, endpoint, &old);
+    uint32_t kept = 0;
+
+    for (uint32_t i = 0; i < old.count && err == TALLY_OK; i++) {
+        if (kept < next->count && same_item(&old.items[i], &next->items[kept]))
+            kept++;
+        else
+            err = update_item(entries, endpoint, next, &old.items[i]);
+    }
+    for (uint32_t i = kept; i < next->count && err == TALLY_OK; i++)
+        err = update_item(entries, endpoint, next, &next->items[i]);
+    return err;
+}
+
+enum tally_err endpoint_index_build(const struct entries *entries, const char *endpoint)
+{
+    struct endpoint list = {.count = 0};
+    struct about about;
+    enum tally_err err = about_get(entries, endpoint, strlen(endpoint), &about);
+
+    if (err != TALLY_OK || about.environment.size == 0) return err;
+    const char *environment = (const char *)arena_copy(entries->arena, about.environment).data;
+
+    if (environment == NULL) return TALLY_E_NO_MEMORY;
+    err = endpoint_index_register(entries, endpoint, environment);
+    if (err == TALLY_OK) err = endpoint_get(entries, endpoint, &list);
+    for (uint32_t i = 0; i < list.count && err == TALLY_OK; i++)
+        err = update_item(entries, endpoint, &list, &list.items[i]);
+    return err;
 }

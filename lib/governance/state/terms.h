@@ -8,7 +8,7 @@
 #ifndef GOVERNANCE_STATE_TERMS_H
 #define GOVERNANCE_STATE_TERMS_H
 
-#include "governance/state/measurements.h"
+#include "governance/state/results.h"
 
 struct policy_evidence_need;
 

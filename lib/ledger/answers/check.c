@@ -5,7 +5,6 @@
 #include "formats/event/level.h"
 #include "governance/eligibility/mismatch.h"
 #include "governance/proof/status.h"
-#include "governance/state/endpoint_index.h"
 #include "governance/state/governance.h"
 #include "governance/state/serving.h"
 #include "ledger/answers/consistent.h"

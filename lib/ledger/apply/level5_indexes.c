@@ -4,11 +4,11 @@
 
 #include "base/alloc.h"
 #include "governance/eligibility/verdict.h"
-#include "governance/rules/release/versions_in_use.h"
-#include "governance/state/approved_artifacts.h"
+#include "governance/rules/release/endpoints.h"
 #include "governance/state/code.h"
-#include "governance/state/endpoint_index.h"
+#include "governance/state/in_use.h"
 #include "governance/state/registration.h"
+#include "governance/state/serving.h"
 #include "ledger/ledger_internal.h"
 
 /* The state cannot be changed while its keys are visited, so they are collected first. A key

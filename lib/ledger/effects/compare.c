@@ -1,7 +1,7 @@
 #include "ledger/effects/compare.h"
 
 #include "governance/eligibility/mismatch.h"
-#include "governance/eligibility/same.h"
+#include "governance/eligibility/verdict.h"
 #include "ledger/answers/check.h"
 #include "ledger/effects/place.h"
 #include "ledger/storage/entries.h"

@@ -3,8 +3,8 @@
 #include "formats/event/level.h"
 #include "governance/eligibility/mismatch.h"
 #include "governance/proof/status.h"
-#include "governance/state/endpoint_index.h"
 #include "governance/state/governance.h"
+#include "governance/state/serving.h"
 #include "ledger/answers/proven.h"
 #include "ledger/replay/replay_internal.h"
 

@@ -6,7 +6,7 @@
 #include "crypto/hash.h"
 #include "governance/eligibility/verdict.h"
 #include "governance/rules/ingress.h"
-#include "governance/state/approved_artifacts.h"
+#include "governance/state/in_use.h"
 #include "ledger/answers/recipes.h"
 #include "ledger/apply/apply.h"
 #include "ledger/replay/replay_internal.h"

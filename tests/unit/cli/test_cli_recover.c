@@ -10,7 +10,7 @@
 #include "formats/event/member_line.h"
 #include "formats/record/recovered_genesis.h"
 #include "governance/rule_table/rules.h"
-#include "governance/state/endpoint_index.h"
+#include "governance/state/serving.h"
 #include "ledger/storage/entries.h"
 #include "run/data/recovered.h"
 #include "run/jobs/recovery.h"

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "governance/policy/policy_seats.h"
+#include "governance/policy/policy_decide.h"
 #include "support/check_main.h"
 #include "support/ledger/policy_random.h"
 

@@ -6,7 +6,7 @@
 
 #include "config/policy_cases.h"
 #include "config/policy_config.h"
-#include "governance/policy/policy_survey.h"
+#include "governance/policy/policy_gate.h"
 #include "support/check_main.h"
 
 /* What every policy needs so that nobody is locked out. */

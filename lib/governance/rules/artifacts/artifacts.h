@@ -3,8 +3,8 @@
  *
  * The rules are the same at every feature level. The facts behind them come from usage.h and
  * endings.h at level 4, and from legacy/ at levels 1 to 3. Errors are those of the entries. */
-#ifndef GOVERNANCE_RULES_ARTIFACTS_H
-#define GOVERNANCE_RULES_ARTIFACTS_H
+#ifndef ARTIFACTS_ARTIFACTS_H
+#define ARTIFACTS_ARTIFACTS_H
 
 #include <stdbool.h>
 #include <stdint.h>

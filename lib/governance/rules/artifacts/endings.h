@@ -3,8 +3,8 @@
  *
  * Undoing a finding requires as much authority as recording it. At feature level 3 the facts
  * about an override come from legacy/objections.h. Errors are those of the entries. */
-#ifndef GOVERNANCE_RULES_ENDINGS_H
-#define GOVERNANCE_RULES_ENDINGS_H
+#ifndef ARTIFACTS_ENDINGS_H
+#define ARTIFACTS_ENDINGS_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,11 +1,13 @@
 /* evidence - Records the results that policies can require as evidence, from
  * evaluation.recorded, risk.assessed and attestation.attached events. */
-#ifndef GOVERN_EVIDENCE_H
-#define GOVERN_EVIDENCE_H
+#ifndef ARTIFACTS_EVIDENCE_H
+#define ARTIFACTS_EVIDENCE_H
 
 #include <stdbool.h>
 
+#include "formats/event/event.h"
 #include "governance/state/entry.h"
+#include "governance/state/test_data.h"
 
 struct event;
 struct facts;
@@ -31,5 +33,14 @@ TALLY_NODISCARD enum tally_err evidence_change(struct govern *govern, const stru
 TALLY_NODISCARD enum tally_err evidence_retract(const struct govern *govern,
                                                 const struct event *event,
                                                 const struct facts *facts);
+
+/* ---- tested data ----------------------------------------------------------------------- */
+
+/* Finds the data on which a new result was measured (state/test_data.h). */
+
+/* Errors are those of the entries. */
+TALLY_NODISCARD enum tally_err tested_data_of(const struct entries *entries,
+                                              const struct event *event,
+                                              struct test_data *ret_data);
 
 #endif

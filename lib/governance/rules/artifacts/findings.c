@@ -1,12 +1,334 @@
 #include "governance/rules/artifacts/findings.h"
 
+#include <stdlib.h>
+
 #include "crypto/hash.h"
-#include "governance/rules/artifacts/endpoint_reports.h"
+#include "governance/authority/person.h"
+#include "governance/policy/policy_monitor.h"
 #include "governance/rules/artifacts/evidence.h"
 #include "governance/rules/artifacts/registrations.h"
-#include "governance/rules/artifacts/scopes.h"
-#include "governance/rules/artifacts/tested_data.h"
+#include "governance/rules/govern.h"
 #include "governance/state/content.h"
+#include "governance/state/period.h"
+
+/* ---- scopes ---------------------------------------------------------------------------- */
+
+/* Computes the authority of an event: the subjects against which its signers could
+ * have recorded the same event. The authority is stored with a finding, and with a pass that
+ * may clear one.
+ *
+ * Whether the signers may record the event changes only at the scope of one of their roles, or
+ * at a subject that a rule of the policy names. The decision is repeated for each of these. */
+
+struct signer {
+    const char *id;
+    struct principal principal; /* without the roles that depend on a compromised key */
+    bool acts;                  /* its signature could be that of the actor */
+};
+
+struct trial {
+    const struct govern *govern;
+    const struct event *event;
+    const struct facts *facts;
+    uint32_t signers_count;
+    struct signer *signers;
+    struct names prefixes;
+};
+
+static enum tally_err add_signer(struct trial *trial, const struct batch_signer *signature)
+{
+    const struct entries *entries = &trial->govern->entries;
+    const bool acts =
+        signature->meaning == MEANING_AUTHOR || signature->meaning == MEANING_APPROVE;
+    struct signer *signer = &trial->signers[trial->signers_count];
+    struct ledger_key key;
+    bool found = false, known = false;
+    enum tally_err err = key_get(entries, signature->key_id.bytes, &found, &key);
+
+    if (err != TALLY_OK || !found) return err;
+    for (uint32_t i = 0; i < trial->signers_count; i++) {
+        if (strcmp(trial->signers[i].id, key.principal) != 0) continue;
+        trial->signers[i].acts |= acts;
+        return TALLY_OK;
+    }
+    signer->id = (const char *)arena_copy(entries->arena, text_bytes(key.principal)).data;
+    if (signer->id == NULL) return TALLY_E_NO_MEMORY;
+    err = principal_get(entries, signer->id, &found, &signer->principal);
+    if (err == TALLY_OK)
+        err = compromise_check_principal(entries, &trial->facts->compromises,
+                                         &signer->principal, &known);
+    signer->acts = acts;
+    if (known && !signer->principal.suspended) trial->signers_count++;
+    return err;
+}
+
+static enum tally_err add_prefixes(struct trial *trial)
+{
+    struct arena *arena = trial->govern->entries.arena;
+    const struct policy *policy = trial->facts->facts.governed.policy;
+    enum tally_err err = names_add(arena, &trial->prefixes, "");
+
+    for (uint32_t i = 0; i < trial->signers_count; i++) {
+        const struct principal *principal = &trial->signers[i].principal;
+
+        for (uint32_t k = 0; k < principal->roles_count && err == TALLY_OK; k++) {
+            const char *scope = (const char *)arena_copy(arena, principal->roles[k].scope).data;
+
+            err = scope == NULL ? TALLY_E_NO_MEMORY : names_add(arena, &trial->prefixes, scope);
+        }
+    }
+    for (uint32_t i = 0; policy != NULL && i < policy->rules_count; i++) {
+        const struct policy_match *match = &policy->rules[i].match;
+
+        for (uint32_t k = 0; k < match->subjects_count && err == TALLY_OK; k++)
+            err = names_add(arena, &trial->prefixes, match->subjects[k]);
+    }
+    return err == TALLY_OK ? names_add(arena, &trial->prefixes, trial->event->subject) : err;
+}
+
+/* ---- the decision for another subject ---- */
+
+static bool roles_allow(const struct trial *trial, const char *subject)
+{
+    const struct event other = {.type = trial->event->type, .subject = subject};
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < trial->signers_count; i++) {
+        const struct principal *principal = &trial->signers[i].principal;
+        bool expired;
+
+        count += trial->signers[i].acts && roles_may(principal->roles, principal->roles_count,
+                                                     &other, trial->govern->time_ms, &expired);
+    }
+    return count >= (artifacts_revokes(trial->event) ? PERSONS_TO_REVOKE : 1);
+}
+
+static bool policy_allows(const struct trial *trial, const char *subject)
+{
+    const struct policy *policy = trial->facts->facts.governed.policy;
+    struct policy_view view = trial->facts->view.view;
+    struct policy_person persons[POLICY_PERSONS_MAX];
+    struct policy_decision decision = {.allowed = false};
+    uint64_t actors = 0;
+
+    for (uint32_t i = 0; i < view.persons_count; i++) {
+        persons[i] = view.persons[i];
+        for (uint32_t k = 0; k < trial->signers_count; k++) {
+            const struct signer *signer = &trial->signers[k];
+
+            if (strcmp(signer->id, persons[i].id) != 0) continue;
+            persons[i].roles = roles_over(policy, &signer->principal, subject, view.now_ms);
+            if (signer->acts) actors |= UINT64_C(1) << i;
+        }
+    }
+    view.persons = persons;
+    view.subject = subject;
+    for (view.actor = 0; view.actor < view.persons_count && !decision.allowed; view.actor++)
+        if ((actors >> view.actor & 1) != 0) policy_decide(policy, &view, &decision, NULL);
+    return decision.allowed;
+}
+
+static bool could_record(const struct trial *trial, const char *subject)
+{
+    const struct decide_facts *facts = &trial->facts->facts;
+
+    if (facts->emergency.used || strcmp(subject, trial->event->subject) == 0) return true;
+    return facts->governed.policy == NULL ? roles_allow(trial, subject)
+                                          : policy_allows(trial, subject);
+}
+
+static int compare_lengths(const void *a, const void *b)
+{
+    const char *left = *(const char *const *)a, *right = *(const char *const *)b;
+
+    if (strlen(left) != strlen(right)) return strlen(left) < strlen(right) ? -1 : 1;
+    return strcmp(left, right);
+}
+
+/* Call it after the policy's view was gathered. The result lives in the entries' arena; errors
+ * are those of the entries. */
+static enum tally_err scopes_of_signers(const struct govern *govern, const struct batch *batch,
+                                        const struct event *event, const struct facts *facts,
+                                        struct authority *ret_authority)
+{
+    struct arena *arena = govern->entries.arena;
+    struct trial trial = {.govern = govern, .event = event, .facts = facts};
+    struct authority found = {.count = 0};
+    enum tally_err err = TALLY_OK;
+
+    trial.signers = arena_alloc(arena, batch->signers_count * sizeof *trial.signers);
+    if (trial.signers == NULL) return TALLY_E_NO_MEMORY;
+    for (uint32_t i = 0; i < batch->signers_count && err == TALLY_OK; i++)
+        err = add_signer(&trial, &batch->signers[i]);
+    if (err == TALLY_OK) err = add_prefixes(&trial);
+    if (err != TALLY_OK) return err;
+    found.scopes = arena_alloc(arena, trial.prefixes.count * sizeof *found.scopes);
+    if (found.scopes == NULL) return TALLY_E_NO_MEMORY;
+    /* Wider scopes come first. A scope is stored only if it differs from the one around it. */
+    qsort(trial.prefixes.items, trial.prefixes.count, sizeof *trial.prefixes.items,
+          compare_lengths);
+    for (uint32_t i = 0; i < trial.prefixes.count; i++) {
+        const char *prefix = trial.prefixes.items[i];
+        const bool covered = could_record(&trial, prefix);
+
+        if (covered != authority_covers(&found, prefix))
+            found.scopes[found.count++] = (struct authority_scope){prefix, covered};
+    }
+    *ret_authority = found;
+    return TALLY_OK;
+}
+
+/* ---- endpoint reports ------------------------------------------------------------------ */
+
+/* Stores the warnings that monitoring reports and rollbacks record against
+ * the weights of an artifact, and ends those of monitoring.
+ *
+ * This state is maintained at every feature level. Errors are those of the entries. */
+
+/* Values of DeploymentFault and MonitoringOutcome in event.proto. */
+enum { FAULT_CAPACITY = 3, FAULT_CANCELLED = 4 };
+enum { OUTCOME_BREACH = 3 };
+/* How far a reporter's clock may be ahead of the ledger's. */
+enum { CLOCK_TOLERANCE_MS = 5 * 60 * 1000 };
+
+/* Judge a monitoring report by its outcome and by the policy. A missed threshold becomes
+ * the label of the finding, which is NULL if memory runs out. */
+static enum policy_report judge_report(struct arena *arena, const struct event *event,
+                                       const struct decide_governed *governed,
+                                       struct finding *report)
+{
+    char text[THRESHOLD_TEXT_SIZE];
+    struct threshold_miss miss;
+    const enum policy_report judged =
+        governed->policy == NULL ? POLICY_REPORT_UNJUDGED
+                                 : policy_monitor(governed->policy, governed->view, &miss);
+
+    if (judged == POLICY_REPORT_BREACH) {
+        report->label =
+            (const char *)arena_copy(arena, text_bytes(threshold_miss_text(&miss, text))).data;
+        return judged;
+    }
+    if (event->monitoring.outcome == METRIC_MEASURED) return judged;
+    return event->monitoring.outcome == OUTCOME_BREACH ? POLICY_REPORT_BREACH
+                                                       : POLICY_REPORT_WITHIN;
+}
+
+/* ---- periods ---- */
+
+/* A report can only be about the past. */
+static struct period period_of(const struct event *event, uint64_t time_ms)
+{
+    const uint64_t from_ms = event->monitoring.from_ms, to_ms = event->monitoring.to_ms;
+
+    return (struct period){from_ms < time_ms ? from_ms : 0, to_ms < time_ms ? to_ms : time_ms};
+}
+
+/* Does the report claim a period that is not over? */
+static bool is_premature(const struct event *event, uint64_t time_ms)
+{
+    return event->monitoring.from_ms >= time_ms ||
+           event->monitoring.to_ms > time_ms + CLOCK_TOLERANCE_MS;
+}
+
+/* Find the record of the breach that stands in the report's series; 0 if there is none. */
+static enum tally_err find_breach(const struct entries *entries, const struct hashes *keys,
+                                  const struct finding *report, uint64_t *ret_index)
+{
+    struct content content = {.first = ""};
+    const enum tally_err err =
+        keys->count == 0 ? TALLY_OK : content_get(entries, &keys->items[0], &content);
+
+    *ret_index = 0;
+    for (uint32_t i = 0; i < content.findings.count && err == TALLY_OK; i++) {
+        const struct finding *finding = &content.findings.items[i];
+
+        if (finding->kind == FINDING_BREACH && finding->detail == report->detail &&
+            hash_equal(&finding->root, &report->root) &&
+            strcmp(finding->subject, report->subject) == 0)
+            *ret_index = finding->index;
+    }
+    return err;
+}
+
+static enum tally_err findings_attach(const struct entries *entries, const struct hashes *keys,
+                                      const struct finding *finding, bool adds);
+
+/* Let the periods decide whether a report replaces or ends the breach of its series. */
+static enum tally_err weigh_report(const struct govern *govern, const struct event *event,
+                                   const struct hashes *keys, const struct finding *report,
+                                   bool is_breach)
+{
+    const struct entries *entries = &govern->entries;
+    struct period own = period_of(event, govern->time_ms), standing = {0, 0};
+    uint64_t index;
+    enum tally_err err = find_breach(entries, keys, report, &index);
+
+    if (err == TALLY_OK && index != 0) err = period_get(entries, index, &standing);
+    if (err != TALLY_OK) return err;
+    if (!is_breach) {
+        const bool ends = index != 0 && !is_premature(event, govern->time_ms) &&
+                          own.start_ms >= standing.start_ms && own.end_ms > standing.end_ms;
+
+        return ends ? findings_attach(entries, keys, report, false) : TALLY_OK;
+    }
+    /* One breach stands for both, so only a report that is later than both ends it. */
+    if (own.start_ms < standing.start_ms) own.start_ms = standing.start_ms;
+    if (own.end_ms < standing.end_ms)
+        return period_put(entries, index, (struct period){own.start_ms, standing.end_ms});
+    err = period_put(entries, report->index, own);
+    return err == TALLY_OK ? findings_attach(entries, keys, report, true) : err;
+}
+
+/* ---- events ---- */
+
+static enum tally_err add_report(const struct govern *govern, const struct event *event,
+                                 const struct facts *facts, struct finding *report)
+{
+    const struct entries *entries = &govern->entries;
+    const enum policy_report judged =
+        judge_report(entries->arena, event, &facts->facts.governed, report);
+    const bool is_breach = judged == POLICY_REPORT_BREACH;
+    struct hashes keys;
+
+    if (report->label == NULL) return TALLY_E_NO_MEMORY;
+    if (judged == POLICY_REPORT_UNJUDGED) return TALLY_OK;
+    report->kind = FINDING_BREACH;
+    report->detail = (uint8_t)event->monitoring.kind;
+    report->root = event->monitoring.manifest_root;
+    const enum tally_err err = registrations_keys_of(entries, &report->root, &keys);
+
+    if (err != TALLY_OK) return err;
+    return facts->governance.level < LEVEL_EVIDENCE
+               ? findings_attach(entries, &keys, report, is_breach)
+               : weigh_report(govern, event, &keys, report, is_breach);
+}
+
+static enum tally_err add_rollback(const struct entries *entries, const struct event *event,
+                                   struct finding *report)
+{
+    struct hashes keys;
+
+    report->kind = FINDING_ROLLBACK;
+    report->detail = (uint8_t)event->deployment.cause;
+    report->root = event->deployment.manifest_root;
+    if (report->detail == FAULT_CAPACITY || report->detail == FAULT_CANCELLED) return TALLY_OK;
+    const enum tally_err err = registrations_keys_of(entries, &report->root, &keys);
+
+    return err == TALLY_OK ? findings_attach(entries, &keys, report, true) : err;
+}
+
+/* Apply a monitoring report or a rollback. `report` holds the members that every finding of the
+ * event has; this function completes it. */
+static enum tally_err endpoint_reports_change(const struct govern *govern,
+                                              const struct event *event,
+                                              const struct facts *facts, struct finding *report)
+{
+    return event->type == EVENT_MONITORING_REPORTED
+               ? add_report(govern, event, facts, report)
+               : add_rollback(&govern->entries, event, report);
+}
+
+/* ---- findings -------------------------------------------------------------------------- */
 
 enum {
     FAILURES_OF_TEST_MAX = 8, /* by one principal, who could retract all of them anyway */
@@ -191,8 +513,10 @@ static bool shorten_series(struct findings *findings, const struct finding *newe
     return findings->count < count;
 }
 
-enum tally_err findings_attach(const struct entries *entries, const struct hashes *keys,
-                               const struct finding *finding, bool adds)
+/* Store a finding under some content keys. If `adds` is false, only remove the earlier findings
+ * of its series. */
+static enum tally_err findings_attach(const struct entries *entries, const struct hashes *keys,
+                                      const struct finding *finding, bool adds)
 {
     const uint32_t keep = finding->kind == FINDING_FAILURE ? FAILURES_OF_TEST_MAX - 1 : 0;
     enum tally_err err = TALLY_OK;

@@ -2,8 +2,8 @@
  *
  * This state is maintained at every feature level. Results live in the entries' arena; errors
  * are those of the entries. */
-#ifndef GOVERNANCE_RULES_FINDINGS_H
-#define GOVERNANCE_RULES_FINDINGS_H
+#ifndef ARTIFACTS_FINDINGS_H
+#define ARTIFACTS_FINDINGS_H
 
 #include "governance/rules/govern.h"
 
@@ -17,12 +17,6 @@ TALLY_NODISCARD enum tally_err findings_of_event(const struct entries *entries,
                                                  const struct findings *findings,
                                                  const struct tally_hash *event,
                                                  const struct finding **ret_finding);
-
-/* Store a finding under some content keys. If `adds` is false, only remove the earlier findings
- * of its series. */
-TALLY_NODISCARD enum tally_err findings_attach(const struct entries *entries,
-                                               const struct hashes *keys,
-                                               const struct finding *finding, bool adds);
 
 /* Set facts->authority, and check the limit on failures. Call it after the policy's view was
  * gathered. */

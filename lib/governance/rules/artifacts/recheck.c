@@ -8,7 +8,7 @@
 #include "governance/policy/policy_thresholds.h"
 #include "governance/rules/artifacts/evidence.h"
 #include "governance/rules/govern.h"
-#include "governance/state/approved_artifacts.h"
+#include "governance/state/in_use.h"
 
 enum { KIND_PRODUCTION = 4 }; /* of EnvironmentKind in event.proto */
 

@@ -1,10 +1,45 @@
 #include "governance/rules/artifacts/registrations.h"
 
 #include "crypto/hash.h"
+#include "formats/event/event.h"
+#include "formats/event/prompts.h"
 #include "governance/rules/artifacts/data_sets.h"
-#include "governance/rules/artifacts/prompts.h"
 #include "governance/state/content.h"
 #include "governance/state/licences.h"
+#include "governance/state/registration.h"
+
+/* ---- prompts --------------------------------------------------------------------------- */
+
+/* Ties a version that consists of prompts to the weights that it runs on.
+ * Thread-safe: no shared state. */
+
+/* Moves the input that the version's manifest root covers to the front of `inputs`, where a
+ * check expects the base. Sets *unmatched if there is no such input. It does nothing for
+ * another kind of version. */
+static enum tally_err prompts_order_inputs(const struct entries *entries,
+                                           const struct event *event, struct names *inputs,
+                                           bool *unmatched)
+{
+    if (!event_is_prompts(event)) return TALLY_OK;
+    /* The base is examined last, because a source version may have the same files. */
+    for (uint32_t i = inputs->count; i-- > 0;) {
+        const char *name = inputs->items[i];
+        struct registration input;
+        const enum tally_err err = registration_get(entries, name, &input);
+
+        if (err != TALLY_OK) return err;
+        if (event_subject_kind(name, NULL) == SUBJECT_DATASET || input.hosted != NULL ||
+            !prompts_are_for(event, &input.root))
+            continue;
+        for (; i > 0; i--) inputs->items[i] = inputs->items[i - 1];
+        inputs->items[0] = name;
+        return TALLY_OK;
+    }
+    *unmatched = true;
+    return TALLY_OK;
+}
+
+/* ---- registrations --------------------------------------------------------------------- */
 
 enum { MAKERS_MAX = ABOUT_AUTHORS_MAX };
 

@@ -3,8 +3,8 @@
  *
  * This state is maintained at every feature level. Results live in the entries' arena; errors
  * are those of the entries. */
-#ifndef GOVERNANCE_RULES_REGISTRATIONS_H
-#define GOVERNANCE_RULES_REGISTRATIONS_H
+#ifndef ARTIFACTS_REGISTRATIONS_H
+#define ARTIFACTS_REGISTRATIONS_H
 
 #include "governance/rules/govern.h"
 

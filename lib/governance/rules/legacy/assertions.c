@@ -1,15 +1,278 @@
 #include "governance/rules/legacy/assertions.h"
 
+#include <tally/err.h>
+#include <tally/verify.h>
+
 #include "crypto/hash.h"
 #include "formats/event/level.h"
 #include "governance/eligibility/legacy/legacy.h"
 #include "governance/rules/govern.h"
-#include "governance/rules/legacy/claims.h"
 #include "governance/rules/subjects.h"
+#include "governance/state/legacy/weights.h"
+
+/* ---- claims ---------------------------------------------------------------------------- */
+
+/* Records the inputs that runs and versions declare, at feature levels 1 to 3.
+ *
+ * All declarations about an artifact are combined, and the combination blocks new uses, so that
+ * registering under a new name does not remove a taint. The declarations of each owning subject
+ * (owning_subject_of()) are also stored separately. Only these can end an existing approval,
+ * and other subjects cannot add to them. */
+
+struct entries;
+struct event;
+struct facts;
+
+/* Selects whose declarations are gathered: those of one owning subject, or of all. */
+struct claims {
+    const struct entries *entries;
+    uint64_t owning_subject; /* 0: all owning subjects */
+    uint32_t level;
+    struct lineage *lineage;
+    bool full, merged_other;
+};
+
+/* Find the weights in an artifact. Those that `event` registers (NULL: it registers none) may
+ * not be stored yet (weights.c). */
+static enum tally_err weights_of(const struct entries *entries, const struct event *event,
+                                 const struct tally_hash *root, struct tally_hash *ret_name)
+{
+    const char *role = event == NULL ? NULL : event_type_info(event->type)->artifact;
+    const struct event_artifact *artifact = role == NULL ? NULL : event_artifact(event, role);
+    struct weights known;
+    bool found;
+    enum tally_err err = weights_in(entries, root, ret_name);
+
+    if (err != TALLY_OK || artifact == NULL || hash_is_zero(&artifact->weights) ||
+        !hash_equal(ret_name, root))
+        return err;
+    err = weights_get(entries, root, &found, &known);
+    if (!known.registered) weights_named(&artifact->weights, ret_name);
+    return err;
+}
+
+/* Add the declared inputs of this artifact. When gathering all declarations, include those of
+ * other artifacts with the same weights. */
+static enum tally_err add_declared_inputs(struct claims *claims, const struct event *event,
+                                          const struct tally_hash *root,
+                                          uint64_t owning_subject)
+{
+    struct tally_hash name;
+    enum tally_err err =
+        lineage_add_of(claims->entries, root, owning_subject, claims->lineage, &claims->full);
+
+    if (err != TALLY_OK || owning_subject != 0 || claims->level < LEVEL_STATUS_PROOFS)
+        return err;
+    err = weights_of(claims->entries, event, root, &name);
+    return err != TALLY_OK || hash_equal(&name, root)
+               ? err
+               : lineage_add_of(claims->entries, &name, 0, claims->lineage, &claims->full);
+}
+
+/* A public base has no inputs. From feature level 3 on, nobody can change that by registering
+ * its artifact as a version with enough inputs to fill a lineage. */
+static enum tally_err add_root(struct claims *claims, const struct ancestor *ancestor)
+{
+    const uint64_t owning_subject = claims->owning_subject == 0 ? 0 : ancestor->owning_subject;
+
+    lineage_add(claims->lineage, ancestor, &claims->full);
+    if (!ancestor->made && claims->level >= LEVEL_STATUS_PROOFS) return TALLY_OK;
+    return add_declared_inputs(claims, NULL, &ancestor->root, owning_subject);
+}
+
+/* Add the artifact that the referenced event registered, if it registered one. */
+static enum tally_err add_ref(struct claims *claims, const struct event_ref *ref)
+{
+    struct ancestor ancestor;
+    bool found;
+    enum tally_err err;
+
+    if (ref->rel != REL_BASE && ref->rel != REL_TRAINED_ON && ref->rel != REL_MERGES)
+        return TALLY_OK;
+    err = registered_get(claims->entries, &ref->event_hash, &found, &ancestor);
+    return err == TALLY_OK && found ? add_root(claims, &ancestor) : err;
+}
+
+/* A source of a merge recipe. It must be registered, because only a registered artifact has a
+ * lineage. */
+static enum tally_err add_merged(struct claims *claims, const struct event_merged *source)
+{
+    struct ancestor merged = {.root = source->manifest_root, .made = true};
+    struct subject_state subject_state;
+    bool found;
+    enum tally_err err = subject_state_find(claims->entries, source->version,
+                                            strlen(source->version), &found, &subject_state);
+
+    if (err == TALLY_OK)
+        err = owning_subject_of(claims->entries, source->version, &merged.owning_subject);
+    if (err != TALLY_OK) return err;
+    if (!subject_state.registered || !hash_equal(&subject_state.manifest_root, &merged.root))
+        claims->merged_other = true;
+    return add_root(claims, &merged);
+}
+
+/* Gather all inputs of a new run or version: those that it names, and their inputs. An artifact
+ * that is already registered under another name keeps the inputs of that name, so a new name
+ * cannot remove a taint. */
+static enum tally_err add_begun(struct claims *claims, const struct event *event,
+                                const struct tally_hash *root)
+{
+    char run[LIMIT_SUBJECT_SIZE + 1];
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < event->refs_count && err == TALLY_OK; i++)
+        err = add_ref(claims, &event->refs[i]);
+    if (err != TALLY_OK || event->type != EVENT_VERSION_REGISTERED) return err;
+    for (uint32_t i = 0; i < event->version_registered.merged_count && err == TALLY_OK; i++)
+        err = add_merged(claims, &event->version_registered.merged[i]);
+    if (err == TALLY_OK && subject_run(event, run))
+        err = lineage_add_run(claims->entries, run, claims->owning_subject, claims->lineage,
+                              &claims->full);
+    if (err != TALLY_OK || root == NULL) return err; /* a run has no artifact yet */
+    return add_declared_inputs(claims, event, root, claims->owning_subject);
+}
+
+/* The output of a run inherits the run's inputs, regardless of who registers it and under which
+ * name. */
+static enum tally_err add_output(struct claims *claims, const struct event *event)
+{
+    const enum tally_err err =
+        lineage_add_run(claims->entries, event->subject, claims->owning_subject,
+                        claims->lineage, &claims->full);
+
+    if (err != TALLY_OK) return err;
+    return lineage_add_of(claims->entries, &event->run_completed.output_root,
+                          claims->owning_subject, claims->lineage, &claims->full);
+}
+
+static enum tally_err add_claims(struct claims *claims, const struct event *event,
+                                 const struct tally_hash *root)
+{
+    return event->type == EVENT_RUN_COMPLETED ? add_output(claims, event)
+                                              : add_begun(claims, event, root);
+}
+
+/* For run.started, run.completed and version.registered: put all declared inputs into
+ * facts->inputs.lineage, and those declared by the owning subject into facts->own.lineage.
+ * `root` is the artifact of a version. Errors: those of the entries. */
+static enum tally_err claims_gather(const struct entries *entries, const struct event *event,
+                                    const struct tally_hash *root, struct facts *facts)
+{
+    struct claims all = {.entries = entries,
+                         .level = facts->governance.level,
+                         .lineage = &facts->inputs.lineage};
+    struct claims own = {
+        .entries = entries, .level = all.level, .lineage = &facts->own.lineage};
+    enum tally_err err = owning_subject_of(entries, event->subject, &own.owning_subject);
+
+    facts->own.lineage.count = 0;
+    if (err == TALLY_OK) err = add_claims(&all, event, root);
+    if (err == TALLY_OK) err = add_claims(&own, event, root);
+    facts->facts.assertion.full = all.full;
+    facts->facts.assertion.merged_other = all.merged_other;
+    return err;
+}
+
+/* Store the same lineage for the weights, regardless of the other files in the artifact. */
+static enum tally_err put_of_weights(const struct entries *entries, const struct event *event,
+                                     const struct tally_hash *root, const struct facts *facts)
+{
+    struct lineage *all = arena_zalloc(entries->arena, 1, sizeof *all);
+    struct tally_hash name;
+    bool full = false; /* possible only below level 3, where it is not used */
+    enum tally_err err = weights_of(entries, event, root, &name);
+
+    if (all == NULL) return TALLY_E_NO_MEMORY;
+    if (err != TALLY_OK || hash_equal(&name, root)) return err;
+    err = lineage_add_of(entries, &name, 0, all, &full);
+    for (uint32_t i = 0; i < facts->inputs.lineage.count; i++)
+        lineage_add(all, &facts->inputs.lineage.items[i], &full);
+    return err == TALLY_OK ? lineage_put(entries, &name, 0, all) : err;
+}
+
+static enum tally_err put_lineage(const struct entries *entries, const struct event *event,
+                                  const struct tally_hash *root, const struct facts *facts)
+{
+    uint64_t owning_subject;
+    enum tally_err err = owning_subject_of(entries, event->subject, &owning_subject);
+
+    if (err == TALLY_OK) err = put_of_weights(entries, event, root, facts);
+
+    if (err == TALLY_OK) err = lineage_put(entries, root, 0, &facts->inputs.lineage);
+    return err == TALLY_OK ? lineage_put(entries, root, owning_subject, &facts->own.lineage)
+                           : err;
+}
+
+static enum tally_err put_run(const struct entries *entries, const struct event *event,
+                              const struct facts *facts)
+{
+    const char *run = event->subject;
+    uint64_t owning_subject;
+    enum tally_err err = owning_subject_of(entries, run, &owning_subject);
+
+    if (err == TALLY_OK) err = lineage_put_run(entries, run, 0, &facts->inputs.lineage);
+    return err == TALLY_OK ? lineage_put_run(entries, run, owning_subject, &facts->own.lineage)
+                           : err;
+}
+
+/* Is a principal registering its own output as a base or a data set? If so, the new subject
+ * inherits that output's inputs. Otherwise it has none, even if someone else registered the
+ * same artifact as a version before. */
+static enum tally_err is_made(const struct entries *entries, const struct event *event,
+                              const struct tally_hash *root, const struct facts *facts,
+                              bool *ret_made)
+{
+    struct tally_hash names[2] = {*root};
+    enum tally_err err = weights_of(entries, event, root, &names[1]);
+
+    *ret_made = event->type == EVENT_VERSION_REGISTERED;
+    for (int n = 0; n < 2 && err == TALLY_OK; n++) {
+        struct weights weights;
+        bool found;
+
+        err = weights_get(entries, &names[n], &found, &weights);
+        for (uint32_t i = 0; i < weights.makers_count; i++)
+            for (uint32_t k = 0; k < facts->parties.count; k++)
+                if (bytes_equal(weights.makers[i], facts->parties.items[k])) *ret_made = true;
+    }
+    return err;
+}
+
+static enum tally_err put_registered(const struct entries *entries, const struct event *event,
+                                     const struct facts *facts)
+{
+    struct ancestor bytes = {.root = facts->subject.manifest_root,
+                             .data = event->type == EVENT_DATASET_REGISTERED};
+    enum tally_err err = owning_subject_of(entries, event->subject, &bytes.owning_subject);
+
+    if (err == TALLY_OK) err = is_made(entries, event, &bytes.root, facts, &bytes.made);
+    if (err == TALLY_OK) err = registered_put(entries, &event->hash, &bytes);
+    if (err != TALLY_OK || event->type != EVENT_VERSION_REGISTERED) return err;
+    return put_lineage(entries, event, &bytes.root, facts);
+}
+
+static enum tally_err claims_change(const struct entries *entries, const struct event *event,
+                                    const struct facts *facts)
+{
+    switch (event->type) {
+    case EVENT_BASE_MODEL_REGISTERED:
+    case EVENT_DATASET_REGISTERED:
+    case EVENT_VERSION_REGISTERED:
+        return put_registered(entries, event, facts);
+    case EVENT_RUN_STARTED:
+        return put_run(entries, event, facts);
+    case EVENT_RUN_COMPLETED:
+        return put_lineage(entries, event, &event->run_completed.output_root, facts);
+    default:
+        return TALLY_OK;
+    }
+}
 
 /* ---- facts ---- */
 
-enum assertion_reach assertions_reach(const struct facts *facts, const struct event *event)
+/* Return the reach of the status assertions that apply to this event. */
+static enum assertion_reach assertions_reach(const struct facts *facts,
+                                             const struct event *event)
 {
     return reach_at(facts->governance.level,
                     stages_about(event->type) ? REACH_ANYWHERE : REACH_OWNER);
@@ -234,7 +497,7 @@ static enum event_type undoes(enum event_type type)
     }
 }
 
-/* Flag the stored assertions as overridden, so that governance/eligibility/legacy/applicable.c
+/* Flag the stored assertions as overridden, so that governance/eligibility/legacy/inputs.c
  * also reads their overrides. */
 static enum tally_err flag_overridden(const struct entries *entries,
                                       const struct tally_hash *weights, uint64_t owning_subject)
@@ -251,10 +514,15 @@ static enum tally_err flag_overridden(const struct entries *entries,
                            : err;
 }
 
-/* The first override removes the assertion from the stored status. It can be repeated if the
+/* Override the assertion that the event `overridden`, of type facts->objection, made about the
+ * subject's artifact. The override stops counting if `event` turns out to be signed with a
+ * compromised key.
+ *
+ * The first override removes the assertion from the stored status. It can be repeated if the
  * earlier override depends on a compromised key. */
-enum tally_err assertions_take_back(struct govern *govern, const struct event *event,
-                                    const struct tally_hash *overridden, struct facts *facts)
+static enum tally_err assertions_take_back(struct govern *govern, const struct event *event,
+                                           const struct tally_hash *overridden,
+                                           struct facts *facts)
 {
     const struct entries *entries = &govern->entries;
     const struct tally_hash *root = &facts->subject.manifest_root;
@@ -294,4 +562,165 @@ enum tally_err assertions_change(struct govern *govern, const struct event *even
 
     return says == NULL ? claims_change(&govern->entries, event, facts)
                         : change_own_assertions(govern, event, says, facts);
+}
+
+/* ---- objections ------------------------------------------------------------------------ */
+
+static enum tally_err has_failed(const struct entries *entries, const struct tally_hash *root,
+                                 const struct tally_hash *event, bool *ret_failed)
+{
+    uint32_t count = 0;
+    enum tally_err err = results_count(entries, root, &count);
+
+    for (uint32_t i = 0; i < count && err == TALLY_OK && !*ret_failed; i++) {
+        struct result result;
+
+        err = result_get(entries, root, i, &result);
+        *ret_failed = err == TALLY_OK && hash_equal(&result.event, event) &&
+                      result.verdict == POLICY_VERDICT_FAILED;
+    }
+    return err;
+}
+
+/* Does this event's assertion still apply to the subject's artifact? */
+static enum tally_err still_applies(const struct entries *entries,
+                                    const struct subject_state *subject,
+                                    const struct tally_hash *event, enum event_type type,
+                                    bool *ret_applies)
+{
+    struct own_assertions now;
+    enum tally_err err =
+        own_assertions_get(entries, &subject->manifest_root, subject->list, &now);
+
+    switch (type) {
+    case EVENT_DATASET_QUARANTINED:
+    case EVENT_VERSION_QUARANTINED:
+        *ret_applies = hash_equal(&now.quarantine, event);
+        return err;
+    case EVENT_BASE_MODEL_STATUS:
+    case EVENT_VERSION_REVOKED:
+        *ret_applies = now.status != ASSERTION_NONE && hash_equal(&now.stated, event);
+        return err;
+    case EVENT_DATASET_CONSENT_WITHDRAWN:
+        *ret_applies = true;
+        return err;
+    case EVENT_EVALUATION_RECORDED:
+    case EVENT_ATTESTATION_ATTACHED:
+        return has_failed(entries, &subject->manifest_root, event, ret_applies);
+    default:
+        return TALLY_OK;
+    }
+}
+
+enum tally_err objections_gather(struct govern *govern, const struct batch *batch,
+                                 const struct event *event, struct facts *facts)
+{
+    struct decide_objection *objection = &facts->facts.objection;
+    struct event_position position = {.allowed = false};
+    bool found = false, answered = false, retracted = false, holds = false;
+    enum tally_err err;
+
+    if (event->type != EVENT_CORRECTION_RECORDED ||
+        facts->governance.level < LEVEL_STATUS_PROOFS ||
+        strcmp(event->correction_recorded.field, EVENT_OVERRIDE) != 0)
+        return TALLY_OK;
+    const struct tally_hash *overridden = &event_ref(event, REL_CORRECTS)->event_hash;
+
+    err = event_position_get(&govern->entries, overridden, &found, &position);
+    if (err == TALLY_OK) err = retracted_get(&govern->entries, overridden, &answered, NULL);
+    if (err == TALLY_OK)
+        err = compromise_check_retracted(&govern->entries, &facts->compromises, overridden,
+                                         &retracted);
+    facts->objection = (enum event_type)position.type;
+    /* An assertion applies again if its override depends on a compromised key. */
+    if (err == TALLY_OK && position.allowed && !answered)
+        err = still_applies(&govern->entries, &facts->subject, overridden, facts->objection,
+                            &holds);
+    if (answered && !retracted) holds = true;
+    if (err != TALLY_OK) return err;
+    objection->answered = true;
+    objection->holds = holds;
+    facts->override = (struct ending){.extent = ENDING_FOR_SERVED, .version = ""};
+    return artifacts_count_signers(govern, batch, event, facts, &objection->persons);
+}
+
+/* An overridden result only needs to be retracted. Other assertions are also removed from the
+ * stored status. */
+enum tally_err objections_change(struct govern *govern, const struct event *event,
+                                 struct facts *facts)
+{
+    const struct tally_hash *overridden;
+    enum tally_err err;
+
+    if (!facts->facts.objection.answered) return TALLY_OK;
+    overridden = &event_ref(event, REL_CORRECTS)->event_hash;
+    err = retracted_put(&govern->entries, overridden, govern->index);
+    if (err != TALLY_OK || facts->objection == EVENT_EVALUATION_RECORDED ||
+        facts->objection == EVENT_ATTESTATION_ATTACHED)
+        return err;
+    return assertions_take_back(govern, event, overridden, facts);
+}
+
+/* ---- view ------------------------------------------------------------------------------ */
+
+/* The weights of an approval may have been registered before, with a stricter tier and by other
+ * makers. */
+enum tally_err legacy_view_weights(struct view_maker *maker)
+{
+    const struct decide_subject *subject = &maker->facts->facts.subject;
+    struct policy_view *view = &maker->to->view;
+    struct tally_hash name;
+    struct weights weights;
+    uint8_t tier;
+    bool found;
+    enum tally_err err;
+
+    if (!subject->registered || maker->facts->governance.level < LEVEL_STATUS_PROOFS)
+        return TALLY_OK;
+    err = weights_in(maker->entries, &subject->manifest_root, &name);
+    if (err == TALLY_OK) err = weights_get(maker->entries, &name, &found, &weights);
+    if (err != TALLY_OK) return err;
+    err = weights_tier(maker->entries, &weights, &tier);
+    if (err != TALLY_OK) return err;
+    if (view->tier != 0 && tier > (uint32_t)view->tier) view->tier = (enum policy_tier)tier;
+    return view_parties(maker, weights.makers, weights.makers_count, &view->authors);
+}
+
+/* Gather the status of the bases and data sets of the version, or of a new run or version. */
+enum tally_err legacy_view_inputs(struct view_maker *maker)
+{
+    struct facts *facts = maker->facts;
+    struct policy_view *view = &maker->to->view;
+    uint64_t owning_subject;
+    enum tally_err err =
+        owning_subject_of(maker->entries, maker->event->subject, &owning_subject);
+
+    if (err == TALLY_OK && facts->inputs.lineage.count == 0 && maker->version != NULL &&
+        facts->facts.subject.registered)
+        err = inputs_of(maker->entries, &facts->facts.subject.manifest_root,
+                        assertions_reach(facts, maker->event), owning_subject, &facts->inputs);
+    view->base = facts->inputs.base;
+    view->data = facts->inputs.data;
+    return err;
+}
+
+enum tally_err legacy_view_states(struct view_maker *maker)
+{
+    const struct facts *facts = maker->facts;
+    struct policy_view *view = &maker->to->view;
+    struct owner_assertion about;
+    uint64_t owning_subject;
+    enum tally_err err;
+
+    if (event_subject_kind(maker->event->subject, NULL) != SUBJECT_VERSION) return TALLY_OK;
+    err = owning_subject_of(maker->entries, maker->version, &owning_subject);
+    if (err == TALLY_OK)
+        err = applicable_assertions(maker->entries, &facts->facts.subject.manifest_root,
+                                    assertions_reach(facts, maker->event), owning_subject,
+                                    &about);
+    if (err != TALLY_OK) return err;
+    if (about.assertion.quarantines > 0) view->states |= 1U << POLICY_STATE_QUARANTINED;
+    if (about.assertion.status == ASSERTION_REVOKED) view->states |= 1U << POLICY_STATE_REVOKED;
+    if (inputs_tainted(&facts->inputs)) view->states |= 1U << POLICY_STATE_TAINTED;
+    return TALLY_OK;
 }

@@ -3,7 +3,7 @@
  *
  * A status attaches to the artifact, and at level 3 to its weights, rather than to a name, so
  * the same artifact stays blocked under another name.
- * governance/eligibility/legacy/applicable.h defines how far an assertion reaches. A quarantine
+ * governance/eligibility/legacy/inputs.h defines how far an assertion reaches. A quarantine
  * can be released only under the subject that it was recorded for: the authority to release one
  * name does not release the others. */
 #ifndef LEGACY_ASSERTIONS_H
@@ -14,22 +14,12 @@
 #include <tally/err.h>
 #include <tally/verify.h>
 
-#include "governance/eligibility/legacy/applicable.h"
+#include "governance/eligibility/legacy/inputs.h"
+#include "governance/rules/view.h"
 
 struct event;
 struct facts;
 struct govern;
-
-/* Return the reach of the status assertions that apply to this event. */
-enum assertion_reach assertions_reach(const struct facts *facts, const struct event *event);
-
-/* Override the assertion that the event `overridden`, of type facts->objection, made about the
- * subject's artifact. The override stops counting if `event` turns out to be signed with a
- * compromised key. */
-TALLY_NODISCARD enum tally_err assertions_take_back(struct govern *govern,
-                                                    const struct event *event,
-                                                    const struct tally_hash *overridden,
-                                                    struct facts *facts);
 
 /* Gather struct decide_assertion, and apply an allowed event. Errors: those of the entries. */
 TALLY_NODISCARD enum tally_err assertions_gather(struct govern *govern,
@@ -38,5 +28,39 @@ TALLY_NODISCARD enum tally_err assertions_gather(struct govern *govern,
 TALLY_NODISCARD enum tally_err assertions_change(struct govern *govern,
                                                  const struct event *event,
                                                  struct facts *facts);
+
+/* ---- objections ------------------------------------------------------------------------ */
+
+/* Implements overrides of status assertions at feature level 3.
+ *
+ * An override is a correction.recorded event for the field "override". It is signed by two
+ * people who hold a role without a scope that may revoke versions. Without overrides, anyone
+ * could block a public base permanently by registering it under another name and revoking
+ * it. */
+
+struct batch;
+struct event;
+struct facts;
+struct govern;
+
+TALLY_NODISCARD enum tally_err objections_gather(struct govern *govern,
+                                                 const struct batch *batch,
+                                                 const struct event *event,
+                                                 struct facts *facts);
+TALLY_NODISCARD enum tally_err objections_change(struct govern *govern,
+                                                 const struct event *event,
+                                                 struct facts *facts);
+
+/* ---- view ------------------------------------------------------------------------------ */
+
+/* Fills the parts of a policy view that come from the state of feature levels 1 to 3.
+ * Errors are those of the entries. */
+
+/* The tier and the makers of the weights, for an approval. */
+TALLY_NODISCARD enum tally_err legacy_view_weights(struct view_maker *maker);
+/* The worst state of the bases and of the data sets. */
+TALLY_NODISCARD enum tally_err legacy_view_inputs(struct view_maker *maker);
+/* The states quarantined, revoked and tainted. Call it after legacy_view_inputs(). */
+TALLY_NODISCARD enum tally_err legacy_view_states(struct view_maker *maker);
 
 #endif

@@ -9,7 +9,7 @@
 #include "governance/rules/failures.h"
 #include "governance/rules/govern.h"
 #include "governance/state/delegation.h"
-#include "governance/state/giver.h"
+#include "governance/state/people.h"
 
 static const uint64_t lifetime_max_ms = UINT64_C(24) * 60 * 60 * 1000 * DELEGATION_DAYS_MAX;
 

@@ -3,7 +3,7 @@
 #include "formats/event/level.h"
 #include "governance/authority/policy_admins.h"
 #include "governance/rules/govern.h"
-#include "governance/state/giver.h"
+#include "governance/state/people.h"
 
 /* The list names what is allowed, so that a new type is denied until someone adds it. Add a
  * type only if its events cannot change who may act, or under which conditions. A change to the

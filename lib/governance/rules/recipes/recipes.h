@@ -5,8 +5,8 @@
  * `recipe` clause decides whether enough people have approved the recipe. The rules deny the
  * transition unless such a clause holds, so a policy that does not mention recipes accepts
  * none. docs/reference/rules.md states the rules. Errors are those of the entries. */
-#ifndef GOVERN_RECIPES_H
-#define GOVERN_RECIPES_H
+#ifndef RECIPES_RECIPES_H
+#define RECIPES_RECIPES_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,10 +1,11 @@
 /* approval_terms - Stores the terms on which a stage.transitioned approves a version: its
  * voters, the passes that they relied on, the tier, the policy's requirements and the expiry
  * time. This state is maintained at every feature level. */
-#ifndef GOVERNANCE_RULES_APPROVAL_TERMS_H
-#define GOVERNANCE_RULES_APPROVAL_TERMS_H
+#ifndef RELEASE_APPROVAL_TERMS_H
+#define RELEASE_APPROVAL_TERMS_H
 
 #include "governance/rules/govern.h"
+#include "governance/state/terms.h"
 
 /* The terms that the transition would store, without its voters and its end. */
 TALLY_NODISCARD enum tally_err approval_terms_make(const struct govern *govern,
@@ -20,5 +21,16 @@ TALLY_NODISCARD enum tally_err approval_terms_put(const struct govern *govern,
 TALLY_NODISCARD enum tally_err approval_terms_gather(const struct govern *govern,
                                                      const struct event *event,
                                                      struct facts *facts);
+
+/* ---- counted results ------------------------------------------------------------------- */
+
+/* Finds the results that a new approval depends on, from feature level 5 on.
+ * Pure and thread-safe. Errors: TALLY_E_NO_MEMORY. */
+
+/* Keep with a pass the baselines against which the clause counted its result. */
+TALLY_NODISCARD enum tally_err
+counted_results_keep_baselines(struct arena *arena, const struct policy_evidence_need *need,
+                               const struct policy_view *view,
+                               const struct policy_result *result, struct approval_pass *pass);
 
 #endif

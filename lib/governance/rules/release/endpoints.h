@@ -1,12 +1,30 @@
 /* endpoints - Applies allowed alias.* and deployment.* events to the serving state
  * (state/serving.h). deployments.h has the rules that decide these events. */
-#ifndef GOVERNANCE_RULES_ENDPOINTS_H
-#define GOVERNANCE_RULES_ENDPOINTS_H
+#ifndef RELEASE_ENDPOINTS_H
+#define RELEASE_ENDPOINTS_H
 
 #include "governance/rules/govern.h"
 
 /* For any allowed event. Errors are those of the entries. */
 TALLY_NODISCARD enum tally_err endpoints_change(const struct govern *govern,
                                                 const struct event *event, struct facts *facts);
+
+/* ---- versions in use ------------------------------------------------------------------- */
+
+/* Tracks the versions that serve through a rollout or an observation
+ * (state/in_use.h), from LEVEL_EVIDENCE on.
+ *
+ * An observation names only an artifact. It counts for the first subject that was registered
+ * with the artifact, if that is a version, and for every version with the artifact that was
+ * ever approved in the environment. Errors are those of the entries. */
+
+/* Add what an endpoint served below LEVEL_EVIDENCE. Repeating the call changes nothing. */
+TALLY_NODISCARD enum tally_err versions_in_use_build(const struct entries *entries,
+                                                     const char *endpoint);
+/* Apply the registration or approval of a version whose artifact may be observed already. Call
+ * it after artifacts_change(). */
+TALLY_NODISCARD enum tally_err versions_in_use_change(const struct entries *entries,
+                                                      const struct event *event,
+                                                      const struct facts *facts);
 
 #endif

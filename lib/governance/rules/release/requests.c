@@ -2,8 +2,161 @@
 
 #include "crypto/hash.h"
 #include "formats/event/level.h"
-#include "governance/rules/release/twins.h"
+#include "governance/authority/person.h"
+#include "governance/rules/failures.h"
+#include "governance/state/content.h"
+#include "governance/state/in_use.h"
 #include "governance/state/terms.h"
+
+/* ---- twins ----------------------------------------------------------------------------- */
+
+static enum tally_err is_twin(const struct entries *entries, const struct registration *version,
+                              const char *other, bool *ret_twin)
+{
+    struct registration registration;
+    const enum tally_err err = registration_get(entries, other, &registration);
+
+    *ret_twin = err == TALLY_OK && registration_same_behaviour(version, &registration);
+    return err;
+}
+
+enum tally_err twins_newest_finding(const struct entries *entries, const char *version,
+                                    struct bytes environment, uint32_t kinds,
+                                    uint64_t *ret_index)
+{
+    struct registration registration;
+    enum tally_err err = registration_get(entries, version, &registration);
+
+    *ret_index = 0;
+    for (uint32_t i = 0; i < registration.own_count && err == TALLY_OK; i++) {
+        struct content content;
+
+        err = content_get(entries, &registration.keys.items[i], &content);
+        for (uint32_t k = content.findings.count; k > 0 && err == TALLY_OK; k--) {
+            const struct finding *finding = &content.findings.items[k - 1];
+            bool twin = false;
+
+            if ((kinds >> finding->kind & 1) != 0 && finding->index > *ret_index &&
+                subject_same_top(finding->subject, version) &&
+                bytes_equal(text_bytes(finding->label), environment))
+                err = is_twin(entries, &registration, finding->subject, &twin);
+            if (twin) *ret_index = finding->index;
+        }
+    }
+    return err;
+}
+
+enum tally_err twins_approved(const struct entries *entries, const char *version,
+                              struct bytes environment, struct names *ret_twins)
+{
+    struct registration registration;
+    const char *other = "";
+    enum tally_err err = registration_get(entries, version, &registration);
+
+    *ret_twins = (struct names){.count = 0};
+    while (err == TALLY_OK) {
+        bool twin = false;
+
+        err = in_use_next(entries, IN_USE_APPROVED, version, environment, &other);
+        if (err != TALLY_OK || other[0] == '\0') break;
+        err = is_twin(entries, &registration, other, &twin);
+        if (twin) err = names_add(entries->arena, ret_twins, other);
+    }
+    return err;
+}
+
+/* ---- votes ----------------------------------------------------------------------------- */
+
+/* Gather the policy's view of the transition to which a request or a vote leads. */
+static enum tally_err view_transition(const struct govern *govern, const struct batch *batch,
+                                      const struct event *event, struct facts *facts)
+{
+    struct event transition = *event;
+
+    transition.type = EVENT_STAGE_TRANSITIONED;
+    transition.refs_count = 0;
+    transition.bytes = (struct bytes){0};
+    return view_gather(govern, batch, &transition, facts, &govern->policy.policy);
+}
+
+/* A request that accepts no more votes is replaced instead of repeated. This must not change
+ * the decision about the event. */
+static enum tally_err gather_repeated(const struct govern *govern, const struct batch *batch,
+                                      const struct event *event, struct facts *facts)
+{
+    const bool too_many = facts->facts.governed.too_many;
+    const enum tally_err err = view_transition(govern, batch, event, facts);
+
+    facts->facts.governed.too_many = too_many;
+    if (err == TALLY_OK) facts->repeats = view_evidence_stands(facts);
+    return err;
+}
+
+/* Evaluate the transition as if only this person had voted. Its actor is not known yet. */
+enum tally_err votes_gather(const struct govern *govern, const struct batch *batch,
+                            const struct event *event, struct facts *facts)
+{
+    struct policy_view *view = &facts->view.view;
+    const struct policy_approval vote = {.meaning = POLICY_MEANING_APPROVE,
+                                         .time_ms = govern->time_ms};
+    enum tally_err err;
+
+    if (govern->policy.version == 0) return TALLY_OK;
+    if (event->type == EVENT_APPROVAL_REQUESTED && facts->repeats)
+        return gather_repeated(govern, batch, event, facts);
+    if (event->type != EVENT_APPROVAL_GRANTED ||
+        facts->governance.level < LEVEL_STATUS_PROOFS ||
+        facts->facts.stage.request != DECIDE_REQUEST_OPEN)
+        return TALLY_OK;
+    err = view_transition(govern, batch, event, facts);
+    if (err != TALLY_OK || facts->facts.governed.too_many) return err;
+    view->deployers = 0;
+    view->unknown |= FACT_ACTOR_KIND;
+    facts->facts.stage.evidence_fallen = !view_evidence_stands(facts);
+    facts->facts.stage.vote_void = !policy_vote_counts(&govern->policy.policy, view, &vote);
+    return TALLY_OK;
+}
+
+enum tally_err votes_roles_kept(struct view_maker *maker, const struct approval *approval,
+                                uint8_t position, uint64_t *ret_roles)
+{
+    const struct policy_person *person = &maker->to->persons[position];
+    struct principal *principal = &maker->to->person;
+    bool found = false, known = false;
+    uint64_t roles = 0;
+    enum tally_err err = principal_get(maker->entries, person->id, &found, principal);
+
+    if (err == TALLY_OK)
+        err = compromise_check_principal(maker->entries, &maker->facts->compromises, principal,
+                                         &known);
+    for (uint32_t i = 0; i < principal->roles_count && err == TALLY_OK; i++) {
+        const struct held_role *role = &principal->roles[i];
+        uint64_t since = 0;
+
+        if (!role_covers(role->scope, maker->event->subject)) continue;
+        err = role_since_get(maker->entries, approval->by, role, &since);
+        if (since <= approval->index) roles |= role_bit(maker->policy, role);
+    }
+    roles &= person->roles; /* drop the roles that have expired */
+    *ret_roles = found && principal->reinstated_index <= approval->index ? roles : 0;
+    return err;
+}
+
+enum tally_err votes_kept(struct view_maker *maker, const struct approval *approval,
+                          uint8_t position, bool *ret_kept)
+{
+    const struct policy_approval vote = {
+        .person = position, .meaning = POLICY_MEANING_APPROVE, .time_ms = approval->time_ms};
+    struct policy_person *person = &maker->to->persons[position];
+    const uint64_t roles = person->roles;
+    const enum tally_err err = votes_roles_kept(maker, approval, position, &person->roles);
+
+    *ret_kept = policy_vote_counts(maker->policy, &maker->to->view, &vote);
+    person->roles = roles;
+    return err;
+}
+
+/* ---- requests -------------------------------------------------------------------------- */
 
 /* From feature level 4 on, an approval or its withdrawal ends every older request. Otherwise
  * the votes on a second old request could renew the approval or bring it back. From level 5 on,
@@ -78,4 +231,72 @@ bool requests_policy_same(const struct govern *govern, const struct tally_hash *
 {
     return govern->policy.version > 0 ? hash_equal(digest, &govern->policy.digest)
                                       : hash_is_zero(digest);
+}
+
+/* ---- comments -------------------------------------------------------------------------- */
+
+/* Any role counts, because each policy has its own names for those who review. */
+static bool takes_part(const struct event *event, const struct facts *facts)
+{
+    const struct parties *requesters = &facts->request.by;
+
+    for (uint32_t i = 0; i < requesters->count; i++)
+        if (bytes_equal(requesters->items[i], text_bytes(event->actor))) return true;
+    for (uint32_t i = 0; i < facts->actor.roles_count; i++) {
+        const struct held_role *role = &facts->actor.roles[i];
+
+        if (role_covers(role->scope, event->subject) &&
+            (role->expires_ms == 0 || facts->facts.time_ms < role->expires_ms))
+            return true;
+    }
+    return false;
+}
+
+enum tally_err comments_gather(const struct govern *govern, const struct event *event,
+                               struct facts *facts)
+{
+    struct decide_stage *stage = &facts->facts.stage;
+    enum request_end end = REQUEST_END_CLOSED;
+    uint64_t count = 0;
+    bool found = false;
+    enum tally_err err;
+
+    if (event->type != EVENT_APPROVAL_COMMENTED) return TALLY_OK;
+    stage->request = DECIDE_REQUEST_ABSENT;
+    err = request_get(&govern->entries, &event->transition.request, &found, &facts->request);
+    if (err != TALLY_OK || !found || !facts->subject_found ||
+        facts->request.list != facts->subject.list)
+        return err;
+    err = requests_end(govern, facts->governance.level, event->subject, &facts->request, &end);
+    if (err == TALLY_OK)
+        err = comments_get(&govern->entries, &facts->request.name, event->actor, &count);
+    stage->request = end == REQUEST_END_NONE     ? DECIDE_REQUEST_OPEN
+                     : end == REQUEST_END_POLICY ? DECIDE_REQUEST_OTHER
+                                                 : DECIDE_REQUEST_OVER;
+    stage->comment_forbidden =
+        facts->actor.kind != POLICY_ACTOR_HUMAN || !takes_part(event, facts);
+    stage->comments_full = count >= REQUEST_COMMENTS_MAX;
+    return err;
+}
+
+void comments_decide(const struct decide_stage *stage, const struct event *event,
+                     struct failures *failures)
+{
+    if (event->type != EVENT_APPROVAL_COMMENTED) return;
+    stages_decide_request(stage->request, failures);
+    fail_if(failures, stage->comment_forbidden, RULE_COMMENT_FORBIDDEN);
+    fail_if(failures, stage->comments_full, RULE_COMMENT_LIMIT);
+}
+
+enum tally_err comments_change(const struct govern *govern, const struct event *event,
+                               const struct facts *facts)
+{
+    const struct tally_hash *request = &facts->request.name;
+    uint64_t count = 0;
+
+    if (event->type != EVENT_APPROVAL_COMMENTED) return TALLY_OK;
+    const enum tally_err err = comments_get(&govern->entries, request, event->actor, &count);
+
+    return err == TALLY_OK ? comments_put(&govern->entries, request, event->actor, count + 1)
+                           : err;
 }

@@ -8,7 +8,6 @@
 #include "governance/rules/govern.h"
 #include "governance/rules/release/approval_terms.h"
 #include "governance/rules/release/requests.h"
-#include "governance/rules/release/twins.h"
 #include "governance/rules/subjects.h"
 #include "governance/state/in_use.h"
 #include "governance/state/terms.h"

@@ -6,7 +6,7 @@
 #include "command/commands.h"
 #include "command/options.h"
 #include "formats/event/level.h"
-#include "governance/eligibility/same.h"
+#include "governance/eligibility/verdict.h"
 #include "log/cluster.h"
 #include "output/out.h"
 #include "status/effects.h"

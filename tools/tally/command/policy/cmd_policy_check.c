@@ -7,7 +7,7 @@
 #include "command/commands.h"
 #include "explain/policy_load.h"
 #include "explain/policy_result.h"
-#include "governance/policy/policy_survey.h"
+#include "governance/policy/policy_gate.h"
 #include "governance/policy/policy_text.h"
 #include "output/out.h"
 
