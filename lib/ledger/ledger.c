@@ -6,11 +6,135 @@
 
 #include "base/assert.h"
 #include "crypto/hash.h"
+#include "formats/event/level.h"
 #include "formats/record/genesis.h"
 #include "governance/state/reading.h"
 #include "ledger/apply/apply.h"
+#include "ledger/ledger_internal.h"
 #include "ledger/read/read.h"
 #include "ledger/state_tree/update.h"
+
+/* ---- level ----------------------------------------------------------------------------- */
+
+/* Stores and checks the feature level that a program must support (formats/event/level.h), in
+ * META "level". */
+
+/* Adopt the level and check that this program supports it. The store may then use the block
+ * formats that all programs for that level can read. */
+static enum tally_err take_level(struct ledger *ledger, uint32_t level, struct tally_diag *diag)
+{
+    ledger->level = level;
+    if (level >= LEVEL_STATUS_PROOFS) store_new_forms(ledger->store);
+    if (level_known(level)) return TALLY_OK;
+    tally_diag_set(diag,
+                   "the ledger is at feature level %u, but this program supports levels up to "
+                   "%d; install a newer version",
+                   (unsigned)level, LEVEL_NEWEST);
+    return TALLY_E_LEVEL;
+}
+
+/* The level is stored immediately, before the event's other changes. A program that does not
+ * support it stops here, and must not rejoin the cluster after a restart. */
+enum tally_err level_need(struct ledger *ledger, uint32_t level, struct tally_diag *diag)
+{
+    uint8_t value[4];
+    struct bytes_writer writer = bytes_writer(value, sizeof value);
+    const struct store_put put = {
+        .family = STORE_META, .key = codec_key_level(), .value = bytes_of(value, sizeof value)};
+    enum tally_err err;
+
+    bytes_put_u32(&writer, level);
+    err = store_put(ledger->store, &put, 1, diag);
+    return err == TALLY_OK ? take_level(ledger, level, diag) : err;
+}
+
+enum tally_err ledger_read_level(struct store *store, uint32_t *ret_level,
+                                 struct tally_diag *diag)
+{
+    struct bytes_reader reader;
+    struct store_value value;
+    const enum tally_err err = store_get(store, STORE_META, codec_key_level(), &value, diag);
+
+    if (err != TALLY_OK) return err == TALLY_E_NOT_FOUND ? TALLY_E_CORRUPT : err;
+    reader = bytes_reader(value.data, value.size);
+    *ret_level = bytes_get_u32(&reader);
+    store_value_free(&value);
+    return bytes_reader_done(&reader) ? TALLY_OK : TALLY_E_CORRUPT;
+}
+
+/* Check that this program supports the store's feature level. Errors: TALLY_E_LEVEL, and those
+ * of reading. */
+static enum tally_err level_check(struct ledger *ledger, struct tally_diag *diag)
+{
+    uint32_t level = 0;
+    const enum tally_err err = ledger_read_level(ledger->store, &level, diag);
+
+    return err == TALLY_OK ? take_level(ledger, level, diag) : err;
+}
+
+uint32_t ledger_level(const struct ledger *ledger)
+{
+    return ledger->level;
+}
+
+/* ---- renew ----------------------------------------------------------------------------- */
+
+/* Tracks, in META "kept", which derived data the program that applied the blocks has stored. */
+
+enum { KEPT_SIZE = 4 + 8 };
+
+/* ledger_renew.c: record with each flush that this version of the program derived the data up
+ * to the applied index. */
+static enum tally_err renew_record_progress(struct ledger *ledger)
+{
+    uint8_t value[KEPT_SIZE];
+    struct bytes_writer writer = bytes_writer(value, sizeof value);
+
+    bytes_put_u32(&writer, LEDGER_DERIVED_VERSION);
+    bytes_put_u64(&writer, ledger->applied.block);
+    return state_set(ledger->state, STORE_META, codec_key_kept(),
+                     bytes_of(value, sizeof value));
+}
+
+/* Check that every block was applied by a program that derives as much data as this one. An
+ * older program that ran in between leaves a marker with a different version or block. */
+static enum tally_err all_kept(struct store *store, bool *ret_all, struct tally_diag *diag)
+{
+    struct applied applied;
+    struct store_value value;
+    struct bytes_reader reader;
+    enum tally_err err = ledger_read_applied(store, &applied, diag);
+
+    if (err == TALLY_OK) err = store_get(store, STORE_META, codec_key_kept(), &value, diag);
+    *ret_all = false;
+    if (err != TALLY_OK) return err == TALLY_E_NOT_FOUND ? TALLY_OK : err;
+    reader = bytes_reader(value.data, value.size);
+    *ret_all = bytes_get_u32(&reader) == LEDGER_DERIVED_VERSION &&
+               bytes_get_u64(&reader) == applied.block;
+    store_value_free(&value);
+    return TALLY_OK;
+}
+
+static enum tally_err ledger_apply_first(struct store *store, struct bytes block,
+                                         struct tally_diag *diag);
+
+enum tally_err ledger_renew(struct store *store, bool *ret_renewed, struct tally_diag *diag)
+{
+    struct store_block *first = NULL;
+    size_t count = 0;
+    bool all = true;
+    enum tally_err err = store_last(store) == 0 ? TALLY_OK : all_kept(store, &all, diag);
+
+    *ret_renewed = err == TALLY_OK && !all;
+    if (!*ret_renewed) return err;
+    err = store_read(store, 1, 1, 1, &first, &count, diag);
+    if (err == TALLY_OK) err = store_clear(store, diag);
+    if (err == TALLY_OK) err = ledger_apply_first(store, first[0].data, diag);
+    free(first);
+    return err;
+}
+
+/* ---- ledger ---------------------------------------------------------------------------- */
 
 enum { VOID_BLOCK_MALFORMED = 1, VOID_HEAD_SIZE = 64 };
 
@@ -399,8 +523,9 @@ enum tally_err ledger_open_at(struct store *store, const struct merkle_frontier 
     return TALLY_OK;
 }
 
-enum tally_err ledger_apply_first(struct store *store, struct bytes block,
-                                  struct tally_diag *diag)
+/* Apply block 1 of a store in which nothing was applied, and flush. */
+static enum tally_err ledger_apply_first(struct store *store, struct bytes block,
+                                         struct tally_diag *diag)
 {
     struct ledger_block_result result;
     struct ledger *ledger = NULL;

@@ -83,16 +83,5 @@ TALLY_NODISCARD enum tally_err ledger_add_record(struct ledger *ledger, struct r
  * program does not support it. */
 TALLY_NODISCARD enum tally_err level_need(struct ledger *ledger, uint32_t level,
                                           struct tally_diag *diag);
-/* Check that this program supports the store's feature level. Errors: TALLY_E_LEVEL, and those
- * of reading. */
-TALLY_NODISCARD enum tally_err level_check(struct ledger *ledger, struct tally_diag *diag);
-
-/* Apply block 1 of a store in which nothing was applied, and flush. */
-TALLY_NODISCARD enum tally_err ledger_apply_first(struct store *store, struct bytes block,
-                                                  struct tally_diag *diag);
-
-/* ledger_renew.c: record with each flush that this version of the program derived the data up
- * to the applied index. */
-TALLY_NODISCARD enum tally_err renew_record_progress(struct ledger *ledger);
 
 #endif

@@ -2,12 +2,230 @@
  * followed by the store's key. */
 #include "store/store_sqlite.h"
 
+#include <inttypes.h>
+#include <limits.h>
+#include <pthread.h>
+#include <sqlite3.h>
+#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/assert.h"
-#include "store/store_sqlite_internal.h"
+#include "crypto/hash.h"
+#include "store/store_internal.h"
+
+/* ---- checksums ------------------------------------------------------------------------- */
+
+enum {
+    CONTENT_SIZE = CHECKSUMS_PAGE_SIZE - CHECKSUMS_RESERVED_SIZE,
+    HEADER_SIZE = 100,    /* of the database file */
+    HEADER_RESERVED = 20, /* the offset of its count of reserved bytes */
+};
+
+static sqlite3_vfs *system_vfs;
+static sqlite3_vfs vfs;
+
+/* The system's file follows ours in the same allocation. */
+static sqlite3_file *inner(sqlite3_file *file)
+{
+    return file + 1;
+}
+
+static int read_checked(sqlite3_file *file, void *to, int size, sqlite3_int64 at)
+{
+    const int skip = (int)(at % CHECKSUMS_PAGE_SIZE);
+    uint8_t page[CHECKSUMS_PAGE_SIZE], checksum[CHECKSUMS_RESERVED_SIZE];
+
+    /* SQLite looks at the header before recovery has repaired a torn first page. */
+    if (at + size <= HEADER_SIZE)
+        return inner(file)->pMethods->xRead(inner(file), to, size, at);
+    if (skip + size > CHECKSUMS_PAGE_SIZE) return SQLITE_IOERR_DATA;
+    const int code = inner(file)->pMethods->xRead(inner(file), page, sizeof page, at - skip);
+
+    if (code != SQLITE_OK) return code == SQLITE_IOERR_SHORT_READ ? SQLITE_IOERR_DATA : code;
+    hash_short((uint64_t)(at - skip), page, CONTENT_SIZE, checksum);
+    if (memcmp(checksum, page + CONTENT_SIZE, sizeof checksum) != 0) return SQLITE_IOERR_DATA;
+    memcpy(to, page + skip, (size_t)size);
+    return SQLITE_OK;
+}
+
+static int write_checked(sqlite3_file *file, const void *from, int size, sqlite3_int64 at)
+{
+    uint8_t page[CHECKSUMS_PAGE_SIZE];
+
+    if (size != CHECKSUMS_PAGE_SIZE || at % CHECKSUMS_PAGE_SIZE != 0) return SQLITE_IOERR_DATA;
+    memcpy(page, from, CONTENT_SIZE);
+    if (at == 0 && page[HEADER_RESERVED] != CHECKSUMS_RESERVED_SIZE) return SQLITE_IOERR_DATA;
+    hash_short((uint64_t)at, page, CONTENT_SIZE, page + CONTENT_SIZE);
+    return inner(file)->pMethods->xWrite(inner(file), page, size, at);
+}
+
+/* ---- the other methods only forward the call ---- */
+
+static int close_file(sqlite3_file *file)
+{
+    return inner(file)->pMethods->xClose(inner(file));
+}
+
+static int truncate_file(sqlite3_file *file, sqlite3_int64 size)
+{
+    return inner(file)->pMethods->xTruncate(inner(file), size);
+}
+
+static int sync_file(sqlite3_file *file, int flags)
+{
+    return inner(file)->pMethods->xSync(inner(file), flags);
+}
+
+static int get_size(sqlite3_file *file, sqlite3_int64 *ret_size)
+{
+    return inner(file)->pMethods->xFileSize(inner(file), ret_size);
+}
+
+static int lock_file(sqlite3_file *file, int level)
+{
+    return inner(file)->pMethods->xLock(inner(file), level);
+}
+
+static int unlock_file(sqlite3_file *file, int level)
+{
+    return inner(file)->pMethods->xUnlock(inner(file), level);
+}
+
+static int check_lock(sqlite3_file *file, int *ret_reserved)
+{
+    return inner(file)->pMethods->xCheckReservedLock(inner(file), ret_reserved);
+}
+
+static int control_file(sqlite3_file *file, int operation, void *argument)
+{
+    return inner(file)->pMethods->xFileControl(inner(file), operation, argument);
+}
+
+static int get_sector_size(sqlite3_file *file)
+{
+    return inner(file)->pMethods->xSectorSize(inner(file));
+}
+
+static int get_characteristics(sqlite3_file *file)
+{
+    return inner(file)->pMethods->xDeviceCharacteristics(inner(file));
+}
+
+static int map_shared(sqlite3_file *file, int region, int size, int extend,
+                      void volatile **ret_memory)
+{
+    return inner(file)->pMethods->xShmMap(inner(file), region, size, extend, ret_memory);
+}
+
+static int lock_shared(sqlite3_file *file, int offset, int count, int flags)
+{
+    return inner(file)->pMethods->xShmLock(inner(file), offset, count, flags);
+}
+
+static void order_shared(sqlite3_file *file)
+{
+    inner(file)->pMethods->xShmBarrier(inner(file));
+}
+
+static int unmap_shared(sqlite3_file *file, int delete)
+{
+    return inner(file)->pMethods->xShmUnmap(inner(file), delete);
+}
+
+/* Version 2 has the shared index of a write-ahead log, but no memory mapping of pages, which
+ * would bypass the checksums. */
+static const sqlite3_io_methods methods = {
+    .iVersion = 2,
+    .xClose = close_file,
+    .xRead = read_checked,
+    .xWrite = write_checked,
+    .xTruncate = truncate_file,
+    .xSync = sync_file,
+    .xFileSize = get_size,
+    .xLock = lock_file,
+    .xUnlock = unlock_file,
+    .xCheckReservedLock = check_lock,
+    .xFileControl = control_file,
+    .xSectorSize = get_sector_size,
+    .xDeviceCharacteristics = get_characteristics,
+    .xShmMap = map_shared,
+    .xShmLock = lock_shared,
+    .xShmBarrier = order_shared,
+    .xShmUnmap = unmap_shared,
+};
+
+static int open_file(sqlite3_vfs *self, const char *name, sqlite3_file *file, int flags,
+                     int *ret_flags)
+{
+    (void)self;
+    if ((flags & SQLITE_OPEN_MAIN_DB) == 0)
+        return system_vfs->xOpen(system_vfs, name, file, flags, ret_flags);
+    inner(file)->pMethods = NULL;
+    const int code = system_vfs->xOpen(system_vfs, name, inner(file), flags, ret_flags);
+
+    file->pMethods = inner(file)->pMethods == NULL ? NULL : &methods;
+    return code;
+}
+
+static void register_vfs(void)
+{
+    system_vfs = sqlite3_vfs_find(NULL);
+    ASSERT(system_vfs != NULL);
+    vfs = *system_vfs;
+    vfs.zName = "tally-checksums";
+    vfs.szOsFile += (int)sizeof(sqlite3_file);
+    vfs.xOpen = open_file;
+    (void)sqlite3_vfs_register(&vfs, 0);
+}
+
+/* Register the VFS and return its name for sqlite3_open_v2(). Thread-safe. */
+static const char *checksums_vfs(void)
+{
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+
+    (void)pthread_once(&once, register_vfs);
+    return vfs.zName;
+}
+
+/* State shared by the files that implement the SQLite store.
+ *   store_sqlite.c       reads and writes
+ *   store_sqlite_open.c  the SQL, opening, commits and marks */
+
+/* Parameter 1 is a key, 2 a value or the end of a range, and 3 the store's `mark`. A result
+ * whose value is NULL counts as absent. */
+enum statement {
+    ROW_GET,
+    ROW_PUT,
+    ROW_ERASE,
+    ROW_ADD,      /* with history: inserts a row unless the key exists */
+    ROW_REMEMBER, /* with history: keeps the row's value if a mark has it */
+    ROW_SCAN,     /* prepared for each use, because a visitor may scan too */
+    ROW_SCAN_BACK,
+    ROW_STATEMENTS,
+};
+struct store_dialect {
+    int flags; /* of sqlite3_open_v2() */
+    const char *setup;
+    const char *sql[ROW_STATEMENTS]; /* NULL: not used */
+};
+
+/* The connection's own recursive mutex guards the statements and the members after them. */
+struct store_sqlite {
+    struct store store;
+    const struct store_dialect *dialect;
+    char *path;
+    sqlite3 *db;
+    sqlite3_stmt *statements[ROW_SCAN];
+    uint64_t mark; /* store_sqlite_marked() */
+    struct store_alarm alarm;
+    bool damaged;
+    bool failed; /* SQLite may have rolled the transaction back, so nothing more is done */
+};
+
+/* ---- store sqlite ---------------------------------------------------------------------- */
 
 enum { BLOCKS = STORE_FAMILIES, ROW_KEY_SIZE_MAX = 1 + 512 + 1 };
 
@@ -16,7 +234,7 @@ struct row_key {
     int size;
 };
 
-struct store_sqlite *store_sqlite_lock(struct store *store)
+static struct store_sqlite *store_sqlite_lock(struct store *store)
 {
     struct store_sqlite *self = (struct store_sqlite *)store;
 
@@ -24,7 +242,9 @@ struct store_sqlite *store_sqlite_lock(struct store *store)
     return self;
 }
 
-enum tally_err store_sqlite_finish(struct store_sqlite *self, int code, struct tally_diag *diag)
+/* Unlock the store, and translate SQLite's result code. */
+static enum tally_err store_sqlite_finish(struct store_sqlite *self, int code,
+                                          struct tally_diag *diag)
 {
     const int kind = code & 0xff;
     enum tally_err err = TALLY_E_IO;
@@ -54,7 +274,8 @@ static int step(const struct store_sqlite *self, sqlite3_stmt *statement)
     return self->failed ? SQLITE_ABORT : sqlite3_step(statement);
 }
 
-int store_sqlite_execute(const struct store_sqlite *self, const char *sql)
+/* Returns SQLite's result code. */
+static int store_sqlite_execute(const struct store_sqlite *self, const char *sql)
 {
     return self->failed ? SQLITE_ABORT : sqlite3_exec(self->db, sql, NULL, NULL, NULL);
 }
@@ -295,7 +516,9 @@ static void spare_no_space(struct store *store, bool spare)
     (void)spare;
 }
 
-const struct store_ops store_sqlite_ops = {
+static void store_sqlite_close(struct store *store);
+
+static const struct store_ops store_sqlite_ops = {
     .close = store_sqlite_close,
     .append = append_blocks,
     .repair = put_block,
@@ -309,8 +532,209 @@ const struct store_ops store_sqlite_ops = {
     .spare_space = spare_no_space,
 };
 
-enum tally_err store_sqlite_begin(struct store_sqlite *self, struct tally_diag *diag)
+/* Find the last block. */
+static enum tally_err store_sqlite_begin(struct store_sqlite *self, struct tally_diag *diag)
 {
     return scan_rows_back(&self->store, STORE_FAMILIES, (struct bytes){0}, take_last,
                           &self->store, diag);
+}
+
+/* ---- open ------------------------------------------------------------------------------ */
+
+/* With history, a row also has `since`, the newest mark when it was written. Its value belongs
+ * to every later mark, until the key is written again. The table `history` then takes the row
+ * if there was such a mark. What a mark contains never changes, so a reader needs no
+ * transaction. */
+
+enum { BUSY_MS = 10 * 1000 }; /* others wait while a connection recovers or ends the log */
+
+/* The cache has 32 MiB. With secure_delete, SQLite also writes the pages that it frees, so
+ * every page of the file has a checksum. */
+#define WRITER                                                                                 \
+    "PRAGMA journal_mode=WAL; PRAGMA synchronous=NORMAL; PRAGMA cache_size=-32768;"            \
+    "PRAGMA wal_autocheckpoint=8192; PRAGMA secure_delete=ON;"                                 \
+    "PRAGMA journal_size_limit=67108864; BEGIN IMMEDIATE;"
+#define READS(value)                                                                           \
+    [ROW_GET] = "SELECT " value " FROM entries WHERE key = ?1",                                \
+    [ROW_SCAN] = "SELECT key, " value " FROM entries WHERE key >= ?1 AND key < ?2 ORDER BY 1", \
+    [ROW_SCAN_BACK] =                                                                          \
+        "SELECT key, " value " FROM entries WHERE key >= ?1 AND key < ?2 ORDER BY 1 DESC"
+#define ERASE "DELETE FROM entries WHERE key = ?1"
+
+/* NOLINTBEGIN(bugprone-suspicious-missing-comma): READS() joins literals on purpose */
+static const struct store_dialect plain = {
+    .flags = SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE,
+    .setup = "PRAGMA locking_mode=EXCLUSIVE;" WRITER
+             "CREATE TABLE IF NOT EXISTS entries(key BLOB PRIMARY KEY, value BLOB) "
+             "WITHOUT ROWID",
+    .sql = {READS("value"), [ROW_PUT] = "INSERT OR REPLACE INTO entries VALUES(?1, ?2)",
+            [ROW_ERASE] = ERASE},
+};
+static const struct store_dialect with_history = {
+    .flags = SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE,
+    .setup = WRITER "CREATE TABLE IF NOT EXISTS entries(key BLOB PRIMARY KEY, since INTEGER, "
+                    "value BLOB) WITHOUT ROWID;"
+                    "CREATE TABLE IF NOT EXISTS history(key BLOB, since INTEGER, value BLOB, "
+                    "PRIMARY KEY(key, since)) WITHOUT ROWID;"
+                    "CREATE TABLE IF NOT EXISTS marks(number INTEGER PRIMARY KEY)",
+    .sql = {READS("value"), [ROW_PUT] = "INSERT OR REPLACE INTO entries VALUES(?1, ?3, ?2)",
+            [ROW_ERASE] = ERASE, [ROW_ADD] = "INSERT OR IGNORE INTO entries VALUES(?1, ?3, ?2)",
+            [ROW_REMEMBER] = "INSERT OR IGNORE INTO history "
+                             "SELECT * FROM entries WHERE key = ?1 AND since < ?3"},
+};
+static const struct store_dialect reader = {
+    .flags = SQLITE_OPEN_READONLY,
+    .setup = "PRAGMA cache_size=-1024",
+    .sql = {READS("CASE WHEN since < ?3 THEN value ELSE (SELECT old.value FROM history AS old "
+                  "WHERE old.key = entries.key AND old.since < ?3 "
+                  "ORDER BY old.since DESC LIMIT 1) END")},
+};
+/* NOLINTEND(bugprone-suspicious-missing-comma) */
+
+/* ---- opening and closing ---- */
+
+/* of store_ops */
+static void store_sqlite_close(struct store *store)
+{
+    static const char *const suffixes[] = {"", "-wal", "-shm"};
+    struct store_sqlite *self = (struct store_sqlite *)store;
+    const bool deletes = self->damaged && self->dialect != &reader;
+    char path[PATH_MAX + sizeof "-wal"];
+
+    for (size_t i = 0; i < ROW_SCAN; i++) (void)sqlite3_finalize(self->statements[i]);
+    (void)sqlite3_close(self->db);
+    /* If the process ends in between, SQLite deletes the log of the missing database. */
+    for (size_t i = 0; deletes && i < sizeof suffixes / sizeof *suffixes; i++) {
+        (void)snprintf(path, sizeof path, "%s%s", self->path, suffixes[i]);
+        (void)unlink(path);
+    }
+    free(self->path);
+    free(self);
+}
+
+static int prepare(struct store_sqlite *self)
+{
+    int reserved = CHECKSUMS_RESERVED_SIZE, code = SQLITE_OK;
+    char page_size[32];
+
+    (void)sqlite3_extended_result_codes(self->db, 1);
+    if (self->dialect != &plain) (void)sqlite3_busy_timeout(self->db, BUSY_MS);
+    if (self->dialect != &reader) {
+        (void)snprintf(page_size, sizeof page_size, "PRAGMA page_size=%d", CHECKSUMS_PAGE_SIZE);
+        code = store_sqlite_execute(self, page_size);
+        if (code == SQLITE_OK)
+            code =
+                sqlite3_file_control(self->db, "main", SQLITE_FCNTL_RESERVE_BYTES, &reserved);
+    }
+    if (code == SQLITE_OK) code = store_sqlite_execute(self, self->dialect->setup);
+    for (size_t i = 0; i < ROW_SCAN && code == SQLITE_OK; i++)
+        if (self->dialect->sql[i] != NULL)
+            code = sqlite3_prepare_v2(self->db, self->dialect->sql[i], -1, &self->statements[i],
+                                      NULL);
+    return code;
+}
+
+static enum tally_err open_as(const struct store_dialect *dialect, const char *path,
+                              struct store_alarm alarm, struct store **ret_store,
+                              struct tally_diag *diag)
+{
+    struct store_sqlite *self = calloc(1, sizeof *self);
+    enum tally_err err = TALLY_E_NO_MEMORY;
+
+    if (self == NULL) return err;
+    store_begin(&self->store, &store_sqlite_ops);
+    self->dialect = dialect;
+    self->alarm = alarm;
+    self->path = strdup(path);
+    self->mark = dialect == &reader ? INT64_MAX : 0;
+    if (dialect != &reader) self->store.path = self->path;
+    if (self->path != NULL) {
+        const int code = sqlite3_open_v2(
+            path, &self->db, dialect->flags | SQLITE_OPEN_FULLMUTEX, checksums_vfs());
+
+        if (self->db != NULL)
+            err = store_sqlite_finish(store_sqlite_lock(&self->store),
+                                      code == SQLITE_OK ? prepare(self) : code, diag);
+    }
+    if (err == TALLY_OK) err = store_sqlite_begin(self, diag);
+    if (err == TALLY_OK && dialect == &with_history)
+        err = store_sqlite_seek(&self->store, 0, INT64_MAX, diag);
+    if (err != TALLY_OK && err != TALLY_E_NOT_FOUND) {
+        store_close(&self->store);
+        return err;
+    }
+    *ret_store = &self->store;
+    return TALLY_OK;
+}
+
+enum tally_err store_sqlite_open(const char *path, struct store **ret_store,
+                                 struct tally_diag *diag)
+{
+    return open_as(&plain, path, (struct store_alarm){0}, ret_store, diag);
+}
+
+enum tally_err store_sqlite_open_history(const char *path, struct store **ret_store,
+                                         struct tally_diag *diag)
+{
+    return open_as(&with_history, path, (struct store_alarm){0}, ret_store, diag);
+}
+
+enum tally_err store_sqlite_open_reader(const char *path, struct store_alarm alarm,
+                                        struct store **ret_store, struct tally_diag *diag)
+{
+    return open_as(&reader, path, alarm, ret_store, diag);
+}
+
+void store_sqlite_discard(struct store *store)
+{
+    ASSERT(store->ops == &store_sqlite_ops);
+    ((struct store_sqlite *)store)->damaged = true;
+}
+
+/* ---- commits and marks ---- */
+
+enum tally_err store_sqlite_commit(struct store *store, struct tally_diag *diag)
+{
+    ASSERT(store->ops == &store_sqlite_ops);
+    struct store_sqlite *self = store_sqlite_lock(store);
+
+    return store_sqlite_finish(self, store_sqlite_execute(self, "COMMIT; BEGIN IMMEDIATE"),
+                               diag);
+}
+
+enum tally_err store_sqlite_mark(struct store *store, uint64_t number, struct tally_diag *diag)
+{
+    struct store_sqlite *self = store_sqlite_lock(store);
+    char sql[64];
+
+    ASSERT(self->dialect == &with_history && number > self->mark);
+    (void)snprintf(sql, sizeof sql, "INSERT INTO marks VALUES(%" PRIu64 ")", number);
+    self->mark = number;
+    return store_sqlite_finish(self, store_sqlite_execute(self, sql), diag);
+}
+
+uint64_t store_sqlite_marked(const struct store *store)
+{
+    return ((const struct store_sqlite *)store)->mark;
+}
+
+enum tally_err store_sqlite_seek(struct store *store, uint64_t least, uint64_t most,
+                                 struct tally_diag *diag)
+{
+    static const char sql[] =
+        "SELECT number FROM marks WHERE number BETWEEN ? AND ? ORDER BY 1 DESC LIMIT 1";
+    struct store_sqlite *self = store_sqlite_lock(store);
+    sqlite3_stmt *statement = NULL;
+    int code = sqlite3_prepare_v2(self->db, sql, -1, &statement, NULL);
+
+    if (code == SQLITE_OK) {
+        (void)sqlite3_bind_int64(statement, 1, (sqlite3_int64)least);
+        (void)sqlite3_bind_int64(statement, 2, (sqlite3_int64)most);
+        code = sqlite3_step(statement);
+    }
+    if (code == SQLITE_ROW) self->mark = (uint64_t)sqlite3_column_int64(statement, 0);
+    (void)sqlite3_finalize(statement);
+    const enum tally_err err = store_sqlite_finish(self, code, diag);
+
+    return code == SQLITE_DONE ? TALLY_E_NOT_FOUND : err;
 }

@@ -56,4 +56,17 @@ TALLY_NODISCARD enum tally_err store_sqlite_open_reader(const char *path,
 TALLY_NODISCARD enum tally_err store_sqlite_seek(struct store *store, uint64_t least,
                                                  uint64_t most, struct tally_diag *diag);
 
+/* ---- checksums ------------------------------------------------------------------------- */
+
+/* An SQLite VFS that adds a checksum to every page of a database file.
+ *
+ * SQLite does not detect most damage to a page, and a damaged B-tree page can hide a key. This
+ * layer stores a checksum of the page and its position in the reserved bytes at the end of the
+ * page. A read of a damaged, misplaced or missing page fails with SQLITE_IOERR_DATA. The
+ * write-ahead log has SQLite's own checksums and passes through unchanged.
+ *
+ * The database must have this page size and this many reserved bytes; otherwise writes fail. */
+
+enum { CHECKSUMS_PAGE_SIZE = 4096, CHECKSUMS_RESERVED_SIZE = 8 };
+
 #endif

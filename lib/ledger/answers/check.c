@@ -5,12 +5,147 @@
 #include "formats/event/level.h"
 #include "governance/eligibility/mismatch.h"
 #include "governance/proof/status.h"
+#include "governance/state/entry.h"
 #include "governance/state/governance.h"
 #include "governance/state/serving.h"
-#include "ledger/answers/consistent.h"
-#include "ledger/answers/proven.h"
+#include "ledger/read/read.h"
 #include "ledger/storage/entries.h"
 #include "ledger/storage/locators.h"
+
+/* ---- proven ---------------------------------------------------------------------------- */
+
+/* Builds the state tree proofs that accompany answers. */
+
+enum { STATE_TREE_PROOF_MAX = PROOF_EXTRA_SIZE_MAX };
+
+enum tally_err ledger_prove_notes(struct state_tree *state_tree, uint64_t size,
+                                  const struct status_notes *notes, struct arena *arena,
+                                  struct proof_extra *extra, struct tally_diag *diag)
+{
+    const struct state_tree_leaf *leaves = status_leaves(notes, arena);
+    uint8_t *buffer = arena_alloc(arena, STATE_TREE_PROOF_MAX);
+    struct bytes_writer writer = bytes_writer(buffer, STATE_TREE_PROOF_MAX);
+    size_t entries_size = 0;
+    enum tally_err err;
+
+    if (leaves == NULL || buffer == NULL) return TALLY_E_NO_MEMORY;
+    err = state_tree_prove(state_tree, size, leaves, notes->count, &writer);
+    if (err == TALLY_E_NOT_FOUND || err == TALLY_E_MISMATCH) return TALLY_E_BUSY;
+    for (uint32_t i = 0; i < notes->count; i++)
+        entries_size += notes->items[i].key.size + notes->items[i].part.size + 8;
+    if (err == TALLY_E_TOO_LARGE || writer.at + entries_size > STATE_TREE_PROOF_MAX - 1024) {
+        tally_diag_set(
+            diag,
+            "the answer depends on %u state entries, which is too many for one status proof",
+            (unsigned)notes->count);
+        return TALLY_E_TOO_LARGE;
+    }
+    extra->shown = notes->items;
+    extra->shown_count = notes->count;
+    extra->map_proof = bytes_of(buffer, writer.at);
+    return err;
+}
+
+enum tally_err ledger_prove_subject(struct store *store, struct state_tree *state_tree,
+                                    struct arena *arena, const char *subject, uint64_t size,
+                                    struct proof_extra *ret_extra, struct tally_diag *diag)
+{
+    const struct entries stored = entries_stored(store, arena, diag);
+    struct status_notes *notes = arena_zalloc(arena, 1, sizeof *notes);
+    struct governance governance;
+    struct entries entries;
+    struct subject_state subject_state;
+    bool found;
+    enum tally_err err;
+
+    if (notes == NULL) return TALLY_E_NO_MEMORY;
+    notes->from = &stored;
+    entries = status_entries(notes, arena, diag);
+    err = governance_get(&entries, &governance); /* it holds the Config version */
+    if (err == TALLY_OK)
+        err = subject_state_find(&entries, subject, strlen(subject), &found, &subject_state);
+    return err == TALLY_OK ? ledger_prove_notes(state_tree, size, notes, arena, ret_extra, diag)
+                           : err;
+}
+
+/* ---- consistent ------------------------------------------------------------------------ */
+
+enum { ATTEMPTS = 8 };
+
+/* An entry as it was read. */
+struct seen {
+    const struct seen *next;
+    struct entry_key key;
+    struct bytes value; /* data is NULL if there was none */
+};
+
+struct attempt {
+    struct entries stored;
+    const struct seen *seen;
+};
+
+static enum tally_err get_and_remember(void *context, const struct entry_key *key,
+                                       struct arena *arena, struct bytes *ret_value,
+                                       struct tally_diag *diag)
+{
+    struct attempt *attempt = context;
+    const struct entries *stored = &attempt->stored;
+    struct seen *seen = arena_alloc(stored->arena, sizeof *seen);
+    enum tally_err err;
+
+    if (seen == NULL) return TALLY_E_NO_MEMORY;
+    *seen = (struct seen){.next = attempt->seen, .key = *key};
+    err = stored->get(stored->context, key, stored->arena, &seen->value, diag);
+    if (err != TALLY_OK) return err;
+    attempt->seen = seen;
+    if (seen->value.data == NULL) return TALLY_OK;
+    *ret_value = arena == stored->arena ? seen->value : arena_copy(arena, seen->value);
+    return ret_value->data == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+}
+
+static enum tally_err find_change(const struct attempt *attempt, bool *ret_changed)
+{
+    const struct entries *stored = &attempt->stored;
+
+    *ret_changed = false;
+    for (const struct seen *seen = attempt->seen; seen != NULL && !*ret_changed;
+         seen = seen->next) {
+        struct bytes value = {0};
+        const enum tally_err err =
+            stored->get(stored->context, &seen->key, stored->arena, &value, stored->diag);
+
+        if (err != TALLY_OK) return err;
+        *ret_changed = (value.data == NULL) != (seen->value.data == NULL) ||
+                       (value.data != NULL && !bytes_equal(value, seen->value));
+    }
+    return TALLY_OK;
+}
+
+enum tally_err consistent_read(struct store *store, struct arena *arena,
+                               consistent_reader *reader, void *context,
+                               struct tally_diag *diag)
+{
+    struct applied applied = {0};
+    enum tally_err err = ledger_read_applied(store, &applied, diag);
+
+    for (int i = 0; i < ATTEMPTS && err == TALLY_OK; i++) {
+        struct attempt attempt = {.stored = entries_stored(store, arena, diag)};
+        const struct entries entries = {
+            .get = get_and_remember, .context = &attempt, .arena = arena, .diag = diag};
+        const uint64_t block = applied.block;
+        const enum tally_err result = reader(&entries, &applied, context);
+        bool changed = false;
+
+        err = ledger_read_applied(store, &applied, diag);
+        if (err == TALLY_OK && applied.block != block) err = find_change(&attempt, &changed);
+        if (err == TALLY_OK && !changed) return result;
+    }
+    if (err != TALLY_OK) return err;
+    tally_diag_set(
+        diag,
+        "the state entries for this answer changed while they were being read; try again");
+    return TALLY_E_BUSY;
+}
 
 /* ---- the question ---- */
 

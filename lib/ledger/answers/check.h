@@ -1,10 +1,14 @@
 /* check - Helpers shared by the node's eligibility queries, which are declared in
  * ledger/ledger.h. Thread-safe if each thread has its own arena. */
-#ifndef LEDGER_ANSWERS_CHECK_H
-#define LEDGER_ANSWERS_CHECK_H
+#ifndef ANSWERS_CHECK_H
+#define ANSWERS_CHECK_H
 
 #include "governance/eligibility/eligibility.h"
+#include "governance/state/entry.h"
 #include "governance/state/serving.h"
+#include "ledger/ledger.h"
+#include "ledger/state_tree/state_tree.h"
+#include "ledger/storage/codec.h"
 #include "store/store.h"
 
 /* Return NULL for a string that the request omitted, which decodes as "". */
@@ -37,5 +41,39 @@ TALLY_NODISCARD enum tally_err check_answer(struct store *store, struct arena *a
                                             const struct eligibility_question *question,
                                             struct tally_answer *ret_answer,
                                             struct tally_diag *diag);
+
+/* ---- proven ---------------------------------------------------------------------------- */
+
+/* Builds the state tree proof for the entries that an answer has read. Any thread may
+ * call it. */
+
+/* Prove that the state tree at `size` records contained the entries in
+ * `notes`. They may have changed since. Errors: as ledger_prove_check(). */
+struct status_notes;
+TALLY_NODISCARD enum tally_err ledger_prove_notes(struct state_tree *state_tree, uint64_t size,
+                                                  const struct status_notes *notes,
+                                                  struct arena *arena,
+                                                  struct proof_extra *extra,
+                                                  struct tally_diag *diag);
+
+/* ---- consistent ------------------------------------------------------------------------ */
+
+/* Reads several state entries consistently while blocks are being applied.
+ *
+ * The store has no snapshots, so a reader can see some entries from before a flush and others
+ * from after it. If a flush happened while the reader ran, every entry that it read is read
+ * again. The reader runs again only if one of them changed, so unrelated writes do not delay
+ * it. Thread-safe if each thread has its own arena. */
+
+/* Computes a result from `entries`, which are at least as new as `applied`. It can be called
+ * several times, and only the last call counts. */
+typedef enum tally_err consistent_reader(const struct entries *entries,
+                                         const struct applied *applied, void *context);
+
+/* Run the reader with entries that use `arena`. Returns the reader's error, an error of the
+ * store, or TALLY_E_BUSY if its entries changed during each of several attempts. */
+TALLY_NODISCARD enum tally_err consistent_read(struct store *store, struct arena *arena,
+                                               consistent_reader *reader, void *context,
+                                               struct tally_diag *diag);
 
 #endif

@@ -1,10 +1,235 @@
-#include "ledger/effects/compare.h"
+/* Finds the effects of an event at one endpoint or alias. It belongs to one
+ * thread. */
+#include <tally/effects.h>
 
+#include "base/limits.h"
+#include "crypto/hash.h"
+#include "governance/eligibility/eligibility.h"
 #include "governance/eligibility/mismatch.h"
 #include "governance/eligibility/verdict.h"
+#include "ledger/answers/ask.h"
 #include "ledger/answers/check.h"
+#include "ledger/answers/serving.h"
+#include "ledger/effects/overlay.h"
 #include "ledger/effects/place.h"
+#include "ledger/ledger.h"
+#include "ledger/storage/answer_reads.h"
+#include "ledger/storage/codec.h"
 #include "ledger/storage/entries.h"
+
+/* ---- effect list ----------------------------------------------------------------------- */
+
+/* Counts the effects of an event, and keeps the most important ones for a
+ * response. It belongs to one thread. */
+
+enum effect_rank { EFFECT_RANK_REFUSED, EFFECT_RANK_STOPS, EFFECT_RANK_OTHER, EFFECT_RANKS };
+
+/* Set copier.arena, which receives the result, and zero the rest. */
+struct effect_list {
+    struct answer_copier copier;
+    struct effect_group {
+        struct tally_effect *items;
+        uint32_t count;
+        size_t size;    /* bytes of the copies */
+        uint64_t total; /* including the effects that were not kept */
+    } groups[EFFECT_RANKS];
+};
+
+enum {
+    ITEMS_MAX = 256,
+    GROUP_SIZE_MAX = LIMIT_RESPONSE_SIZE / (EFFECT_RANKS + 1), /* before the last item */
+};
+
+static bool is_no(const struct tally_answer *answer)
+{
+    return answer != NULL && answer->check.answer != TALLY_OK;
+}
+
+static enum effect_rank rank_of(const struct tally_effect *effect)
+{
+    if (effect->kind == TALLY_EFFECT_STOPS) return EFFECT_RANK_STOPS;
+    return is_no(effect->item.next_answer) && !is_no(effect->item.answer) ? EFFECT_RANK_REFUSED
+                                                                          : EFFECT_RANK_OTHER;
+}
+
+/* Count the effect, and copy it if there is space. Errors: TALLY_E_NO_MEMORY. */
+static enum tally_err effect_list_add(struct effect_list *list,
+                                      const struct tally_effect *effect)
+{
+    struct effect_group *group = &list->groups[rank_of(effect)];
+    struct answer_copier *copier = &list->copier;
+    const size_t used = arena_used(copier->arena);
+
+    group->total++;
+    if (group->count == ITEMS_MAX || group->size >= GROUP_SIZE_MAX) return TALLY_OK;
+    group->items = arena_grow(copier->arena, group->items, group->count, sizeof *effect);
+    if (group->items == NULL) return TALLY_E_NO_MEMORY;
+    group->items[group->count] = *effect;
+    struct tally_serving *item = &group->items[group->count++].item;
+
+    item->subject = answer_copy_text(copier, item->subject);
+    item->name = answer_copy_text(copier, item->name);
+    item->environment = answer_copy_text(copier, item->environment);
+    item->version = answer_copy_text(copier, item->version);
+    if (item->answer != NULL) item->answer = answer_copy(copier, item->answer);
+    if (item->next_answer != NULL) item->next_answer = answer_copy(copier, item->next_answer);
+    group->size += arena_used(copier->arena) - used;
+    return copier->no_memory ? TALLY_E_NO_MEMORY : TALLY_OK;
+}
+
+/* Errors: TALLY_E_NO_MEMORY. */
+static enum tally_err effect_list_finish(const struct effect_list *list, bool complete,
+                                         struct tally_effects *ret_effects)
+{
+    struct tally_effect *items = arena_zalloc(list->copier.arena, ITEMS_MAX, sizeof *items);
+
+    if (items == NULL) return TALLY_E_NO_MEMORY;
+    *ret_effects = (struct tally_effects){.items = items,
+                                          .refused = list->groups[EFFECT_RANK_REFUSED].total,
+                                          .complete = complete};
+    for (size_t rank = 0; rank < EFFECT_RANKS; rank++) {
+        const struct effect_group *group = &list->groups[rank];
+
+        ret_effects->total += group->total;
+        for (uint32_t i = 0; i < group->count && ret_effects->items_count < ITEMS_MAX; i++)
+            items[ret_effects->items_count++] = group->items[i];
+    }
+    return TALLY_OK;
+}
+
+/* ---- answer pair ----------------------------------------------------------------------- */
+
+/* Answers one question without and with an event, and avoids the work where the
+ * event cannot change the answer. It belongs to one thread. */
+
+struct answer_pair {
+    bool computed; /* false: the answers are the same, and are not set */
+    struct tally_answer before, after;
+};
+
+/* Set the first five members, and zero the others. */
+struct answer_pairs {
+    struct store *store;
+    const struct overlay *overlay;
+    struct answer_reads *answer_reads; /* or NULL */
+    struct arena *arena;               /* holds the last pair, and is reset for the next */
+    struct tally_diag *diag;
+    /* The replicas of an endpoint repeat a question, so the last pair is reused. */
+    struct tally_hash question;
+    uint64_t time_ms;
+    struct answer_pair pair;
+};
+
+struct reading {
+    struct answer_pairs *pairs;
+    struct eligibility_question question;
+    struct overlay_view before, after;
+    uint64_t changes_ms; /* of the answer without the event */
+};
+
+static enum tally_err read_pair(const struct entries *stored, const struct applied *applied,
+                                void *context)
+{
+    struct reading *reading = context;
+    struct answer_pair *pair = &reading->pairs->pair;
+    const struct overlay *overlay = reading->pairs->overlay;
+    struct eligibility found;
+
+    reading->before = (struct overlay_view){.overlay = overlay, .stored = stored};
+    reading->after = (struct overlay_view){.overlay = overlay, .stored = stored, .after = true};
+    const struct entries before = overlay_entries(&reading->before);
+    const struct entries after = overlay_entries(&reading->after);
+
+    if (reading->question.time_ms < applied->time_ms)
+        reading->question.time_ms = applied->time_ms;
+    enum tally_err err = eligibility_answer(&before, &reading->question, &found);
+
+    if (err != TALLY_OK) return err;
+    found.answer.check.size = applied->size;
+    pair->before = pair->after = found.answer;
+    reading->changes_ms = found.changes_ms;
+    if (!reading->before.touched) return TALLY_OK;
+    err = eligibility_answer(&after, &reading->question, &found);
+    found.answer.check.size = applied->size;
+    pair->after = found.answer;
+    return err;
+}
+
+static enum tally_err compute(struct answer_pairs *pairs,
+                              const struct eligibility_question *question)
+{
+    struct answer_reads *cache =
+        pairs->time_ms == pairs->overlay->time_ms ? pairs->answer_reads : NULL;
+    const uint32_t flushes = cache == NULL ? 0 : answer_reads_begin(cache);
+
+    arena_reset(pairs->arena, 0);
+    struct reading *reading = arena_zalloc(pairs->arena, 1, sizeof *reading);
+
+    if (reading == NULL) return TALLY_E_NO_MEMORY;
+    reading->pairs = pairs;
+    reading->question = *question;
+    const enum tally_err err =
+        consistent_read(pairs->store, pairs->arena, read_pair, reading, pairs->diag);
+
+    if (reading->before.stale || reading->after.stale) return TALLY_E_BUSY;
+    if (err != TALLY_OK) return err;
+    pairs->pair.computed = true;
+    if (cache != NULL && !reading->before.uncacheable)
+        answer_reads_keep(cache, &(struct cached_reads){.question = pairs->question,
+                                                        .flushes = flushes,
+                                                        .from_ms = question->time_ms,
+                                                        .until_ms = reading->changes_ms,
+                                                        .keys = reading->before.reads,
+                                                        .count = reading->before.reads_count});
+    return TALLY_OK;
+}
+
+static void identify(const struct eligibility_question *question, struct tally_hash *ret_hash)
+{
+    struct hash_state state;
+
+    hash_begin(&state);
+    hash_update(&state, question->root.bytes, sizeof question->root.bytes);
+    hash_update(&state, question->environment.data, question->environment.size);
+    hash_update(&state, "", 1);
+    if (question->model != NULL) hash_update(&state, question->model, strlen(question->model));
+    hash_finish(&state, ret_hash);
+}
+
+/* Set pairs->pair for a question that has a root, an environment, a time and perhaps a model.
+ * With `always`, both answers are computed even if they are the same. Errors: those of
+ * consistent_read(); TALLY_E_BUSY also if the overlay is out of date. */
+static enum tally_err answer_pairs_find(struct answer_pairs *pairs,
+                                        const struct eligibility_question *question,
+                                        bool always)
+{
+    const struct overlay *overlay = pairs->overlay;
+    struct tally_hash id;
+
+    identify(question, &id);
+    if (hash_equal(&id, &pairs->question) && question->time_ms == pairs->time_ms &&
+        (pairs->pair.computed || !always))
+        return TALLY_OK;
+    pairs->question = id;
+    pairs->time_ms = question->time_ms;
+    pairs->pair.computed = false;
+    if (!always && (overlay->readable_count == 0 ||
+                    (pairs->answer_reads != NULL &&
+                     answer_reads_disjoint(pairs->answer_reads, &id, question->time_ms,
+                                           overlay->readable, overlay->readable_count))))
+        return TALLY_OK;
+    return compute(pairs, question);
+}
+
+/* ---- compare --------------------------------------------------------------------------- */
+
+struct comparison {
+    struct ledger_effects_options options;
+    struct answer_pairs now;   /* at the time of the event */
+    struct answer_pairs later; /* at overlay.later_ms */
+    struct arena *arena;       /* holds one place, and is reset for the next */
+    struct effect_list list;
+};
 
 /* A place without or with the event. */
 struct side {
@@ -171,7 +396,9 @@ static enum tally_err read_side(const struct sides *sides, const struct entry_ke
                                &ret_side->ever_deployed);
 }
 
-enum tally_err compare_place(struct comparison *comparison, const struct entry_key *key)
+/* Add the effects at the place with this key (place.h) to comparison->list. Errors: those of
+ * answer_pairs_find(). */
+static enum tally_err compare_place(struct comparison *comparison, const struct entry_key *key)
 {
     const struct answer_pairs *pairs = &comparison->now;
     const bool written = overlay_find(pairs->overlay, key) != NULL;
@@ -196,4 +423,138 @@ enum tally_err compare_place(struct comparison *comparison, const struct entry_k
         if (place_find(before, &after->served.items[i]) == NULL)
             err = compare_item(&sides, NULL, &after->served.items[i]);
     return err;
+}
+
+/* ---- search ---------------------------------------------------------------------------- */
+
+/* Implements ledger_effects(): applies an event to an overlay, and compares what is serving
+ * without and with it. Nothing here depends on the event's type. */
+
+enum { TRIES = 16, PAGE_KEYS = 256 };
+
+struct search {
+    struct store *store;
+    struct arena *arena; /* of the overlay */
+    struct overlay overlay;
+    struct comparison comparison;
+    bool expired;
+    struct entry_key page[PAGE_KEYS];
+    uint32_t page_count;
+};
+
+static bool is_place(const struct entry_key *key)
+{
+    return key->family == ENTRY_STATE &&
+           memchr(place_tags, key->data[0], sizeof place_tags - 1) != NULL;
+}
+
+static bool add_key(void *context, struct bytes key, struct bytes value)
+{
+    struct search *search = context;
+
+    (void)value;
+    entry_key_make((char)key.data[0], key.data + 1, key.size - 1,
+                   &search->page[search->page_count++]);
+    return search->page_count < PAGE_KEYS;
+}
+
+static bool has_time(struct search *search)
+{
+    const struct ledger_effects_options *options = &search->comparison.options;
+
+    search->expired =
+        search->expired || (options->expired != NULL && options->expired(options->context));
+    return !search->expired;
+}
+
+/* Compare the places with this tag that the event does not write. The last key of a full page
+ * is the first of the next. */
+static enum tally_err compare_others(struct search *search, const char *tag,
+                                     struct tally_diag *diag)
+{
+    struct entry_key from = {.size = 0};
+    enum tally_err err;
+
+    do {
+        search->page_count = 0;
+        err = store_scan(search->store, STORE_STATE, bytes_of(tag, 1), codec_bytes(&from),
+                         add_key, search, diag);
+        for (uint32_t i = 0; i < search->page_count && err == TALLY_OK; i++) {
+            from = search->page[i];
+            if (i < PAGE_KEYS - 1 && overlay_find(&search->overlay, &from) == NULL &&
+                has_time(search))
+                err = compare_place(&search->comparison, &from);
+        }
+    } while (err == TALLY_OK && search->page_count == PAGE_KEYS && !search->expired);
+    return err;
+}
+
+/* The places that the event writes come first, so that the time limit never hides them. */
+static enum tally_err compare_all(struct search *search, struct tally_diag *diag)
+{
+    const struct overlay *overlay = &search->overlay;
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < overlay->count && err == TALLY_OK; i++)
+        if (is_place(&overlay->writes[i].key))
+            err = compare_place(&search->comparison, &overlay->writes[i].key);
+    if (overlay->readable_count == 0) return err;
+    for (const char *tag = place_tags; *tag != '\0' && err == TALLY_OK; tag++)
+        err = compare_others(search, tag, diag);
+    return err;
+}
+
+static enum tally_err attempt(struct search *search, const struct batch *batch,
+                              uint64_t time_ms, struct arena *result, struct tally_diag *diag)
+{
+    struct comparison *comparison = &search->comparison;
+    struct answer_pairs pairs = {.store = search->store,
+                                 .overlay = &search->overlay,
+                                 .answer_reads = search->comparison.options.answer_reads,
+                                 .arena = comparison->now.arena,
+                                 .diag = diag};
+
+    comparison->now = pairs;
+    pairs.arena = comparison->later.arena;
+    comparison->later = pairs;
+    comparison->list = (struct effect_list){.copier.arena = result};
+    arena_reset(search->arena, 0);
+    const enum tally_err err =
+        overlay_build(search->store, batch, time_ms, search->arena, &search->overlay, diag);
+
+    return err == TALLY_OK ? compare_all(search, diag) : err;
+}
+
+enum tally_err ledger_effects(struct store *store, struct bytes event, uint64_t time_ms,
+                              const struct ledger_effects_options *options, struct arena *arena,
+                              struct tally_effects *ret_effects, struct tally_diag *diag)
+{
+    struct search *search = arena_zalloc(arena, 1, sizeof *search);
+    struct batch_signer signers[LIMIT_GENESIS_SIGNERS];
+    struct event decoded;
+    struct batch batch;
+
+    if (search == NULL) return TALLY_E_NO_MEMORY;
+    struct comparison *comparison = &search->comparison;
+    struct arena **const arenas[] = {&search->arena, &comparison->arena, &comparison->now.arena,
+                                     &comparison->later.arena};
+    enum tally_err err = ask_decode(store, event, arena, &decoded, diag);
+
+    search->store = store;
+    if (options != NULL) search->comparison.options = *options;
+    for (size_t i = 0; i < sizeof arenas / sizeof *arenas && err == TALLY_OK; i++)
+        err = arena_open(0, arenas[i]);
+    if (err == TALLY_OK) {
+        batch_if_signed(&decoded, signers, &batch);
+        err = TALLY_E_BUSY;
+    }
+    for (int i = 0; i < TRIES && err == TALLY_E_BUSY; i++)
+        err = attempt(search, &batch, time_ms, arena, diag);
+    for (size_t i = 0; i < sizeof arenas / sizeof *arenas; i++) arena_close(*arenas[i]);
+    if (err == TALLY_E_BUSY)
+        tally_diag_set(diag, "the ledger kept changing while the event's effects were being "
+                             "computed; try again");
+    return err == TALLY_OK
+               ? effect_list_finish(&comparison->list, !search->expired, ret_effects)
+               : err;
 }

@@ -1,10 +1,12 @@
-#include "ledger/ledger.h"
-
 #include <inttypes.h>
 #include <string.h>
 
 #include "base/assert.h"
+#include "governance/state/subject.h"
+#include "ledger/ledger.h"
 #include "ledger/read/read.h"
+#include "ledger/storage/codec.h"
+#include "ledger/storage/entries.h"
 #include "ledger/storage/locators.h"
 
 /* ---- the tree ---- */
@@ -196,4 +198,182 @@ enum tally_err ledger_read_root(struct store *store, uint64_t size, struct tally
     const enum tally_err err = check_size(store, size, diag);
 
     return err != TALLY_OK ? err : merkle_root_at(&reader, size, ret_root);
+}
+
+/* ---- list ------------------------------------------------------------------------------ */
+
+/* A snapshot of a list: its subject state, and the chunk that was read last. */
+struct list {
+    struct store *store;
+    const struct subject_state *subject_state;
+    uint64_t chunk; /* number of the chunk in `entries`; UINT64_MAX: none yet */
+    uint8_t entries[LIST_CHUNK_SIZE];
+};
+
+static enum tally_err read_chunk(struct list *list, uint64_t chunk, struct tally_diag *diag)
+{
+    struct store_value value;
+    struct entry_key key;
+    enum tally_err err;
+
+    codec_key_chunk(list->subject_state->list, chunk, &key);
+    err = store_get(list->store, STORE_INDEX, codec_bytes(&key), &value, diag);
+    if (err == TALLY_OK) {
+        if (value.size == sizeof list->entries) {
+            memcpy(list->entries, value.data, sizeof list->entries);
+        } else {
+            err = TALLY_E_CORRUPT;
+        }
+        store_value_free(&value);
+    }
+    if (err == TALLY_E_NOT_FOUND || err == TALLY_E_CORRUPT) {
+        tally_diag_set(diag, "part of a record index is missing or damaged");
+        return TALLY_E_CORRUPT;
+    }
+    if (err == TALLY_OK) list->chunk = chunk;
+    return err;
+}
+
+/* Read the entry at `position`, which must be below the list's count. */
+static enum tally_err entry_at(struct list *list, uint64_t position,
+                               struct list_entry *ret_entry, struct tally_diag *diag)
+{
+    const uint64_t chunk = position / LIST_CHUNK;
+
+    ASSERT(position < list->subject_state->count);
+    if (chunk == list->subject_state->count / LIST_CHUNK) {
+        codec_entry_get(list->subject_state->tail, position % LIST_CHUNK, ret_entry);
+        return TALLY_OK;
+    }
+    if (chunk != list->chunk) {
+        const enum tally_err err = read_chunk(list, chunk, diag);
+
+        if (err != TALLY_OK) return err;
+    }
+    codec_entry_get(list->entries, position % LIST_CHUNK, ret_entry);
+    return TALLY_OK;
+}
+
+/* The first position whose record is not before `from`. */
+static enum tally_err bisect(struct list *list, uint64_t from, uint64_t *ret_position,
+                             struct tally_diag *diag)
+{
+    uint64_t low = 0, high = list->subject_state->count;
+
+    while (low < high) {
+        const uint64_t middle = low + (high - low) / 2;
+        struct list_entry entry;
+        const enum tally_err err = entry_at(list, middle, &entry, diag);
+
+        if (err != TALLY_OK) return err;
+        if (entry.index < from) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    *ret_position = low;
+    return TALLY_OK;
+}
+
+static enum tally_err find_subject_state(struct store *store, const char *subject,
+                                         uint32_t type, bool *ret_found,
+                                         struct subject_state *ret_subject_state,
+                                         struct tally_diag *diag)
+{
+    struct arena *arena = NULL;
+    struct entry_key key;
+    enum tally_err err = arena_open(0, &arena);
+
+    if (err != TALLY_OK) return err;
+    const struct entries entries = entries_stored(store, arena, diag);
+    if (subject[0] != '\0') {
+        subject_state_key(subject, strlen(subject), &key);
+    } else {
+        subject_state_key_type(type, &key);
+    }
+    err = subject_state_get(&entries, &key, ret_found, ret_subject_state);
+    arena_close(arena);
+    return err;
+}
+
+/* Find the first position from the record `from` on that can have this type, according to the
+ * type's own list. */
+static enum tally_err skip(struct list *list, uint32_t type, uint64_t from,
+                           uint64_t *ret_position, struct tally_diag *diag)
+{
+    struct subject_state of_type;
+    struct list typed = {.store = list->store, .subject_state = &of_type, .chunk = UINT64_MAX};
+    struct list_entry next = {.index = UINT64_MAX};
+    uint64_t at = 0;
+    bool found = false;
+    enum tally_err err = find_subject_state(list->store, "", type, &found, &of_type, diag);
+
+    if (err == TALLY_OK && found) err = bisect(&typed, from, &at, diag);
+    if (err == TALLY_OK && found && at < of_type.count) err = entry_at(&typed, at, &next, diag);
+    return err == TALLY_OK ? bisect(list, next.index, ret_position, diag) : err;
+}
+
+/* Indexes of the type from `from` on, below `to`, at most `limit`. After `patience` entries of
+ * other types it skips ahead. A short skip doubles `patience`, so that skipping costs little
+ * where the type is frequent in other subjects. */
+static enum tally_err collect(struct list *list, uint32_t type, uint64_t from, uint64_t to,
+                              uint32_t limit, uint64_t *ret_indexes, uint32_t *ret_count,
+                              struct tally_diag *diag)
+{
+    enum { SKIP_WORTHWHILE = 32 * LIST_CHUNK }; /* a skip reads about as many chunks */
+    uint64_t position = 0, others = 0, patience = 4;
+    enum tally_err err = bisect(list, from, &position, diag);
+
+    *ret_count = 0;
+    while (err == TALLY_OK && position < list->subject_state->count && *ret_count < limit) {
+        const uint64_t before = position++;
+        struct list_entry entry;
+
+        err = entry_at(list, before, &entry, diag);
+        if (err != TALLY_OK || entry.index >= to) return err;
+        if (type == 0 || entry.type == type) {
+            ret_indexes[(*ret_count)++] = entry.index;
+        } else if (++others == patience) {
+            err = skip(list, type, entry.index + 1, &position, diag);
+            if (position - before < SKIP_WORTHWHILE) patience *= 2;
+            others = 0;
+        }
+    }
+    return err;
+}
+
+enum tally_err ledger_read_list(struct store *store, const char *subject, uint32_t type,
+                                uint64_t from, uint64_t to, uint32_t limit,
+                                uint64_t *ret_indexes, uint32_t *ret_count, uint64_t *ret_next,
+                                struct tally_diag *diag)
+{
+    uint64_t size = 0;
+    uint32_t count = 0;
+    enum tally_err err = ledger_read_size(store, &size, diag);
+
+    if (err != TALLY_OK) return err;
+    if (to > size) to = size;
+    if (limit == 0 || from >= to) {
+        to = from;
+    } else if (subject[0] == '\0' && type == 0) {
+        while (count < limit && from + count < to) {
+            ret_indexes[count] = from + count;
+            count++;
+        }
+    } else if (strlen(subject) <= LIMIT_SUBJECT_SIZE && type <= UINT16_MAX) {
+        struct subject_state subject_state;
+        struct list list = {
+            .store = store, .subject_state = &subject_state, .chunk = UINT64_MAX};
+        bool found = false;
+
+        err = find_subject_state(store, subject, type, &found, &subject_state, diag);
+        if (err == TALLY_OK && found) {
+            err = collect(&list, type, from, to, limit, ret_indexes, &count, diag);
+        }
+        if (err != TALLY_OK) return err;
+    }
+    *ret_count = count;
+    *ret_next = count > 0 && count == limit ? ret_indexes[count - 1] + 1 : to;
+    return TALLY_OK;
 }

@@ -3,9 +3,517 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "base/text/text.h"
+#include "formats/event/event_fields.h"
+#include "formats/event/event_values.h"
+#include "formats/event/level.h"
+#include "governance/authority/person.h"
 #include "governance/eligibility/corrected.h"
+#include "governance/rule_table/rules.h"
+#include "ledger/answers/version_inputs.h"
 #include "ledger/effects/overlay.h"
 #include "ledger/storage/codec.h"
+
+/* ---- grants ---------------------------------------------------------------------------- */
+
+/* Remarks on roles, holds, erasures and recipes that do not achieve what they are for. */
+
+static void tell_ended(struct remarks *remarks, const char *what, uint64_t until_ms)
+{
+    if (until_ms != 0 && until_ms <= remarks->govern->time_ms)
+        remarks_add(remarks, "%s ends at a time that has already passed, so it has no effect",
+                    what);
+}
+
+/* A role can be granted with several scopes, and a revocation takes only one of them. */
+static void tell_role_kept(struct remarks *remarks)
+{
+    const struct principal *principal = &remarks->facts->target;
+    const char *name = remarks->event->role.role, *scope = remarks->event->role.scope;
+
+    for (uint32_t i = 0; i < principal->roles_count; i++) {
+        const struct held_role *role = &principal->roles[i];
+
+        if (!bytes_equal(role->name, text_bytes(name)) || role_is(role, name, scope) ||
+            (role->expires_ms != 0 && role->expires_ms <= remarks->govern->time_ms) ||
+            (scope[0] != '\0' && !role_covers(role->scope, scope)))
+            continue;
+        remarks_add(remarks, "%s keeps the role %s through another grant, %s%.*s",
+                    remarks->event->subject, name,
+                    role->scope.size == 0 ? "which has no scope" : "with the scope ",
+                    (int)role->scope.size, (const char *)role->scope.data);
+    }
+}
+
+static bool accepts_recipes(const struct in_force *in_force)
+{
+    for (uint32_t i = 0; in_force->version > 0 && i < in_force->policy.rules_count; i++)
+        for (uint32_t k = 0; k < in_force->policy.rules[i].clauses_count; k++)
+            if (in_force->policy.rules[i].clauses[k].type == POLICY_CLAUSE_RECIPE) return true;
+    return false;
+}
+
+static enum tally_err tell_unerasable(struct remarks *remarks)
+{
+    struct decide_erasure erasure = remarks->facts->facts.erasure;
+    const enum tally_err err = erasures_duties(&remarks->before, remarks->event->subject,
+                                               remarks->govern->time_ms, true, &erasure);
+    const char *why = erasure.held       ? "a hold covers the subject"
+                      : erasure.retained ? "a retention period covers the subject"
+                      : erasure.early    ? "its earliest time is in the future"
+                                         : NULL;
+
+    if (why != NULL) remarks_add(remarks, "the erasure cannot be executed at present: %s", why);
+    return err;
+}
+
+/* Roles, holds, erasures and recipes that achieve nothing (grants.c). */
+static enum tally_err remarks_of_grant(struct remarks *remarks)
+{
+    const struct event *event = remarks->event;
+
+    switch (event->type) {
+    case EVENT_ROLE_GRANTED:
+        tell_ended(remarks, "the role", event->role.expires_ms);
+        break;
+    case EVENT_ROLE_REVOKED:
+        tell_role_kept(remarks);
+        break;
+    case EVENT_HOLD_PLACED:
+        tell_ended(remarks, "the hold", event->hold_placed.until_ms);
+        break;
+    case EVENT_RETENTION_SET:
+        tell_ended(remarks, "the retention period", event->retention_set.keep_until_ms);
+        break;
+    case EVENT_ERASURE_REQUESTED:
+        return tell_unerasable(remarks);
+    case EVENT_RECIPE_PROPOSED:
+    case EVENT_RECIPE_APPROVED:
+        if (!accepts_recipes(&remarks->govern->policy))
+            remarks_add(remarks, "no policy in force accepts recipes, so the recipe cannot "
+                                 "approve a version at present");
+        break;
+    default:
+        break;
+    }
+    return TALLY_OK;
+}
+
+/* ---- names ----------------------------------------------------------------------------- */
+
+/* Remarks on names that are not registered. The rules allow them, because a subject may be
+ * registered later, but most of them are typing mistakes. */
+
+enum { PATH_SIZE = 2 * LIMIT_SUBJECT_SIZE, TYPO_STEPS = 2 };
+
+/* ---- searching the registered subjects ---- */
+
+struct search {
+    const char *path; /* that is looked for */
+    const char *stem; /* comes between the tag and the rest of a key */
+    bool any;         /* stop at the first registered subject */
+    bool found;       /* with `any`: there is one, or too many keys to tell */
+    uint32_t seen;
+    size_t steps; /* from `path` to `nearest` */
+    char nearest[PATH_SIZE];
+};
+
+static bool look_at(void *context, struct bytes key, struct bytes value)
+{
+    struct search *search = context;
+    struct subject_state state = {.registered = true};
+    char path[PATH_SIZE];
+
+    if (search->seen++ == REMARKS_SCAN_MAX) {
+        search->found = true;
+        return false;
+    }
+    if (key.data[0] == 's' && (!subject_state_decode(value, &state) || !state.registered))
+        return true;
+    search->found = true;
+    (void)snprintf(path, sizeof path, "%s%.*s", search->stem, (int)key.size - 1,
+                   (const char *)key.data + 1);
+    const size_t steps = text_distance(search->path, path, search->steps);
+
+    if (steps < search->steps) {
+        search->steps = steps;
+        memcpy(search->nearest, path, sizeof path);
+    }
+    return !search->any;
+}
+
+/* Visit the subjects that begin with `prefix`. Principals have entries of their own, which
+ * include those of the genesis. */
+static enum tally_err scan(const struct remarks *remarks, struct bytes prefix,
+                           struct search *search)
+{
+    const bool principals = bytes_begin_with(prefix, text_bytes("principal/"));
+
+    search->stem = principals ? "principal/" : "";
+    if (!principals) return remarks_scan(remarks, 's', prefix, look_at, search);
+    return remarks_scan(
+        remarks, 'p',
+        bytes_of(prefix.data + PRINCIPAL_PREFIX_SIZE, prefix.size - PRINCIPAL_PREFIX_SIZE),
+        look_at, search);
+}
+
+static enum tally_err is_registered(const struct remarks *remarks, const char *path,
+                                    bool *ret_registered)
+{
+    const enum event_subject_kind kind = event_subject_kind(path, NULL);
+    struct subject_state state;
+    bool found = false;
+    enum tally_err err;
+
+    if (kind == SUBJECT_PRINCIPAL) {
+        struct principal *principal = arena_alloc(remarks->before.arena, sizeof *principal);
+
+        if (principal == NULL) return TALLY_E_NO_MEMORY;
+        return principal_get(&remarks->before, path, ret_registered, principal);
+    }
+    err = subject_state_find(&remarks->before, path, strlen(path), &found, &state);
+    /* No event registers these two kinds, and the genesis can contain a policy. */
+    *ret_registered = state.registered || kind == SUBJECT_POLICY ||
+                      (kind == SUBJECT_LEDGER && state.events > 0);
+    return err;
+}
+
+/* Does a subject, a scope, or a scope that ends in '*' cover anything that is registered? A
+ * scope such as `dataset` or `model/m/version` stands for a whole kind of subjects. */
+static enum tally_err covers_any(const struct remarks *remarks, const char *path,
+                                 bool *ret_covers)
+{
+    const size_t size = strlen(path);
+    struct search search = {.path = path, .any = true};
+    char other[PATH_SIZE];
+
+    *ret_covers = false;
+    if (size > LIMIT_SUBJECT_SIZE) return TALLY_OK;
+    if (path[size - 1] == '*') {
+        const enum tally_err err = scan(remarks, bytes_of(path, size - 1), &search);
+
+        *ret_covers = search.found || path[size - 2] == '/';
+        return err;
+    }
+    (void)snprintf(other, sizeof other, "%s/x", path);
+    if (event_subject_kind(other, NULL) == SUBJECT_NONE)
+        return is_registered(remarks, path, ret_covers);
+    *strrchr(other, '/') = '\0';
+    char *last = strrchr(other, '/');
+
+    *ret_covers = last == NULL;
+    if (last == NULL) return TALLY_OK;
+    *last = '\0';
+    return is_registered(remarks, other, ret_covers);
+}
+
+/* Append "; did you mean ...?" if a registered subject resembles `path` (names.c). */
+static enum tally_err remarks_put_nearest(const struct remarks *remarks, const char *path,
+                                          struct text *text)
+{
+    struct search search = {.path = path, .steps = TYPO_STEPS + 1};
+    const size_t kind_size = strcspn(path, "/");
+    enum tally_err err = TALLY_OK;
+
+    if (kind_size < LIMIT_SUBJECT_SIZE && path[kind_size] == '/')
+        err = scan(remarks, bytes_of(path, kind_size + 1), &search);
+    if (search.nearest[0] != '\0') text_put(text, "; did you mean %s?", search.nearest);
+    return err;
+}
+
+/* `what` says in which capacity the event names `path`. */
+static enum tally_err check(struct remarks *remarks, const char *what, const char *path)
+{
+    char nearest[PATH_SIZE + 32];
+    struct text text = text_begin(nearest, sizeof nearest);
+    bool covers = true;
+    enum tally_err err = path[0] == '\0' ? TALLY_OK : covers_any(remarks, path, &covers);
+
+    if (err != TALLY_OK || covers) return err;
+    err = remarks_put_nearest(remarks, path, &text);
+    remarks_add(remarks, "%s: %s %s, so the name has no effect at present%s", what, path,
+                strchr(path, '*') == NULL ? "is not registered"
+                                          : "matches nothing that is registered",
+                text.at > 0 ? nearest : "; check its spelling");
+    return err;
+}
+
+static enum tally_err check_in(struct remarks *remarks, const char *what, const char *kind,
+                               const char *name)
+{
+    char path[PATH_SIZE];
+
+    (void)snprintf(path, sizeof path, "%s/%s", kind, name);
+    return check(remarks, what, path);
+}
+
+/* ---- the names in an event ---- */
+
+static enum tally_err check_subject(struct remarks *remarks)
+{
+    struct subject_state state = remarks->facts->subject;
+
+    subjects_change_state(remarks->event, remarks->govern->index, &state);
+    return state.registered ? TALLY_OK : check(remarks, "subject", remarks->event->subject);
+}
+
+/* Every single field that holds a subject or a scope. */
+static enum tally_err check_fields(struct remarks *remarks)
+{
+    const struct event *event = remarks->event;
+    const struct event_message *message = event_payload(event->type);
+    struct event_value values[POLICY_FIELDS_MAX];
+    uint32_t count = 0;
+    enum tally_err err =
+        event_values(event->bytes, remarks->before.arena, values, POLICY_FIELDS_MAX, &count);
+
+    for (size_t i = 0; i < message->fields_count && err == TALLY_OK; i++) {
+        const struct event_field *field = &message->fields[i];
+
+        if (field->form != FORM_SUBJECT && field->form != FORM_SCOPE) continue;
+        for (uint32_t k = 0; k < count && err == TALLY_OK; k++)
+            if (strcmp(values[k].name, field->name) == 0 && values[k].text != NULL)
+                err = check(remarks, field->name, values[k].text);
+    }
+    if (err != TALLY_OK || event->environment == NULL || event->environment[0] == '\0')
+        return err;
+    return check_in(remarks, "environment", "environment", event->environment);
+}
+
+static enum tally_err check_recipe(struct remarks *remarks, const struct recipe *recipe)
+{
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < recipe->models.count && err == TALLY_OK; i++)
+        err = check_in(remarks, "models", "model", recipe->models.items[i]);
+    /* A pattern for data sets is meant for those that will be registered. */
+    for (uint32_t i = 0; i < recipe->datasets.count && err == TALLY_OK; i++)
+        if (strpbrk(recipe->datasets.items[i], "{*") == NULL)
+            err = check_in(remarks, "datasets", "dataset", recipe->datasets.items[i]);
+    for (uint32_t i = 0; i < recipe->registrars.count && err == TALLY_OK; i++)
+        err = check(remarks, "registrars", recipe->registrars.items[i]);
+    for (uint32_t i = 0; i < recipe->suites_count && err == TALLY_OK; i++)
+        err = check(remarks, "evaluator", recipe->suites[i].evaluator);
+    return err;
+}
+
+static bool is_environment_kind(const char *name)
+{
+    for (uint8_t kind = 1; environment_kind_word(kind)[0] != '\0'; kind++)
+        if (strcmp(environment_kind_word(kind), name) == 0) return true;
+    return false;
+}
+
+static enum tally_err check_policy(struct remarks *remarks)
+{
+    struct policy policy;
+    char what[LIMIT_SUBJECT_SIZE];
+    enum tally_err err = policy_decode(remarks->event->policy_published.policy,
+                                       remarks->before.arena, &policy, remarks->before.diag);
+
+    for (uint32_t i = 0; err == TALLY_OK && i < policy.environments_count; i++)
+        if (!is_environment_kind(policy.environments[i]))
+            err = check_in(remarks, "the policy's environments", "environment",
+                           policy.environments[i]);
+    for (uint32_t i = 0; err == TALLY_OK && i < policy.rules_count; i++) {
+        const struct policy_rule *rule = &policy.rules[i];
+
+        (void)snprintf(what, sizeof what, "the subjects of the rule %s", rule->name);
+        for (uint32_t k = 0; k < rule->match.subjects_count && err == TALLY_OK; k++)
+            err = check(remarks, what, rule->match.subjects[k]);
+    }
+    return err;
+}
+
+/* Any suite may be recorded, so only one that resembles a required suite gets a remark. */
+static void check_suite(struct remarks *remarks, const char *suite)
+{
+    const struct policy *policy = &remarks->govern->policy.policy;
+    const char *near = NULL;
+
+    for (uint32_t i = 0; remarks->govern->policy.version > 0 && i < policy->rules_count; i++) {
+        for (uint32_t k = 0; k < policy->rules[i].clauses_count; k++) {
+            const struct policy_clause *clause = &policy->rules[i].clauses[k];
+
+            if (clause->type != POLICY_CLAUSE_EVIDENCE ||
+                text_bytes(clause->evidence.suite).size == 0)
+                continue;
+            if (strcmp(clause->evidence.suite, suite) == 0) return;
+            if (text_distance(suite, clause->evidence.suite, TYPO_STEPS + 1) <= TYPO_STEPS)
+                near = clause->evidence.suite;
+        }
+    }
+    if (near != NULL)
+        remarks_add(remarks,
+                    "suite: the policy in force does not name the suite %s; did you mean %s?",
+                    suite, near);
+}
+
+/* Names that are not registered (names.c). */
+static enum tally_err remarks_of_names(struct remarks *remarks)
+{
+    const struct event *event = remarks->event;
+    enum tally_err err = check_subject(remarks);
+
+    /* Removing what a mistyped name created needs the same name. */
+    if (event->type == EVENT_ROLE_REVOKED || event->type == EVENT_ALIAS_REMOVED) return err;
+    if (err == TALLY_OK) err = check_fields(remarks);
+    if (err != TALLY_OK) return err;
+    if (event->type == EVENT_RECIPE_PROPOSED) return check_recipe(remarks, &event->recipe);
+    if (event->type == EVENT_POLICY_PUBLISHED) return check_policy(remarks);
+    if (event->type == EVENT_EVALUATION_RECORDED) check_suite(remarks, event->judged.suite);
+    if (event->type != EVENT_DELEGATION_GRANTED) return TALLY_OK;
+    for (uint32_t i = 0; i < event->delegation_granted.scopes_count && err == TALLY_OK; i++)
+        err = check(remarks, "scope", event->delegation_granted.scopes[i]);
+    return err;
+}
+
+/* ---- inputs ---------------------------------------------------------------------------- */
+
+/* Names the inputs that an event inherits a finding from, or is denied for. */
+
+static void tell_inherited(struct remarks *remarks, const struct concerns *concerns,
+                           const struct concern *concern)
+{
+    static const char *const states[] = {[FINDING_REVOCATION] = "revoked",
+                                         [FINDING_QUARANTINE] = "in quarantine",
+                                         [FINDING_WITHDRAWAL] = "withdrawn"};
+    const struct finding *finding = concern->finding;
+    const char *subject = remarks->event->subject;
+    char line[2 * LIMIT_SUBJECT_SIZE + 80];
+    struct text advice = text_begin(line, sizeof line);
+
+    if (remarks->facts->governance.level >= LEVEL_EVIDENCE)
+        text_put(&advice,
+                 ", or have two people exempt it with 'tally override --subject=%s --for=%s'",
+                 finding->subject, subject);
+    remarks_add(
+        remarks,
+        "%s %s data of %s, which is %s (record %llu), so it inherits that finding; "
+        "leave these data out%s",
+        subject, concern->item == concerns->provenance.items ? "has" : "is derived from",
+        finding->subject, states[finding->kind], (unsigned long long)finding->index, line);
+}
+
+/* The findings that a new data set or version inherits from its inputs (inputs.c). */
+static enum tally_err remarks_of_data_set(struct remarks *remarks)
+{
+    const char *subject = remarks->event->subject;
+    struct concerns concerns = {.count = 0};
+    struct registration registration;
+    struct inquiry inquiry;
+    enum tally_err err = inquiry_open(&remarks->after, remarks->govern->time_ms, &inquiry);
+
+    if (err == TALLY_OK) err = registration_get(&remarks->after, subject, &registration);
+    if (err == TALLY_OK) err = concerns_find(&inquiry, subject, &registration, &concerns);
+    for (uint32_t i = 0; i < concerns.count && err == TALLY_OK; i++)
+        if (version_inputs_inherited(&concerns, i))
+            tell_inherited(remarks, &concerns, &concerns.items[i]);
+    return err;
+}
+
+/* ---- versions and runs ---- */
+
+/* Describe the first quarantine or withdrawal of an input that is in effect. *ret_text is NULL
+ * if there is none. */
+static enum tally_err find_unusable(const struct entries *entries, uint64_t time_ms,
+                                    const char *subject,
+                                    const struct registration *registration,
+                                    const char **ret_text)
+{
+    const uint32_t unusable =
+        REASON(INPUT_QUARANTINED) | REASON(DATA_QUARANTINED) | REASON(DATA_WITHDRAWN);
+    struct concerns concerns = {.count = 0};
+    struct inquiry inquiry;
+    enum tally_err err = inquiry_open(entries, time_ms, &inquiry);
+
+    *ret_text = NULL;
+    if (err != TALLY_OK || inquiry.governance.level < LEVEL_ELIGIBILITY) return err;
+    err = concerns_find(&inquiry, subject, registration, &concerns);
+    for (uint32_t i = 0; i < concerns.count && err == TALLY_OK && *ret_text == NULL; i++)
+        if ((unusable >> concerns.items[i].reason & 1U) != 0 &&
+            concern_in_effect(&concerns.items[i], time_ms))
+            *ret_text = concern_text(&inquiry, &concerns, &concerns.items[i]);
+    return inquiry.out_of_memory ? TALLY_E_NO_MEMORY : err;
+}
+
+static enum tally_err remarks_of_version(struct remarks *remarks)
+{
+    const char *version = remarks->event->subject, *text = NULL;
+    struct registration registration;
+    enum tally_err err = registration_get(&remarks->after, version, &registration);
+
+    if (err == TALLY_OK && registration.index != 0)
+        err = find_unusable(&remarks->after, remarks->govern->time_ms, version, &registration,
+                            &text);
+    if (err == TALLY_OK && text != NULL)
+        remarks_add(remarks, "%s cannot be approved at present: %s", version, text);
+    return err;
+}
+
+/* ---- denials ---- */
+
+static enum tally_err put_unusable(const struct remarks *remarks, struct text *text)
+{
+    const struct event *event = remarks->event;
+    struct registration registration = remarks->facts->registration;
+    const char *cause = NULL;
+    enum tally_err err = TALLY_OK;
+
+    if (event->type == EVENT_STAGE_TRANSITIONED)
+        err = registration_get(&remarks->before, event->subject, &registration);
+    else if (event->type != EVENT_RUN_STARTED)
+        return TALLY_OK;
+    if (err == TALLY_OK)
+        err = find_unusable(&remarks->before, remarks->govern->time_ms, event->subject,
+                            &registration, &cause);
+    if (cause != NULL) text_put(text, "%s%s", text->at == 0 ? "" : "; ", cause);
+    return err;
+}
+
+static enum tally_err put_unknown(const struct remarks *remarks,
+                                  const struct event_subjects *named, struct text *text)
+{
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < named->count && err == TALLY_OK; i++) {
+        struct registration data;
+
+        err = registration_get(&remarks->before, named->items[i], &data);
+        if (err != TALLY_OK || data.index != 0) continue;
+        text_put(text, "%s%s is not registered", text->at == 0 ? "" : "; ", named->items[i]);
+        err = remarks_put_nearest(remarks, named->items[i], text);
+    }
+    return err;
+}
+
+enum tally_err remarks_name_inputs(struct store *store, const struct govern *govern,
+                                   const struct event *event, const struct facts *facts,
+                                   struct ledger_event_result *result)
+{
+    const struct remarks remarks = {.store = store,
+                                    .govern = govern,
+                                    .event = event,
+                                    .facts = facts,
+                                    .before = govern->entries};
+    char joined[2048];
+    struct text text = text_begin(joined, sizeof joined);
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < result->failed_rules_count && err == TALLY_OK; i++) {
+        if (result->failed_rules[i] == RULE_INPUT_WITHDRAWN)
+            err = put_unusable(&remarks, &text);
+        if (result->failed_rules[i] != RULE_DATASET_UNKNOWN) continue;
+        err = put_unknown(&remarks, &event->derived_from, &text);
+        if (err == TALLY_OK) err = put_unknown(&remarks, &event->shares_files_with, &text);
+    }
+    if (err != TALLY_OK || text.at == 0) return err;
+    if (result->why[0] != '\0') text_put(&text, "; %s", result->why);
+    result->why = (const char *)arena_copy(govern->entries.arena, text_bytes(joined)).data;
+    return result->why == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+}
+
+/* ---- remarks --------------------------------------------------------------------------- */
 
 enum { REMARK_SIZE = 960, TRIES = 8 };
 enum { STATUS_REVOKED = 3, OUTCOME_BREACH = 3 }; /* BaseStatus, MonitoringOutcome */

@@ -4,8 +4,8 @@
  * level and never change a decision. They ask the functions that decide, about the state before
  * and after the event. docs/reference/remarks.md lists them. Errors: those of the entries and
  * of the store. Thread-safe, with an arena of one's own. */
-#ifndef LEDGER_REMARKS_H
-#define LEDGER_REMARKS_H
+#ifndef REMARKS_REMARKS_H
+#define REMARKS_REMARKS_H
 
 #include "base/text/text.h"
 #include "governance/rules/govern.h"
@@ -53,11 +53,6 @@ TALLY_NODISCARD enum tally_err remarks_scan(const struct remarks *remarks, char 
                                             struct bytes prefix, store_visit *visit,
                                             void *context);
 
-/* Names that are not registered (names.c). */
-TALLY_NODISCARD enum tally_err remarks_of_names(struct remarks *remarks);
-/* Append "; did you mean ...?" if a registered subject resembles `path` (names.c). */
-TALLY_NODISCARD enum tally_err remarks_put_nearest(const struct remarks *remarks,
-                                                   const char *path, struct text *text);
 /* A request or a vote that cannot lead to a promotion (promotion.c). */
 TALLY_NODISCARD enum tally_err remarks_of_request(struct remarks *remarks);
 /* The open requests that a policy ends (promotion.c). */
@@ -69,12 +64,7 @@ TALLY_NODISCARD enum tally_err remarks_of_clearing(struct remarks *remarks);
 TALLY_NODISCARD enum tally_err remarks_of_stop(struct remarks *remarks);
 /* An event that ends the yes of its own version where that is not serving (answers.c). */
 TALLY_NODISCARD enum tally_err remarks_of_own_version(struct remarks *remarks);
-/* The findings that a new data set or version inherits from its inputs (inputs.c). */
-TALLY_NODISCARD enum tally_err remarks_of_data_set(struct remarks *remarks);
-TALLY_NODISCARD enum tally_err remarks_of_version(struct remarks *remarks);
 /* A monitoring report within the limits that leaves a breach (answers.c). */
 TALLY_NODISCARD enum tally_err remarks_of_report(struct remarks *remarks);
-/* Roles, holds, erasures and recipes that achieve nothing (grants.c). */
-TALLY_NODISCARD enum tally_err remarks_of_grant(struct remarks *remarks);
 
 #endif

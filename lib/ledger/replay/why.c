@@ -7,7 +7,7 @@
 #include "governance/eligibility/verdict.h"
 #include "governance/rules/ingress.h"
 #include "governance/state/in_use.h"
-#include "ledger/answers/recipes.h"
+#include "ledger/answers/duties.h"
 #include "ledger/apply/apply.h"
 #include "ledger/replay/replay_internal.h"
 

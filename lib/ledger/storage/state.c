@@ -1,13 +1,226 @@
 #include "ledger/storage/state.h"
 
+#include <stddef.h>
+#include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
+#include <tally/err.h>
 #include <unistd.h>
 
+#include "base/arena.h"
 #include "base/assert.h"
+#include "base/bytes.h"
 #include "ledger/storage/answer_reads.h"
-#include "ledger/storage/recent_ids.h"
-#include "ledger/storage/subject_cache.h"
+#include "ledger/storage/codec.h"
+#include "store/store.h"
+
+/* ---- recent ids ------------------------------------------------------------------------ */
+
+/* The three bits of an id are in one word, so that a lookup reads one word of each half. */
+static uint64_t bits_of(uint64_t hash)
+{
+    return UINT64_C(1) << hash % 64 | UINT64_C(1) << (hash >> 32) % 64 |
+           UINT64_C(1) << (hash >> 38) % 64;
+}
+
+/* `beginning`: the id's first 8 bytes, big-endian. */
+static void recent_ids_add(struct recent_ids *ids, uint64_t beginning, uint64_t hash)
+{
+    const size_t half = ids->count / RECENT_IDS % 2;
+
+    if (ids->count++ % RECENT_IDS == 0) {
+        if (ids->halves[half].largest > ids->older) ids->older = ids->halves[half].largest;
+        memset(&ids->halves[half], 0, sizeof ids->halves[half]);
+    }
+    if (beginning > ids->halves[half].largest) ids->halves[half].largest = beginning;
+    ids->halves[half].bits[hash / 64 % RECENT_IDS_WORDS] |= bits_of(hash);
+}
+
+/* Return true if the id is certainly new, and false if it may have been used. */
+static bool recent_ids_new(const struct recent_ids *ids, uint64_t beginning, uint64_t hash)
+{
+    const size_t word = hash / 64 % RECENT_IDS_WORDS;
+    const uint64_t bits = bits_of(hash);
+
+    return beginning > ids->older && (ids->halves[0].bits[word] & bits) != bits &&
+           (ids->halves[1].bits[word] & bits) != bits;
+}
+
+/* ---- subject cache --------------------------------------------------------------------- */
+
+/* A cache of decoded subject states and their record lists for apply.
+ *
+ * Each event is added to about five lists, and most events share the same ones. Those are
+ * therefore modified in place and encoded once per flush. Only state.c calls this
+ * module, on the thread that owns the state. */
+
+struct subject_cache;
+
+enum { BUCKETS = 8192, KEPT_MAX = 8192 }; /* about 4 MiB */
+
+/* The fields that a lookup reads come before the subject state, which is large. */
+struct entry {
+    uint64_t hash;
+    struct entry *next; /* in its bucket */
+    struct entry *next_changed, *next_told;
+    size_t key_size;
+    bool changed, told;
+    struct state_subject state; /* callers hold a pointer to it */
+    uint8_t key[];
+};
+
+struct subject_cache {
+    struct arena *arena; /* of entries */
+    size_t count;
+    struct entry *changed, *told;
+    struct entry *buckets[BUCKETS];
+};
+
+static enum tally_err subject_cache_open(struct subject_cache **ret_cache)
+{
+    struct subject_cache *subject_cache = calloc(1, sizeof *subject_cache);
+
+    if (subject_cache == NULL || arena_open(0, &subject_cache->arena) != TALLY_OK) {
+        free(subject_cache);
+        return TALLY_E_NO_MEMORY;
+    }
+    *ret_cache = subject_cache;
+    return TALLY_OK;
+}
+
+/* NULL is accepted */
+static void subject_cache_close(struct subject_cache *subject_cache)
+{
+    if (subject_cache == NULL) return;
+    arena_close(subject_cache->arena);
+    free(subject_cache);
+}
+
+/* Read a subject state from the store; a missing one is all zeros. */
+static enum tally_err load(struct store *store, struct bytes key,
+                           struct state_subject *ret_subject_state, struct tally_diag *diag)
+{
+    struct store_value value;
+    enum tally_err err = store_get(store, STORE_STATE, key, &value, diag);
+
+    *ret_subject_state = (struct state_subject){0};
+    if (err != TALLY_OK) return err == TALLY_E_NOT_FOUND ? TALLY_OK : err;
+    ret_subject_state->found = subject_state_decode(bytes_of(value.data, value.size),
+                                                    &ret_subject_state->subject_state);
+    store_value_free(&value);
+    if (ret_subject_state->found) return TALLY_OK;
+    tally_diag_set(diag, "the stored state of a subject cannot be decoded");
+    return TALLY_E_CORRUPT;
+}
+
+/* Find the subject state for `key`, whose hash is `hash`. A miss reads it from the store.
+ * Errors: TALLY_E_CORRUPT, TALLY_E_IO, TALLY_E_NO_MEMORY. */
+static enum tally_err subject_cache_find(struct subject_cache *subject_cache,
+                                         struct store *store, struct bytes key, uint64_t hash,
+                                         struct state_subject **ret_subject_state,
+                                         struct tally_diag *diag)
+{
+    struct entry **bucket = &subject_cache->buckets[hash % BUCKETS];
+    struct entry *entry = *bucket;
+    enum tally_err err;
+
+    while (entry != NULL &&
+           (entry->hash != hash || !bytes_equal(bytes_of(entry->key, entry->key_size), key))) {
+        entry = entry->next;
+    }
+    if (entry == NULL) {
+        entry = arena_alloc(subject_cache->arena, sizeof *entry + key.size);
+        if (entry == NULL) return TALLY_E_NO_MEMORY;
+        err = load(store, key, &entry->state, diag);
+        if (err != TALLY_OK) return err;
+        entry->changed = entry->told = false;
+        entry->hash = hash;
+        entry->key_size = key.size;
+        memcpy(entry->key, key.data, key.size);
+        entry->next = *bucket;
+        *bucket = entry;
+        subject_cache->count++;
+    }
+    *ret_subject_state = &entry->state;
+    return TALLY_OK;
+}
+
+static void subject_cache_changed(struct subject_cache *subject_cache,
+                                  struct state_subject *subject_state, bool told)
+{
+    struct entry *entry =
+        (struct entry *)(void *)((uint8_t *)subject_state - offsetof(struct entry, state));
+
+    subject_state->found = true;
+    if (told && !entry->told) {
+        entry->told = true;
+        entry->next_told = subject_cache->told;
+        subject_cache->told = entry;
+    }
+    if (entry->changed) return;
+    entry->changed = true;
+    entry->next_changed = subject_cache->changed;
+    subject_cache->changed = entry;
+}
+
+/* Like state_written(), for subject states that changed with `told` set. */
+static void subject_cache_told(struct subject_cache *subject_cache, state_visit *visit,
+                               void *context)
+{
+    for (struct entry *entry = subject_cache->told; entry != NULL; entry = entry->next_told) {
+        uint8_t value[SUBJECT_STATE_SIZE_MAX];
+
+        visit(context, bytes_of(entry->key, entry->key_size),
+              bytes_of(value, subject_state_encode(&entry->state.subject_state, value)));
+        entry->told = false;
+    }
+    subject_cache->told = NULL;
+}
+
+/* Visit each subject state that changed since the last flush. */
+static void subject_cache_pending(const struct subject_cache *subject_cache, state_visit *visit,
+                                  void *context)
+{
+    for (const struct entry *entry = subject_cache->changed; entry != NULL;
+         entry = entry->next_changed) {
+        uint8_t value[SUBJECT_STATE_SIZE_MAX];
+
+        visit(context, bytes_of(entry->key, entry->key_size),
+              bytes_of(value, subject_state_encode(&entry->state.subject_state, value)));
+    }
+}
+
+/* Write the changed subject states with state_add(). Errors: TALLY_E_NO_MEMORY. */
+static enum tally_err subject_cache_put(struct subject_cache *subject_cache,
+                                        struct ledger_state *state)
+{
+    for (const struct entry *entry = subject_cache->changed; entry != NULL;
+         entry = entry->next_changed) {
+        uint8_t value[SUBJECT_STATE_SIZE_MAX];
+        const enum tally_err err = state_add(
+            state, STORE_STATE, bytes_of(entry->key, entry->key_size),
+            bytes_of(value, subject_state_encode(&entry->state.subject_state, value)));
+
+        if (err != TALLY_OK) return err;
+    }
+    return TALLY_OK;
+}
+
+/* Call this after a flush. It invalidates pointers to subject states, and empties the cache if
+ * it has grown large. */
+static void subject_cache_flushed(struct subject_cache *subject_cache)
+{
+    for (struct entry *entry = subject_cache->changed; entry != NULL;
+         entry = entry->next_changed)
+        entry->changed = entry->told = false;
+    subject_cache->changed = subject_cache->told = NULL;
+    if (subject_cache->count <= KEPT_MAX) return;
+    memset(subject_cache->buckets, 0, sizeof subject_cache->buckets);
+    arena_reset(subject_cache->arena, 0);
+    subject_cache->count = 0;
+}
+
+/* ---- state ----------------------------------------------------------------------------- */
 
 enum {
     CACHE_SLOTS = 4096,    /* 2 MiB */

@@ -12,7 +12,9 @@
 #ifndef STORAGE_STATE_H
 #define STORAGE_STATE_H
 
+#include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 #include <tally/err.h>
 
 #include "base/arena.h"
@@ -79,5 +81,27 @@ void state_observe(struct ledger_state *state, state_observer *observe, void *co
 void state_report(const struct ledger_state *state, struct bytes key);
 /* Store all pending writes. Errors: as store_put; the state must then be closed. */
 TALLY_NODISCARD enum tally_err state_flush(struct ledger_state *state, struct tally_diag *diag);
+
+/* ---- recent ids ------------------------------------------------------------------------ */
+
+/* A filter that recognises most new event ids without reading the store.
+ *
+ * Ids start with their creation time, but an actor's clients can submit them out of order. The
+ * filter keeps three hash bits for each of the newest few thousand ids, and the largest prefix
+ * of all older ones. An id with a larger prefix and an unknown hash has never been used. An id
+ * from the far future makes the filter ineffective, but not incorrect. The functions are pure
+ * and not thread-safe. */
+
+enum { RECENT_IDS = 8192, RECENT_IDS_WORDS = RECENT_IDS / 2 }; /* 1 in 300 false positives */
+
+/* Initialise it with zeros, then set `older`. */
+struct recent_ids {
+    uint64_t older; /* the largest prefix of any id that is not in `halves` */
+    uint64_t count;
+    struct {
+        uint64_t largest;
+        uint64_t bits[RECENT_IDS_WORDS];
+    } halves[2]; /* of up to RECENT_IDS each, filled in turn */
+};
 
 #endif

@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "governance/state/subject.h"
-#include "ledger/answers/consistent.h"
+#include "ledger/answers/check.h"
 #include "support/check_main.h"
 #include "support/ledger/ledger_run.h"
 

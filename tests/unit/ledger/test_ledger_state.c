@@ -1,5 +1,4 @@
 /* An event id that was used is found, however long ago that was. */
-#include "ledger/storage/recent_ids.h"
 #include "ledger/storage/state.h"
 #include "support/check_main.h"
 

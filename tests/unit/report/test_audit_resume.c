@@ -14,7 +14,6 @@
 #include "formats/record/proof_extra.h"
 #include "log/audit/audit.h"
 #include "store/budget.h"
-#include "store/sqlite_checksums.h"
 #include "store/store_sqlite.h"
 #include "support/check_main.h"
 #include "support/command/cli_run.h"

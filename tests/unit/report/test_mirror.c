@@ -18,7 +18,7 @@
 #include "ledger/replay/saved.h"
 #include "log/mirror/mirror.h"
 #include "mirror_fixture.h"
-#include "store/sqlite_checksums.h"
+#include "store/store_sqlite.h"
 #include "support/check_main.h"
 #include "support/command/cli_run.h"
 #include "support/folder.h"

@@ -3,8 +3,8 @@
 
 #include "governance/eligibility/mismatch.h"
 #include "governance/rules/release/requests.h"
+#include "ledger/answers/approval_check.h"
 #include "ledger/answers/check.h"
-#include "ledger/answers/request_row.h"
 #include "server/api/read_schemas.h"
 #include "server/api/resources/resource.h"
 

@@ -1,7 +1,7 @@
-/* answer_copy - Copies an answer for a list of serving artifacts, so that the memory in which
+/* serving - Copies an answer for a list of serving artifacts, so that the memory in which
  * it was computed can be reused. Thread-safe if each thread has its own arena. */
-#ifndef LEDGER_ANSWERS_ANSWER_COPY_H
-#define LEDGER_ANSWERS_ANSWER_COPY_H
+#ifndef ANSWERS_SERVING_H
+#define ANSWERS_SERVING_H
 
 #include <tally/eligibility.h>
 
