@@ -1,13 +1,381 @@
 /* Turns events into actions. Each step applies the event's direct changes, runs the Raft step
  * and its effects, and then, always in this order, proposes, starts a write and starts an
  * apply. */
+#include "core/node.h"
+
+#include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/alloc.h"
 #include "base/assert.h"
 #include "core/node_internal.h"
 #include "crypto/hash.h"
 #include "formats/record/block.h"
+
+/* ---- actions --------------------------------------------------------------------------- */
+
+/* The action list: appending to it, and releasing the resources of actions. */
+
+struct node_action *node_action_add(struct node_actions *actions, enum node_action_type type)
+{
+    if (actions->count == actions->capacity) {
+        const size_t capacity = actions->capacity == 0 ? 32 : actions->capacity * 2;
+        struct node_action *items = realloc(actions->items, capacity * sizeof *items);
+
+        ALLOCATED(items != NULL);
+        actions->items = items;
+        actions->capacity = capacity;
+    }
+    actions->items[actions->count] = (struct node_action){.type = type};
+    return &actions->items[actions->count++];
+}
+
+void node_log(struct node_actions *actions, const char *name, uint64_t a, uint64_t b)
+{
+    struct node_action *action = node_action_add(actions, NODE_LOG);
+
+    action->log.name = name;
+    action->log.a = a;
+    action->log.b = b;
+}
+
+void node_message_release(struct node_message *message)
+{
+    if (message->kind == NODE_MESSAGE_FORWARD) {
+        buffer_release(message->payload);
+        message->payload = NULL;
+    }
+    if (message->kind != NODE_MESSAGE_RAFT || message->raft.type != RAFT_APPEND) return;
+    for (size_t i = 0; i < RAFT_BATCH_MAX; i++) {
+        buffer_release(message->blocks[i]);
+        message->blocks[i] = NULL;
+    }
+}
+
+void node_action_release(struct node_action *action)
+{
+    switch (action->type) {
+    case NODE_WRITE:
+        for (size_t i = 0; i < action->write.blocks_count; i++) {
+            buffer_release(action->write.blocks[i]);
+        }
+        free(action->write.blocks);
+        break;
+    case NODE_SEND:
+        if (action->send.message != NULL) node_message_release(action->send.message);
+        free(action->send.message);
+        break;
+    case NODE_VERIFY:
+        buffer_release(action->verify.block);
+        break;
+    case NODE_ANSWER_APPEND:
+        free(action->answer_append.events);
+        buffer_release(action->answer_append.checkpoint);
+        buffer_release(action->answer_append.response);
+        break;
+    case NODE_ANSWER_WAIT:
+        buffer_release(action->answer_wait.checkpoint);
+        break;
+    case NODE_MEMBERS:
+        free(action->members.list);
+        break;
+    case NODE_PUBLISH:
+        buffer_release(action->publish.checkpoint);
+        break;
+    case NODE_APPLY:
+    case NODE_SIGN:
+    case NODE_READ:
+    case NODE_LOG:
+        break;
+    case NODE_HALT:
+        free(action->halt.evidence);
+        break;
+    }
+    action->type = NODE_LOG; /* makes a second release harmless */
+}
+
+void node_actions_clear(struct node_actions *actions)
+{
+    for (size_t i = 0; i < actions->count; i++) node_action_release(&actions->items[i]);
+    actions->count = 0;
+}
+
+void node_actions_free(struct node_actions *actions)
+{
+    node_actions_clear(actions);
+    free(actions->items);
+    *actions = (struct node_actions){0};
+}
+
+/* ---- start ----------------------------------------------------------------------------- */
+
+/* Opens a node from its durable state, closes it, and reports its status. */
+
+/* Put the stored blocks in the cache, and fill `entries` with their metadata for Raft. */
+static enum tally_err take_start(struct node *node, const struct node_start *start,
+                                 struct raft_entry *entries, struct tally_diag *diag)
+{
+    struct tally_hash previous = {0};
+
+    for (size_t i = 0; i < start->blocks_count; i++) {
+        const struct store_block *stored = &start->blocks[i];
+        struct buffer *block = buffer_copy(stored->data);
+        struct block_header header;
+        enum tally_err err;
+
+        if (block == NULL) return TALLY_E_NO_MEMORY;
+        err = block_header_decode(stored->data, &header, diag);
+        if (err == TALLY_OK && (header.index != stored->index ||
+                                (i > 0 && !hash_equal(&header.previous, &previous)))) {
+            tally_diag_set(diag, "block %llu does not follow the block before it",
+                           (unsigned long long)stored->index);
+            err = TALLY_E_CORRUPT;
+        }
+        if (err == TALLY_OK && !node_slot_put(node, stored->index, block))
+            err = TALLY_E_MALFORMED;
+        buffer_release(block);
+        if (err != TALLY_OK) return err;
+        block_hash(&header, &previous);
+        entries[i] = (struct raft_entry){
+            .term = header.term, .size = (uint32_t)stored->data.size, .hash = previous};
+    }
+    return TALLY_OK;
+}
+
+/* Return true if there is another voter to ask in the rollback check. */
+static bool asks(const struct raft_members *members, uint32_t self)
+{
+    for (uint32_t i = 0; i < members->count; i++) {
+        if (members->voters[i] && members->ids[i] != self) return true;
+    }
+    return false;
+}
+
+static enum tally_err start_raft(struct node *node, const struct node_start *start,
+                                 struct tally_diag *diag)
+{
+    const struct publish_config *publish = node->config.publish;
+    const uint64_t last = start->blocks[0].index + start->blocks_count - 1;
+    uint64_t commit =
+        start->hard_state.commit > start->applied ? start->hard_state.commit : start->applied;
+    struct raft_config config = {.self = publish->self,
+                                 .election_ms = node->config.election_ms,
+                                 .heartbeat_ms = node->config.heartbeat_ms};
+    struct raft_start core = {.term = start->hard_state.term,
+                              .vote = start->hard_state.vote,
+                              .first = start->blocks[0].index,
+                              .entries_count = start->blocks_count,
+                              .lost = start->lost,
+                              .now_ms = node->now_ms,
+                              .random = node->random};
+    struct raft_entry *entries = calloc(start->blocks_count, sizeof *entries);
+    struct raft_config_at configs[RAFT_CONFIGS_MAX];
+    enum tally_err err;
+
+    if (entries == NULL) return TALLY_E_NO_MEMORY;
+    if (commit > last) commit = last; /* committed, but not yet on this disk at shutdown */
+    core.configs = configs;
+    err = node_members_start(node, start, commit, configs, &core.configs_count, diag);
+    core.ask_peers =
+        err == TALLY_OK && asks(&configs[core.configs_count - 1].members, publish->self);
+    node->asking = core.ask_peers;
+    if (err == TALLY_OK) err = take_start(node, start, entries, diag);
+    core.commit = commit;
+    core.entries = entries;
+    if (err == TALLY_OK) err = raft_open(&config, &core, &node->raft);
+    free(entries);
+    if (err == TALLY_E_INVALID) tally_diag_set(diag, "the log has too many uncommitted blocks");
+    node->durable = last;
+    node->checked = node->unchecked_to = commit;
+    return err;
+}
+
+enum tally_err node_open(const struct node_setup *setup, const struct node_start *start,
+                         uint64_t now_ms, uint64_t random, struct node **ret_node,
+                         struct tally_diag *diag)
+{
+    struct node *node = calloc(1, sizeof *node);
+    enum tally_err err = TALLY_E_NO_MEMORY;
+
+    ASSERT(start->blocks_count > 0 && setup->publish->keys != NULL);
+    if (node == NULL) return err;
+    node->config = *setup;
+    node->now_ms = now_ms;
+    node->random = random;
+    node->write.next = 1;
+    node->read.sent = node->read.answered = node->forward.id = random / 2;
+    node->applied = node->apply_to = start->applied;
+    node->size = start->size;
+    node->boundary = start->boundary;
+    node->signed_before = start->signed_size;
+    node->slots = calloc(RAFT_RING, sizeof *node->slots);
+    node->effects = calloc(1, sizeof *node->effects);
+    if (node->slots == NULL || node->effects == NULL) goto out;
+    err = start_raft(node, start, diag);
+    if (err == TALLY_OK) err = publish_open(setup->publish, &node->publish, diag);
+    if (err != TALLY_OK) goto out;
+    publish_restore(node->publish, start->checkpoint);
+    if (start->boundary.size > 0 &&
+        publish_boundary(node->publish, start->boundary.size, &start->boundary.root) ==
+            PUBLISH_DIVERGENT) {
+        tally_diag_set(diag,
+                       "the root of the stored checkpoint does not match the stored records");
+        err = TALLY_E_CORRUPT;
+        goto out;
+    }
+    *ret_node = node;
+    return TALLY_OK;
+
+out:
+    node_close(node);
+    return err;
+}
+
+void node_close(struct node *node)
+{
+    if (node == NULL) return;
+    node_client_close(node);
+    for (size_t i = 0; i < node->held_count; i++) {
+        node_message_release(node->held[i].message);
+        free(node->held[i].message);
+    }
+    free(node->held);
+    for (size_t i = 0; node->slots != NULL && i < RAFT_RING; i++) {
+        buffer_release(node->slots[i].block);
+    }
+    free(node->slots);
+    free(node->effects);
+    node_members_close(node);
+    publish_close(node->publish);
+    raft_close(node->raft);
+    free(node);
+}
+
+void node_status(const struct node *node, uint64_t now_ms, struct node_status *ret_status)
+{
+    const struct raft_members *members = raft_members(node->raft);
+
+    *ret_status = (struct node_status){
+        .role = raft_role(node->raft),
+        .term = raft_term(node->raft),
+        .leader = raft_leader(node->raft),
+        .last = raft_last_index(node->raft),
+        .commit = raft_commit(node->raft),
+        .applied = node->applied,
+        .size = node->size,
+        .published = publish_size(node->publish),
+        .lost = raft_lost(node->raft).index,
+        .trouble = node_trouble(node),
+        .leader_size = publish_signed_by(node->publish, raft_leader(node->raft)),
+        .clock_off_ms = node->clock_off_ms,
+        .successor = raft_successor(node->raft),
+        .forwarded_appends = node->forward.total,
+        .follower_reads = node->read.total,
+        .members_count = members->count,
+    };
+    memcpy(ret_status->refused, node->refused, sizeof node->refused);
+    for (uint32_t i = 0; i < members->count; i++) {
+        const struct publish_member *member = node_member(node, members->ids[i]);
+        uint64_t heard_ms = 0;
+
+        ret_status->members[i].id = members->ids[i];
+        ret_status->members[i].voter = members->voters[i];
+        if (member != NULL) {
+            strcpy(ret_status->members[i].name, member->name);
+            strcpy(ret_status->members[i].site, member->site);
+        }
+        raft_peer(node->raft, members->ids[i], &ret_status->members[i].match, &heard_ms);
+        ret_status->members[i].heard_ms_ago =
+            heard_ms == 0 ? UINT64_MAX : now_ms - node->paused_ms - heard_ms;
+    }
+}
+
+const struct raft *node_raft(const struct node *node)
+{
+    return node->raft;
+}
+
+/* ---- halt ------------------------------------------------------------------------------ */
+
+/* Halts the node when signed statements contradict each other, and formats them as evidence. */
+
+enum { HEADER_HEX = 2 * BLOCK_HEADER_SIZE + 1, EVIDENCE_SIZE = 3 * HEADER_HEX + 512 };
+
+static void halt(struct node *node, const char *why, char *evidence)
+{
+    struct node_action *action = node_action_add(node->out, NODE_HALT);
+
+    node->halted = true;
+    action->halt.why = why;
+    action->halt.evidence = evidence;
+}
+
+/* Format the evidence. The header is signed and includes the body's hash, so it is enough to
+ * prove which leader produced the block. */
+static char *blocks_text(struct node *node, const struct block_header *header,
+                         struct bytes other, uint32_t from)
+{
+    const struct slot *slot = node_slot(node, header->index);
+    char ours[HEADER_HEX] = "in the database", hash[65] = "", theirs[HEADER_HEX];
+    char *text = malloc(EVIDENCE_SIZE);
+
+    ALLOCATED(text != NULL);
+    if (slot != NULL) bytes_hex(slot->hash.bytes, sizeof slot->hash.bytes, hash);
+    if (slot != NULL && slot->block != NULL) {
+        bytes_hex(slot->block->data, BLOCK_HEADER_SIZE, ours);
+    }
+    bytes_hex(other.data, BLOCK_HEADER_SIZE, theirs);
+    (void)snprintf(text, EVIDENCE_SIZE,
+                   "block=%" PRIu64 " term=%" PRIu64 " leader=%" PRIu32 " sent_by=%" PRIu32
+                   "\nour_hash=%s\nour_header=%s\nother_header=%s\n",
+                   header->index, header->term, header->leader, from, hash, ours, theirs);
+    return text;
+}
+
+/* If the leader named in the received block signed it, two conflicting blocks were signed.
+ * Otherwise the message proves nothing and is ignored. */
+void node_halt_blocks(struct node *node, uint64_t index)
+{
+    const struct node_message *message = node->incoming;
+    const struct publish_member *leader;
+    struct block_header header;
+    struct bytes block;
+
+    if (node->halted || message == NULL || index <= message->raft.prev_index ||
+        index > message->raft.prev_index + message->raft.entries_count) {
+        return;
+    }
+    block = buffer_bytes(message->blocks[index - message->raft.prev_index - 1]);
+    if (block_header_decode(block, &header, NULL) != TALLY_OK) return;
+    leader = node_member(node, header.leader);
+    if (leader == NULL || block_verify(block, &header, leader->peer_key, NULL) != TALLY_OK) {
+        node_log(node->out, "evidence_unsigned", index, message->raft.from);
+        return;
+    }
+    halt(node, "two different blocks were signed for the same log index",
+         blocks_text(node, &header, block, message->raft.from));
+}
+
+void node_halt_roots(struct node *node)
+{
+    const struct publish_cosignature *other = publish_divergent(node->publish);
+    char root[65], bytes[2 * sizeof other->bytes + 1];
+    char *text;
+
+    if (node->halted) return;
+    text = malloc(EVIDENCE_SIZE);
+    ALLOCATED(text != NULL);
+    bytes_hex(other->root.bytes, sizeof other->root.bytes, root);
+    bytes_hex(other->bytes, sizeof other->bytes, bytes);
+    (void)snprintf(text, EVIDENCE_SIZE,
+                   "size=%" PRIu64 " member=%" PRIu32 "\nother_root=%s\nother_cosignature=%s\n",
+                   other->size, other->member, root, bytes);
+    halt(node, "another member cosigned a different Merkle root for the same tree size", text);
+}
+
+/* ---- node ------------------------------------------------------------------------------ */
 
 enum {
     BACKLOG_BLOCKS_MAX = 512,    /* blocks not yet written or verified */

@@ -283,8 +283,6 @@ void node_backlog_announce(struct node *node, uint64_t index);
 uint64_t node_backlog_commit(struct node *node, uint64_t commit);
 /* A linearizable read has begun. For a while, reads take priority over large batches. */
 void node_backlog_note_read(struct node *node);
-bool node_backlog_wants_boundary(const struct node *node); /* for the next block */
-bool node_backlog_full(struct node *node);                 /* appends must stay in the queue */
 
 /* node_publish.c */
 void node_published(struct node *node, enum publish_result result);
@@ -332,31 +330,17 @@ void node_forward_settle(struct node *node);
 void node_forward_abandon(struct node *node, uint32_t member);
 
 /* node_read.c */
-/* Make a new wait of a follower depend on the leader. Call node_read_ask() once it is
- * stored. */
-void node_read_follow(const struct node *node, struct waiting *waiting);
-void node_read_ask(struct node *node);
 void node_read_on_reply(struct node *node, uint32_t from, const struct peer_forward *reply);
-void node_read_reply(struct node *node, const struct waiting *waiting); /* to its `member` */
 void node_read_tick(struct node *node);
 
 /* node_wait.c */
 void node_client_wait(struct node *node, const struct node_event *event);
 /* Allow reads of this and earlier rounds to be served once their read index is applied. */
 void node_client_released(struct node *node, uint64_t round);
-void node_wait_settle(struct node *node); /* answer the waits whose condition is met */
-void node_wait_expire(struct node *node);
-void node_wait_stepped_down(struct node *node);
-void node_wait_abandon(struct node *node);
 /* On a leader, start a read for a follower's request. */
 void node_wait_read_for(struct node *node, uint32_t member, uint64_t id);
-/* Remove waits[at], whose position the last wait takes, and answer it with E_NOT_LEADER. */
-void node_wait_redirect(struct node *node, size_t at, const char *why);
 
-/* node_client.c */
-enum tally_err node_client_not_leading(const struct node *node);
 /* Return the cause of an E_BUSY or E_NOT_LEADER, or NULL for other codes. Static. */
-const char *node_client_why(const struct node *node, enum tally_err code);
 bool node_client_late(const struct node *node, uint64_t deadline_ms);
 void node_client_append(struct node *node, const struct node_event *event);
 /* Answer the requests that wait for these results. */

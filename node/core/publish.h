@@ -109,10 +109,6 @@ struct trust;
 uint32_t publish_proof_rank(const struct trust *former, struct bytes checkpoint);
 const struct publish_member *publish_member(const struct publish_config *config, uint32_t id);
 
-/* Format the checkpoint text that members sign, in `text_buffer` (CHECKPOINT_TEXT_MAX
- * bytes). */
-struct bytes publish_text(const struct publish_config *config, uint64_t size,
-                          const struct tally_hash *root, uint8_t *text_buffer);
 /* Cosign (size, root) as of `time_ms`, by our clock. Pure. */
 void publish_cosign(const struct publish_config *config, uint64_t size,
                     const struct tally_hash *root, uint64_t time_ms,

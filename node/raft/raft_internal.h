@@ -104,7 +104,6 @@ void raft_note(struct raft *raft, enum raft_note_code code, uint64_t a, uint64_t
 struct raft_message *raft_message_add(struct raft *raft, enum raft_message_type type,
                                       uint32_t to);
 void raft_hard_state_changed(struct raft *raft);
-void raft_adopt_term(struct raft *raft, uint64_t term, uint32_t from);
 void raft_step_down(struct raft *raft, uint64_t reason);
 void raft_campaign_later(struct raft *raft);
 
@@ -138,10 +137,8 @@ uint64_t raft_own_match(const struct raft *raft); /* durable and verified up to 
 
 /* raft_election.c */
 void raft_campaign(struct raft *raft);
-void raft_campaign_handover(struct raft *raft); /* without a pre-vote: the leader asks */
 /* Return true for a sole voter that waits for its own vote to become durable. */
 bool raft_has_won(const struct raft *raft);
-bool raft_may_campaign(const struct raft *raft);
 void raft_on_prevote(struct raft *raft, const struct raft_message *m);
 void raft_on_vote(struct raft *raft, const struct raft_message *m);
 void raft_on_vote_reply(struct raft *raft, const struct raft_message *m);

@@ -45,10 +45,10 @@
 #include "ledger/ledger.h"
 #include "net/client_net.h"
 #include "net/peer_net.h"
-#include "net/readers_in_use.h"
+#include "net/readers.h"
 #include "run/fair_queue.h"
 #include "run/jobs/jobs.h"
-#include "run/monitor/log_limit.h"
+#include "run/monitor/log.h"
 #include "run/monitor/monitor.h"
 #include "run/run.h"
 #include "run/schedule.h"
@@ -262,7 +262,6 @@ _Noreturn void run_fatal(const struct run *run, const char *event, enum tally_er
 void run_again(const struct run *run);
 /* Sleep for `ms` on any thread. Returns false if the node is stopping. */
 bool run_rest(struct run *run, uint64_t ms);
-void run_rest_end(struct run *run); /* end all current and future sleeps */
 /* Return true if the ledger records this node's TLS key or, if the node is not a member yet,
  * any member's. Ledgers of feature level 3 do. */
 bool run_names_keys(const struct run *run);
@@ -426,12 +425,6 @@ void run_count_events(struct run *run, const struct ledger_block_result *result)
 
 /* run_loop.c, run_threads.c: pthread functions; the context is the run. */
 void *run_loop_main(void *context);
-void *run_writer_main(void *context);
-void *run_apply_main(void *context);
-void *run_worker_main(void *context);
-void *run_request_worker_main(void *context);
-void *run_query_worker_main(void *context);
-void *run_reader_main(void *context);
 /* run_loop.c: callbacks for node/net. */
 void run_on_peer_message(void *context, uint32_t from, enum peer_channel channel,
                          struct bytes message);
@@ -440,12 +433,8 @@ void run_on_peer_silent(void *context, uint32_t peer);
 void run_on_tls_reason(void *context, const char *reason);
 void run_on_wake(void *context);
 
-/* perform.c: start the actions from node_step(), and empty run->actions. */
-void run_perform(struct run *run);
 /* Perform a worker's action and release it. Thread-safe. */
 void run_action(struct run *run, struct node_action *action);
-/* perform.c: handle an encoded message from a member. Event loop only. */
-void run_peer_message(struct run *run, uint32_t from, struct bytes bytes);
 
 /* Log the configured names that the ledger lacks (unknown_names.c). Call it at startup. */
 void run_report_unknown_names(struct run *run);

@@ -5,12 +5,252 @@
  * free. The loop's own thread handles ticks, client events and longer backlogs. A thread checks
  * the inbox after it releases the role, so that no event is left unhandled. */
 #include <stdlib.h>
+#include <string.h>
 
+#include "base/alloc.h"
 #include "base/assert.h"
 #include "base/os/clock.h"
+#include "net/peer_codec.h"
 #include "run/run_internal.h"
 #include "run/serve/access.h"
 #include "run/serve/holder.h"
+
+/* ---- perform --------------------------------------------------------------------------- */
+
+/* Dispatches the actions of one step from the event loop. Nothing here blocks. */
+
+_Static_assert((int)PEER_COSIGNATURE_BYTES == (int)PUBLISH_COSIGNATURE_BYTES, "one form");
+
+enum { LIGHT_MAX = 2, LIGHT_BLOCK_SIZE = 4096 };
+
+void run_send(struct run *run, uint32_t to, const struct node_message *from)
+{
+    struct peer_message message = {0};
+    struct buffer *bytes = NULL;
+
+    if (from->kind == NODE_MESSAGE_MEMORY) {
+        message.kind = PEER_MESSAGE_MEMORY;
+        message.memory = from->memory;
+    } else if (from->kind == NODE_MESSAGE_FORWARD) {
+        message.kind = PEER_MESSAGE_FORWARD;
+        message.forward = from->forward;
+        if (from->payload != NULL) message.payload = buffer_bytes(from->payload);
+    } else if (from->kind == NODE_MESSAGE_RAFT) {
+        message.kind = PEER_MESSAGE_RAFT;
+        message.raft = from->raft;
+        if (from->raft.type == RAFT_APPEND) {
+            for (uint32_t i = 0; i < from->raft.entries_count; i++) {
+                message.blocks[i] = buffer_bytes(from->blocks[i]);
+            }
+        }
+    } else {
+        message.kind = PEER_MESSAGE_COSIGNATURE;
+        message.cosignature.member = from->cosignature.member;
+        message.cosignature.size = from->cosignature.size;
+        message.cosignature.root = from->cosignature.root;
+        memcpy(message.cosignature.bytes, from->cosignature.bytes, PEER_COSIGNATURE_BYTES);
+    }
+    if (peer_message_encode(&message, &bytes, NULL) != TALLY_OK) return;
+    (void)peer_net_send(run->peers, to, peer_message_channel(&message), buffer_bytes(bytes));
+    buffer_release(bytes);
+}
+
+/* Move an action to a queue of actions. */
+static void hand_over(struct queue *queue, struct node_action *action)
+{
+    struct node_action *copy = malloc(sizeof *copy);
+
+    ALLOCATED(copy != NULL);
+    *copy = *action;
+    action->type = NODE_LOG; /* the copy owns its resources */
+    if (!queue_push(queue, copy)) {
+        /* The queue is closed: the node is stopping and does not need the result. */
+        node_action_release(copy);
+        free(copy);
+    }
+}
+
+static void hand_to_workers(struct run *run, struct node_action *action)
+{
+    struct work *work = run_work_new(WORK_ACTION);
+
+    work->action = *action;
+    action->type = NODE_LOG;
+    run_work(run, work);
+}
+
+/* The level of an event; see docs/reference/log-events.md. */
+static enum run_log_level level_of(const char *name)
+{
+    static const char *const marked[] = {
+        "block_refused",       "term_absurd",      "second_leader",  "two_blocks_one_place",
+        "blocks_malformed",    "blocks_unchained", "root_divergent", "void_recorded",
+        "peer_remembers_more", "log_lost",         "clock_wrong",    "disk_slow",
+        "peer_clock_wrong",    "blocks_in_future", "rate_limited",   "denials_limited"};
+
+    for (size_t i = 0; i < sizeof marked / sizeof marked[0]; i++)
+        if (strcmp(name, marked[i]) == 0) return RUN_LOG_WARNING;
+    return RUN_LOG_INFO;
+}
+
+static void log_line(struct run *run, const struct node_action *action)
+{
+    const enum run_log_level level = level_of(action->log.name);
+    const unsigned long long a = action->log.a, b = action->log.b;
+    uint64_t left_out = 0;
+
+    /* A refused client retries several times a second. */
+    if (action->log.actor[0] != '\0' &&
+        log_limit_repeats(&run->log_limit, action->log.name, action->log.actor,
+                          clock_monotonic_ms()))
+        return;
+    if (!log_limit_pass(&run->log_limit, action->log.name, clock_monotonic_ms(), &left_out)) {
+        return;
+    }
+    if (left_out > 0) {
+        run_log(run, level, action->log.name, "left_out=%llu", (unsigned long long)left_out);
+    }
+    if (action->log.actor[0] != '\0')
+        run_log(run, level, action->log.name, "actor=%s", action->log.actor);
+    else if (strcmp(action->log.name, "log_lost") == 0)
+        run_log(run, level, action->log.name, "a=%llu b=%llu why=\"%s\"", a, b,
+                serve_trouble(TALLY_TROUBLE_LOG_LOST));
+    else
+        run_log(run, level, action->log.name, "a=%llu b=%llu", a, b);
+}
+
+static void perform(struct run *run, struct node_action *action)
+{
+    switch (action->type) {
+    case NODE_WRITE:
+    case NODE_SIGN:
+        hand_over(run->writes, action);
+        return;
+    case NODE_APPLY:
+    case NODE_PUBLISH:
+        hand_over(run->applies, action);
+        return;
+    case NODE_MEMBERS:
+        run_members(run, action);
+        return;
+    case NODE_SEND:
+        run_send(run, action->send.to, action->send.message);
+        return;
+    case NODE_VERIFY:
+    case NODE_READ:
+    case NODE_ANSWER_APPEND:
+    case NODE_ANSWER_WAIT:
+        hand_to_workers(run, action);
+        return;
+    case NODE_LOG:
+        log_line(run, action);
+        return;
+    case NODE_HALT: {
+        struct tally_diag diag = {{0}};
+        const enum tally_err err =
+            run_halt_keep(run->config->data, action->halt.why, action->halt.evidence, &diag);
+
+        if (err != TALLY_OK) { /* the node exits regardless */
+            run_log(run, RUN_LOG_ERROR, "halt_not_kept", "error=%s why=\"%s\" evidence=\"%s\"",
+                    tally_err_name(err), diag.text, action->halt.evidence);
+        }
+        tally_diag_set(&diag, "%s; see docs/operations/troubleshooting.md", action->halt.why);
+        run_fatal(run, "halted", TALLY_E_SPLIT_VIEW, &diag);
+    }
+    }
+}
+
+/* Return true if performing the action is faster than waking a worker. */
+static bool is_light(const struct node_action *action)
+{
+    if (action->type == NODE_VERIFY) return action->verify.block->size <= LIGHT_BLOCK_SIZE;
+    return action->type == NODE_ANSWER_APPEND && action->answer_append.checkpoint == NULL;
+}
+
+/* perform.c: start the actions from node_step(), and empty run->actions. */
+static void run_perform(struct run *run)
+{
+    struct node_action light[LIGHT_MAX];
+    size_t light_count = 0;
+
+    for (size_t i = 0; i < run->actions.count; i++) {
+        struct node_action *action = &run->actions.items[i];
+
+        if (light_count < LIGHT_MAX && is_light(action)) {
+            light[light_count++] = *action;
+            continue;
+        }
+        perform(run, action);
+        node_action_release(action);
+    }
+    run->actions.count = 0;
+    /* Perform these last, so that other threads have already started on the rest. */
+    for (size_t i = 0; i < light_count; i++) run_action(run, &light[i]);
+}
+
+/* perform.c: handle an encoded message from a member. Event loop only. */
+static void run_peer_message(struct run *run, uint32_t from, struct bytes bytes)
+{
+    struct node_event event = {.type = NODE_MESSAGE};
+    struct node_message *message = NULL;
+    struct peer_message decoded;
+    struct arena *arena = NULL;
+
+    if (arena_open(0, &arena) != TALLY_OK) return;
+    message = arena_zalloc(arena, 1, sizeof *message);
+    if (message == NULL || peer_message_decode(bytes, from, run->publish.self, arena, &decoded,
+                                               NULL) != TALLY_OK) {
+        goto out;
+    }
+    switch (decoded.kind) {
+    case PEER_MESSAGE_RAFT:
+        message->kind = NODE_MESSAGE_RAFT;
+        message->raft = decoded.raft;
+        if (decoded.raft.type != RAFT_APPEND) break;
+        for (uint32_t i = 0; i < decoded.raft.entries_count; i++) {
+            message->blocks[i] = buffer_copy(decoded.blocks[i]);
+            ALLOCATED(message->blocks[i] != NULL);
+        }
+        break;
+    case PEER_MESSAGE_COSIGNATURE:
+        message->kind = NODE_MESSAGE_COSIGNATURE;
+        message->cosignature.member = decoded.cosignature.member;
+        message->cosignature.size = decoded.cosignature.size;
+        message->cosignature.root = decoded.cosignature.root;
+        memcpy(message->cosignature.bytes, decoded.cosignature.bytes, PEER_COSIGNATURE_BYTES);
+        break;
+    case PEER_MESSAGE_MEMORY:
+        message->kind = NODE_MESSAGE_MEMORY;
+        message->memory = decoded.memory;
+        break;
+    case PEER_MESSAGE_FORWARD:
+        if (decoded.forward.kind == PEER_FORWARD_REQUEST) {
+            serve_forwarded(run, from, decoded.forward.id, decoded.payload);
+            goto out;
+        }
+        message->kind = NODE_MESSAGE_FORWARD;
+        message->forward = decoded.forward;
+        if (decoded.payload.size > 0) message->payload = buffer_copy(decoded.payload);
+        break;
+    case PEER_MESSAGE_INTRODUCTION:
+        run_introduced(run, from, &decoded.introduction);
+        goto out;
+    case PEER_MESSAGE_BLOCK:
+        run_on_block(run, from, &decoded.block);
+        goto out;
+    case PEER_MESSAGE_LOG_KEY:
+        run_on_log_key(run, from, &decoded.log_key);
+        goto out;
+    }
+    event.message.from = from;
+    event.message.message = message;
+    run_step(run, &event);
+    node_message_release(message);
+out:
+    arena_close(arena);
+}
+
+/* ---- run loop -------------------------------------------------------------------------- */
 
 enum {
     TICK_MS = 10,

@@ -14,7 +14,7 @@
 
 #include "base/os/file.h"
 #include "store/store.h"
-#include "store/store_rocksdb_internal.h"
+#include "store/store_rocksdb.h"
 #include "support/check_main.h"
 #include "support/folder.h"
 #include "support/store_texts.h"

@@ -16,7 +16,6 @@
 #include "formats/receipt/config_proof.h"
 #include "formats/receipt/trust_file.h"
 #include "run/data/recovered.h"
-#include "run/peers/client.h"
 #include "run/peers/config_proofs.h"
 #include "run/run_internal.h"
 

@@ -1,4 +1,6 @@
 /* Serves client requests on the worker threads. */
+#include "run/serve/serve.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -8,6 +10,118 @@
 #include "base/os/clock.h"
 #include "run/run_internal.h"
 #include "run/serve/access.h"
+#include "run/serve/holder.h"
+
+/* ---- forward --------------------------------------------------------------------------- */
+
+/* The two ends of a forwarded request: the leader serves it like a client's, and the follower
+ * turns the leader's response into its own. node/core/node_forward.c tracks it in between. */
+
+/* Return the leader's client URL, which may be stored in `buffer`, or NULL if it is unknown. */
+static const char *serve_leader_url(struct run *run, uint32_t leader,
+                                    char buffer[LIMIT_URL_SIZE + 1])
+{
+    if (leader == run->publish.self) return run->config->advertise;
+    return run_client_url(run, leader, buffer) ? buffer : NULL;
+}
+
+/* ---- on the leader ---- */
+
+struct origin {
+    struct run *run;
+    uint32_t member;
+    uint64_t id;
+};
+
+/* Runs on any thread. An empty response means that the node is stopping, and the queues may be
+ * gone. */
+static void relay(void *context, struct bytes response)
+{
+    struct origin *origin = context;
+    struct buffer *copy = response.size == 0 ? NULL : buffer_copy(response);
+
+    if (copy != NULL) {
+        struct inbox *inbox = run_inbox_new(NODE_RELAY);
+
+        inbox->batch = copy;
+        inbox->event.relay.to = origin->member;
+        inbox->event.relay.id = origin->id;
+        inbox->event.relay.response = copy;
+        run_post(origin->run, inbox);
+    }
+    free(origin);
+}
+
+/* A request that cannot be served is dropped, like a lost message. */
+void serve_forwarded(struct run *run, uint32_t from, uint64_t id, struct bytes request)
+{
+    struct origin *origin = malloc(sizeof *origin);
+
+    if (origin == NULL) return;
+    *origin = (struct origin){.run = run, .member = from, .id = id};
+    if (!client_net_inject(run->clients, request, relay, origin)) free(origin);
+}
+
+/* ---- on the follower ---- */
+
+struct bytes serve_forward_payload(const struct served_request *request)
+{
+    if (client_request_injected(request->client)) return (struct bytes){0};
+    return client_request_bytes(request->client);
+}
+
+/* Fill `request->known` from the leader's outcomes. Returns false if they cannot be used. */
+static bool take_outcomes(struct served_request *request, const struct rpc_response *response,
+                          uint64_t *ret_index_max)
+{
+    if (response->kind != RPC_APPEND ||
+        response->append.outcomes_count != request->events_count)
+        return false;
+    request->known =
+        arena_zalloc(request->arena, request->events_count, sizeof *request->known);
+    if (request->known == NULL) return false;
+    for (uint32_t i = 0; i < request->events_count; i++) {
+        const struct tally_outcome *from = &response->append.outcomes[i];
+        struct node_answer_event *to = &request->known[i];
+        const size_t rules_max = sizeof to->failed_rules / sizeof to->failed_rules[0];
+
+        *to = (struct node_answer_event){.index = from->index,
+                                         .time_ms = from->time_ms,
+                                         .allowed = from->allowed,
+                                         .repeated_request = from->repeated,
+                                         .policy_version = from->policy_version};
+        for (size_t k = 0; k < from->failed_rules_count && k < rules_max; k++)
+            to->failed_rules[to->failed_rules_count++] = from->failed_rules[k];
+        if (from->index > *ret_index_max) *ret_index_max = from->index;
+    }
+    return true;
+}
+
+static void serve_append_known(struct run *run, struct served_request *request,
+                               uint64_t index_max);
+
+/* Answer a forwarded append from the leader's response. */
+static void serve_forward_answer(struct run *run, struct served_request *request,
+                                 uint32_t leader, struct bytes bytes)
+{
+    static const struct rpc_response unusable = {
+        .code = TALLY_E_TIMEOUT,
+        .message = "cannot decode the leader's response; send the identical request again"};
+    struct rpc_response response;
+    uint64_t index_max = 0;
+    const enum tally_err err = rpc_response_decode(bytes, request->arena, &response, NULL);
+
+    if (err == TALLY_OK && response.code != TALLY_OK) {
+        serve_answer(request, &response);
+    } else if (err == TALLY_OK && take_outcomes(request, &response, &index_max)) {
+        request->leader = leader;
+        serve_append_known(run, request, index_max);
+    } else {
+        serve_answer(request, &unusable);
+    }
+}
+
+/* ---- serve ----------------------------------------------------------------------------- */
 
 /* The limit on record bytes in one answer to `log`; the client requests further pages. It is
  * below the response limit because an answer stays in memory until the client reads it. */
@@ -128,7 +242,9 @@ static void answer_append(struct run *run, struct served_request *request,
     serve_answer_proofs(run, request, checkpoint, &response);
 }
 
-void serve_append_known(struct run *run, struct served_request *request, uint64_t index_max)
+/* Answer an append from `request->known`, whose highest record is `index_max`. */
+static void serve_append_known(struct run *run, struct served_request *request,
+                               uint64_t index_max)
 {
     if (request->rpc.append.ack == TALLY_ACK_COMMITTED)
         answer_append(run, request, request->known, request->events_count, (struct bytes){0});
@@ -419,6 +535,10 @@ static void serve_subject(struct run *run, struct served_request *request)
         serve_answer(request, &response);
 }
 
+static void serve_ask(struct run *run, struct served_request *request);
+
+static void serve_eligibility(struct run *run, struct served_request *request);
+
 /* ---- arrival ---- */
 
 static void dispatch(struct run *run, struct served_request *request)
@@ -496,4 +616,111 @@ void serve_request(struct run *run, struct client_request *client)
         serve_wait(run, request, NODE_WAIT_READ, 0, 0, READ_MS);
     else
         dispatch(run, request);
+}
+
+/* ---- ask ------------------------------------------------------------------------------- */
+
+/* Serves dry runs of events. A dry run reveals nothing that a client could not compute from the
+ * records, and costs one decision, without a block, disk write or signature. The search for its
+ * effects has a time limit. */
+
+enum { EFFECTS_MS = 2000 };
+
+static bool expired(void *deadline_ms)
+{
+    return clock_monotonic_ms() >= *(const uint64_t *)deadline_ms;
+}
+
+/* Returns NULL if the search fails, because the decision is still useful. */
+static const struct tally_effects *find_effects(struct run *run, struct served_request *request,
+                                                struct tally_diag *diag)
+{
+    uint64_t deadline_ms = clock_monotonic_ms() + EFFECTS_MS;
+    const struct ledger_effects_options options = {.answer_reads =
+                                                       ledger_answer_reads(run->ledger),
+                                                   .expired = expired,
+                                                   .context = &deadline_ms};
+    struct tally_effects *effects = arena_alloc(request->arena, sizeof *effects);
+
+    if (effects == NULL) return NULL;
+    const enum tally_err err = ledger_effects(run->store, request->rpc.event, clock_wall_ms(),
+                                              &options, request->arena, effects, diag);
+
+    if (err == TALLY_E_CORRUPT) run_met_damage(run, diag);
+    return err == TALLY_OK ? effects : NULL;
+}
+
+/* serve/ask.c, serve/eligibility.c */
+static void serve_ask(struct run *run, struct served_request *request)
+{
+    struct rpc_response response = {.kind = request->rpc.kind};
+    struct ledger_event_result result = {0};
+    struct tally_diag diag = {{0}};
+    const enum tally_err err = ledger_ask(run->store, request->rpc.event, clock_wall_ms(),
+                                          request->arena, &result, &response.ask.slip, &diag);
+
+    if (err != TALLY_OK) {
+        serve_error(run, request, err, &diag);
+        return;
+    }
+    if (response.kind == RPC_EFFECTS) response.ask.effects = find_effects(run, request, &diag);
+    response.ask.outcome = (struct tally_outcome){
+        .index = result.index,
+        .time_ms = result.time_ms,
+        .allowed = result.allowed,
+        .repeated = result.outcome == LEDGER_REPEATED,
+        .failed_rules = result.failed_rules,
+        .failed_rules_count = result.failed_rules_count,
+        .policy_version = result.policy_version,
+    };
+    response.ask.why = result.why;
+    response.ask.remarks = result.remarks;
+    response.ask.remarks_count = result.remarks_count;
+    serve_answer(request, &response);
+}
+
+/* ---- eligibility ----------------------------------------------------------------------- */
+
+/* Serves eligibility, serving and approval queries from the applied state and the node's
+ * clock. */
+
+static enum tally_err answer(struct store *store, const struct served_request *request,
+                             struct rpc_response *response, struct tally_diag *diag)
+{
+    const struct rpc_request *rpc = &request->rpc;
+    struct arena *arena = request->arena;
+    const uint64_t now_ms = clock_wall_ms();
+
+    switch (rpc->kind) {
+    case RPC_CHECK:
+        return ledger_check(store, arena, &rpc->question, now_ms, &response->answer, diag);
+    case RPC_SERVING:
+        return ledger_serving(store, arena, &rpc->serving, now_ms, &response->serving, diag);
+    case RPC_LIVE:
+        return ledger_live(store, arena, &rpc->live, now_ms, &response->live, diag);
+    default:
+        return ledger_approvals(store, arena, &rpc->approvals, now_ms, &response->approvals,
+                                diag);
+    }
+}
+
+static void serve_eligibility(struct run *run, struct served_request *request)
+{
+    struct rpc_response response = {.kind = request->rpc.kind};
+    struct tally_diag diag = {{0}};
+    enum tally_err err;
+
+    if (response.kind == RPC_CHECK && request->rpc.question.check.proof) {
+        serve_prove_status_proof(run, request);
+        return;
+    }
+    if (request->rpc.hold_ms > 0) {
+        holder_serve(run->holder, request);
+        return;
+    }
+    err = answer(run->store, request, &response, &diag);
+    if (err != TALLY_OK)
+        serve_error(run, request, err, &diag);
+    else
+        serve_answer(request, &response);
 }

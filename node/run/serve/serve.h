@@ -15,18 +15,10 @@ void serve_request(struct run *run, struct client_request *client);
 void serve_status(struct run *run, struct served_request *request);
 /* peers/follow.c */
 void serve_configs(struct run *run, struct served_request *request);
-/* serve/ask.c, serve/eligibility.c */
-void serve_ask(struct run *run, struct served_request *request);
-void serve_eligibility(struct run *run, struct served_request *request);
 /* serve/forward.c: on the event loop, serve a request that member `from` forwarded. */
 void serve_forwarded(struct run *run, uint32_t from, uint64_t id, struct bytes request);
 /* Return the bytes to forward for a request. They are empty if it was forwarded already. */
 struct bytes serve_forward_payload(const struct served_request *request);
-/* Answer a forwarded append from the leader's response. */
-void serve_forward_answer(struct run *run, struct served_request *request, uint32_t leader,
-                          struct bytes bytes);
-/* Return the leader's client URL, which may be stored in `buffer`, or NULL if it is unknown. */
-const char *serve_leader_url(struct run *run, uint32_t leader, char buffer[LIMIT_URL_SIZE + 1]);
 /* serve/status.c */
 void serve_transfer(struct run *run, struct served_request *request);
 /* Return a description of `trouble`, or "" if there is none. Thread-safe. */
@@ -64,7 +56,6 @@ bool serve_prove_after_read(struct run *run, struct served_request *request,
 void serve_prove_status_proof_answer(struct run *run, struct served_request *request,
                                      struct bytes checkpoint);
 /* Answer an append from `request->known`, whose highest record is `index_max`. */
-void serve_append_known(struct run *run, struct served_request *request, uint64_t index_max);
 void serve_append_answer(struct run *run, const struct node_action *action);
 void serve_wait_answer(struct run *run, const struct node_action *action);
 /* Answer E_BUSY without looking into the request. */

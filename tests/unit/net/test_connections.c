@@ -1,5 +1,5 @@
 /* Which connections of clients a node closes, by tables of what they did. */
-#include "net/connections.h"
+#include "net/client_net.h"
 #include "support/check_main.h"
 
 enum { MIB = 1024 * 1024 };

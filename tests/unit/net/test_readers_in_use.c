@@ -2,7 +2,7 @@
  * in use. Method: lifetimes and sequences of uses, on a simulated clock. */
 #include <stdio.h>
 
-#include "net/readers_in_use.h"
+#include "net/readers.h"
 #include "support/check_main.h"
 
 static const uint64_t now_s = 1800000000, hour_s = 3600, day_s = EXPIRY_DAY_S;

@@ -3,7 +3,7 @@
 #include <check.h>
 #include <string.h>
 
-#include "run/serve/held.h"
+#include "run/serve/holder.h"
 #include "support/check_main.h"
 
 enum { NEVER = 1000000 };

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "run/monitor/log_limit.h"
+#include "run/monitor/log.h"
 #include "support/check_main.h"
 
 static struct log_limit limit;

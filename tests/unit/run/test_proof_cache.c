@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "run/serve/proof_cache.h"
+#include "run/serve/prove.h"
 #include "support/check_main.h"
 
 enum { CALLS = 60000, REQUESTS = 6000, CALLS_PER_CHECKPOINT = 15000, VALID_MS = 9000 };

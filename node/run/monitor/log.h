@@ -1,11 +1,11 @@
-/* log_limit - A rate limiter for log lines, by event name.
+/* log - A rate limiter for log lines, by event name.
  *
  * A member with a compromised key could cause a log line with every message. For each name,
  * only the first LOG_LIMIT_LINES lines in LOG_LIMIT_MS are written, and the next line that is
  * written reports how many were suppressed. The module uses no clock or I/O, and is not
  * thread-safe. */
-#ifndef MONITOR_LOG_LIMIT_H
-#define MONITOR_LOG_LIMIT_H
+#ifndef MONITOR_LOG_H
+#define MONITOR_LOG_H
 
 #include <stdbool.h>
 #include <stdint.h>

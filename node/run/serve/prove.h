@@ -1,11 +1,11 @@
-/* serve/proof_cache - Keeps the answers with status proofs that were made for one checkpoint.
+/* prove - Keeps the answers with status proofs that were made for one checkpoint.
  *
  * Servers repeat the same few questions, and an idle ledger keeps its checkpoint for a minute.
  * An answer depends only on the request and the checkpoint, which the caller still selects for
  * each request, so the cache cannot make a read stale. It holds at most 8 MiB, and is emptied
  * when it is full or the checkpoint changes. Thread-safe. */
-#ifndef SERVE_PROOF_CACHE_H
-#define SERVE_PROOF_CACHE_H
+#ifndef SERVE_PROVE_H
+#define SERVE_PROVE_H
 
 #include <stdint.h>
 
