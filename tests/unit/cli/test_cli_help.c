@@ -4,8 +4,7 @@
 #include <stdarg.h>
 #include <string.h>
 
-#include "cli/cli_common.h"
-#include "cli/cli_sections.h"
+#include "cli/cli_help.h"
 #include "client/build/workflow.h"
 #include "support/check_main.h"
 #include "support/command/cli_run.h"

@@ -13,9 +13,11 @@
 #include "base/text/moment.h"
 #include "base/text/redact.h"
 #include "base/text/text.h"
-#include "cli/cli_documents.h"
-#include "cli/cli_expiry.h"
 #include "cli/cli_help.h"
+#include "client/documents/documents_client.h"
+#include "output/expiring.h"
+
+/* ---- cli ------------------------------------------------------------------------------- */
 
 enum {
     WORDS_MAX = 256,
@@ -421,6 +423,8 @@ static int own_words(const struct cli_command *command, int argc, const char *co
     return count;
 }
 
+static enum tally_err cli_documents_run(struct cli *cli);
+
 static int run_command(const struct cli_command *command, int all_count,
                        const char *const *argv, FILE *out, FILE *err)
 {
@@ -496,4 +500,49 @@ int cli_main(int argc, const char *const *argv, FILE *out, FILE *err)
                      argv[1], argc > 2 ? " " : "", argc > 2 ? argv[2] : "", argv[1], argv[1]);
     if (command == NULL) return usage(err, NULL, "'%s' is not a command", argv[1]);
     return run_command(command, argc - 1 - words, argv + 1 + words, out, err);
+}
+
+/* ---- documents ------------------------------------------------------------------------- */
+
+/* Gives a command its client of the document store. One thread. */
+
+/* Runs the command with cli->context.documents set from its options. If the command succeeds
+ * although it could not use the store's server, a warning gives the cause. */
+static enum tally_err cli_documents_run(struct cli *cli)
+{
+    struct documents_client client = {
+        .trust_file = cli_text_if_any(cli, "trust"),
+        .ca_file = cli_text_if_any(cli, "ca"),
+        /* Root keys are not enrolled, so the server does not know them. */
+        .key_file =
+            cli_text_if_any(cli, "as-root") != NULL ? NULL : cli_text_if_any(cli, "key"),
+        .timeout_ms = cli_has(cli, "documents") && cli_has(cli, "timeout")
+                          ? (uint32_t)cli_duration_ms(cli, "timeout", 0)
+                          : 0};
+    struct tally_diag diag = {""};
+
+    cli->context.documents = &client;
+    const enum tally_err err = cli->command->run(cli);
+    if (err == TALLY_OK && !client.warned &&
+        documents_client_failure(&client, &diag) != TALLY_OK)
+        cli_note(cli, "warning: documents and names are left out: %s", diag.text);
+    cli->context.documents = NULL;
+    documents_client_close(&client);
+    return err;
+}
+
+/* ---- expiry ---------------------------------------------------------------------------- */
+
+enum { INTERVAL_MS = 10 * 60 * 1000 };
+
+void cli_expiry_warn(struct cli *cli)
+{
+    if (clock_monotonic_ms() < cli->expiry_look_ms) return;
+    const struct expiring expiring = {.files = {[EXPIRY_TRUST] = cli_text_if_any(cli, "trust"),
+                                                [EXPIRY_NODES_CA] = cli_text_if_any(cli, "ca")},
+                                      .reads_nodes =
+                                          cli_has(cli, "cluster") || cli_has(cli, "from-log")};
+
+    cli->expiry_look_ms = clock_monotonic_ms() + INTERVAL_MS;
+    expiring_warn(cli->output, &expiring, false);
 }

@@ -177,4 +177,13 @@ TALLY_NODISCARD enum tally_err cli_time(struct cli *cli, const char *name,
      .argument = "DURATION",                                                                   \
      .text = "give up after this time, such as 90s or 5m (default 30s)"}
 
+/* ---- expiry ---------------------------------------------------------------------------- */
+
+/* Warns of the credentials on a command line that expire soon. */
+
+/* Looks at the trust file and, if the command can contact nodes, at the reader certificate and
+ * --ca. A command that runs for long calls it repeatedly, on its own thread: the files are read
+ * at most every ten minutes, and each warning is printed once a day. */
+void cli_expiry_warn(struct cli *cli);
+
 #endif

@@ -3,9 +3,137 @@
 #include <ctype.h>
 #include <string.h>
 
+#include "base/assert.h"
 #include "base/text/text.h"
-#include "cli/cli_common.h"
-#include "cli/cli_sections.h"
+
+/* ---- sections -------------------------------------------------------------------------- */
+
+static const struct cli_section sections[] = {
+    {"Try Tally", CLI_SECTION_EVERYDAY, "sandbox start, sandbox stop"},
+    {"Everyday commands", CLI_SECTION_EVERYDAY,
+     "register, request, pending, approve, promote, check, revoke, verify, status, get, "
+     "log, console"},
+    {"Register models and their inputs", CLI_SECTION_OTHER,
+     "model create, model update, model archive, base register, dataset register, "
+     "code register, adapter show, adapter root, change request, run start, run complete, "
+     "run fail"},
+    {"Evaluate and review", CLI_SECTION_OTHER,
+     "diff, evaluate, evaluate retract, assess, attest, annotate, ask, answer, reject, "
+     "withdraw"},
+    {"Approve versions automatically", CLI_SECTION_OTHER,
+     "recipe propose, recipe show, recipe list, recipe approve, recipe withdraw"},
+    {"Deploy and monitor", CLI_SECTION_OTHER,
+     "exec, environment register, endpoint register, deploy start, deploy activate, deploy "
+     "fail, "
+     "deploy rollback, deploy retire, alias set, alias remove, observe, monitor, anchor"},
+    {"Block or retire models and data", CLI_SECTION_OTHER,
+     "quarantine, release, deprecate, retire, base status, dataset quarantine, "
+     "dataset release, dataset withdraw, override, correct"},
+    {"Handle incidents and emergencies", CLI_SECTION_OTHER,
+     "incident open, incident update, incident close, breakglass open, breakglass close, "
+     "breakglass review, notify"},
+    {"Read and maintain documents", CLI_SECTION_OTHER,
+     "documents get, documents check, documents add, documents upload, documents restore, "
+     "documents purge"},
+    {"Retain and erase data", CLI_SECTION_OTHER,
+     "retention set, hold place, hold release, erase request, erase execute"},
+    {"Audit the log", CLI_SECTION_OTHER,
+     "audit, export, export record, prove, trust update, console link"},
+    {"Write reports", CLI_SECTION_OTHER,
+     "report inventory, "
+     "report pack, report bundle, report live, report changes, report denied, "
+     "report derived, report overdue, report access, report breakglass, report compromised, "
+     "report compute, report exports, report times"},
+    {"Manage people, keys and roles", CLI_SECTION_OTHER,
+     "keygen, key passphrase, principal register, principal update, principal name, principal "
+     "suspend, "
+     "principal reinstate, "
+     "organisation register, key invite, key show, key enrol, key rotate, key revoke, "
+     "role grant, role revoke, "
+     "delegation grant, delegation revoke, delegation list, root rotate"},
+    {"Write policies", CLI_SECTION_OTHER,
+     "policy check, policy test, policy explain, policy compile, policy publish"},
+    {"Set up a ledger", CLI_SECTION_OTHER,
+     "setup, serve init, genesis new, genesis sign, genesis seal, trust, trust require, "
+     "trust witness, trust documents"},
+    {"Restrict who may read", CLI_SECTION_OTHER,
+     "reader init, reader issue, reader renew, reader revoke, reader list, reader restrict, "
+     "reader open"},
+    {"Operate a cluster", CLI_SECTION_OTHER,
+     "cluster status, cluster watch, cluster add, cluster promote, cluster remove, "
+     "cluster move, cluster transfer, cluster upgrade, snapshot save, snapshot status, "
+     "snapshot drill, snapshot restore, cluster recover, cluster acknowledge, bench"},
+    {"Run the server", CLI_SECTION_OTHER, "serve, gateway, gateway token"},
+    {"Open the log to auditors", CLI_SECTION_OTHER,
+     "tiles, witness init, witness run, witness status, witness accept"},
+    {"Work with raw events", CLI_SECTION_OTHER,
+     "append, sign, outbox, events, events describe, schema"},
+    {"Get help", CLI_SECTION_OTHER, "help, man, version"},
+    {"Aliases", CLI_SECTION_ALIASES, "set aside"},
+};
+
+const struct cli_section *cli_section_at(size_t n)
+{
+    return n < CLI_COUNT(sections) ? &sections[n] : NULL;
+}
+
+const struct cli_command *cli_section_command(const struct cli_section *section, size_t n)
+{
+    const struct cli_command *command = NULL;
+    const char *name = section->commands;
+
+    for (; n > 0; n--) {
+        name = strchr(name, ',');
+        if (name == NULL) return NULL;
+        name += strlen(", ");
+    }
+    const size_t size = strcspn(name, ",");
+    for (size_t i = 0; (command = cli_command_at(i)) != NULL; i++)
+        if (strncmp(command->name, name, size) == 0 && command->name[size] == '\0') break;
+    ASSERT(command != NULL);
+    return command;
+}
+
+/* ---- common ---------------------------------------------------------------------------- */
+
+static bool same_text(const char *a, const char *b)
+{
+    return a == NULL || b == NULL ? a == b : strcmp(a, b) == 0;
+}
+
+static bool same_option(const struct cli_option *a, const struct cli_option *b)
+{
+    return same_text(a->name, b->name) && same_text(a->alias, b->alias) &&
+           same_text(a->argument, b->argument) && same_text(a->text, b->text) &&
+           same_text(a->variable, b->variable);
+}
+
+bool cli_is_common(const struct cli_option *option)
+{
+    const struct cli_option *common = NULL;
+
+    for (size_t n = 0; (common = cli_common_at(n)) != NULL; n++)
+        if (same_option(option, common)) return true;
+    return false;
+}
+
+/* List the common options that a command accepts, as in "--key (required), --json". The text is
+ * empty if there are none. Returns `to`. */
+static const char *cli_common_names(const struct cli_command *command,
+                                    char to[CLI_COMMON_NAMES_SIZE])
+{
+    struct text text = text_begin(to, CLI_COMMON_NAMES_SIZE);
+    const struct cli_option *common = NULL;
+
+    for (size_t n = 0; (common = cli_common_at(n)) != NULL; n++)
+        for (size_t i = 0; i < command->options_count; i++)
+            if (same_option(&command->options[i], common))
+                text_put(&text, "%s--%s%s", text.at == 0 ? "" : ", ", common->name,
+                         command->options[i].required ? " (required)" : "");
+    return to;
+}
+
+/* ---- cli help -------------------------------------------------------------------------- */
 
 enum { WIDTH = 92, SUMMARY_COLUMN = 25 };
 
@@ -117,7 +245,9 @@ void cli_help_group(const char *word, FILE *out)
         if (in_group(command, word, strlen(word))) summary_line(command, out);
 }
 
-const char *cli_summary_sentence(const struct cli_command *command, char to[CLI_SENTENCE_SIZE])
+/* Format a command's summary with a capital letter and a full stop. Returns `to`. */
+static const char *cli_summary_sentence(const struct cli_command *command,
+                                        char to[CLI_SENTENCE_SIZE])
 {
     (void)snprintf(to, CLI_SENTENCE_SIZE, "%s.", command->summary);
     to[0] = (char)toupper((unsigned char)to[0]);
@@ -135,7 +265,8 @@ static const char *option_help(const struct cli_option *option, char *to, size_t
     return to;
 }
 
-void cli_option_syntax(const struct cli_option *option, char to[CLI_SYNTAX_SIZE])
+/* Format an option as it is typed: "--json" or "--out=FILE". */
+static void cli_option_syntax(const struct cli_option *option, char to[CLI_SYNTAX_SIZE])
 {
     if (option->argument == NULL)
         (void)snprintf(to, CLI_SYNTAX_SIZE, "--%s", option->name);
@@ -143,7 +274,8 @@ void cli_option_syntax(const struct cli_option *option, char to[CLI_SYNTAX_SIZE]
         (void)snprintf(to, CLI_SYNTAX_SIZE, "--%s=%s", option->name, option->argument);
 }
 
-void cli_help_usage(const struct cli_command *command, FILE *out)
+/* Print only the usage line of a command. Of the common options, it shows the required ones. */
+static void cli_help_usage(const struct cli_command *command, FILE *out)
 {
     char line[1024];
     size_t at = (size_t)snprintf(line, sizeof line, "tally %s", command->name);
@@ -322,4 +454,259 @@ void cli_help_man(FILE *out)
 #define X(name, value, retry, text) (void)fprintf(out, ".TP\n%d\n%s\n", value, text);
     TALLY_ERR_TABLE(X)
 #undef X
+}
+
+/* ---- markdown -------------------------------------------------------------------------- */
+
+enum { MARKDOWN_WIDTH = 120, WORD_SIZE = 1024 };
+
+/* ---- help text as Markdown ----------------------------------------------------------- */
+
+/* If code starts at `text`, return its length. Code is a quoted command such as 'tally log', an
+ * option, or an environment variable. */
+static size_t code_size(const char *text)
+{
+    if (strncmp(text, "'tally", strlen("'tally")) == 0) {
+        const size_t size = 1 + strcspn(text + 1, "'\n");
+
+        return text[size] == '\'' ? size + 1 : 0;
+    }
+    const bool option = strncmp(text, "--", 2) == 0 && islower((unsigned char)text[2]);
+    if (!option && !(text[0] == '$' && isupper((unsigned char)text[1]))) return 0;
+    size_t size = strcspn(text, " \n'");
+    while (strchr(".,;:)", text[size - 1]) != NULL) size--;
+    return size;
+}
+
+static void put_code(struct text *word, const char *code, size_t size, bool in_table)
+{
+    text_put(word, "`");
+    for (size_t i = 0; i < size; i++)
+        text_put(word, "%s%c", in_table && code[i] == '|' ? "\\" : "", code[i]);
+    text_put(word, "`");
+}
+
+/* Convert the word at *text, and move *text past it. A quoted command counts as one word. */
+static void take_word(const char **text, bool in_table, struct text *word)
+{
+    const char *const first = *text, *at = first;
+
+    while (*at != '\0' && *at != ' ' && *at != '\n') {
+        const bool inside = at > first && isalnum((unsigned char)at[-1]);
+        const size_t size = inside ? 0 : code_size(at);
+
+        if (size > 0) {
+            const size_t quote = *at == '\'' ? 1 : 0;
+
+            put_code(word, at + quote, size - 2 * quote, in_table);
+            at += size;
+            continue;
+        }
+        const bool markup = strchr("\\`*<>[]|~", *at) != NULL || (*at == '_' && !inside);
+        text_put(word, "%s%c", markup ? "\\" : "", *at++);
+    }
+    *text = at;
+}
+
+/* At the start of a line, would this word begin a list or a heading? */
+static bool starts_block(const char *word)
+{
+    const size_t digits = strspn(word, "0123456789");
+
+    if (digits > 0) return strcmp(word + digits, ".") == 0 || strcmp(word + digits, ")") == 0;
+    return word[strspn(word, "-+#=")] == '\0';
+}
+
+/* Print each line of `text` as a paragraph. The first continues a line that has `column`
+ * characters. */
+static void continue_paragraphs(FILE *out, size_t column, const char *text)
+{
+    for (text += strspn(text, " \n"); *text != '\0';) {
+        char buffer[WORD_SIZE];
+        struct text word = text_begin(buffer, sizeof buffer);
+
+        take_word(&text, false, &word);
+        if (column > 0) {
+            const bool fits = column + 1 + word.at <= MARKDOWN_WIDTH;
+
+            (void)fputc(fits ? ' ' : '\n', out);
+            column = fits ? column + 1 : 0;
+        }
+        if (column == 0 && starts_block(buffer)) {
+            (void)fprintf(out, "%.*s\\%c", (int)word.at - 1, buffer, buffer[word.at - 1]);
+            column++;
+        } else {
+            (void)fputs(buffer, out);
+        }
+        column += word.at;
+        text += strspn(text, " ");
+        if (*text != '\n' && *text != '\0') continue;
+        (void)fputs("\n\n", out);
+        text += strspn(text, " \n");
+        column = 0;
+    }
+}
+
+static void print_paragraphs(FILE *out, const char *text)
+{
+    continue_paragraphs(out, 0, text);
+}
+
+/* Print `text` as a table cell, with the bar that ends it. */
+static void print_cell(FILE *out, const char *text)
+{
+    for (text += strspn(text, " \n"); *text != '\0'; text += strspn(text, " \n")) {
+        char buffer[WORD_SIZE];
+        struct text word = text_begin(buffer, sizeof buffer);
+
+        take_word(&text, true, &word);
+        (void)fprintf(out, " %s", buffer);
+    }
+    (void)fputs(" |", out);
+}
+
+/* Print the part of a link that points to the heading `prefix` + `heading`. */
+static void print_anchor(FILE *out, const char *prefix, const char *heading)
+{
+    (void)fprintf(out, "(#%s", prefix);
+    for (; *heading != '\0'; heading++) {
+        if (*heading == ' ' || *heading == '-')
+            (void)fputc('-', out);
+        else if (isalnum((unsigned char)*heading))
+            (void)fputc(tolower((unsigned char)*heading), out);
+    }
+    (void)fputc(')', out);
+}
+
+/* ---- the page ------------------------------------------------------------------------ */
+
+static const char options_head[] =
+    "| Option | Description | Environment variable |\n|---|---|---|\n";
+
+static void print_option(FILE *out, const struct cli_option *option, bool required)
+{
+    char syntax[CLI_SYNTAX_SIZE], buffer[WORD_SIZE];
+    struct text code = text_begin(buffer, sizeof buffer);
+
+    cli_option_syntax(option, syntax);
+    put_code(&code, syntax, strlen(syntax), true);
+    (void)fprintf(out, "| %s%s |", buffer, required ? " (required)" : "");
+    struct text help = text_begin(buffer, sizeof buffer);
+
+    text_put(&help, "%s", option->text);
+    if (option->alias != NULL) text_put(&help, " (alias: --%s)", option->alias);
+    print_cell(out, buffer);
+    if (option->variable != NULL) (void)fprintf(out, " `%s`", option->variable);
+    (void)fputs(" |\n", out);
+}
+
+static void print_common_options(FILE *out)
+{
+    const struct cli_option *option = NULL;
+
+    (void)fputs("## Common options\n\n", out);
+    print_paragraphs(out, CLI_COMMON_INTRODUCTION);
+    (void)fputs(options_head, out);
+    for (size_t n = 0; (option = cli_common_at(n)) != NULL; n++)
+        print_option(out, option, false);
+    (void)fputc('\n', out);
+}
+
+/* Print a table of the command's own options, and the names of the common ones. */
+static void print_options(FILE *out, const struct cli_command *command)
+{
+    static const char link[] = "[Common options](#common-options):";
+    char names[CLI_COMMON_NAMES_SIZE];
+    size_t rows = 0;
+
+    for (size_t i = 0; i < command->options_count; i++) {
+        if (cli_is_common(&command->options[i])) continue;
+        if (rows++ == 0) (void)fputs(options_head, out);
+        print_option(out, &command->options[i], command->options[i].required);
+    }
+    if (rows > 0) (void)fputc('\n', out);
+    if (cli_common_names(command, names)[0] == '\0') return;
+    (void)fputs(link, out);
+    continue_paragraphs(out, strlen(link), names);
+}
+
+static void print_command(FILE *out, const struct cli_command *command)
+{
+    char summary[CLI_SENTENCE_SIZE];
+
+    (void)fprintf(out, "### tally %s\n\n", command->name);
+    print_paragraphs(out, cli_summary_sentence(command, summary));
+    (void)fputs("```text\n", out);
+    cli_help_usage(command, out);
+    (void)fputs("```\n\n", out);
+    print_paragraphs(out, command->description);
+    print_options(out, command);
+    (void)fprintf(out, "Examples:\n\n```sh\n%s\n```\n\n", command->examples);
+    if (command->exits_count == 0) return;
+    (void)fputs("| Exit status | Meaning |\n|---|---|\n", out);
+    for (size_t i = 0; i < command->exits_count; i++) {
+        (void)fprintf(out, "| %d |", (int)command->exits[i].err);
+        print_cell(out, command->exits[i].text);
+        (void)fputc('\n', out);
+    }
+    (void)fputc('\n', out);
+}
+
+static void print_section(FILE *out, const struct cli_section *section)
+{
+    const struct cli_command *command = NULL;
+
+    (void)fprintf(out, "## %s\n\n| Command | Purpose |\n|---|---|\n", section->title);
+    for (size_t n = 0; (command = cli_section_command(section, n)) != NULL; n++) {
+        (void)fprintf(out, "| [`tally %s`]", command->name);
+        print_anchor(out, "tally-", command->name);
+        (void)fputs(" |", out);
+        print_cell(out, command->summary);
+        (void)fputc('\n', out);
+    }
+    (void)fputc('\n', out);
+    for (size_t n = 0; (command = cli_section_command(section, n)) != NULL; n++)
+        print_command(out, command);
+}
+
+static void print_exit_statuses(FILE *out)
+{
+    (void)fputs("## Exit statuses\n\n", out);
+    print_paragraphs(out, "A status has the same general meaning in every command. The table "
+                          "under a command describes the cases that are specific to it.");
+    (void)fputs("| Exit status | Name | Meaning |\n|---|---|---|\n", out);
+#define X(name, value, retry, text)                                                            \
+    (void)fprintf(out, "| %d | `TALLY_%s` | %s |\n", value, #name, text);
+    TALLY_ERR_TABLE(X)
+#undef X
+    (void)fprintf(out, "| %d | | the command line is invalid |\n", CLI_USAGE);
+}
+
+void cli_markdown(FILE *out)
+{
+    const struct cli_section *section = NULL;
+
+    (void)fputs("# Command-line reference\n\n", out);
+    print_paragraphs(
+        out,
+        "This page describes every command of the tally program. It is the output of 'tally "
+        "help --markdown'; to change it, edit the command tables.\n"
+        "A command line consists of a command of one or two words, options, and arguments. An "
+        "option may appear only once. If an option has an environment variable, the variable "
+        "supplies the value when the option is absent, even if the option is required. Results "
+        "go to standard output, and errors and notes go to standard error. Every command exits "
+        "with status 0 on success and 64 if the command line is "
+        "invalid.\n" CLI_DURATION_INTRODUCTION);
+    (void)fputs("- [Common options](#common-options)\n", out);
+    for (size_t n = 0; (section = cli_section_at(n)) != NULL; n++) {
+        if (section->kind == CLI_SECTION_ALIASES) continue;
+        (void)fprintf(out, "- [%s]", section->title);
+        print_anchor(out, "", section->title);
+        (void)fputc('\n', out);
+    }
+    (void)fputs("- [Exit statuses](#exit-statuses)\n\n", out);
+    print_common_options(out);
+    for (size_t n = 0; (section = cli_section_at(n)) != NULL; n++)
+        if (section->kind != CLI_SECTION_ALIASES) print_section(out, section);
+    print_exit_statuses(out);
 }

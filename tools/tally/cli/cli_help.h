@@ -3,6 +3,7 @@
 #define CLI_CLI_HELP_H
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdio.h>
 
 #include "cli/cli.h"
@@ -18,15 +19,8 @@ void cli_help_group(const char *word, FILE *out);
 void cli_help_command(const struct cli_command *command, FILE *out);
 /* Describe the common options (cli_common.h). */
 void cli_help_common(FILE *out);
-/* Print only the usage line of a command. Of the common options, it shows the required ones. */
-void cli_help_usage(const struct cli_command *command, FILE *out);
 /* Print the manual page tally(1) as roff. */
 void cli_help_man(FILE *out);
-
-/* Format an option as it is typed: "--json" or "--out=FILE". */
-void cli_option_syntax(const struct cli_option *option, char to[CLI_SYNTAX_SIZE]);
-/* Format a command's summary with a capital letter and a full stop. Returns `to`. */
-const char *cli_summary_sentence(const struct cli_command *command, char to[CLI_SENTENCE_SIZE]);
 
 /* Print `text` wrapped at 92 columns. The cursor is at `column`, and further lines start at
  * `indent`. Newlines in `text` are kept. */
@@ -37,5 +31,66 @@ void cli_wrap(FILE *out, const char *text, size_t column, size_t indent);
 const struct cli_command *cli_find(int argc, const char *const *argv, int *ret_words);
 /* Is `word` the first word of a two-word command? */
 bool cli_is_group(const char *word);
+
+/* ---- markdown -------------------------------------------------------------------------- */
+
+/* Prints the command-line reference as Markdown, from the command tables. */
+
+/* Print the whole page. Lines outside tables and code blocks have at most 120 columns. */
+void cli_markdown(FILE *out);
+
+/* ---- sections -------------------------------------------------------------------------- */
+
+/* The table that sorts the commands into sections by task.
+ *
+ * `tally help`, the manual page and the Markdown reference list the commands in this order.
+ * Every command must be in exactly one section. */
+
+enum cli_section_kind {
+    CLI_SECTION_EVERYDAY, /* `tally help` shows each command with its summary */
+    CLI_SECTION_OTHER,    /* `tally help` shows the names; --all adds the summaries */
+    CLI_SECTION_ALIASES,  /* only the manual page lists these */
+};
+
+struct cli_section {
+    const char *title;
+    enum cli_section_kind kind;
+    const char *commands; /* their names, separated by ", " */
+};
+
+/* Return the n-th section, or NULL after the last one. */
+const struct cli_section *cli_section_at(size_t n);
+/* Return the n-th command of a section, or NULL after the last one. */
+const struct cli_command *cli_section_command(const struct cli_section *section, size_t n);
+
+/* ---- common ---------------------------------------------------------------------------- */
+
+/* The options that many commands share, and that the help describes only once.
+ *
+ * A command's option is common if it equals an entry of the table in everything that the help
+ * shows, except whether it is required. An option with the same name but another text is the
+ * command's own. Thread-safe. */
+
+/* Room for the names of all common options. */
+enum { CLI_COMMON_NAMES_SIZE = 512 };
+
+/* The paragraph that introduces the common options. */
+#define CLI_COMMON_INTRODUCTION                                                                \
+    "Many commands share these options. Each command names those that it accepts, and marks "  \
+    "the required ones. If a command describes an option of the same name itself, that "       \
+    "description applies."
+
+/* The paragraph that explains the placeholder DURATION. */
+#define CLI_DURATION_INTRODUCTION                                                              \
+    "A DURATION consists of whole numbers with the units d, h, m, s and ms, largest first, "   \
+    "such "                                                                                    \
+    "as 30s or 1h30m. For --timeout, for the --duration of 'tally bench' and for the "         \
+    "--threshold of 'tally report times', a number without a unit means seconds."
+
+/* Return the n-th common option, or NULL after the last one. The program defines the table, as
+ * it does for cli_command_at(). */
+const struct cli_option *cli_common_at(size_t n);
+
+bool cli_is_common(const struct cli_option *option);
 
 #endif

@@ -4,7 +4,7 @@
 #include "command/workflow_command.h"
 
 /* The commands before and after those of workflow_command.h. The order in the help text comes
- * from cli/cli_sections.c. */
+ * from cli/cli_help.c. */
 static const struct cli_command *const first[] = {
     &command_setup,        &command_keygen,       &command_genesis_new,
     &command_genesis_sign, &command_genesis_seal, &command_adapter_root,

@@ -1,6 +1,6 @@
 /* commands - Declares the table entry of each command, which its cmd_*.c file defines.
  *
- * A new command also needs a line in commands.c and a section in cli/cli_sections.c. */
+ * A new command also needs a line in commands.c and a section in cli/cli_help.c. */
 #ifndef COMMAND_COMMANDS_H
 #define COMMAND_COMMANDS_H
 

@@ -5,12 +5,240 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "artifact/file_list.h"
 #include "base/assert.h"
+#include "cli/cli.h"
+#include "client/build/register/register_hosted.h"
+#include "client/build/workflow.h"
+#include "client/read/history.h"
 #include "command/options.h"
-#include "command/submit_workflow.h"
+#include "explain/builtin_policies.h"
+#include "formats/event/event.h"
 #include "formats/event/roles.h"
+#include "log/cluster.h"
 #include "output/out.h"
+#include "submit/recipe_file.h"
 #include "submit/signers.h"
+
+/* ---- submit ---------------------------------------------------------------------------- */
+
+/* Compiles a policy for the library, which has no YAML parser. */
+static enum tally_err compile_policy(void *context, const char *file, const char *name,
+                                     uint32_t level, struct arena *arena,
+                                     struct bytes *ret_policy)
+{
+    struct policy_load load;
+    enum tally_err err = file != NULL ? policy_load_open(context, file, &load)
+                                      : builtin_policy_open(context, name, level, &load);
+
+    if (err == TALLY_OK) {
+        *ret_policy = arena_copy(arena, load.file.encoded);
+        if (ret_policy->data == NULL) err = output_fail(context, TALLY_E_NO_MEMORY, NULL);
+    }
+    policy_load_close(&load);
+    return err;
+}
+
+static void list_files(struct submit_workflow *made)
+{
+    if (made->run.manifest.files_count == 0) return;
+    made->submit.files = file_list_of(&made->run.manifest, made->submit.arena);
+    if (made->submit.files.size == 0)
+        output_note(
+            made->submit.output,
+            "the artifact has too many files, so no file list is written next to the receipt");
+}
+
+enum tally_err submit_workflow_open(struct cli *cli, const struct workflow *row, uint32_t skip,
+                                    struct submit_workflow *ret_made)
+{
+    struct submit *submit = &ret_made->submit;
+    struct workflow_run *run = &ret_made->run;
+
+    memset(ret_made, 0, sizeof *ret_made);
+    run->context = &cli->context;
+    run->row = row;
+    if (event_type_info(row->type)->artifact != NULL && cli->arguments_count == 0 &&
+        !register_is_hosted(run->context)) {
+        cli_note(cli, "the argument %s is missing; only --hosted makes it optional",
+                 row == &workflow_register ? "DIR" : "DIR|ROOT");
+        return (enum tally_err)CLI_USAGE;
+    }
+    enum tally_err err = workflow_begin(run);
+    if (err != TALLY_OK) return err;
+    options_name_receipt(cli, run->subject, row->type, skip, ret_made->out);
+    err = options_open_submit(cli, submit);
+    if (err != TALLY_OK) return err;
+    submit->may_pass_over = submit->out == ret_made->out;
+    ret_made->signer = (struct tally_signer){.name = submit->key.name,
+                                             .public_key = submit->key.signer.public_key};
+    run->cluster = cluster_of(submit->client);
+    run->arena = submit->arena;
+    run->signer = &ret_made->signer;
+    run->before = submit->has_pending ? &submit->pending.event : NULL;
+    run->policy = compile_policy;
+    run->recipe = recipe_file_read;
+    run->ledger_id = submit->has_ledger_id ? &submit->ledger_id : NULL;
+    submit->run = run;
+    err = workflow_make(run);
+    if (err == TALLY_OK) list_files(ret_made);
+    return err;
+}
+
+void submit_workflow_close(struct submit_workflow *made)
+{
+    workflow_end(&made->run);
+    submit_close(&made->submit);
+}
+
+enum tally_err submit_workflow_unchanged(struct cli *cli, const struct workflow_run *run)
+{
+    if (cli_flag(cli, "json"))
+        return out_json(
+            cli->output,
+            json_pack("{s:b, s:s, s:o*}", "sent", 0, "unchanged", run->unchanged, "recorded",
+                      run->repeated == NULL ? NULL : out_json_number(run->repeated->index)));
+    out_line(cli->output, "unchanged", "%s; nothing was recorded", run->unchanged);
+    return TALLY_OK;
+}
+
+/* ---- table ----------------------------------------------------------------------------- */
+
+enum { TEXT_SIZE = 512 };
+
+/* Commands that record one event but are not generated from the workflow table. */
+static const struct {
+    const char *name;
+    enum event_type type;
+} others[] = {
+    {"register", EVENT_VERSION_REGISTERED},
+    {"attest", EVENT_ATTESTATION_ATTACHED},
+};
+
+static bool is_about(const struct policy_rule *rule, uint32_t event)
+{
+    const uint64_t *events = rule->match.events;
+
+    return (events[0] | events[1]) == 0 || (events[event / 64] >> event % 64 & 1) != 0;
+}
+
+/* Add "a, b" for the roles in a set that `to` does not name yet. */
+static void add_roles(const struct policy *policy, uint64_t roles, uint64_t *done,
+                      char to[TEXT_SIZE])
+{
+    size_t size = strlen(to);
+
+    for (uint32_t i = 0; i < policy->roles_count; i++) {
+        if ((roles & ~*done) >> i & 1) {
+            size += (size_t)snprintf(to + size, TEXT_SIZE - size, "%s%s", size == 0 ? "" : ", ",
+                                     policy->roles[i]);
+            ASSERT(size < TEXT_SIZE);
+        }
+    }
+    *done |= roles;
+}
+
+/* Returns the permitted roles, for any tier or environment; "anybody" if no role is
+ * required. */
+static const char *who_may(const struct policy *policy, uint32_t event, char to[TEXT_SIZE])
+{
+    uint64_t done = 0;
+    bool permitted = false;
+
+    to[0] = '\0';
+    for (uint32_t i = 0; i < policy->rules_count; i++) {
+        const struct policy_rule *rule = &policy->rules[i];
+
+        if (rule->effect != POLICY_EFFECT_PERMIT || !is_about(rule, event)) continue;
+        permitted = true;
+        for (uint32_t k = 0; k < rule->clauses_count; k++)
+            if (rule->clauses[k].type == POLICY_CLAUSE_ACTOR_ROLE)
+                add_roles(policy, rule->clauses[k].actor_roles, &done, to);
+    }
+    if (to[0] == '\0') return permitted ? "anybody" : "nobody";
+    return to;
+}
+
+static bool counts_actor(const struct policy_approvals *approvals)
+{
+    return (approvals->meanings >> POLICY_MEANING_AUTHOR & 1) != 0;
+}
+
+/* Signatures on the event itself, the actor's included; or approvals that come before it. */
+static const char *signatures(const struct policy *policy, uint32_t event, char to[TEXT_SIZE])
+{
+    const bool moves = event == policy_event_of(EVENT_STAGE_TRANSITIONED);
+    const struct policy_approvals *most = NULL;
+    char roles[TEXT_SIZE] = "";
+    uint64_t done = 0;
+
+    for (uint32_t i = 0; i < policy->rules_count; i++) {
+        const struct policy_rule *rule = &policy->rules[i];
+
+        if (rule->effect != POLICY_EFFECT_REQUIRE || !is_about(rule, event)) continue;
+        for (uint32_t k = 0; k < rule->clauses_count; k++) {
+            const struct policy_clause *clause = &rule->clauses[k];
+
+            if (clause->type != POLICY_CLAUSE_APPROVALS) continue;
+            if (moves && !counts_actor(&clause->approvals)) return "1, after approvals";
+            if (most == NULL || clause->approvals.count > most->count)
+                most = &clause->approvals;
+        }
+    }
+    if (most == NULL) return "1";
+    add_roles(policy, most->roles, &done, roles);
+    (void)snprintf(to, TEXT_SIZE, "%s%u: %.400s", counts_actor(most) ? "" : "1, and ",
+                   most->count, roles);
+    return to;
+}
+
+static void print_row(FILE *out, const struct policy *policy, const char *name,
+                      enum event_type type)
+{
+    const struct event_type_info *info = event_type_info(type);
+    const uint32_t event = policy_event_of(type);
+    char who[TEXT_SIZE], needed[TEXT_SIZE];
+
+    const bool roots = type == EVENT_ROOT_ROTATED; /* the policy does not apply */
+
+    if (info->by_role) { /* nor does it here */
+        (void)fprintf(out, "| `%s` | `%s` | `%s` | author | %s | 1 |\n", name, info->name,
+                      event_subject_form(info->subject),
+                      type == EVENT_DELEGATION_REVOKED ? "admin, or its giver"
+                      : type == EVENT_APPROVAL_COMMENTED
+                          ? "a person with any role, or the requester"
+                          : "admin");
+        return;
+    }
+    (void)fprintf(
+        out, "| `%s` | `%s` | `%s` | %s | %s | %s |\n", name, info->name,
+        event_subject_form(info->subject), event_meaning_name(event_actor_meaning(info->type)),
+        roots ? "the root keys" : who_may(policy, event, who),
+        roots ? "thresholds of the old and the new keys" : signatures(policy, event, needed));
+}
+
+const char *workflow_command_for(enum event_type type)
+{
+    for (size_t i = 0; i < CLI_COUNT(others); i++)
+        if (others[i].type == type) return others[i].name;
+    for (size_t n = 0; workflow_row(n) != NULL; n++)
+        if (workflow_row(n)->type == type) return workflow_row(n)->name;
+    return NULL;
+}
+
+void workflow_table(FILE *out, const struct policy *policy)
+{
+    (void)fputs("| command | event | subject | signed as | who may run it | signatures "
+                "|\n|---|---|---|---|---|---|\n",
+                out);
+    for (size_t i = 0; i < CLI_COUNT(others); i++)
+        print_row(out, policy, others[i].name, others[i].type);
+    for (size_t n = 0; workflow_row(n) != NULL; n++)
+        if (workflow_row(n)->alias_of == NULL)
+            print_row(out, policy, workflow_row(n)->name, workflow_row(n)->type);
+}
+
+/* ---- workflow command ------------------------------------------------------------------ */
 
 enum { ROWS_MAX = 96, TEXTS_SIZE = 320 * 1024 };
 

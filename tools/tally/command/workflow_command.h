@@ -4,8 +4,14 @@
 #define COMMAND_WORKFLOW_COMMAND_H
 
 #include <stddef.h>
+#include <stdio.h>
 
 #include "cli/cli.h"
+#include "client/build/once.h"
+#include "client/build/workflow.h"
+#include "formats/event/event_types.h"
+#include "governance/policy/policy.h"
+#include "submit/submit.h"
 
 /* Options of every such command. */
 #define WORKFLOW_KEY CLI_KEY("your secret key")
@@ -24,5 +30,41 @@
 
 /* Returns the command for workflow_row(n), or NULL if `n` is past the last row. */
 const struct cli_command *workflow_command(size_t n);
+
+/* ---- submit ---------------------------------------------------------------------------- */
+
+/* Prepares the submission of an event that lib/client/workflow builds from a
+ * command line. */
+
+#define WORKFLOW_ONCE {.name = "once", .type = CLI_FLAG, .text = ONCE_TEXT}
+
+struct submit_workflow {
+    struct submit submit;
+    struct workflow_run run;
+    struct tally_signer signer;
+    char out[DISK_PATH_MAX]; /* the receipt, when --out is not given */
+};
+
+/* Opens a submission and builds its event in run.event. For a directory, a list of its files is
+ * later written next to the receipt. `skip` is for options_name_receipt(). Prints errors, which
+ * are those of submit_open() and workflow_make(). */
+TALLY_NODISCARD enum tally_err submit_workflow_open(struct cli *cli, const struct workflow *row,
+                                                    uint32_t skip,
+                                                    struct submit_workflow *ret_made);
+void submit_workflow_close(struct submit_workflow *made); /* also after an error */
+/* Prints why nothing needs recording (run->unchanged). */
+TALLY_NODISCARD enum tally_err submit_workflow_unchanged(struct cli *cli,
+                                                         const struct workflow_run *run);
+
+/* ---- table ----------------------------------------------------------------------------- */
+
+/* Generates the documentation table that lists, for each command, the event
+ * that it records and the signatures that a policy requires. */
+
+/* Returns the name of the command that records this event type, such as "model create", or NULL
+ * if only 'tally append' can record it. */
+const char *workflow_command_for(enum event_type type);
+/* Print the table as Markdown. */
+void workflow_table(FILE *out, const struct policy *policy);
 
 #endif

@@ -6,7 +6,7 @@
 
 #include "base/arena.h"
 #include "command/commands.h"
-#include "command/workflow_table.h"
+#include "command/workflow_command.h"
 #include "formats/event/event.h"
 #include "formats/event/json/event_describe.h"
 #include "formats/event/roles.h"

@@ -1,15 +1,101 @@
 /* The command 'tally exec', which runs a server for as long as its artifact may run. */
+#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "artifact/location.h"
+#include "artifact/ollama.h"
 #include "base/os/clock.h"
+#include "base/os/disk.h"
+#include "base/os/file.h"
 #include "base/text/duration.h"
+#include "cli/cli.h"
 #include "command/commands.h"
-#include "command/everyday/checked_paths.h"
 #include "command/everyday/follow.h"
 #include "server/supervisor/supervisor.h"
 #include "submit/observer.h"
+
+/* ---- checked paths --------------------------------------------------------------------- */
+
+/* Resolves the paths of 'tally exec' once, before the check, so that the check
+ * and the server use the same folders even if a symbolic link is moved. One thread. */
+
+/* The paths of the artifact or of its base. It must not be copied, and must outlive the use of
+ * the command line. */
+struct checked_path {
+    const char *served; /* what the server loads: the copy or the source; NULL: no path */
+
+    /* The other fields are private. */
+    char source[PATH_MAX], copy[PATH_MAX], file[PATH_MAX];
+};
+
+struct checked_paths {
+    struct checked_path artifact, base;
+};
+
+static void replace(struct cli *cli, const char *option, const char *value)
+{
+    for (size_t i = 0; i < cli->command->options_count; i++)
+        if (strcmp(cli->command->options[i].name, option) == 0) cli->options[i].value = value;
+}
+
+/* Returns the location that the check reads. */
+static const char *resolve_source(const char *given, struct checked_path *to)
+{
+    if (given == NULL || ollama_is_named(given) || !disk_exists(given)) return given;
+    to->served = given;
+    if (!file_resolve(given, false, to->file)) return given;
+    to->served = to->file;
+    if (!location_is_virtual(given) || !file_resolve(given, true, to->source) ||
+        strcmp(strrchr(to->source, '/'), strrchr(to->file, '/')) == 0)
+        return strcpy(to->source, to->file);
+    /* Loaders need the extension, which a blob of the Hugging Face cache lacks. */
+    if (!location_is_virtual(to->file)) to->served = to->source;
+    return to->source;
+}
+
+static void resolve_copy(struct cli *cli, const char *option, struct checked_path *to)
+{
+    const char *given = cli_text(cli, option);
+
+    if (given == NULL) return;
+    to->served = file_resolve(given, false, to->copy) ? to->copy : given;
+    replace(cli, option, to->served);
+}
+
+/* Resolves DIR, --base, --copy and --copy-base, and replaces them in `cli`. */
+static void checked_paths_resolve(struct cli *cli, struct checked_paths *ret_paths)
+{
+    ret_paths->artifact.served = ret_paths->base.served = NULL;
+    cli->arguments[0] = resolve_source(cli->arguments[0], &ret_paths->artifact);
+    replace(cli, "base", resolve_source(cli_text(cli, "base"), &ret_paths->base));
+    resolve_copy(cli, "copy", &ret_paths->artifact);
+    resolve_copy(cli, "copy-base", &ret_paths->base);
+}
+
+static enum tally_err confirm(struct cli *cli, const struct checked_path *path)
+{
+    char now[PATH_MAX];
+
+    if (path->served != path->file ||
+        (file_resolve(path->source, false, now) && strcmp(now, path->file) == 0))
+        return TALLY_OK;
+    return cli_failf(cli, TALLY_E_MISMATCH,
+                     "%s was moved during the check; run the command again", path->source);
+}
+
+/* Call it after the check. A .gguf file is checked under the name that was given, so a link to
+ * a file with another name cannot be replaced. Errors, which it reports: TALLY_E_MISMATCH if
+ * that link has moved. */
+static enum tally_err checked_paths_confirm(struct cli *cli, const struct checked_paths *paths)
+{
+    const enum tally_err err = confirm(cli, &paths->artifact);
+
+    return err == TALLY_OK ? confirm(cli, &paths->base) : err;
+}
+
+/* ---- cmd exec -------------------------------------------------------------------------- */
 
 enum {
     GRACE_S = 10,

@@ -4,16 +4,350 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cli/cli.h"
+#include "client/build/result_file.h"
 #include "client/build/workflow.h"
 #include "client/documents/documents_client.h"
 #include "command/commands.h"
-#include "command/everyday/request_print.h"
 #include "command/options.h"
 #include "crypto/keys/keyfile.h"
+#include "diff/diff_print.h"
 #include "formats/event/event_types.h"
 #include "log/cluster.h"
 #include "output/out.h"
+#include "review/document_view.h"
+#include "review/dossier_print.h"
+#include "review/request_discussion.h"
+#include "review/request_licences.h"
+#include "review/request_metrics.h"
 #include "review/review.h"
+
+/* ---- request print --------------------------------------------------------------------- */
+
+/* Prints the result of review_read() as the text of `tally pending`. One
+ * thread. */
+
+struct json_t;
+
+enum { TEXT_LINES_MAX = 40 };
+
+/* The label of a line that continues the previous one. */
+#define CONTINUED "           "
+
+static void print_authors(struct cli *cli, const json_t *facts)
+{
+    const json_t *authors = json_object_get(facts, "authors");
+    const char *first = out_text_in(facts, "registered_by");
+
+    out_line(cli->output, "  author", "%s at %s", first, out_text_in(facts, "registered"));
+    for (size_t i = 0; i < json_array_size(authors); i++) {
+        const char *author = json_string_value(json_array_get(authors, i));
+
+        if (strcmp(author, first) != 0)
+            out_line(cli->output, "  author", "%s, for a part in making it or a source",
+                     author);
+    }
+}
+
+static void print_facts(struct cli *cli, const json_t *facts, bool has_table)
+{
+    const json_t *config = json_object_get(facts, "config");
+
+    out_line(cli->output, "  artifact", "%s, %s%s%s%s", out_text_in(facts, "manifest_root"),
+             out_text_in(facts, "kind"), config == NULL ? "" : " ",
+             out_text_in(config, "method"),
+             json_is_true(json_object_get(facts, "pickle"))
+                 ? "; a file can run code when it is loaded"
+                 : "");
+    print_authors(cli, facts);
+    dossier_print_inputs(cli->output, facts);
+    request_licences_print(cli->output, facts);
+    dossier_print_results(cli->output, facts, has_table);
+    dossier_print_history(cli->output, facts);
+}
+
+/* `changes` begins with the summary, which diff_print() prints itself. */
+static void print_active(struct cli *cli, const json_t *row)
+{
+    const json_t *active = json_object_get(row, "active"), *diff = json_object_get(row, "diff");
+    const json_t *changes = json_object_get(active, "changes");
+    json_t *summary = diff_summary(diff);
+
+    if (active == NULL)
+        out_line(cli->output, "  in use", "no other version");
+    else
+        out_line(cli->output, "  in use", "%s%s%s", out_text_in(active, "version"),
+                 out_text_in(active, "endpoint")[0] == '\0' ? "" : " at ",
+                 out_text_in(active, "endpoint"));
+    for (size_t i = json_array_size(summary); i < json_array_size(changes); i++)
+        if (!dossier_prints_change(diff, json_array_get(changes, i)))
+            out_line(cli->output, "  changes", "%s",
+                     json_string_value(json_array_get(changes, i)));
+    json_decref(summary);
+    diff_print(cli->output->out, diff, DIFF_REVIEW);
+    dossier_print_diff(cli->output, diff);
+}
+
+/* Prints the facts of the request that need no look-up of the version. */
+static void print_asked(struct cli *cli, const json_t *row)
+{
+    out_line(cli->output, "request", "%s for %s", out_text_in(row, "version"),
+             out_text_in(row, "environment"));
+    out_line(cli->output, "  asked", "by %s at %s%s%s", out_text_in(row, "by"),
+             out_text_in(row, "time"), out_text_in(row, "expires")[0] == '\0' ? "" : ", until ",
+             out_text_in(row, "expires"));
+}
+
+/* Tensor files are left out, because the weights have a statement of their own. */
+static void warn_of_unseen(struct cli *cli, const json_t *diff, const char *whose)
+{
+    const json_t *files = json_object_get(diff, "files"), *file = NULL;
+    size_t i = 0, count = 0;
+
+    if (strcmp(out_text_in(files, "state"), "unknown") == 0)
+        out_line(cli->output, "  warning", "this review cannot show which files%s change",
+                 whose);
+    json_array_foreach(json_object_get(files, "changes"), i, file)
+    {
+        count += json_object_get(file, "metadata") == NULL &&
+                 strcmp(out_text_in(json_object_get(file, "content"), "state"), "unknown") == 0;
+    }
+    if (count > 0)
+        out_line(cli->output, "  warning",
+                 "this review cannot show what changes in %zu file%s%s", count,
+                 count == 1 ? "" : "s", whose);
+}
+
+static void print_warnings(struct cli *cli, const json_t *row)
+{
+    const json_t *item = NULL;
+    size_t i = 0;
+
+    json_array_foreach(json_object_get(row, "warnings"), i, item)
+    {
+        out_line(cli->output, "  warning", "%s: %s", out_text_in(item, "type"),
+                 out_text_in(item, "text"));
+    }
+    json_array_foreach(json_object_get(json_object_get(row, "facts"), "results"), i, item)
+    {
+        if (strstr(out_text_in(item, "measured_model"), MEASURED_RUN_WARNING) != NULL)
+            out_line(cli->output, "  warning", "the result of %s may be about another model",
+                     out_text_in(item, "suite"));
+    }
+}
+
+/* Prints why the version is proposed, and how its author describes it. */
+static void print_purpose(struct cli *cli, const json_t *row)
+{
+    const json_t *reason = json_object_get(row, "reason"),
+                 *change = json_object_get(row, "change");
+    const json_t *card = json_object_get(row, "model_card");
+
+    if (json_object_get(row, "documents") == NULL) return; /* the store was not read */
+    if (reason == NULL)
+        out_line(cli->output, "  reason", "the request gives none");
+    else
+        document_view_print(cli->output->out, "  reason   ", reason, TEXT_LINES_MAX);
+    if (change != NULL)
+        out_line(cli->output, "  change", "%s: %s for %s, by %s at %s",
+                 out_text_in(change, "subject"), out_text_in(change, "kind"),
+                 out_text_in(change, "model"), out_text_in(change, "by"),
+                 out_text_in(change, "time"));
+    if (json_object_get(change, "rationale") != NULL)
+        document_view_print(cli->output->out, CONTINUED, json_object_get(change, "rationale"),
+                            TEXT_LINES_MAX);
+    dossier_print_documents(cli->output, "  attached ", row);
+    if (card == NULL) {
+        out_line(cli->output, "  card", "the registration names no model card");
+    } else if (json_is_true(json_object_get(card, "template")) &&
+               json_is_true(json_object_get(card, "proven"))) {
+        out_line(cli->output, "  card", "README.md is a template with unfilled sections");
+    } else if (json_object_get(card, "proven") == NULL) {
+        document_view_print(cli->output->out, "  card     ", card, TEXT_LINES_MAX);
+    } else {
+        out_line(cli->output, "  card", "%s",
+                 json_is_true(json_object_get(card, "proven"))
+                     ? "README.md, verified as a file of the artifact"
+                     : "named by the registration, but not verified as a file of the artifact");
+        document_view_print(cli->output->out, CONTINUED, card, TEXT_LINES_MAX);
+    }
+    if (strcmp(out_text_in(reason, "state"), "missing") == 0 ||
+        strcmp(out_text_in(card, "state"), "missing") == 0)
+        out_line(cli->output, "  note",
+                 "the author may use another document store; ask them to run 'tally documents "
+                 "upload', or name the team's store with --documents or " DOCUMENTS_VARIABLE);
+}
+
+/* Prints the comment of this event, if it has one, and removes it from `comments`. */
+static void print_comment_of(struct cli *cli, json_t *comments, const json_t *event)
+{
+    for (size_t i = 0; i < json_array_size(comments); i++) {
+        const json_t *item = json_array_get(comments, i);
+
+        if (strcmp(out_text_in(item, "event"), out_text_in(event, "event")) != 0) continue;
+        document_view_print(cli->output->out, CONTINUED, json_object_get(item, "comment"),
+                            TEXT_LINES_MAX);
+        (void)json_array_remove(comments, i);
+        return;
+    }
+}
+
+/* Prints what other people decided and wrote about the version. */
+static void print_opinions(struct cli *cli, const json_t *row)
+{
+    json_t *comments = json_copy(json_object_get(row, "comments"));
+    const json_t *item = NULL;
+    size_t i = 0;
+
+    json_array_foreach(json_object_get(json_object_get(row, "facts"), "rejections"), i, item)
+    {
+        out_line(cli->output, "  rejected", "earlier by %s at %s: %s", out_text_in(item, "by"),
+                 out_text_in(item, "time"), out_text_in(item, "cause"));
+        print_comment_of(cli, comments, item);
+    }
+    json_array_foreach(json_object_get(row, "approvals"), i, item)
+    {
+        out_line(cli->output, "  approved", "by %s at %s", out_text_in(item, "by"),
+                 out_text_in(item, "time"));
+        print_comment_of(cli, comments, item);
+        if (out_text_in(item, "lost")[0] != '\0')
+            out_line(cli->output, "  lost", "%s", out_text_in(item, "lost"));
+    }
+    json_array_foreach(comments, i, item)
+    {
+        const char *type = out_text_in(item, "type");
+
+        out_line(cli->output, "  comment", "on %s by %s at %s",
+                 strcmp(type, "approval.commented") == 0 ? "another request" : type,
+                 out_text_in(item, "by"), out_text_in(item, "time"));
+        document_view_print(cli->output->out, CONTINUED, json_object_get(item, "comment"),
+                            TEXT_LINES_MAX);
+    }
+    json_decref(comments);
+}
+
+static void print_page(struct cli *cli, const json_t *row)
+{
+    const json_t *item = NULL;
+    bool lacks_more = false;
+    size_t i = 0;
+
+    print_asked(cli, row);
+    if (json_is_true(json_object_get(row, "renewal")))
+        out_line(cli->output, "  renewal",
+                 "the version is already approved there; this replaces that approval");
+    print_warnings(cli, row);
+    warn_of_unseen(cli, json_object_get(row, "diff"), "");
+    warn_of_unseen(cli, json_object_get(json_object_get(row, "diff"), "runs_on"),
+                   " of the source");
+    print_purpose(cli, row);
+    print_facts(cli, json_object_get(row, "facts"),
+                json_array_size(json_object_get(row, "metrics")) > 0);
+    request_metrics_print(cli->output, row);
+    print_active(cli, row);
+    print_opinions(cli, row);
+    request_discussion_print(cli->output, row, false);
+    if (out_text_in(row, "tier")[0] != '\0')
+        out_line(cli->output, "  tier", "%s: this risk tier selects the policy's requirements",
+                 out_text_in(row, "tier"));
+    json_array_foreach(json_object_get(row, "policy_asks"), i, item)
+    {
+        const char *lacks =
+            json_string_value(json_array_get(json_object_get(row, "policy_lacks"), i));
+
+        out_line(cli->output, "  policy", "requires %s%s%s", json_string_value(item),
+                 lacks[0] == '\0' ? "" : ": ", lacks);
+        lacks_more |= lacks[0] != '\0';
+    }
+    if (json_is_true(json_object_get(row, "ready")))
+        out_line(cli->output, "  next", "no approval is missing%s: tally promote %s",
+                 lacks_more ? "; once the other requirements are met" : "",
+                 out_text_in(row, "options"));
+    if (out_text_in(row, "not_for_you")[0] != '\0') {
+        out_line(cli->output, "  note", "%s", out_text_in(row, "not_for_you"));
+        return;
+    }
+    out_line(cli->output, "  answer", "tally approve %s", out_text_in(row, "options"));
+    out_line(cli->output, "  or", "tally reject %s --cause=CAUSE", out_text_in(row, "options"));
+}
+
+static void print_stuck(struct cli *cli, const json_t *row)
+{
+    print_asked(cli, row);
+    out_line(cli->output, "  stuck", "%s; the request cannot be completed",
+             out_text_in(row, "why"));
+    if (json_is_true(json_object_get(row, "again")))
+        out_line(cli->output, "  next", "request again: tally request %s",
+                 out_text_in(row, "options"));
+    else
+        out_line(cli->output, "  next", "the requester can withdraw it: tally withdraw %s",
+                 out_text_in(row, "options"));
+}
+
+/* Prints a request as an entry of a list. */
+static void print_brief(struct cli *cli, const json_t *row)
+{
+    const json_int_t missing = json_integer_value(json_object_get(row, "approvals_missing"));
+
+    print_asked(cli, row);
+    print_warnings(cli, row);
+    if (json_object_get(row, "reason") != NULL)
+        document_view_print(cli->output->out, "  reason   ", json_object_get(row, "reason"), 1);
+    if (missing == 0)
+        out_line(cli->output, "  votes", "no approval is missing");
+    else
+        out_line(cli->output, "  votes", "%lld approval%s missing", (long long)missing,
+                 missing == 1 ? " is" : "s are");
+    request_discussion_print(cli->output, row, true);
+    if (out_text_in(row, "not_for_you")[0] != '\0')
+        out_line(cli->output, "  note", "%s", out_text_in(row, "not_for_you"));
+    out_line(cli->output, "  review", "tally pending %s", out_text_in(row, "options"));
+}
+
+/* Print a request that has `facts` as a review page, and any other as an entry of a list.
+ * The principals in `review` are replaced with their names. */
+static void request_print_all(struct cli *cli, const struct review_query *query, json_t *review)
+{
+    const json_t *requests = json_object_get(review, "requests"), *item = NULL;
+    const json_t *others = json_object_get(review, "others"),
+                 *stuck = json_object_get(review, "stuck");
+    const json_int_t hidden = json_integer_value(json_object_get(review, "hidden"));
+    size_t i = 0;
+
+    document_view_rename(review, json_object_get(review, "names"));
+    json_array_foreach(requests, i, item)
+    {
+        if (i > 0) out_line(cli->output, NULL, "%s", "");
+        if (json_object_get(item, "facts") != NULL)
+            print_page(cli, item);
+        else
+            print_brief(cli, item);
+    }
+    json_array_foreach(others, i, item)
+    {
+        out_line(cli->output, "due", "%s of %s by %s; respond by %s",
+                 out_text_in(item, "event"), out_text_in(item, "subject"),
+                 out_text_in(item, "by"), out_text_in(item, "due"));
+        out_line(cli->output, "  answer", "%s", out_text_in(item, "answer"));
+    }
+    if (query->version != NULL && json_array_size(requests) + json_array_size(stuck) == 0)
+        out_line(cli->output, NULL, "%s has no open request%s%s", query->version,
+                 query->environment == NULL ? "" : " for ",
+                 query->environment == NULL ? "" : query->environment);
+    else if (query->version == NULL && json_array_size(requests) + json_array_size(others) == 0)
+        out_line(cli->output, NULL, "nothing is pending for %s",
+                 query->person == NULL || query->person[0] == '\0' ? "anyone" : query->person);
+    json_array_foreach(stuck, i, item)
+    {
+        print_stuck(cli, item);
+    }
+    if (hidden > 0)
+        out_line(cli->output, NULL, "%lld other %s not waiting for you; use --all to show %s",
+                 (long long)hidden, hidden == 1 ? "request is" : "requests are",
+                 hidden == 1 ? "it" : "them");
+}
+
+/* ---- cmd pending ----------------------------------------------------------------------- */
 
 /* Determines the principal from --key or --principal. */
 static enum tally_err find_me(struct cli *cli, struct user_key *key,

@@ -2,7 +2,7 @@
 #include "client/build/register/prompts.h"
 #include "command/commands.h"
 #include "command/options.h"
-#include "command/submit_workflow.h"
+#include "command/workflow_command.h"
 #include "submit/signers.h"
 
 static enum tally_err run(struct cli *cli)

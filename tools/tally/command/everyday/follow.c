@@ -3,7 +3,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
-#include "cli/cli_expiry.h"
+#include "cli/cli.h"
 #include "log/cluster.h"
 #include "status/answer.h"
 #include "submit/receipt_file.h"

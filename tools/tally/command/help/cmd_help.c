@@ -5,12 +5,48 @@
 #include "base/build_id.h"
 #include "base/text/text.h"
 #include "cli/cli_help.h"
-#include "cli/cli_markdown.h"
 #include "command/commands.h"
-#include "command/workflow_table.h"
+#include "command/options.h"
+#include "command/workflow_command.h"
 #include "explain/policy_load.h"
 #include "governance/rule_table/rules.h"
+#include "log/audit/audit.h"
 #include "output/out.h"
+#include "submit/signers.h"
+#include "submit/submit.h"
+
+/* ---- common options -------------------------------------------------------------------- */
+
+/* common_options - The table behind cli_common_at(). No two entries have the same name. */
+
+static const struct cli_option common[] = {
+    /* connecting */
+    CLI_CLUSTER,
+    CLI_CA,
+    CLI_TIMEOUT,
+    /* recording an event */
+    WORKFLOW_KEY,
+    SIGNERS_WITH,
+    SIGNERS_AS_ROOT,
+    WORKFLOW_COMMIT,
+    WORKFLOW_DRAFT,
+    SUBMIT_DENIAL,
+    SUBMIT_DRY_RUN,
+    SUBMIT_ACK,
+    SUBMIT_RECEIPT,
+    SUBMIT_TRUST,
+    /* others */
+    CLI_DOCUMENTS,
+    AUDIT_JOBS,
+    CLI_JSON,
+};
+
+const struct cli_option *cli_common_at(size_t n)
+{
+    return n < CLI_COUNT(common) ? &common[n] : NULL;
+}
+
+/* ---- cmd help -------------------------------------------------------------------------- */
 
 enum { LINE_SIZE = 1024 };
 

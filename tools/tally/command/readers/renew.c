@@ -11,7 +11,6 @@
 #include "base/os/file.h"
 #include "command/commands.h"
 #include "command/readers/reader_folder.h"
-#include "command/readers/recorded.h"
 #include "crypto/secret.h"
 #include "output/out.h"
 

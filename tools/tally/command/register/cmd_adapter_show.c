@@ -1,12 +1,174 @@
 #include <jansson.h>
+#include <stdio.h>
+#include <string.h>
+#include <tally/manifest.h>
 
+#include "artifact/adapter.h"
 #include "artifact/kind.h"
 #include "base/arena.h"
 #include "client/build/register/adapter_text.h"
 #include "client/build/register/folder.h"
 #include "command/commands.h"
-#include "output/adapter_print.h"
 #include "output/out.h"
+#include "output/output.h"
+
+/* ---- print ----------------------------------------------------------------------------- */
+
+/* Prints the manifest root, configuration, weights and pickle files of an
+ * adapter directory as text on standard output. */
+
+enum { SHOWN_MAX = 24, LIST_SIZE = 2048, DECIMAL_SIZE = 64 };
+
+/* Formats a decimal as "0.05" or "32", or as "5e-40" if the exponent is large. */
+static const char *decimal_text(const struct object_number *decimal, char to[DECIMAL_SIZE])
+{
+    char digits[24];
+    const char *sign = decimal->value < 0 ? "-" : "";
+    const int behind = decimal->exponent < 0 ? -decimal->exponent : 0;
+    const uint64_t magnitude =
+        decimal->value < 0 ? 0 - (uint64_t)decimal->value : (uint64_t)decimal->value;
+    const int count = snprintf(digits, sizeof digits, "%llu", (unsigned long long)magnitude);
+
+    if (decimal->exponent > 0 || behind > 18) {
+        (void)snprintf(to, DECIMAL_SIZE, "%s%se%d", sign, digits, (int)decimal->exponent);
+    } else if (behind == 0) {
+        (void)snprintf(to, DECIMAL_SIZE, "%s%s", sign, digits);
+    } else if (behind >= count) {
+        (void)snprintf(to, DECIMAL_SIZE, "%s0.%.*s%s", sign, behind - count,
+                       "000000000000000000", digits);
+    } else {
+        (void)snprintf(to, DECIMAL_SIZE, "%s%.*s.%s", sign, count - behind, digits,
+                       digits + count - behind);
+    }
+    return to;
+}
+
+static void print_text(struct output *output, const char *label, const char *text)
+{
+    if (text[0] != '\0') out_line(output, label, "%s", text);
+}
+
+static void print_decimal(struct output *output, const char *label,
+                          const struct object_number *decimal)
+{
+    char buffer[DECIMAL_SIZE];
+
+    if (decimal->found) out_line(output, label, "%s", decimal_text(decimal, buffer));
+}
+
+static void print_set(struct output *output, const char *label, const struct object_set *set)
+{
+    char list[LIST_SIZE] = "";
+    size_t at = 0;
+    uint32_t i = 0;
+
+    if (set->count == 0) return;
+    for (; i < set->count && i < SHOWN_MAX; i++) {
+        const size_t size = strlen(set->texts[i]);
+
+        if (at + size + 2 > sizeof list) break;
+        at += (size_t)snprintf(list + at, sizeof list - at, "%s%s", i == 0 ? "" : " ",
+                               set->texts[i]);
+    }
+    if (i == set->count)
+        out_line(output, label, "%s", list);
+    else
+        out_line(output, label, "%s and %u more (--json shows all)", list, set->count - i);
+}
+
+static void print_choice(struct output *output, const char *label, enum object_choice choice)
+{
+    if (choice != OBJECT_UNSAID)
+        out_line(output, label, "%s", choice == OBJECT_YES ? "yes" : "no");
+}
+
+static void print_settings(struct output *output, const struct adapter_view *view)
+{
+    const char *label = "settings";
+
+    for (uint32_t i = 0; i < view->settings_count; i++) {
+        const struct adapter_setting *setting = &view->settings[i];
+
+        if (setting->plain) continue;
+        out_line(output, label, "%.100s = %.400s%s", setting->name, setting->text,
+                 strlen(setting->text) > 400 ? " ... (--json shows all)" : "");
+        label = "";
+    }
+}
+
+static void print_config(struct output *output, const struct adapter_view *view)
+{
+    static const char *const bases[] = {"", "a name only; it does not identify an artifact",
+                                        "a local path; it has no meaning on other machines"};
+    char hex[OUT_HEX_SIZE];
+
+    if (!view->found) {
+        out_line(output, "config", "no configuration file in a known format");
+        return;
+    }
+    out_line(output, "config", "%s %s", out_hex(view->raw_digest.bytes, hex), view->file);
+    out_line(output, "schema", "%s%s%s", view->schema, view->version[0] == '\0' ? "" : " ",
+             view->version);
+    print_text(output, "method", view->method);
+    print_text(output, "task", view->task);
+    if (view->base_name[0] != '\0')
+        out_line(output, "base", "%s (%s)", view->base_name,
+                 bases[adapter_base_kind(view->base_name)]);
+    print_text(output, "revision", view->base_revision);
+    if (view->rank != 0) out_line(output, "rank", "%u", view->rank);
+    print_decimal(output, "alpha", &view->alpha);
+    print_decimal(output, "scale", &view->scale);
+    print_choice(output, "rslora", view->rslora);
+    print_choice(output, "dora", view->dora);
+    print_set(output, "targets", &view->target_modules);
+    print_text(output, "pattern", view->target_pattern);
+    print_set(output, "excluded", &view->exclude_modules);
+    print_text(output, "excluded", view->exclude_pattern);
+    print_set(output, "saved", &view->modules_to_save);
+    print_settings(output, view);
+}
+
+static void print_weights(struct output *output, const struct adapter_weights *weights)
+{
+    const struct safetensors_view *view = weights->view;
+
+    if (view == NULL) {
+        out_line(output, "weights", "%s: broken: %s", weights->path, weights->fault);
+        return;
+    }
+    out_line(output, "weights", "%s: %llu tensors, %llu parameters", weights->path,
+             (unsigned long long)view->tensors, (unsigned long long)view->parameters);
+    for (uint32_t i = 0; i < view->dtypes_count; i++)
+        out_line(output, "", "%s: %llu tensors, %llu parameters, %llu bytes",
+                 view->dtypes[i].name, (unsigned long long)view->dtypes[i].tensors,
+                 (unsigned long long)view->dtypes[i].parameters,
+                 (unsigned long long)view->dtypes[i].size);
+    for (uint32_t i = 0; i < view->metadata_count && i < SHOWN_MAX; i++)
+        out_line(output, "", "%.100s = %.400s", view->metadata[i].key, view->metadata[i].value);
+    if (view->metadata_count > SHOWN_MAX)
+        out_line(output, "", "and %u more metadata entries (--json shows all)",
+                 view->metadata_count - SHOWN_MAX);
+}
+
+static void adapter_print(struct output *output, const struct tally_manifest *manifest,
+                          const struct adapter *adapter)
+{
+    char hex[OUT_HEX_SIZE];
+
+    out_line(output, "root", "%s", out_hex(manifest->root.bytes, hex));
+    out_line(output, "files", "%zu, %llu bytes", manifest->files_count,
+             (unsigned long long)manifest->size);
+    for (size_t i = 0; i < manifest->ignored_count; i++)
+        out_line(output, "ignored", "%s", manifest->ignored[i]);
+    print_config(output, &adapter->config);
+    for (uint32_t i = 0; i < adapter->weights_count; i++)
+        print_weights(output, &adapter->weights[i]);
+    for (uint32_t i = 0; i < adapter->pickles_count; i++)
+        out_line(output, "pickle", "%s: %s", adapter->pickles[i].path,
+                 pickle_text(adapter->pickles[i].kind));
+}
+
+/* ---- cmd adapter show ------------------------------------------------------------------ */
 
 static enum tally_err show(struct cli *cli, const struct tally_manifest *manifest,
                            struct arena *arena)
