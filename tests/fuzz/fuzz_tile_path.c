@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "log/mirror/path.h"
+#include "log/mirror/folder.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

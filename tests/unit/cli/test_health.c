@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cluster/health.h"
+#include "cluster/cluster_view.h"
 #include "support/check_main.h"
 
 enum { COUNT = 3 };

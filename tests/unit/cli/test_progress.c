@@ -7,7 +7,7 @@
 #include <termios.h>
 #include <unistd.h>
 
-#include "output/progress.h"
+#include "output/output.h"
 #include "support/check_main.h"
 
 static int master;

@@ -3,7 +3,32 @@
 #ifndef CLUSTER_CLUSTER_VIEW_H
 #define CLUSTER_CLUSTER_VIEW_H
 
-#include "cluster/health.h"
+#include "cluster/nodes.h"
+#include "cluster/publication.h"
+
+/* ---- health ---------------------------------------------------------------------------- */
+
+/* Determines from the nodes' status responses whether the ledger accepts events and,
+ * if it does not, the reason and the remedy.
+ *
+ * `tally cluster status` and `tally cluster watch` both use it. It does no I/O and keeps no
+ * state. */
+
+struct health {
+    /* TALLY_OK: the ledger accepts events. TALLY_E_QUORUM: there is no quorum or no leader.
+     * TALLY_E_BUSY: the leader has a problem, such as a full disk. Any other value: no node
+     * responded, and this is the first node's error. */
+    enum tally_err err;
+    char why[512];                    /* the diagnosis: one line without a full stop */
+    char todo[512];                   /* the remedy, in the same form; "" if there is none */
+    struct publication_margin margin; /* `voters` is 0 if it is unknown */
+};
+
+void health_of(const struct nodes *nodes, struct health *ret_health);
+/* If no node responded, returns the one whose error explains most. */
+const struct node *health_failed(const struct nodes *nodes);
+
+/* ---- cluster view ---------------------------------------------------------------------- */
 
 struct cluster_view {
     struct nodes nodes;
@@ -21,5 +46,30 @@ void cluster_view_free(struct cluster_view *view);
 /* Returns the output of `tally cluster status --json`, or NULL if memory runs out. At least one
  * node must have responded. */
 struct json_t *cluster_view_json(const struct cluster_view *view);
+
+/* ---- restriction ----------------------------------------------------------------------- */
+
+/* Determines from the nodes' status responses who may read the ledger.
+ *
+ * Reading counts as restricted only if every member has confirmed it. It does no I/O. */
+
+enum reading {
+    READING_OPEN,
+    READING_RESTRICTED,
+    READING_UNCONFIRMED,
+    READING_PARTLY_OPEN,
+    READING_DIFFERS,
+};
+
+struct restriction {
+    enum reading reading;
+    const char *name; /* of `reading`, for JSON */
+    uint32_t flags;   /* the bits of enum tally_reading that any node has set */
+    char text[768];   /* one line, which names the nodes that are open or have not confirmed */
+    const char *todo; /* how to record what only the nodes' files say; "" if nothing */
+};
+
+/* At least one node must have responded. */
+void restriction_of(const struct nodes *nodes, struct restriction *ret_restriction);
 
 #endif

@@ -10,6 +10,7 @@
 
 #include "client/read/cluster.h"
 #include "formats/event/event.h"
+#include "output/output.h"
 
 struct json_t;
 
@@ -29,5 +30,19 @@ TALLY_NODISCARD enum tally_err recoveries_ask(struct cluster cluster, uint64_t s
 const char *recoveries_text(const struct json_t *recovery, char to[RECOVERIES_TEXT_SIZE]);
 /* Prints a line for each entry. */
 void recoveries_print(FILE *to, const struct json_t *list);
+
+/* ---- recovery notice ------------------------------------------------------------------- */
+
+/* Warns about a disaster recovery that no administrator has acknowledged.
+ *
+ * The facts are unverified responses from a node. It is not thread-safe. */
+
+struct json_t;
+
+/* Returns the newest recovery as a new JSON object {size, time, subject, event_hash}, or NULL
+ * if there is none, if it is acknowledged, or if the node does not respond. */
+struct json_t *recovery_notice_find(struct cluster cluster);
+/* Prints the warning on standard error. NULL is accepted. */
+void recovery_notice_print(struct output *output, const struct json_t *notice);
 
 #endif

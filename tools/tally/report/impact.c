@@ -3,9 +3,280 @@
 #include <jansson.h>
 #include <stdlib.h>
 
+#include "governance/rules/subjects.h"
 #include "governance/state/code.h"
 #include "governance/state/data_files.h"
-#include "report/impact_serving.h"
+#include "governance/state/serving.h"
+#include "governance/state/stage.h"
+#include "governance/state/subject.h"
+#include "output/out.h"
+#include "report/lineage.h"
+#include "report/report.h"
+#include "status/serving_list.h"
+
+/* ---- serving --------------------------------------------------------------------------- */
+
+/* Tells where the versions of an impact serve, and their present answers. The
+ * errors are those of impact.h. */
+
+/* The keys with one prefix, without that prefix. */
+struct keys {
+    size_t prefix_size;
+    json_t *list;
+    bool no_memory;
+};
+
+static bool add_key(void *context, struct bytes key, struct bytes value)
+{
+    struct keys *keys = context;
+
+    (void)value;
+    keys->no_memory =
+        json_array_append_new(keys->list,
+                              json_stringn_nocheck((const char *)key.data + keys->prefix_size,
+                                                   key.size - keys->prefix_size)) != 0;
+    return !keys->no_memory;
+}
+
+/* Appends the keys to `list`. Zero bytes separate the parts of a key. */
+static enum tally_err list_keys(const struct impact *impact, struct bytes prefix, json_t *list)
+{
+    struct keys keys = {.prefix_size = prefix.size, .list = list};
+    const enum tally_err err =
+        replay_scan(impact->query.replay, prefix, add_key, &keys, impact->query.diag);
+
+    return keys.no_memory ? TALLY_E_NO_MEMORY : err;
+}
+
+/* ---- places ---- */
+
+/* Several replicas of an endpoint are one place. */
+static enum tally_err add_place(struct impact *impact, const struct served *served,
+                                struct bytes environment, const char *name)
+{
+    char hex[OUT_HEX_SIZE];
+    const char *key = served->how == SERVED_OBSERVED ? out_hex(served->manifest_root.bytes, hex)
+                                                     : served->version;
+
+    if (json_object_get(impact->places, key) == NULL &&
+        json_object_set_new(impact->places, key, json_array()) != 0)
+        return TALLY_E_NO_MEMORY;
+    json_t *list = json_object_get(impact->places, key),
+           *place = json_pack("{s:s%, s:s, s:s}", "environment", environment.data,
+                              environment.size, "name", name, "how",
+                              tally_serving_how_name((enum tally_serving_how)served->how));
+
+    if (!json_equal(place, json_array_get(list, json_array_size(list) - 1)))
+        return json_array_append_new(list, place) == 0 ? TALLY_OK : TALLY_E_NO_MEMORY;
+    json_decref(place);
+    return TALLY_OK;
+}
+
+static enum tally_err add_endpoint(struct impact *impact, const char *name)
+{
+    const struct entries *entries = replay_entries(impact->query.replay, impact->query.diag);
+    struct endpoint endpoint = {.count = 0};
+    struct about about;
+    enum tally_err err = about_get(entries, name, strlen(name), &about);
+
+    if (err == TALLY_OK) err = endpoint_get(entries, name, &endpoint);
+    for (uint32_t i = 0; i < endpoint.count && err == TALLY_OK; i++) {
+        const struct served *served = &endpoint.items[i];
+
+        /* The observation of a deployed artifact is about the deployed version. */
+        if (served->how != SERVED_OBSERVED ||
+            (endpoint_find(&endpoint, SERVED_LIVE, &served->manifest_root) == NULL &&
+             endpoint_find(&endpoint, SERVED_ROLLOUT, &served->manifest_root) == NULL))
+            err = add_place(impact, served, about.environment, name);
+    }
+    return err;
+}
+
+static enum tally_err add_alias(struct impact *impact, const json_t *key)
+{
+    const struct entries *entries = replay_entries(impact->query.replay, impact->query.diag);
+    const char *model = json_string_value(key), *end = model + json_string_length(key),
+               *environment = model + strlen(model) + 1,
+               *alias = environment > end ? NULL : environment + strlen(environment) + 1;
+    char name[2 * LIMIT_SUBJECT_SIZE];
+    struct served target;
+
+    if (alias == NULL || alias > end) return entry_damaged(entries, "key of an alias");
+    const enum tally_err err = alias_get(entries, model, environment, alias, &target);
+
+    if (err != TALLY_OK || environment[0] == '\0' || target.version[0] == '\0') return err;
+    (void)snprintf(name, sizeof name, "%s@%s", model, alias);
+    return add_place(impact, &target, text_bytes(environment), name);
+}
+
+/* Sets impact->places, which maps each version that is deployed or behind an alias, and the
+ * manifest root of each artifact that is only observed, to a list of places. */
+static enum tally_err impact_serving_read(struct impact *impact)
+{
+    json_t *keys = json_array();
+    enum tally_err err = list_keys(impact, text_bytes("d"), keys);
+    const size_t endpoints = json_array_size(keys);
+
+    impact->places = json_object();
+    if (err == TALLY_OK) err = list_keys(impact, text_bytes("j"), keys);
+    for (size_t i = 0; i < json_array_size(keys) && err == TALLY_OK; i++)
+        err = i < endpoints ? add_endpoint(impact, json_string_value(json_array_get(keys, i)))
+                            : add_alias(impact, json_array_get(keys, i));
+    json_decref(keys);
+    return err;
+}
+
+static json_t *observed_at(const struct impact *impact, const struct tally_hash *root)
+{
+    char hex[OUT_HEX_SIZE];
+
+    return json_object_get(impact->places, out_hex(root->bytes, hex));
+}
+
+static bool impact_serves(const struct impact *impact, const char *version,
+                          const struct tally_hash *root)
+{
+    return json_object_get(impact->places, version) != NULL ||
+           observed_at(impact, root) != NULL;
+}
+
+/* ---- answers ---- */
+
+static enum tally_err add_answer(struct impact *impact, struct eligibility_question question,
+                                 const char *environment, json_t *answers)
+{
+    struct eligibility eligibility;
+
+    for (size_t i = 0; i < json_array_size(answers); i++)
+        if (strcmp(out_text_in(json_array_get(answers, i), "environment"), environment) == 0)
+            return TALLY_OK;
+    question.environment = text_bytes(environment);
+    const enum tally_err err =
+        replay_eligibility(impact->query.replay, &question, &eligibility, impact->query.diag);
+
+    if (err != TALLY_OK) return err;
+    json_t *answer = json_pack("{s:s}", "environment", environment);
+    const int status = json_object_update_new(answer, serving_answer_json(&eligibility.answer));
+
+    return (status | json_array_append_new(answers, answer)) == 0 ? TALLY_OK
+                                                                  : TALLY_E_NO_MEMORY;
+}
+
+static enum tally_err add_approved(struct impact *impact,
+                                   const struct eligibility_question *question, json_t *answers)
+{
+    json_t *environments = json_array();
+    struct entry_key prefix;
+
+    entry_key_make('x', question->version, strlen(question->version) + 1, &prefix);
+    enum tally_err err = list_keys(impact, bytes_of(prefix.data, prefix.size), environments);
+
+    for (size_t i = 0; i < json_array_size(environments) && err == TALLY_OK; i++) {
+        const char *environment = json_string_value(json_array_get(environments, i));
+        struct stage stage;
+
+        err = stage_get(replay_entries(impact->query.replay, impact->query.diag),
+                        question->version, text_bytes(environment), &stage);
+        if (err == TALLY_OK && stage.index != 0)
+            err = add_answer(impact, *question, environment, answers);
+    }
+    json_decref(environments);
+    return err;
+}
+
+/* Adds to `item` the lists `serving`, of {environment, name, how}, and `answers`. That has one
+ * answer for each environment in which the version serves or was ever approved. */
+static enum tally_err impact_serving_add(struct impact *impact, const char *version,
+                                         const struct tally_hash *root, uint64_t time_ms,
+                                         json_t *item)
+{
+    const struct eligibility_question question = {
+        .root = *root, .version = version, .time_ms = time_ms};
+    json_t *deployed = json_object_get(impact->places, version),
+           *observed = observed_at(impact, root);
+
+    if (json_object_update_new(item, json_pack("{s:[], s:[]}", "serving", "answers")) != 0)
+        return TALLY_E_NO_MEMORY;
+    json_t *serving = json_object_get(item, "serving"),
+           *answers = json_object_get(item, "answers");
+    enum tally_err err = TALLY_OK;
+
+    if ((deployed != NULL && json_array_extend(serving, deployed) != 0) ||
+        (observed != NULL && json_array_extend(serving, observed) != 0))
+        return TALLY_E_NO_MEMORY;
+    for (size_t i = 0; i < json_array_size(serving) && err == TALLY_OK; i++)
+        err = add_answer(impact, question,
+                         out_text_in(json_array_get(serving, i), "environment"), answers);
+    return err == TALLY_OK ? add_approved(impact, &question, answers) : err;
+}
+
+/* ---- code ------------------------------------------------------------------------------ */
+
+enum tally_err impact_code_learn(json_t *ran_code, const char *code,
+                                 const struct replay_item *item)
+{
+    const struct event *event = &item->event;
+    char run[LIMIT_SUBJECT_SIZE + 1];
+
+    if (!report_allowed(item)) return TALLY_OK;
+    if (event->type == EVENT_CODE_REGISTERED && strcmp(event->subject, code) == 0)
+        return lineage_note_hash(ran_code, &event->hash, code);
+    for (uint32_t i = 0; event->type == EVENT_RUN_STARTED && i < event->refs_count; i++)
+        if (event->refs[i].rel == REL_PRODUCED_BY &&
+            lineage_at_hash(ran_code, &event->refs[i].event_hash) != NULL)
+            return lineage_note(ran_code, event->subject, event->subject);
+    return event->type == EVENT_VERSION_REGISTERED && subject_run(event, run) &&
+                   lineage_has(ran_code, run)
+               ? lineage_note(ran_code, event->subject, run)
+               : TALLY_OK;
+}
+
+struct search {
+    struct needs *needs;
+    const char *code;
+    json_t *ran_code, *prefixes; /* of the versions of each model with such a run */
+};
+
+static void learn(void *context, const struct replay_item *item)
+{
+    struct search *search = context;
+    const struct event *event = &item->event;
+    char model[LIMIT_SUBJECT_SIZE + 1], prefix[2 * LIMIT_SUBJECT_SIZE];
+
+    if (!needs_ok(search->needs, impact_code_learn(search->ran_code, search->code, item)))
+        return;
+    if (event->type == EVENT_CODE_REGISTERED)
+        needs_each(search->needs,
+                   (struct mirror_query){MIRROR_INPUT_HASH, .hash = &event->hash,
+                                         .type = EVENT_RUN_STARTED, .allowed = true},
+                   learn, search);
+    if (event->type != EVENT_RUN_STARTED) return;
+    (void)snprintf(prefix, sizeof prefix, "%s/version/",
+                   report_model_of(event->subject, model));
+    (void)needs_ok(search->needs, lineage_note(search->prefixes, prefix, ""));
+}
+
+void impact_code_read(struct needs *needs, struct ledger_replay *replay, const char *code,
+                      json_t *ran_code)
+{
+    struct mirror_query query = {MIRROR_SUBJECT, .text = code, .type = EVENT_CODE_REGISTERED,
+                                 .allowed = true};
+    struct registration registration;
+    json_t *unused;
+
+    if (!needs_ok(needs,
+                  registration_get(replay_entries(replay, needs->diag), code, &registration)) ||
+        registration.index != 0)
+        return;
+    struct search search = {needs, code, ran_code, json_object()};
+
+    needs_each(needs, query, learn, &search);
+    query.type = EVENT_VERSION_REGISTERED;
+    query.prefix = true;
+    json_object_foreach(search.prefixes, query.text, unused)
+        needs_each(needs, query, learn, &search);
+    json_decref(search.prefixes);
+}
 
 /* ---- a copy of the entries that provenances read ----
  *
@@ -206,4 +477,269 @@ void impact_close(struct impact *impact)
     arena_close(impact->entries.arena);
     arena_close(impact->arena);
     *impact = (struct impact){.count = 0};
+}
+
+/* ---- steps, each from a user to what it uses ---- */
+
+enum how {
+    HOW_BASE,
+    HOW_TRAINED_ON,
+    HOW_SOURCE,
+    HOW_DERIVED_FROM,
+    HOW_INHERITED,
+    HOW_SAME_WEIGHTS,
+    HOW_SHARES_DATA,
+    HOW_RUN,
+    HOW_CODE,
+    HOW_SAME_CODE,
+};
+
+static json_t *step(const char *from, enum how how, const char *to)
+{
+    static const char *const words[][2] = {
+        [HOW_BASE] = {"base", "is built on"},
+        [HOW_TRAINED_ON] = {"trained_on", "was trained on"},
+        [HOW_SOURCE] = {"source", "is made from"},
+        [HOW_DERIVED_FROM] = {"derived_from", "is derived from"},
+        [HOW_INHERITED] = {"inherited", "has weights that were built from"},
+        [HOW_SAME_WEIGHTS] = {"same_weights", "has weights of"},
+        [HOW_SHARES_DATA] = {"shares_data", "shares data with"},
+        [HOW_RUN] = {"run", "was produced by"},
+        [HOW_CODE] = {"code", "executed"},
+        [HOW_SAME_CODE] = {"same_code", "has the files of"}};
+
+    return json_pack("{s:s, s:s, s:s, s:s}", "from", from, "to", to, "how", words[how][0],
+                     "text", words[how][1]);
+}
+
+static json_t *input_step(const struct provenance_item *user,
+                          const struct provenance_item *input)
+{
+    enum how how = input->what == ITEM_DATA   ? HOW_TRAINED_ON
+                   : input->what == ITEM_BASE ? HOW_BASE
+                                              : HOW_SOURCE;
+
+    if (user->what == ITEM_DATA) how = HOW_DERIVED_FROM;
+    if (user->what == ITEM_BASE) how = HOW_SAME_WEIGHTS; /* it was a version first */
+    if (!names_have(&user->registration.inputs, input->subject)) how = HOW_INHERITED;
+    return step(user->subject, how, input->subject);
+}
+
+/* Was the input named for the weights of this item, by somebody with a link that strong? */
+static bool is_claimed(const struct provenance_item *user, const struct provenance_item *input)
+{
+    for (uint32_t i = 0; user->what != ITEM_DATA && i < user->registration.keys.count; i++) {
+        for (uint32_t k = 0; k < user->contents[i].claims_count; k++) {
+            const struct input_claim *claim = &user->contents[i].claims[k];
+
+            if (strcmp(claim->input, input->subject) == 0 &&
+                (input->link != LINK_DECLARED || subject_same_top(claim->model, user->subject)))
+                return true;
+        }
+    }
+    return false;
+}
+
+/* Returns the earlier item through which an input entered the provenance. */
+static const struct provenance_item *user_of(const struct provenance *provenance,
+                                             const struct provenance_item *input)
+{
+    for (const struct provenance_item *user = provenance->items; user < input; user++)
+        if (names_have(&user->registration.inputs, input->subject) || is_claimed(user, input))
+            return user;
+    return provenance->items;
+}
+
+/* Appends the steps from an item that impact_find() returned to the subject. */
+static int add_last_steps(const struct impact *impact, const struct provenance_item *item,
+                          json_t *path)
+{
+    const char *subject = impact->query.subject;
+    const struct names *origins = &item->registration.origins;
+
+    if (strcmp(item->subject, subject) == 0) return 0;
+    if (impact->first_code == NULL) {
+        const bool data =
+            item->what == ITEM_DATA || event_subject_kind(subject, NULL) == SUBJECT_DATASET;
+
+        return json_array_append_new(
+            path, step(item->subject, data ? HOW_SHARES_DATA : HOW_SAME_WEIGHTS, subject));
+    }
+    const bool in_state = names_have(origins, impact->first_code);
+    const char *run = in_state ? origins->items[0]
+                               : out_text_in(impact->query.ran_code, item->subject),
+               *code = in_state && !names_have(origins, subject) ? impact->first_code : subject;
+    int status = json_array_append_new(path, step(item->subject, HOW_RUN, run));
+
+    status |= json_array_append_new(path, step(run, HOW_CODE, code));
+    if (code != subject)
+        status |= json_array_append_new(path, step(code, HOW_SAME_CODE, subject));
+    return status;
+}
+
+/* Returns "it is built on base/b, which has weights of base/a"; NULL without memory. */
+static json_t *sentence_of(const json_t *path)
+{
+    json_t *text = json_string("it");
+
+    for (size_t i = 0; i < json_array_size(path) && text != NULL; i++) {
+        const json_t *next = json_array_get(path, i);
+        json_t *longer =
+            json_sprintf("%s%s %s %s", json_string_value(text), i == 0 ? "" : ", which",
+                         out_text_in(next, "text"), out_text_in(next, "to"));
+
+        json_decref(text);
+        text = longer;
+    }
+    return text;
+}
+
+enum tally_err impact_view_item(struct impact *impact, const struct impact_user *user,
+                                uint64_t time_ms, json_t **ret_item)
+{
+    static const char *const links[] = {[LINK_DECLARED] = "declared",
+                                        [LINK_BY_MAKER] = "by_maker",
+                                        [LINK_BY_OTHERS] = "by_others"};
+    char model[LIMIT_SUBJECT_SIZE + 1];
+    struct provenance provenance;
+    const enum tally_err err = impact_provenance(impact, user->version, &provenance);
+
+    *ret_item = NULL;
+    if (err != TALLY_OK) return err;
+    const struct provenance_item *found = impact_find(impact, &provenance);
+    const struct tally_hash *root = &provenance.items[0].registration.root;
+    json_t *path = json_array();
+    int status = add_last_steps(impact, found, path);
+
+    for (const struct provenance_item *input = found; input != provenance.items;) {
+        const struct provenance_item *from = user_of(&provenance, input);
+
+        status |= json_array_insert_new(path, 0, input_step(from, input));
+        input = from;
+    }
+    *ret_item =
+        json_pack("{s:s, s:s, s:o, s:o, s:s, s:o, s:o}", "version", user->version, "model",
+                  report_model_of(user->version, model), "index", out_json_number(user->index),
+                  "manifest_root", out_json_hex(root->bytes, sizeof root->bytes), "link",
+                  links[found->link], "use", sentence_of(path), "path", path);
+    if (status != 0 || *ret_item == NULL) return TALLY_E_NO_MEMORY;
+    return impact_serving_add(impact, user->version, root, time_ms, *ret_item);
+}
+
+/* ---- the graph ---- */
+
+struct graph {
+    struct impact *impact;
+    json_t *nodes, *edges; /* objects, by the node's id and by both ids of the edge */
+    bool cut;
+    enum tally_err err;
+};
+
+static void check(struct graph *graph, int status)
+{
+    if (status != 0 && graph->err == TALLY_OK) graph->err = TALLY_E_NO_MEMORY;
+}
+
+/* A node keeps its first role, unless that is "between". */
+static void add_node(struct graph *graph, const char *id, const char *role)
+{
+    const json_t *known = json_object_get(graph->nodes, id);
+    const enum event_subject_kind kind = event_subject_kind(id, NULL);
+    struct registration registration = {.index = 0};
+
+    if (known != NULL && strcmp(out_text_in(known, "role"), "between") != 0) return;
+    if (graph->err == TALLY_OK)
+        graph->err = registration_get(&graph->impact->entries, id, &registration);
+    const bool serving =
+        kind == SUBJECT_VERSION && impact_serves(graph->impact, id, &registration.root);
+
+    check(graph, json_object_set_new(graph->nodes, id,
+                                     json_pack("{s:s, s:s, s:s, s:b}", "id", id, "kind",
+                                               event_subject_word(kind), "role", role,
+                                               "serving", serving)));
+}
+
+/* Takes the reference to `edge`, and adds the node at which it ends. */
+static void add_edge(struct graph *graph, json_t *edge, const char *role)
+{
+    char key[2 * LIMIT_SUBJECT_SIZE + 2];
+
+    if (edge != NULL) add_node(graph, out_text_in(edge, "to"), role);
+    (void)snprintf(key, sizeof key, "%s %s", out_text_in(edge, "from"),
+                   out_text_in(edge, "to"));
+    check(graph, json_object_set_new(graph->edges, key, edge));
+}
+
+static bool has_space(struct graph *graph, size_t more, size_t limit)
+{
+    const bool fits = json_object_size(graph->nodes) + more <= limit;
+
+    graph->cut |= !fits;
+    return fits;
+}
+
+/* The nearest inputs come first. */
+static void add_inputs(struct graph *graph, const struct provenance *provenance)
+{
+    for (uint32_t i = 0; i < provenance->count; i++) {
+        const struct provenance_item *item = &provenance->items[i];
+        const struct names *origins = &item->registration.origins; /* a run, then its code */
+
+        if (!has_space(graph, 1, IMPACT_INPUT_NODES_MAX)) return;
+        if (i > 0) add_edge(graph, input_step(user_of(provenance, item), item), "input");
+        for (uint32_t k = 0; k < i; k++)
+            if (names_have(&provenance->items[k].registration.inputs, item->subject))
+                add_edge(graph, input_step(&provenance->items[k], item), "input");
+        for (uint32_t k = 0; k < origins->count && has_space(graph, 1, IMPACT_INPUT_NODES_MAX);
+             k++)
+            add_edge(graph,
+                     k == 0 ? step(item->subject, HOW_RUN, origins->items[0])
+                            : step(origins->items[0], HOW_CODE, origins->items[k]),
+                     "input");
+    }
+}
+
+/* A path is drawn entirely or not at all. */
+static void add_user(struct graph *graph, const json_t *item)
+{
+    const json_t *path = json_object_get(item, "path");
+    size_t missing = 0;
+
+    for (size_t i = 0; i < json_array_size(path); i++)
+        missing +=
+            json_object_get(graph->nodes, out_text_in(json_array_get(path, i), "from")) == NULL;
+    if (!has_space(graph, missing, IMPACT_NODES_MAX)) return;
+    add_node(graph, out_text_in(item, "version"), "user");
+    for (size_t i = 0; i < json_array_size(path); i++)
+        add_edge(graph, json_incref(json_array_get(path, i)), "between");
+}
+
+/* Releases the object. */
+static json_t *values_of(struct graph *graph, json_t *object)
+{
+    json_t *list = json_array(), *value;
+    const char *key;
+
+    json_object_foreach(object, key, value) check(graph, json_array_append(list, value));
+    json_decref(object);
+    return list;
+}
+
+enum tally_err impact_view_graph(struct impact *impact, const json_t *items, json_t **ret_graph)
+{
+    struct graph graph = {.impact = impact,
+                          .nodes = json_object(),
+                          .edges = json_object(),
+                          .cut = json_array_size(items) < impact->count};
+    struct provenance provenance;
+
+    graph.err = impact_provenance(impact, impact->query.subject, &provenance);
+    add_node(&graph, impact->query.subject, "subject");
+    if (graph.err == TALLY_OK) add_inputs(&graph, &provenance);
+    for (size_t i = 0; i < json_array_size(items); i++)
+        add_user(&graph, json_array_get(items, i));
+    *ret_graph = json_pack("{s:o, s:o, s:b}", "nodes", values_of(&graph, graph.nodes), "edges",
+                           values_of(&graph, graph.edges), "cut", graph.cut);
+    check(&graph, *ret_graph == NULL);
+    return graph.err;
 }

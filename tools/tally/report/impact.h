@@ -58,4 +58,40 @@ TALLY_NODISCARD enum tally_err impact_provenance(struct impact *impact, const ch
 const struct provenance_item *impact_find(const struct impact *impact,
                                           const struct provenance *provenance);
 
+/* ---- code ------------------------------------------------------------------------------ */
+
+/* Finds, in the records, the versions whose run names a piece of code.
+ *
+ * The state has this link only for code that was registered at feature level 5 or later.
+ * `ran_code` is a JSON object that maps each such version to its run; it also has other keys.
+ * One thread. */
+
+struct json_t;
+
+/* Takes the records of a log in their order. Errors: TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err impact_code_learn(struct json_t *ran_code, const char *code,
+                                                 const struct replay_item *item);
+/* Learns the same from a mirror, unless the state of `replay` has the link. */
+void impact_code_read(struct needs *needs, struct ledger_replay *replay, const char *code,
+                      struct json_t *ran_code);
+
+/* ---- view ------------------------------------------------------------------------------ */
+
+/* Describes the users of an impact, and draws its graph, as the JSON of
+ * GET /v1/impact. The errors are those of impact.h; the caller releases the results even after
+ * one. */
+
+/* Of the subject and its inputs, and of the whole graph. */
+enum { IMPACT_INPUT_NODES_MAX = 100, IMPACT_NODES_MAX = 250 };
+
+/* Tells how a user uses the subject, where it serves, and its answers at this time. */
+TALLY_NODISCARD enum tally_err impact_view_item(struct impact *impact,
+                                                const struct impact_user *user,
+                                                uint64_t time_ms, struct json_t **ret_item);
+/* Draws the subject's inputs, and the paths of the items in this array. The graph is `cut` if
+ * it lacks an input or a user. */
+TALLY_NODISCARD enum tally_err impact_view_graph(struct impact *impact,
+                                                 const struct json_t *items,
+                                                 struct json_t **ret_graph);
+
 #endif

@@ -1,16 +1,165 @@
 /* report bundle: the records of a version and of its inputs. A new reason for a record to
  * belong to it also needs a query in bundle_needs.c. */
 #include <jansson.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/assert.h"
 #include "crypto/hash.h"
+#include "formats/event/event.h"
+#include "formats/event/level.h"
+#include "governance/eligibility/provenance.h"
+#include "governance/state/governance.h"
+#include "governance/state/results.h"
 #include "output/out.h"
-#include "report/bundle.h"
-#include "report/bundle_part.h"
-#include "report/bundle_shared.h"
 #include "report/judgement.h"
 #include "report/lineage.h"
+#include "report/needs.h"
+#include "report/report.h"
+
+/* What report_bundle.c, which decides what belongs to a version's bundle, shares with
+ * bundle_needs.c, which finds the candidates in a mirror. One thread. */
+
+/* ---- part ------------------------------------------------------------------------------ */
+
+/* Sorts the events of `tally report bundle` into categories. Pure. */
+
+/* Returns the static text of the column `part`, such as "evaluation". */
+static const char *bundle_part(const struct event *event)
+{
+    switch (event->type) {
+    case EVENT_EVALUATION_RECORDED:
+    case EVENT_EVALUATION_RETRACTED:
+    case EVENT_RISK_ASSESSED:
+        return "evaluation";
+    case EVENT_APPROVAL_REQUESTED:
+    case EVENT_APPROVAL_GRANTED:
+    case EVENT_APPROVAL_REJECTED:
+    case EVENT_APPROVAL_WITHDRAWN:
+    case EVENT_APPROVAL_COMMENTED:
+    case EVENT_STAGE_TRANSITIONED:
+        return "approval";
+    case EVENT_ATTESTATION_ATTACHED:
+    case EVENT_ATTESTATION_RETRACTED:
+        return "attestation";
+    case EVENT_CORRECTION_RECORDED:
+        return "correction";
+    case EVENT_VERSION_REGISTERED:
+        return "registration";
+    default:
+        break;
+    }
+    switch (event_subject_kind(event->subject, NULL)) {
+    case SUBJECT_BASE:
+        return "base";
+    case SUBJECT_DATASET:
+        return "data";
+    case SUBJECT_CODE:
+        return "code";
+    case SUBJECT_RUN:
+        return "run";
+    case SUBJECT_MODEL:
+        return "model";
+    case SUBJECT_RECIPE:
+        return "approval";
+    case SUBJECT_INCIDENT:
+        return "incident";
+    case SUBJECT_ENDPOINT:
+        return "deployment";
+    default:
+        return "other";
+    }
+}
+
+/* ---- shared ---------------------------------------------------------------------------- */
+
+/* Finds the records under other names that decide about a version: the results
+ * of its copies, the failures of its weights, and the withdrawals that cover it. One thread. */
+
+/* Can an allowed event of this type be such a record, or end one? */
+static bool bundle_shared_type(enum event_type type)
+{
+    return type == EVENT_EVALUATION_RECORDED || type == EVENT_EVALUATION_RETRACTED ||
+           type == EVENT_RISK_ASSESSED || type == EVENT_ATTESTATION_ATTACHED ||
+           type == EVENT_ATTESTATION_RETRACTED || type == EVENT_APPROVAL_WITHDRAWN ||
+           type == EVENT_CORRECTION_RECORDED;
+}
+
+static enum tally_err add_index(struct json_t *map, uint64_t index)
+{
+    char number[24];
+
+    (void)snprintf(number, sizeof number, "%llu", (unsigned long long)index);
+    return lineage_note(map, number, "");
+}
+
+/* A pass under another model does not count for the version. */
+static enum tally_err add_results(const struct entries *entries,
+                                  const struct provenance_item *version, struct json_t *map)
+{
+    const struct tally_hash *list = registration_results(&version->registration);
+    uint64_t model = 0;
+    uint32_t count = 0;
+    enum tally_err err = results_count(entries, list, &count);
+
+    if (err == TALLY_OK) err = owning_subject_of(entries, version->subject, &model);
+    for (uint32_t i = 0; i < count && err == TALLY_OK; i++) {
+        struct result result;
+        uint64_t retraction = 0;
+        bool retracted = false;
+
+        err = result_get(entries, list, i, &result);
+        if (err != TALLY_OK || result.owning_subject != model) continue;
+        err = add_index(map, result.index);
+        if (err == TALLY_OK)
+            err = retracted_get(entries, &result.event, &retracted, &retraction);
+        if (err == TALLY_OK && retracted) err = add_index(map, retraction);
+    }
+    return err;
+}
+
+static enum tally_err add_finding(const struct entries *entries,
+                                  const struct provenance_item *version,
+                                  const struct finding *finding, struct json_t *map)
+{
+    struct registration other;
+    bool concerns = finding->kind == FINDING_FAILURE;
+    enum tally_err err = TALLY_OK;
+
+    if (finding->kind == FINDING_APPROVAL_WITHDRAWN &&
+        subject_same_top(finding->subject, version->subject)) {
+        err = registration_get(entries, finding->subject, &other);
+        concerns =
+            err == TALLY_OK && registration_same_behaviour(&version->registration, &other);
+    }
+    if (!concerns) return err;
+    err = add_index(map, finding->index);
+    for (uint32_t i = 0; i < finding->endings_count && err == TALLY_OK; i++)
+        err = add_index(map, finding->endings[i].index);
+    return err;
+}
+
+/* Add the indexes of these records to a map of lineage.h. Errors: those of the entries. */
+static enum tally_err bundle_shared_add(const struct entries *entries,
+                                        const struct provenance *provenance, struct json_t *map)
+{
+    const struct provenance_item *version = provenance->items;
+    struct governance governance;
+    enum tally_err err = governance_get(entries, &governance);
+
+    if (err != TALLY_OK || provenance->count == 0) return err;
+    if (governance.level >= LEVEL_EVIDENCE) err = add_results(entries, version, map);
+    for (uint32_t i = 0; i < version->registration.keys.count; i++) {
+        const struct findings *findings = &version->contents[i].findings;
+
+        for (uint32_t k = 0; k < findings->count && err == TALLY_OK; k++)
+            err = add_finding(entries, version, &findings->items[k], map);
+    }
+    return err;
+}
+
+/* ---- report bundle --------------------------------------------------------------------- */
 
 /* maps[0]: event hash -> subject, for kept events; maps[1]: the bundle's subjects; maps[2]:
  * records that are included individually; maps[3]: subject -> its one shared string; state: the
@@ -51,7 +200,8 @@ static enum tally_err note_root(struct report *report, const struct event *event
     return TALLY_OK;
 }
 
-bool bundle_is_deployment(enum event_type type)
+/* Does it bring an artifact to an endpoint or remove it? */
+static bool bundle_is_deployment(enum event_type type)
 {
     return type == EVENT_DEPLOYMENT_STARTED || type == EVENT_DEPLOYMENT_ACTIVATED ||
            type == EVENT_DEPLOYMENT_FAILED || type == EVENT_DEPLOYMENT_ROLLED_BACK ||
@@ -166,7 +316,10 @@ static bool in_bundle(const struct report *report, const struct replay_item *ite
     return lineage_has(report->maps[1], event->subject);
 }
 
-enum tally_err bundle_has_weights_of(struct report *report, const char *other, bool *ret_has)
+/* Does the version have the artifact of `other`, or contain its weights? Errors, here and
+ * below: those of report->replay. */
+static enum tally_err bundle_has_weights_of(struct report *report, const char *other,
+                                            bool *ret_has)
 {
     const struct entries *entries = replay_entries(report->replay, &report->refusal);
     struct registration version, tested;
@@ -195,7 +348,8 @@ static enum tally_err find_failures(struct report *report, const struct replay_i
                : err;
 }
 
-bool bundle_has_origins(enum event_type type)
+/* Does an event of this type name origins of its subject? */
+static bool bundle_has_origins(enum event_type type)
 {
     return type == EVENT_RUN_STARTED || type == EVENT_DATASET_REGISTERED ||
            type == EVENT_VERSION_REGISTERED;
@@ -273,7 +427,9 @@ static enum tally_err add_findings(json_t *records, const struct provenance_item
     return err;
 }
 
-enum tally_err bundle_inputs(struct report *report, json_t *subjects, json_t *records)
+/* Add the version's model, and the subjects and record numbers that the ledger's state
+ * attributes to the version, to two maps (lineage.h). */
+static enum tally_err bundle_inputs(struct report *report, json_t *subjects, json_t *records)
 {
     struct provenance provenance = {.count = 0};
     const struct entries *entries = replay_entries(report->replay, &report->refusal);
@@ -316,9 +472,212 @@ static enum tally_err bundle_state(struct report *report, struct ledger_replay *
 
 static const char *const bundle_columns[] = {REPORT_EVENT_COLUMNS, "part", "missed_threshold",
                                              NULL};
+
+static void bundle_needs(struct report *report, struct needs *needs);
 const struct report_kind report_bundle = {.command = "report bundle",
                                           .columns = bundle_columns,
                                           .head = REPORT_EVENT_HEAD,
                                           .needs = bundle_needs,
                                           .record = bundle,
                                           .state = bundle_state};
+
+/* ---- needs ----------------------------------------------------------------------------- */
+
+/* Selects the records of a bundle from a mirror. It follows every link that report_bundle.c
+ * follows, but leaves it to that file to decide which of the records belong to the bundle. */
+
+/* A list that has each text once, and that may grow while it is read. */
+struct queue {
+    json_t *set, *list;
+    size_t next;
+};
+
+struct search {
+    struct report *report;
+    struct needs *needs;
+    struct queue subjects; /* whose records may all belong to the bundle */
+    struct queue keys;     /* roots and content keys, in hexadecimal */
+    struct arena *arena;
+};
+
+static void push(struct search *search, struct queue *queue, const char *text)
+{
+    if (lineage_has(queue->set, text)) return;
+    if (lineage_note(queue->set, text, "") != TALLY_OK ||
+        json_array_append_new(queue->list, json_string(text)) != 0)
+        (void)needs_ok(search->needs, TALLY_E_NO_MEMORY);
+}
+
+/* Returns NULL at the end, and after an error. */
+static const char *pop(struct search *search, struct queue *queue)
+{
+    if (!needs_ok(search->needs, report_continues(search->report)) ||
+        queue->next == json_array_size(queue->list))
+        return NULL;
+    arena_reset(search->arena, 0);
+    return json_string_value(json_array_get(queue->list, queue->next++));
+}
+
+static void push_subject(void *context, const struct replay_item *item)
+{
+    struct search *search = context;
+
+    push(search, &search->subjects, item->event.subject);
+}
+
+static enum tally_err push_origin(struct report *report, const char *subject, const char *how)
+{
+    struct search *search = report->state;
+
+    (void)how;
+    push(search, &search->subjects, subject);
+    return TALLY_OK;
+}
+
+/* Follows a record that may be in the bundle to its incident, its recipe or its test data. */
+static void follow_member(void *context, const struct replay_item *item)
+{
+    struct search *search = context;
+    const struct event *event = &item->event;
+    char recipe[LIMIT_SUBJECT_SIZE + 1];
+
+    if (item->record.kind != RECORD_EVENT) return;
+    if (event->type == EVENT_INCIDENT_OPENED) push_subject(search, item);
+    if (event_recipe(event) != NULL) {
+        (void)snprintf(recipe, sizeof recipe, RECIPE_PREFIX "%s", event_recipe(event));
+        push(search, &search->subjects, recipe);
+    }
+    for (uint32_t i = 0; i < event->refs_count; i++)
+        if (event->type == EVENT_EVALUATION_RECORDED && event->refs[i].rel == REL_TESTED_ON)
+            needs_event(search->needs, &event->refs[i].event_hash, push_subject, search);
+}
+
+static void follow_origins(void *context, const struct replay_item *item)
+{
+    struct search *search = context;
+
+    lineage_need_references(search->needs, &item->event, push_subject, search);
+    (void)needs_ok(search->needs, lineage_each_origin(search->report, item, push_origin));
+}
+
+/* Most records of a subject lead nowhere, and are not read here. */
+static void follow_subject(struct search *search, const char *subject)
+{
+    const struct mirror_query query = {MIRROR_SUBJECT, .text = subject, .allowed = true};
+    const struct mirror_matches matches = needs_find(search->needs, query, search->arena);
+
+    for (size_t i = 0; i < matches.count; i++) {
+        const enum event_type type = matches.items[i].type;
+        needs_visit *visit = bundle_has_origins(type) ? follow_origins : NULL;
+
+        if (type == EVENT_EVALUATION_RECORDED || type == EVENT_STAGE_TRANSITIONED)
+            visit = follow_member;
+        needs_record(search->needs, matches.items[i].index, visit, search);
+    }
+}
+
+/* Follows an event about the version to the events that refer to it. */
+static void follow_own(void *context, const struct replay_item *item)
+{
+    struct search *search = context;
+    const struct mirror_query query = {MIRROR_INPUT_HASH, .hash = &item->event.hash,
+                                       .allowed = true};
+
+    follow_member(search, item);
+    needs_each(search->needs, query, follow_member, search);
+}
+
+/* ---- the version's artifact ---- */
+
+/* Queues the root and the content keys of a registered subject: all, or only its own. */
+static void push_keys(struct search *search, const char *subject, bool all)
+{
+    const struct entries *entries = replay_entries(search->report->replay, search->needs->diag);
+    struct registration registration;
+    char hex[OUT_HEX_SIZE];
+
+    if (!needs_ok(search->needs, registration_get(entries, subject, &registration)) ||
+        registration.index == 0)
+        return;
+    push(search, &search->keys, out_hex(registration.root.bytes, hex));
+    for (uint32_t i = 0; i < (all ? registration.keys.count : registration.own_count); i++)
+        push(search, &search->keys, out_hex(registration.keys.items[i].bytes, hex));
+}
+
+/* A subject that has the version's weights passes them on to later ones with its root. */
+static void follow_twin(void *context, const struct replay_item *item)
+{
+    struct search *search = context;
+    const struct mirror_query results = {MIRROR_SUBJECT, .text = item->event.subject,
+                                         .type = EVENT_EVALUATION_RECORDED, .allowed = true};
+    bool shares = false;
+
+    if (!needs_ok(search->needs,
+                  bundle_has_weights_of(search->report, item->event.subject, &shares)) ||
+        !shares)
+        return;
+    push_keys(search, item->event.subject, false);
+    needs_each(search->needs, results, follow_member, search);
+}
+
+/* Adds the registrations and the deployments of a root or a content key. */
+static void follow_key(struct search *search, const char *hex)
+{
+    struct tally_hash key;
+    const struct mirror_query query = {MIRROR_INPUT_HASH, .hash = &key, .allowed = true};
+
+    (void)bytes_unhex(hex, strlen(hex), key.bytes, sizeof key.bytes);
+    const struct mirror_matches matches = needs_find(search->needs, query, search->arena);
+
+    for (size_t i = 0; i < matches.count; i++) {
+        const enum event_type type = matches.items[i].type;
+
+        if (event_type_info(type)->artifact != NULL)
+            needs_record(search->needs, matches.items[i].index, follow_twin, search);
+        else if (bundle_is_deployment(type))
+            needs_record(search->needs, matches.items[i].index, NULL, NULL);
+    }
+}
+
+/* ---- the search ---- */
+
+static void follow_state(struct search *search)
+{
+    json_t *subjects = json_object(), *records = json_object(), *unused;
+    const char *key;
+
+    (void)needs_ok(search->needs, bundle_inputs(search->report, subjects, records));
+    json_object_foreach(subjects, key, unused) push(search, &search->subjects, key);
+    json_object_foreach(records, key, unused)
+        needs_record(search->needs, strtoull(key, NULL, 10), follow_member, search);
+    json_decref(subjects);
+    json_decref(records);
+}
+
+/* The `needs` of the kind. */
+static void bundle_needs(struct report *report, struct needs *needs)
+{
+    struct search search = {.report = report,
+                            .needs = needs,
+                            .subjects = {.set = json_object(), .list = json_array()},
+                            .keys = {.set = json_object(), .list = json_array()}};
+    const struct mirror_query own = {MIRROR_SUBJECT, .text = report->subject};
+    const struct mirror_query incidents = {MIRROR_INPUT_SUBJECT, .text = report->subject,
+                                           .type = EVENT_INCIDENT_OPENED, .allowed = true};
+    const char *next;
+
+    report->state = &search;
+    (void)needs_ok(needs, arena_open(0, &search.arena));
+    needs_each(needs, own, follow_own, &search);
+    needs_each(needs, incidents, follow_member, &search);
+    follow_state(&search);
+    push_keys(&search, report->subject, true);
+    while ((next = pop(&search, &search.keys)) != NULL) follow_key(&search, next);
+    while ((next = pop(&search, &search.subjects)) != NULL) follow_subject(&search, next);
+    report->state = NULL;
+    arena_close(search.arena);
+    json_decref(search.subjects.set);
+    json_decref(search.subjects.list);
+    json_decref(search.keys.set);
+    json_decref(search.keys.list);
+}

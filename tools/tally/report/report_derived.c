@@ -3,8 +3,7 @@
 #include <stdlib.h>
 
 #include "output/out.h"
-#include "report/impact_code.h"
-#include "report/impact_view.h"
+#include "report/impact.h"
 #include "report/lineage.h"
 
 /* In report->maps: event hash -> subject, for lineage_each_origin(); the origins of the current

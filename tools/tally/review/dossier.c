@@ -1,9 +1,12 @@
 #include "review/dossier.h"
 
+#include <fnmatch.h>
 #include <jansson.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "base/count.h"
 #include "client/read/history.h"
 #include "crypto/hash.h"
 #include "diff/diff_prompts.h"
@@ -12,7 +15,288 @@
 #include "log/cluster.h"
 #include "output/out.h"
 #include "review/dossier_work.h"
-#include "review/request_licences.h"
+#include "review/review.h"
+
+/* ---- card ------------------------------------------------------------------------------ */
+
+/* Recognises the model cards that PEFT, the Hugging Face hub and its Trainer generate.
+ *
+ * A template is not shown to the approver, so one line that a person may have written is enough
+ * to make a card an ordinary one. */
+
+enum { LINE_SIZE = 512, PLACEHOLDERS_MIN = 3 };
+
+static const char *const placeholders[] = {"\\[More Information Needed]",
+                                           "- \\*\\*[A-Z]*:\\*\\* \\[More Information Needed]",
+                                           "More information needed"};
+
+static const char *const sentences[] = {
+    "Users (both direct and downstream) should be * for further recommendations.",
+    "Use the code below to get started with the model.",
+    "Carbon emissions can be estimated using *1910.09700).",
+    "This is the model card of a * has been automatically generated.",
+    "\\*\\*BibTeX:\\*\\*",
+    "\\*\\*APA:\\*\\*",
+    "This model is a fine-tuned version of \\[*](*) on an unknown dataset.",
+    "This model is a fine-tuned version of \\[*](*) on the * dataset.",
+    "This model is a fine-tuned version of \\[*](*) on the * datasets.",
+    "This model was trained from scratch on * dataset.",
+    "This model was trained from scratch on * datasets."};
+
+/* A generated list or table follows each of these lines. */
+static const char *const before_lists[] = {
+    "It achieves the following results on the evaluation set:",
+    "The following hyperparameters were used during training:",
+    "The following `bitsandbytes` quantization config was used during training:",
+    "### Training results", "### Framework versions"};
+
+static const char headings[] =
+    "|Model Details|Model Description|Model Sources|Uses|Direct Use|Downstream Use"
+    "|Out-of-Scope Use|Bias, Risks, and Limitations|Recommendations"
+    "|How to Get Started with the Model|Training Details|Training Data|Training Procedure"
+    "|Preprocessing|Training Hyperparameters|Speeds, Sizes, Times|Evaluation"
+    "|Testing Data, Factors & Metrics|Testing Data|Factors|Metrics|Results|Summary"
+    "|Model Examination|Environmental Impact|Technical Specifications"
+    "|Model Architecture and Objective|Compute Infrastructure|Hardware|Software|Citation"
+    "|Glossary|More Information|Model Card Authors|Model Card Contact|Model description"
+    "|Intended uses & limitations|Training and evaluation data|Training procedure"
+    "|Training hyperparameters|";
+
+static bool matches(const char *const *patterns, size_t count, const char *line)
+{
+    for (size_t i = 0; i < count; i++)
+        if (fnmatch(patterns[i], line, 0) == 0) return true;
+    return false;
+}
+
+static bool is_heading(const char *line)
+{
+    const char *title = line + strspn(line, "#"), *optional = strstr(title, " [optional]");
+    char entry[LINE_SIZE + 2];
+
+    if (title == line || *title++ != ' ') return false;
+    if (optional == NULL || optional < title || strcmp(optional, " [optional]") != 0)
+        optional = title + strlen(title);
+    (void)snprintf(entry, sizeof entry, "|%.*s|", (int)(optional - title), title);
+    return strstr(headings, entry) != NULL;
+}
+
+/* Copies the next line without HTML comments and trailing spaces. False: it is too long. */
+static bool take_line(const char **text, char line[LINE_SIZE])
+{
+    const char *at = *text, *end = NULL;
+    size_t size = 0;
+
+    while (*at != '\0' && *at != '\n') {
+        if (strncmp(at, "<!--", strlen("<!--")) == 0) {
+            end = strstr(at, "-->");
+            if (end == NULL) return false;
+            at = end + strlen("-->");
+        } else if (size + 1 < LINE_SIZE) {
+            line[size++] = *at++;
+        } else {
+            return false;
+        }
+    }
+    while (size > 0 && line[size - 1] == ' ') size--;
+    line[size] = '\0';
+    *text = *at == '\0' ? at : at + 1;
+    return true;
+}
+
+/* "- learning_rate: 5e-05", "- PEFT 0.21.2" or a row of a table. */
+static bool is_list_item(const char *line)
+{
+    return line[0] == '|' || fnmatch("- *: *", line, 0) == 0 ||
+           fnmatch("- * [0-9]*", line, 0) == 0;
+}
+
+bool dossier_card_is_template(const char *text)
+{
+    const char *body = strncmp(text, "---\n", 4) == 0 ? strstr(text, "\n---\n") : NULL;
+    bool in_list = false, titled = false;
+    unsigned count = 0;
+    char line[LINE_SIZE];
+
+    if (body != NULL) text = body + strlen("\n---\n");
+    while (text[0] != '\0') {
+        if (!take_line(&text, line)) return false;
+        if (line[0] == '\0' || (in_list && is_list_item(line))) continue;
+        const bool is_placeholder = matches(placeholders, CLI_COUNT(placeholders), line);
+        const bool is_title = !titled && strncmp(line, "# ", 2) == 0;
+
+        in_list = matches(before_lists, CLI_COUNT(before_lists), line);
+        if (!is_placeholder && !is_title && !in_list && !is_heading(line) &&
+            !matches(sentences, CLI_COUNT(sentences), line))
+            return false;
+        count += is_placeholder;
+        titled |= is_title;
+    }
+    return count >= PLACEHOLDERS_MIN;
+}
+
+/* ---- compare --------------------------------------------------------------------------- */
+
+/* Compares the dossiers of two versions. */
+
+/* Formats a value as a string that the caller must free(). Returns NULL if memory runs out. */
+static char *text_of(const json_t *value)
+{
+    char number[DOSSIER_DECIMAL_SIZE];
+
+    if (value == NULL) return strdup("none");
+    if (json_is_object(value)) { /* the only objects of a configuration are decimals */
+        dossier_decimal(value, number);
+        return strdup(number);
+    }
+    return json_is_string(value) ? strdup(json_string_value(value))
+                                 : json_dumps(value, JSON_ENCODE_ANY | JSON_COMPACT);
+}
+
+static void add_change(json_t *changes, const char *what, const json_t *before,
+                       const json_t *after)
+{
+    char *old = NULL, *new = NULL;
+
+    if (before == after || (before != NULL && after != NULL && json_equal(before, after)))
+        return;
+    old = text_of(before);
+    new = text_of(after);
+    if (old != NULL && new != NULL)
+        (void)json_array_append_new(changes, json_sprintf("%s: %s -> %s", what, old, new));
+    free(old);
+    free(new);
+}
+
+/* ---- configuration ------------------------------------------------------------------- */
+
+/* Compares the members of both configurations, except digests and hints, which do not help a
+ * reader. */
+static void compare_config(json_t *changes, const json_t *before, const json_t *after)
+{
+    json_t *all = json_object();
+    const char *key = NULL;
+    json_t *value = NULL;
+
+    (void)json_object_update(all, (json_t *)before);
+    (void)json_object_update(all, (json_t *)after);
+    json_object_foreach(all, key, value)
+    {
+        if (strcmp(key, "raw_digest") == 0 || strncmp(key, "base_", 5) == 0) continue;
+        add_change(changes, key, json_object_get(before, key), json_object_get(after, key));
+    }
+    json_decref(all);
+}
+
+/* ---- inputs -------------------------------------------------------------------------- */
+
+json_t *dossier_input_change(const json_t *input)
+{
+    const char *subject = out_text_in(input, "subject"), *change = out_text_in(input, "change");
+    const char *kind = out_text_in(input, "kind");
+    const char *verb = strcmp(kind, "data") == 0   ? "trained on"
+                       : strcmp(kind, "base") == 0 ? "built on"
+                                                   : "made from";
+
+    if (strcmp(change, "added") == 0) return json_sprintf("%s %s", verb, subject);
+    if (strcmp(change, "removed") == 0) return json_sprintf("no longer %s %s", verb, subject);
+    if (strcmp(change, "unknown") != 0) return NULL;
+    return json_sprintf("does not name %s, but may still depend on it: %s", subject,
+                        out_text_in(input, "reason"));
+}
+
+/* The versions' own bases are left out, because a line of their own compares them. */
+static void add_inputs(json_t *changes, const json_t *items, const json_t *base,
+                       const json_t *old_base)
+{
+    for (size_t i = 0; i < json_array_size(items); i++) {
+        const json_t *input = json_array_get(items, i),
+                     *name = json_object_get(input, "subject");
+
+        if (!json_equal(name, base) && !json_equal(name, old_base))
+            (void)json_array_append_new(changes, dossier_input_change(input));
+    }
+}
+
+/* ---- results ------------------------------------------------------------------------- */
+
+static bool same_member(const json_t *a, const json_t *b, const char *key)
+{
+    const char *left = json_string_value(json_object_get(a, key));
+    const char *right = json_string_value(json_object_get(b, key));
+
+    return strcmp(left == NULL ? "" : left, right == NULL ? "" : right) == 0;
+}
+
+/* A missed threshold overrules the verdict that was recorded. */
+static const json_t *verdict_of(const json_t *result)
+{
+    const json_t *outcome = json_object_get(result, "outcome");
+
+    return json_is_string(outcome) && strcmp(json_string_value(outcome), "failed") == 0
+               ? outcome
+               : json_object_get(result, "result");
+}
+
+static void compare_result(json_t *changes, const json_t *before, const json_t *after)
+{
+    const char *suite = json_string_value(json_object_get(after, "suite"));
+    const char *kind = json_string_value(json_object_get(after, "kind"));
+    json_t *metrics = json_object_get(after, "metrics"), *value = NULL;
+    const char *name = NULL;
+    char what[256];
+
+    (void)snprintf(what, sizeof what, "%s%s%s", kind, suite == NULL ? "" : " ",
+                   suite == NULL ? "" : suite);
+    add_change(changes, what, verdict_of(before), verdict_of(after));
+    if (!same_member(before, after, "suite_digest")) {
+        (void)json_array_append_new(
+            changes, json_sprintf("%s: the tests differ, so no metric is compared", what));
+        return;
+    }
+    json_object_foreach(metrics, name, value)
+    {
+        const json_t *old = json_object_get(json_object_get(before, "metrics"), name);
+
+        (void)snprintf(what, sizeof what, "%s of %s", name, suite == NULL ? kind : suite);
+        if (old != NULL) add_change(changes, what, old, value);
+    }
+}
+
+/* Compares the results that both versions have. Whether a missing result matters is left to the
+ * policy. */
+static void compare_results(json_t *changes, const json_t *before, const json_t *after)
+{
+    const json_t *old = NULL, *new = NULL;
+    size_t i = 0, k = 0;
+
+    json_array_foreach(after, i, new)
+    {
+        json_array_foreach(before, k, old)
+        {
+            if (same_member(old, new, "kind") && same_member(old, new, "suite"))
+                compare_result(changes, old, new);
+        }
+    }
+}
+
+struct json_t *dossier_compare(const struct json_t *dossier, const struct json_t *other,
+                               const struct json_t *inputs)
+{
+    const json_t *base = json_object_get(json_object_get(dossier, "base"), "subject"),
+                 *old_base = json_object_get(json_object_get(other, "base"), "subject");
+    json_t *changes = json_array();
+
+    add_change(changes, "base", old_base, base);
+    add_inputs(changes, json_object_get(inputs, "items"), base, old_base);
+    compare_config(changes, json_object_get(other, "config"),
+                   json_object_get(dossier, "config"));
+    compare_results(changes, json_object_get(other, "results"),
+                    json_object_get(dossier, "results"));
+    return changes;
+}
+
+/* ---- dossier --------------------------------------------------------------------------- */
 
 enum { VALUES_MAX = 32 };
 

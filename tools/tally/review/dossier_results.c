@@ -1,11 +1,15 @@
 /* Adds the results of a version to its dossier, as the node has judged them. */
 #include <jansson.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "crypto/hash.h"
+#include "formats/event/event_types.h"
 #include "output/out.h"
 #include "review/dossier_work.h"
+
+/* ---- dossier results ------------------------------------------------------------------- */
 
 enum {
     RESULTS_MAX = 64, /* that represent a suite, or block an approval */
@@ -82,8 +86,9 @@ static json_t *result_of(struct dossier_work *work, const struct history_event *
     return result;
 }
 
-json_t *dossier_result(struct dossier_work *work, const struct history_event *item,
-                       const struct tally_version_result *judged)
+/* Return a RESULT. `judged` is NULL unless the node has judged it. */
+static json_t *dossier_result(struct dossier_work *work, const struct history_event *item,
+                              const struct tally_version_result *judged)
 {
     json_t *result = result_of(work, item);
 
@@ -221,4 +226,587 @@ enum tally_err dossier_results_add(struct dossier_work *work, const struct histo
     if (omitted > 0)
         (void)json_object_set_new(work->dossier, "results_omitted", json_integer(omitted));
     return err;
+}
+
+/* ---- runs ------------------------------------------------------------------------------ */
+
+/* Lists every evaluation of a version's weights by suite, and marks the misses.
+ *
+ * The node judges only the results that can count, and only by the policy. A retracted run, a
+ * run under another name and the thresholds of a recipe are therefore judged here. */
+
+enum { SUITES_MAX = 64, RUNS_MAX = 32, RECIPES_MAX = 16 };
+
+struct run {
+    const struct history_event *item;
+    const struct dossier_name *name;
+};
+
+struct runs {
+    struct dossier_work *work;
+    const struct dossier_name *own;
+    const struct tally_approvals_result *known;
+    char model[LIMIT_SUBJECT_SIZE + 1]; /* its name */
+    json_t *proposed;                   /* the subjects of the recipes that cover the model */
+    const struct event *recipes[RECIPES_MAX];
+    size_t recipes_count;
+    /* Of the suite that is being listed: */
+    const char *kind;
+    struct tally_hash compared; /* the tests in which the node has compared the values */
+};
+
+/* ---- recipes ------------------------------------------------------------------------- */
+
+static enum tally_err take_recipe(void *context, const struct history_event *item)
+{
+    const struct runs *runs = context;
+
+    if (recipe_patterns_match(&item->event.recipe.models, runs->model, runs->model))
+        (void)json_object_set_new(runs->proposed, item->event.subject, json_null());
+    return TALLY_OK;
+}
+
+/* Takes each proposal under this name that somebody has approved. One that was withdrawn later
+ * still explains why an earlier run was a miss. */
+static enum tally_err read_recipe(struct runs *runs, const char *subject, bool *cut)
+{
+    const struct dossier_work *work = runs->work;
+    const struct event *last = NULL;
+    struct history history;
+    const enum tally_err err =
+        history_read(work->cluster, subject, 0, work->arena, &history, work->diag);
+
+    for (uint32_t i = history.count; err == TALLY_OK && i > 0; i--) {
+        const struct event *event = &history.events[i - 1].event;
+        const struct history_event *proposal =
+            event->type == EVENT_RECIPE_APPROVED
+                ? history_find(&history, &event->recipe_answer.proposal)
+                : NULL;
+
+        if (proposal == NULL || &proposal->event == last ||
+            proposal->event.type != EVENT_RECIPE_PROPOSED ||
+            !recipe_patterns_match(&proposal->event.recipe.models, runs->model, runs->model))
+            continue;
+        last = &proposal->event;
+        if (runs->recipes_count == RECIPES_MAX)
+            *cut = true;
+        else
+            runs->recipes[runs->recipes_count++] = last;
+    }
+    return err;
+}
+
+static enum tally_err read_recipes(struct runs *runs)
+{
+    const char *model = runs->own->registered->subject + strlen("model/"), *subject = NULL;
+    json_t *unused = NULL;
+    bool cut = false;
+
+    (void)snprintf(runs->model, sizeof runs->model, "%.*s", (int)strcspn(model, "/"), model);
+    runs->proposed = json_object();
+    enum tally_err err =
+        dossier_scan(runs->work, NULL, EVENT_RECIPE_PROPOSED, take_recipe, runs, &cut);
+
+    json_object_foreach(runs->proposed, subject, unused)
+    {
+        if (err == TALLY_OK) err = read_recipe(runs, subject, &cut);
+    }
+    json_decref(runs->proposed);
+    if (cut)
+        dossier_append(runs->work->dossier, "limits",
+                       json_string("the runs were not compared with every recipe"));
+    return err;
+}
+
+/* ---- misses -------------------------------------------------------------------------- */
+
+/* Returns the node's row number `at` of all its tables of metrics, or NULL after the last. */
+static const struct tally_metric *row_at(const struct tally_approvals_result *known, size_t at)
+{
+    for (size_t i = 0; known->metrics != NULL && i < known->approvals_count; i++) {
+        if (at < known->metrics[i].count) return &known->metrics[i].items[at];
+        at -= known->metrics[i].count;
+    }
+    return NULL;
+}
+
+static bool is_about(const struct runs *runs, const struct tally_metric *row,
+                     const struct event *event)
+{
+    return strcmp(row->category, runs->kind) == 0 &&
+           strcmp(row->suite, event->judged.suite) == 0;
+}
+
+/* A relative limit is judged only if the node has the value in use for the same tests. */
+static json_t *miss_of(const struct runs *runs, const struct event *event,
+                       const struct threshold *threshold, const char *whose)
+{
+    struct metric in_use = {.name = metrics_name(&event->metrics, threshold->name),
+                            .group = threshold->group};
+    struct metrics baseline = {.items = &in_use};
+    const struct tally_metric *row = NULL;
+    struct threshold_miss miss;
+    char text[THRESHOLD_TEXT_SIZE];
+
+    for (size_t i = 0; baseline.count == 0 && (row = row_at(runs->known, i)) != NULL; i++)
+        baseline.count = is_about(runs, row, event) && strcmp(row->threshold, "max_gap") != 0 &&
+                         hash_equal(&event->judged.suite_digest, &runs->compared) &&
+                         strcmp(metrics_name(&event->metrics, row->name), in_use.name) == 0 &&
+                         strcmp(row->group, in_use.group) == 0 &&
+                         metric_number_parse(row->value_in_use, &in_use.value);
+    if (thresholds_judge(&(struct thresholds){1, threshold}, &event->metrics, &baseline,
+                         &miss) != THRESHOLD_MISSED)
+        return NULL;
+    return json_sprintf("%s (%s)", threshold_miss_text(&miss, text), whose);
+}
+
+static json_t *miss_of_policy(const struct runs *runs, const struct event *event)
+{
+    const struct tally_metric *row = NULL;
+    json_t *miss = NULL;
+
+    for (size_t i = 0; miss == NULL && (row = row_at(runs->known, i)) != NULL; i++) {
+        struct threshold threshold = {.name = row->name, .group = row->group};
+
+        if (!is_about(runs, row, event) || !metric_number_parse(row->limit, &threshold.limit))
+            continue;
+        for (int kind = THRESHOLD_AT_LEAST; kind <= THRESHOLD_MAX_RISE && miss == NULL;
+             kind++) {
+            threshold.kind = (enum threshold_kind)kind;
+            if (strcmp(threshold_kind_name(threshold.kind), row->threshold) == 0)
+                miss = miss_of(runs, event, &threshold, "the policy");
+        }
+    }
+    return miss;
+}
+
+static json_t *miss_of_recipe(const struct runs *runs, const struct event *event,
+                              const struct event *recipe)
+{
+    json_t *miss = NULL;
+
+    for (uint32_t i = 0; i < recipe->recipe.suites_count; i++) {
+        const struct recipe_suite *suite = &recipe->recipe.suites[i];
+
+        if (suite->category != event->judged.kind ||
+            strcmp(suite->suite, event->judged.suite) != 0 ||
+            !hash_equal(&suite->digest, &event->judged.suite_digest))
+            continue;
+        for (uint32_t k = 0; k < suite->thresholds.count && miss == NULL; k++)
+            miss = miss_of(runs, event, &suite->thresholds.items[k], recipe->subject);
+    }
+    return miss;
+}
+
+/* Returns why a run is a miss, or NULL. */
+static json_t *why_missed(const struct runs *runs, const struct event *event,
+                          const struct tally_version_result *judged, const char *recorded)
+{
+    json_t *miss = miss_of_policy(runs, event);
+
+    for (size_t i = 0; i < runs->recipes_count && miss == NULL; i++)
+        miss = miss_of_recipe(runs, event, runs->recipes[i]);
+    if (miss != NULL) return miss;
+    if (strcmp(recorded, "failed") == 0) return json_string("it was recorded as failed");
+    return judged != NULL && strcmp(judged->outcome, "failed") == 0
+               ? json_string("the ledger counts it as failed")
+               : NULL;
+}
+
+/* ---- the list ------------------------------------------------------------------------ */
+
+static const struct tally_version_result *judged_at(const struct runs *runs, uint64_t index)
+{
+    for (size_t i = 0; i < runs->known->judged_count; i++)
+        if (runs->known->judged[i].index == index) return &runs->known->judged[i];
+    return NULL;
+}
+
+static const struct history_event *retraction_of(const struct run *run)
+{
+    for (uint32_t i = 0; i < run->name->history.count; i++) {
+        const struct history_event *item = &run->name->history.events[i];
+        const struct event_ref *ref = item->event.type == EVENT_EVALUATION_RETRACTED
+                                          ? event_ref(&item->event, REL_CORRECTS)
+                                          : NULL;
+
+        if (ref != NULL && hash_equal(&ref->event_hash, &run->item->event.hash)) return item;
+    }
+    return NULL;
+}
+
+static const struct tally_hash *root_of(const struct dossier_name *name)
+{
+    return &event_artifact(name->registered, "adapter")->manifest_root;
+}
+
+static json_t *run_of(const struct runs *runs, const struct run *run, json_t *miss)
+{
+    const struct tally_version_result *judged = judged_at(runs, run->item->index);
+    const struct history_event *retraction = retraction_of(run);
+    json_t *row = dossier_result(runs->work, run->item, judged);
+
+    if (judged == NULL && !hash_equal(root_of(run->name), root_of(runs->own)))
+        dossier_set(row, "artifact", "relative");
+    if (miss != NULL) (void)json_object_set(row, "missed", miss);
+    if (retraction == NULL) return row;
+    json_t *retracted = dossier_act(retraction);
+
+    dossier_set(retracted, "cause",
+                dossier_word(&retraction->event, "cause", runs->work->arena));
+    (void)json_object_set_new(row, "retracted", retracted);
+    return row;
+}
+
+/* The node's table of metrics is about the result that represents the suite. */
+static void find_compared(struct runs *runs, const char *suite)
+{
+    const json_t *results = json_object_get(runs->work->dossier, "results");
+
+    runs->compared = (struct tally_hash){{0}};
+    for (size_t i = 0; i < json_array_size(results); i++) {
+        const json_t *result = json_array_get(results, i);
+
+        if (strcmp(out_text_in(result, "kind"), runs->kind) == 0 &&
+            strcmp(out_text_in(result, "suite"), suite) == 0)
+            (void)out_hash_in(result, "suite_digest", &runs->compared);
+    }
+}
+
+/* Is it a run that can stand for this version, and that somebody may take for a pass? */
+static bool may_pass(const struct runs *runs, const struct run *run, const char *recorded)
+{
+    return (strcmp(recorded, "passed") == 0 || strcmp(recorded, "measured") == 0) &&
+           (hash_equal(root_of(run->name), root_of(runs->own)) ||
+            run->name->registered == runs->work->source ||
+            judged_at(runs, run->item->index) != NULL) &&
+           retraction_of(run) == NULL;
+}
+
+static json_t *suite_of(struct runs *runs, const struct run *list, uint32_t count)
+{
+    const struct event *first = &list[0].item->event;
+    const char *kind = dossier_word(first, "category", runs->work->arena);
+    const uint32_t omitted = count > RUNS_MAX ? count - RUNS_MAX : 0;
+    json_t *rows = json_array(), *last_miss = NULL;
+    int misses = 0;
+    bool passed_after = false;
+
+    runs->kind = kind == NULL ? "" : kind;
+    find_compared(runs, first->judged.suite);
+    for (uint32_t i = 0; i < count; i++) {
+        const struct event *event = &list[i].item->event;
+        const char *word = dossier_word(event, "result", runs->work->arena);
+        const char *recorded = word == NULL ? "" : word;
+        json_t *miss = why_missed(runs, event, judged_at(runs, list[i].item->index), recorded);
+
+        if (i >= omitted) (void)json_array_append_new(rows, run_of(runs, &list[i], miss));
+        if (miss == NULL) {
+            passed_after |= misses > 0 && may_pass(runs, &list[i], recorded);
+            continue;
+        }
+        misses++;
+        json_decref(last_miss);
+        last_miss = miss;
+    }
+    return json_pack("{s:s, s:s, s:i, s:o*, s:b, s:i, s:o}", "kind", runs->kind, "suite",
+                     first->judged.suite, "misses", misses, "last_miss", last_miss,
+                     "passed_after_misses", passed_after, "omitted", (int)omitted, "runs",
+                     rows);
+}
+
+static int suite_order(const struct run *a, const struct run *b)
+{
+    const struct event *one = &a->item->event, *other = &b->item->event;
+
+    if (one->judged.kind != other->judged.kind)
+        return one->judged.kind < other->judged.kind ? -1 : 1;
+    return strcmp(one->judged.suite, other->judged.suite);
+}
+
+static int run_order(const void *a, const void *b)
+{
+    const struct run *one = a, *other = b;
+    const int order = suite_order(one, other);
+
+    if (order != 0) return order;
+    return one->item->index < other->item->index ? -1 : one->item->index > other->item->index;
+}
+
+/* Beyond the limit, a suite is still listed if it has a miss. */
+static void add_suites(struct runs *runs, const struct run *list, uint32_t count)
+{
+    json_t *dossier = runs->work->dossier;
+    uint32_t omitted = 0;
+
+    for (uint32_t start = 0, end = 0; start < count; start = end) {
+        while (end < count && suite_order(&list[start], &list[end]) == 0) end++;
+        json_t *suite = suite_of(runs, &list[start], end - start);
+        const size_t most =
+            json_object_get(suite, "last_miss") == NULL ? SUITES_MAX : 2 * SUITES_MAX;
+
+        if (json_array_size(json_object_get(dossier, "runs")) < most)
+            dossier_append(dossier, "runs", json_incref(suite));
+        else
+            omitted++;
+        json_decref(suite);
+    }
+    if (omitted > 0)
+        dossier_append(dossier, "limits",
+                       json_sprintf("the history omits %u suite%s; see 'tally log'", omitted,
+                                    omitted == 1 ? "" : "s"));
+}
+
+/* The part of it that adds `runs`. The first name is the version's own. */
+static enum tally_err dossier_runs_add(struct dossier_work *work,
+                                       const struct dossier_name *names, size_t names_count,
+                                       const struct tally_approvals_result *known)
+{
+    struct runs runs = {.work = work, .own = names, .known = known};
+    struct run *list = NULL;
+    uint32_t count = 0;
+
+    (void)json_object_set_new(work->dossier, "runs", json_array());
+    for (const struct dossier_name *name = names; name < names + names_count; name++) {
+        for (uint32_t i = 0; i < name->history.count; i++) {
+            const struct history_event *item = &name->history.events[i];
+
+            if (item->event.type != EVENT_EVALUATION_RECORDED ||
+                !hash_equal(&item->event.judged.manifest_root, root_of(name)))
+                continue;
+            list = arena_grow(work->arena, list, count, sizeof *list);
+            if (list == NULL) return TALLY_E_NO_MEMORY;
+            list[count++] = (struct run){item, name};
+        }
+    }
+    if (count == 0) return TALLY_OK;
+    const enum tally_err err = read_recipes(&runs);
+
+    qsort(list, count, sizeof *list, run_order);
+    if (err == TALLY_OK) add_suites(&runs, list, count);
+    return err;
+}
+
+void dossier_warn(const json_t *dossier, json_t *warnings)
+{
+    const json_t *suites = json_object_get(dossier, "runs");
+
+    for (size_t i = 0; i < json_array_size(suites); i++) {
+        const json_t *suite = json_array_get(suites, i);
+        const long long misses = json_integer_value(json_object_get(suite, "misses"));
+
+        if (!json_is_true(json_object_get(suite, "passed_after_misses"))) continue;
+        (void)json_array_append_new(
+            warnings,
+            json_pack("{s:s, s:o}", "type", "passed_after_misses", "text",
+                      json_sprintf("the %s suite %s was run again after a miss; these weights "
+                                   "have missed it %lld time%s, last because %s",
+                                   out_text_in(suite, "kind"), out_text_in(suite, "suite"),
+                                   misses, misses == 1 ? "" : "s",
+                                   out_text_in(suite, "last_miss"))));
+    }
+}
+
+/* ---- history --------------------------------------------------------------------------- */
+
+/* Finds the other names of a version's weights, and what was decided against any of them. */
+
+enum { NAMES_MAX = 32, SETBACKS_MAX = 32 };
+
+/* ---- other names --------------------------------------------------------------------- */
+
+struct search {
+    const struct event *own;
+    json_t *found; /* version -> the index of its registration */
+};
+
+static enum tally_err take_same(void *context, const struct history_event *item)
+{
+    const struct search *search = context;
+
+    if (strcmp(item->event.subject, search->own->subject) == 0 ||
+        !dossier_same_weights(&item->event, search->own))
+        return TALLY_OK;
+    return json_object_set_new(search->found, item->event.subject,
+                               json_integer((json_int_t)item->index)) == 0
+               ? TALLY_OK
+               : TALLY_E_NO_MEMORY;
+}
+
+/* The node's results can name versions that a bounded search does not reach. */
+static void take_judged(const struct search *search, const json_t *results)
+{
+    for (size_t i = 0; i < json_array_size(results); i++) {
+        const char *version = out_text_in(json_array_get(results, i), "version");
+
+        if (version[0] != '\0' && json_object_get(search->found, version) == NULL)
+            (void)json_object_set_new(search->found, version, json_integer(0));
+    }
+}
+
+static enum tally_err find_names(struct dossier_work *work, struct search *search)
+{
+    if (search->own == NULL) return TALLY_OK;
+    const char *version = search->own->subject;
+    char model[LIMIT_SUBJECT_SIZE + 1];
+    bool cut = false, model_cut = false;
+    enum tally_err err =
+        dossier_scan(work, NULL, EVENT_VERSION_REGISTERED, take_same, search, &cut);
+
+    if (err != TALLY_OK || !cut) return err;
+    (void)snprintf(model, sizeof model, "%.*s",
+                   (int)(strchr(version + strlen("model/"), '/') - version), version);
+    err = dossier_scan(work, model, EVENT_VERSION_REGISTERED, take_same, search, &model_cut);
+    take_judged(search, json_object_get(work->dossier, "results"));
+    take_judged(search, json_object_get(work->dossier, "other_results"));
+    dossier_append(work->dossier, "limits",
+                   json_sprintf("only %d recent versions of %s were searched for the same "
+                                "weights, so the history may be incomplete",
+                                DOSSIER_SCAN_MAX, model_cut ? "this model" : "other models"));
+    return err;
+}
+
+static const char *newest_of(json_t *found)
+{
+    const char *version = NULL, *newest = NULL;
+    json_t *index = NULL;
+
+    json_object_foreach(found, version, index)
+    {
+        if (newest == NULL ||
+            json_integer_value(index) > json_integer_value(json_object_get(found, newest)))
+            newest = version;
+    }
+    return newest;
+}
+
+static void add_name(struct dossier_work *work, const struct dossier_name *name)
+{
+    dossier_append(
+        work->dossier, "same_weights",
+        json_pack("{s:s, s:o}", "version", name->registered->subject, "manifest_root",
+                  out_json_hex(event_artifact(name->registered, "adapter")->manifest_root.bytes,
+                               TALLY_HASH_BYTES)));
+}
+
+/* Appends the other names of the last element of `names`. */
+static enum tally_err read_names(struct dossier_work *work, struct dossier_name *names,
+                                 size_t *count)
+{
+    struct search search = {names[*count - 1].registered, json_object()};
+    enum tally_err err = find_names(work, &search);
+
+    while (err == TALLY_OK && json_object_size(search.found) > 0 && *count <= NAMES_MAX) {
+        const char *version = newest_of(search.found);
+        struct dossier_name *name = &names[*count];
+
+        err = dossier_subject(work, version, &name->history, &name->registered);
+        (void)json_object_del(search.found, version);
+        if (err != TALLY_OK || name->registered == NULL ||
+            !dossier_same_weights(name->registered, search.own))
+            continue;
+        add_name(work, name);
+        ++*count;
+    }
+    if (json_object_size(search.found) > 0)
+        dossier_append(
+            work->dossier, "limits",
+            json_sprintf("the history omits %zu older version%s with the same weights",
+                         json_object_size(search.found),
+                         json_object_size(search.found) == 1 ? "" : "s"));
+    json_decref(search.found);
+    return err;
+}
+
+/* ---- setbacks ------------------------------------------------------------------------ */
+
+struct setback {
+    const struct history_event *item;
+    const struct history *history;
+};
+
+static bool is_setback(const struct event *event)
+{
+    return event->type == EVENT_APPROVAL_REJECTED || event->type == EVENT_APPROVAL_WITHDRAWN ||
+           event->type == EVENT_VERSION_QUARANTINED || event->type == EVENT_VERSION_REVOKED;
+}
+
+static json_t *setback_of(struct dossier_work *work, const struct setback *setback)
+{
+    const struct event *event = &setback->item->event;
+    const struct tally_hash *hash = history_answered(event);
+    const struct history_event *ended =
+        hash == NULL ? NULL : history_find(setback->history, hash);
+    const bool of_request = ended != NULL && ended->event.type == EVENT_APPROVAL_REQUESTED;
+    json_t *row = dossier_act(setback->item);
+
+    dossier_set(row, "type",
+                event->type == EVENT_APPROVAL_REJECTED     ? "rejected"
+                : event->type == EVENT_VERSION_QUARANTINED ? "quarantined"
+                : event->type == EVENT_VERSION_REVOKED     ? "revoked"
+                : of_request                               ? "request_withdrawn"
+                                                           : "approval_withdrawn");
+    dossier_set(row, "cause", dossier_word(event, "cause", work->arena));
+    if (ended != NULL) dossier_set(row, "environment", ended->event.environment);
+    if (strcmp(event->subject, out_text_in(work->dossier, "version")) != 0)
+        dossier_set(row, "version", event->subject);
+    return row;
+}
+
+static int oldest_first(const void *a, const void *b)
+{
+    const uint64_t one = ((const struct setback *)a)->item->index,
+                   other = ((const struct setback *)b)->item->index;
+
+    return one < other ? -1 : one > other;
+}
+
+static enum tally_err add_setbacks(struct dossier_work *work, const struct dossier_name *names,
+                                   size_t names_count)
+{
+    struct setback *list = NULL;
+    uint32_t count = 0;
+
+    for (const struct dossier_name *name = names; name < names + names_count; name++) {
+        for (uint32_t i = 0; i < name->history.count; i++) {
+            if (!is_setback(&name->history.events[i].event)) continue;
+            list = arena_grow(work->arena, list, count, sizeof *list);
+            if (list == NULL) return TALLY_E_NO_MEMORY;
+            list[count++] = (struct setback){&name->history.events[i], &name->history};
+        }
+    }
+    const uint32_t omitted = count > SETBACKS_MAX ? count - SETBACKS_MAX : 0;
+
+    if (count > 1) qsort(list, count, sizeof *list, oldest_first);
+    (void)json_object_set_new(work->dossier, "setbacks", json_array());
+    for (uint32_t i = omitted; i < count; i++)
+        dossier_append(work->dossier, "setbacks", setback_of(work, &list[i]));
+    if (omitted > 0)
+        dossier_append(work->dossier, "limits",
+                       json_sprintf("only the newest %d of %u rejections, withdrawals and "
+                                    "quarantines are listed",
+                                    SETBACKS_MAX, count));
+    return TALLY_OK;
+}
+
+enum tally_err dossier_history_add(struct dossier_work *work, const struct dossier_name *own,
+                                   const struct tally_approvals_result *known)
+{
+    struct dossier_name names[2 + NAMES_MAX] = {*own};
+    size_t count = 1;
+
+    (void)json_object_set_new(work->dossier, "same_weights", json_array());
+    enum tally_err err = read_names(work, names, &count);
+
+    if (err == TALLY_OK && work->source != NULL) {
+        struct dossier_name *source = &names[count++];
+
+        source->registered = work->source;
+        add_name(work, source);
+        err = history_read(work->cluster, work->source->subject, 0, work->arena,
+                           &source->history, work->diag);
+        if (err == TALLY_OK) err = read_names(work, names, &count);
+    }
+    if (err == TALLY_OK) err = add_setbacks(work, names, count);
+    return err == TALLY_OK ? dossier_runs_add(work, names, count, known) : err;
 }

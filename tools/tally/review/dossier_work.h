@@ -61,9 +61,6 @@ TALLY_NODISCARD enum tally_err dossier_inputs_add(struct dossier_work *work,
 enum { DOSSIER_DECIMAL_SIZE = 512 };
 /* {"value": 93, "exponent": -2} as "0.93"; plain digits where that is shorter. */
 void dossier_decimal(const struct json_t *decimal, char to[DOSSIER_DECIMAL_SIZE]);
-/* Return a RESULT. `judged` is NULL unless the node has judged it. */
-struct json_t *dossier_result(struct dossier_work *work, const struct history_event *item,
-                              const struct tally_version_result *judged);
 /* Add `results` and `other_results`, as the node has judged them. Below feature level 5, and
  * with an older node, the version's own records take the place of `known->judged`. */
 TALLY_NODISCARD enum tally_err dossier_results_add(struct dossier_work *work,
@@ -76,10 +73,6 @@ TALLY_NODISCARD enum tally_err dossier_results_add(struct dossier_work *work,
 TALLY_NODISCARD enum tally_err dossier_history_add(struct dossier_work *work,
                                                    const struct dossier_name *own,
                                                    const struct tally_approvals_result *known);
-/* The part of it that adds `runs`. The first name is the version's own. */
-TALLY_NODISCARD enum tally_err dossier_runs_add(struct dossier_work *work,
-                                                const struct dossier_name *names, size_t count,
-                                                const struct tally_approvals_result *known);
 
 /* ---- dossier_training.c, dossier_settings.c ---- */
 
@@ -88,8 +81,5 @@ TALLY_NODISCARD enum tally_err dossier_training_add(const struct dossier_source 
                                                     const struct json_t *from,
                                                     const struct json_t *to,
                                                     struct json_t *diff);
-/* Give a PART the `keys` in which two files of hyper-parameters differ, or else a `reason`. */
-TALLY_NODISCARD enum tally_err dossier_settings_compare(struct bytes from, struct bytes to,
-                                                        struct json_t *part);
 
 #endif

@@ -5,6 +5,8 @@
 #include <string.h>
 
 #include "base/limits.h"
+#include "base/text/text.h"
+#include "client/build/discussion.h"
 #include "diff/diff.h"
 #include "diff/diff_print.h"
 #include "formats/event/event_types.h"
@@ -12,10 +14,288 @@
 #include "governance/eligibility/notice.h"
 #include "log/cluster.h"
 #include "output/out.h"
+#include "review/document_view.h"
 #include "review/dossier.h"
-#include "review/request_discussion.h"
-#include "review/request_metrics.h"
 #include "review/review_documents.h"
+
+/* ---- request discussion ---------------------------------------------------------------- */
+
+enum { TEXT_LINES_MAX = 40 };
+
+static bool is_by(const struct history_event *item, const char *me)
+{
+    return item != NULL && me[0] != '\0' &&
+           (strcmp(item->event.actor, me) == 0 || strcmp(item->event.on_behalf_of, me) == 0);
+}
+
+static json_t *entry_of(const struct history_event *item, bool answered)
+{
+    const struct event *event = &item->event;
+    const struct event_ref *question = event_ref(event, REL_CAUSED_BY);
+    const char *file = event->transition.file;
+
+    return json_pack(
+        "{s:o, s:o, s:s, s:o, s:s*, s:o}", "event",
+        out_json_hex(event->hash.bytes, TALLY_HASH_BYTES), "index",
+        out_json_number(item->index), "by", event->actor, "time", out_json_time(item->time_ms),
+        "file", file[0] == '\0' ? NULL : file, question == NULL ? "answered" : "answers",
+        question == NULL ? json_boolean(answered)
+                         : out_json_hex(question->event_hash.bytes, TALLY_HASH_BYTES));
+}
+
+static enum tally_err add_thread(const struct history *history,
+                                 const struct history_event *request, const char *me,
+                                 json_t *row)
+{
+    const bool is_author =
+        is_by(request, me) || is_by(history_newest(history, EVENT_VERSION_REGISTERED), me);
+    json_t *list = json_array();
+    json_int_t unanswered = 0;
+    int status = 0;
+
+    for (uint32_t i = 0; i < history->count; i++) {
+        const struct history_event *item = &history->events[i];
+
+        if (!discussion_has(history, request, &item->event)) continue;
+        const bool waits = event_ref(&item->event, REL_CAUSED_BY) == NULL &&
+                           !discussion_is_answered(history, request, &item->event);
+
+        status |= json_array_append_new(list, entry_of(item, !waits));
+        unanswered += waits ? 1 : 0;
+        if (waits && is_author && !is_by(item, me))
+            status |= json_object_set_new(row, "to_answer", json_true());
+    }
+    if (json_array_size(list) > 0) {
+        status |= json_object_set(row, "discussion", list);
+        status |= json_object_set_new(row, "unanswered", json_integer(unanswered));
+    }
+    json_decref(list);
+    return status == 0 ? TALLY_OK : TALLY_E_NO_MEMORY;
+}
+
+/* If the request has a discussion, add these members to its row:
+ *
+ *   discussion  [{event, index, by, time, file, answers, answered}], oldest first. An answer
+ * has               `answers`, the hash of its question, and a question has `answered`.
+ * unanswered  the number of questions that nobody but their writer has answered   to_answer
+ * true if `me` made the request or registered the version, and somebody else's
+ * question is unanswered; otherwise absent
+ *
+ * The ledger must have feature level 5. Errors: those of history_read(). */
+static enum tally_err request_discussion_add(struct cluster cluster, const char *me,
+                                             struct arena *arena, struct json_t *row,
+                                             struct tally_diag *diag)
+{
+    const char *version = out_text_in(row, "version");
+    struct history history;
+    struct tally_hash request;
+    enum tally_err err =
+        history_read(cluster, version, EVENT_APPROVAL_COMMENTED, arena, &history, diag);
+
+    if (err != TALLY_OK || history.count == 0 || !out_hash_in(row, "request", &request))
+        return err;
+    err = history_read(cluster, version, 0, arena, &history, diag);
+    return err == TALLY_OK ? add_thread(&history, history_find(&history, &request), me, row)
+                           : err;
+}
+
+/* ---- text ---- */
+
+static void print_entry(struct output *output, const json_t *list, const json_t *entry)
+{
+    const char *answers = out_text_in(entry, "answers"), *file = out_text_in(entry, "file");
+    char name[64] = "to an earlier comment";
+
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        const json_t *other = json_array_get(list, i);
+
+        if (answers[0] == '\0' ? other == entry
+                               : strcmp(out_text_in(other, "event"), answers) == 0)
+            (void)snprintf(name, sizeof name, "%s%lld", answers[0] == '\0' ? "" : "to ",
+                           (long long)json_integer_value(json_object_get(other, "index")));
+    }
+    out_line(output, answers[0] == '\0' ? "  question" : "  reply", "%s%s, by %s at %s%s%s",
+             name, json_is_false(json_object_get(entry, "answered")) ? ", unanswered" : "",
+             out_text_in(entry, "by"), out_text_in(entry, "time"),
+             file[0] == '\0' ? "" : ", about the file ", file);
+    if (json_object_get(entry, "comment") != NULL)
+        document_view_print(output->out, "           ", json_object_get(entry, "comment"),
+                            TEXT_LINES_MAX);
+}
+
+void request_discussion_print(struct output *output, const struct json_t *row, bool brief)
+{
+    const json_t *list = json_object_get(row, "discussion");
+    const json_int_t unanswered = json_integer_value(json_object_get(row, "unanswered"));
+
+    for (size_t i = 0; !brief && i < json_array_size(list); i++)
+        print_entry(output, list, json_array_get(list, i));
+    if (unanswered == 0) return;
+    if (json_object_get(row, "to_answer") == NULL)
+        out_line(output, "  waiting", "%lld question%s no answer yet", (long long)unanswered,
+                 unanswered == 1 ? " has" : "s have");
+    else
+        out_line(output, "  waiting",
+                 "%lld question%s no answer yet: tally answer %s --comment=TEXT",
+                 (long long)unanswered, unanswered == 1 ? " has" : "s have",
+                 out_text_in(row, "options"));
+}
+
+/* ---- request licences ------------------------------------------------------------------ */
+
+enum tally_err request_licences_add(const struct tally_approvals_result *result,
+                                    json_t *dossier)
+{
+    json_t *list = json_array();
+
+    for (size_t i = 0; i < result->licences_count; i++) {
+        const struct tally_input_licence *item = &result->licences[i];
+        const bool stated = item->licence[0] != '\0';
+
+        (void)json_array_append_new(list,
+                                    json_pack("{s:s, s:s*, s:s*}", "input", item->input,
+                                              "licence", stated ? item->licence : NULL,
+                                              "stated_by", stated ? item->stated_by : NULL));
+    }
+    return json_object_set_new(dossier, "licences", list) == 0 ? TALLY_OK : TALLY_E_NO_MEMORY;
+}
+
+void request_licences_print(struct output *output, const json_t *dossier)
+{
+    const json_t *item = NULL;
+    size_t i = 0;
+
+    json_array_foreach(json_object_get(dossier, "licences"), i, item)
+    {
+        const char *input = json_string_value(json_object_get(item, "input"));
+        const char *licence = json_string_value(json_object_get(item, "licence"));
+        const char *by = json_string_value(json_object_get(item, "stated_by"));
+
+        if (licence == NULL)
+            out_line(output, "  licence", "%s: none is recorded", input);
+        else if (strcmp(input, by) == 0)
+            out_line(output, "  licence", "%s: %s", input, licence);
+        else
+            out_line(output, "  licence", "%s: %s, as stated for the same content in %s", input,
+                     licence, by);
+    }
+}
+
+/* ---- request metrics ------------------------------------------------------------------- */
+
+static const char *given(const char *text)
+{
+    return text[0] == '\0' ? NULL : text;
+}
+
+/* Add `metrics`, and `version_in_use` and `metrics_omitted` if they apply, to a request. */
+static void request_metrics_add(const struct tally_approval_metrics *metrics, json_t *row)
+{
+    json_t *list = json_array();
+
+    for (size_t i = 0; i < metrics->count; i++) {
+        const struct tally_metric *metric = &metrics->items[i];
+
+        (void)json_array_append_new(
+            list,
+            json_pack("{s:s, s:s, s:s, s:s*, s:s*, s:s*, s:s*, s:s*, s:s*}", "category",
+                      metric->category, "suite", metric->suite, "name", metric->name, "group",
+                      given(metric->group), "value", given(metric->value), "value_in_use",
+                      given(metric->value_in_use), "threshold", given(metric->threshold),
+                      "limit", given(metric->limit), "outcome", given(metric->outcome)));
+    }
+    (void)json_object_set_new(row, "metrics", list);
+    if (metrics->version_in_use[0] != '\0')
+        (void)json_object_set_new(row, "version_in_use", json_string(metrics->version_in_use));
+    if (metrics->omitted > 0)
+        (void)json_object_set_new(row, "metrics_omitted", json_integer(metrics->omitted));
+}
+
+/* ---- text ---- */
+
+enum { COLUMNS = 5, CELL_SIZE = 320 };
+
+struct cells {
+    char texts[COLUMNS][CELL_SIZE];
+};
+
+static const char *text_or(const json_t *metric, const char *key, const char *absent)
+{
+    return out_text_in(metric, key)[0] == '\0' ? absent : out_text_in(metric, key);
+}
+
+static const char *outcome_text(const char *outcome)
+{
+    if (strcmp(outcome, "met") == 0) return "met";
+    if (strcmp(outcome, "too_few") == 0) return "TOO FEW";
+    if (strcmp(outcome, "lacking") == 0) return "NOT MEASURED";
+    return strcmp(outcome, "no_baseline") == 0 ? "NOTHING TO COMPARE WITH" : "MISSED";
+}
+
+static void fill_cells(const json_t *metric, struct cells *cells)
+{
+    const char *threshold = out_text_in(metric, "threshold");
+    const char *group =
+        strcmp(threshold, "max_gap") == 0 ? "gap" : out_text_in(metric, "group");
+    char *underscore;
+
+    (void)snprintf(cells->texts[0], CELL_SIZE, "%s %s", out_text_in(metric, "category"),
+                   out_text_in(metric, "suite"));
+    (void)snprintf(cells->texts[1], CELL_SIZE, "%s%s%s%s", out_text_in(metric, "name"),
+                   group[0] == '\0' ? "" : " (", group, group[0] == '\0' ? "" : ")");
+    (void)snprintf(cells->texts[2], CELL_SIZE, "%s", text_or(metric, "value", "-"));
+    (void)snprintf(cells->texts[3], CELL_SIZE, "%s", text_or(metric, "value_in_use", "-"));
+    (void)snprintf(cells->texts[4], CELL_SIZE, "-");
+    if (threshold[0] == '\0') return;
+    (void)snprintf(cells->texts[4], CELL_SIZE, "%s %s: %s", threshold,
+                   out_text_in(metric, "limit"), outcome_text(out_text_in(metric, "outcome")));
+    underscore = strchr(cells->texts[4], '_');
+    if (underscore != NULL) *underscore = ' ';
+}
+
+static void print_cells(struct output *output, const char *label, const struct cells *cells,
+                        const size_t widths[COLUMNS])
+{
+    char line[COLUMNS * (CELL_SIZE + 2)];
+    struct text text = text_begin(line, sizeof line);
+
+    for (size_t i = 0; i + 1 < COLUMNS; i++)
+        text_put(&text, "%-*s  ", (int)widths[i], cells->texts[i]);
+    out_line(output, label, "%s%s", line, cells->texts[COLUMNS - 1]);
+}
+
+void request_metrics_print(struct output *output, const json_t *row)
+{
+    static const struct cells heading = {{"TEST", "METRIC", "VALUE", "IN USE", "THRESHOLD"}};
+    const json_t *metrics = json_object_get(row, "metrics"), *metric = NULL;
+    const json_int_t omitted = json_integer_value(json_object_get(row, "metrics_omitted"));
+    struct cells cells = {{""}};
+    size_t widths[COLUMNS], i = 0;
+
+    if (json_array_size(metrics) == 0) return;
+    for (size_t k = 0; k < COLUMNS; k++) widths[k] = strlen(heading.texts[k]);
+    json_array_foreach(metrics, i, metric)
+    {
+        fill_cells(metric, &cells);
+        for (size_t k = 0; k < COLUMNS; k++)
+            if (strlen(cells.texts[k]) > widths[k]) widths[k] = strlen(cells.texts[k]);
+    }
+    print_cells(output, "  metrics", &heading, widths);
+    json_array_foreach(metrics, i, metric)
+    {
+        fill_cells(metric, &cells);
+        print_cells(output, "", &cells, widths);
+    }
+    if (omitted > 0)
+        out_line(output, "",
+                 "up to %lld more metrics are not shown; see the evaluation's report",
+                 (long long)omitted);
+    if (out_text_in(row, "version_in_use")[0] != '\0')
+        out_line(output, "", "the values in use are those of %s",
+                 out_text_in(row, "version_in_use"));
+}
+
+/* ---- review ---------------------------------------------------------------------------- */
 
 enum { ARENA_SIZE_MAX = 256 * 1024 * 1024 };
 

@@ -9,6 +9,9 @@
 #include <tally/client.h>
 #include <tally/err.h>
 
+#include "client/read/cluster.h"
+#include "output/output.h"
+
 struct json_t;
 
 struct review_query {
@@ -33,5 +36,41 @@ struct review_query {
 TALLY_NODISCARD enum tally_err review_read(struct tally_client *client,
                                            const struct review_query *query,
                                            struct json_t **ret_review, struct tally_diag *diag);
+
+/* ---- request discussion ---------------------------------------------------------------- */
+
+/* Adds the questions and answers about an open request to its JSON, and
+ * prints them. Their texts are added by review_documents.h. One thread. */
+
+struct arena;
+struct json_t;
+
+/* Print the whole discussion, or with `brief` only the number of unanswered questions. */
+void request_discussion_print(struct output *output, const struct json_t *row, bool brief);
+
+/* ---- request licences ------------------------------------------------------------------ */
+
+/* Lists the licences of a version's inputs, for 'tally pending'. */
+
+struct output;
+struct json_t;
+
+/* Add "licences" to a dossier: [{input, licence, stated_by}], where the last two are absent if
+ * no licence is recorded. The list is empty if the node is too old. Errors:
+ * TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err request_licences_add(const struct tally_approvals_result *result,
+                                                    struct json_t *dossier);
+/* Print one line for each of them. */
+void request_licences_print(struct output *output, const struct json_t *dossier);
+
+/* ---- request metrics ------------------------------------------------------------------- */
+
+/* The table of metrics and thresholds on the review page of a request. */
+
+struct output;
+struct json_t;
+
+/* Print the table of such a row, unless it has no metrics. */
+void request_metrics_print(struct output *output, const struct json_t *row);
 
 #endif

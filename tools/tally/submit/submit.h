@@ -6,9 +6,10 @@
  * interruption, the same command produces one record and one receipt.
  *
  * Before the first signature, a node evaluates the event in a dry run. An event that would fail
- * only a precondition (governance/rule_table/rules.h) is neither signed nor sent; any other denial
- * is recorded. The effects that the dry run reports are printed before the event is sent.
- * A stop (event_is_stop()) is sent even if its dry run, its documents or OUT.pending fail.
+ * only a precondition (governance/rule_table/rules.h) is neither signed nor sent; any other
+ * denial is recorded. The effects that the dry run reports are printed before the event is
+ * sent. A stop (event_is_stop()) is sent even if its dry run, its documents or OUT.pending
+ * fail.
  *
  * Errors are reported through output_fail. It is not thread-safe. */
 #ifndef SUBMIT_SUBMIT_H
@@ -21,6 +22,7 @@
 #include "base/arena.h"
 #include "base/os/disk.h"
 #include "crypto/keys/keyfile.h"
+#include "formats/event/event.h"
 #include "log/cluster.h"
 #include "output/output.h"
 #include "submit/pending.h"
@@ -107,5 +109,39 @@ TALLY_NODISCARD enum tally_err submit_send(struct submit *submit);
 /* Report the missing signatures, as one line each or as a JSON list of {key_id, meaning}. */
 void submit_print_missing(struct output *output, const struct pending *pending);
 struct json_t *submit_json_missing(const struct pending *pending);
+
+/* ---- ask ------------------------------------------------------------------------------- */
+
+/* Checks an event's preconditions and finds its effects with a dry run, before it
+ * is signed. */
+
+/* Corrects submit->effects if the dry run failed or the record has another decision. Errors,
+ * reported: TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err submit_settle_effects(struct submit *submit,
+                                                     const struct tally_outcome *outcome);
+
+/* ---- preview --------------------------------------------------------------------------- */
+
+/* Prints the result of a dry run: the decision and the effects. */
+
+struct json_t;
+
+/* All members are borrowed. */
+struct preview {
+    struct tally_client *client; /* from which the names of a policy's rules are fetched */
+    struct arena *arena;
+    const struct event *event;
+    const struct tally_ask_result *result;
+};
+
+/* Returns the members of a command's JSON that describe the dry run. NULL: out of memory. */
+struct json_t *preview_json(const struct preview *preview);
+/* Prints the same as text. Errors, not reported: TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err preview_print(struct output *output,
+                                             const struct preview *preview);
+/* Returns the result of a command with --dry-run, which is OUTPUT_DONE or else TALLY_E_DENIED.
+ * It reports a denial with its remedies. */
+TALLY_NODISCARD enum tally_err preview_status(struct output *output,
+                                              const struct preview *preview);
 
 #endif

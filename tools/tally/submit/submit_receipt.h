@@ -3,10 +3,12 @@
 #ifndef SUBMIT_SUBMIT_RECEIPT_H
 #define SUBMIT_SUBMIT_RECEIPT_H
 
+#include <stdbool.h>
 #include <stdint.h>
 #include <tally/client.h>
 #include <tally/err.h>
 
+#include "base/bytes.h"
 #include "formats/record/record.h"
 #include "submit/submit.h"
 
@@ -46,5 +48,21 @@ TALLY_NODISCARD enum tally_err submit_await_witnesses(struct output *output, str
                                                       struct bytes proof, const char *path,
                                                       uint64_t deadline_ms,
                                                       struct arena *arena);
+
+/* ---- file ------------------------------------------------------------------------------ */
+
+/* Writes output files without replacing another record's receipt, a key or
+ * a trust file.
+ *
+ * Errors: TALLY_E_CONFLICT if the file must be kept, and TALLY_E_IO. Thread-safe. */
+
+/* Creates or replaces the file. It replaces any status proof, but a receipt only if `proof` is
+ * for the same record. */
+TALLY_NODISCARD enum tally_err receipt_file_refresh(const char *path, struct bytes proof,
+                                                    struct tally_diag *diag);
+/* Does the file exist, and may it be a key, a trust file or a receipt? */
+bool receipt_file_must_stay(const char *path);
+/* Does the file hold a receipt for the same record as `proof`? */
+bool receipt_file_holds(const char *path, struct bytes proof);
 
 #endif

@@ -4,7 +4,7 @@
 #include <unistd.h>
 
 #include "command/options.h"
-#include "log/export/export_fork.h"
+#include "log/export/fork.h"
 #include "log/recoveries.h"
 #include "output/out.h"
 

@@ -13,12 +13,10 @@
 #include "base/os/clock.h"
 #include "cli/cli.h"
 #include "cluster/cluster_view.h"
-#include "cluster/health.h"
 #include "cluster/nodes.h"
-#include "cluster/restriction.h"
 #include "command/commands.h"
 #include "command/options.h"
-#include "log/recovery_notice.h"
+#include "log/recoveries.h"
 #include "output/out.h"
 
 /* ---- watch ----------------------------------------------------------------------------- */

@@ -2,8 +2,8 @@
 #include <jansson.h>
 #include <string.h>
 
+#include "cluster/cluster_view.h"
 #include "cluster/publication.h"
-#include "cluster/restriction.h"
 #include "command/cluster/change.h"
 #include "command/commands.h"
 #include "command/options.h"

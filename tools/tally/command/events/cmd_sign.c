@@ -6,7 +6,6 @@
 #include "output/out.h"
 #include "status/effects.h"
 #include "submit/pending.h"
-#include "submit/preview.h"
 #include "submit/recovery_build.h"
 #include "submit/submit.h"
 

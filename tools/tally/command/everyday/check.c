@@ -15,7 +15,7 @@
 #include "command/everyday/question.h"
 #include "log/cluster.h"
 #include "status/answer.h"
-#include "submit/receipt_file.h"
+#include "submit/submit_receipt.h"
 
 /* ---- roots file ------------------------------------------------------------------------ */
 

@@ -17,9 +17,6 @@
 #include "output/out.h"
 #include "review/document_view.h"
 #include "review/dossier_print.h"
-#include "review/request_discussion.h"
-#include "review/request_licences.h"
-#include "review/request_metrics.h"
 #include "review/review.h"
 
 /* ---- request print --------------------------------------------------------------------- */

@@ -11,7 +11,7 @@
 #include "command/options.h"
 #include "crypto/keys/keyfile.h"
 #include "log/cluster.h"
-#include "log/recovery_notice.h"
+#include "log/recoveries.h"
 #include "output/out.h"
 #include "status/answer.h"
 #include "status/delegations.h"

@@ -22,7 +22,7 @@
 #include "formats/event/event_types.h"
 #include "formats/receipt/receipt.h"
 #include "formats/record/record.h"
-#include "log/export/fork_report.h"
+#include "log/export/fork.h"
 #include "output/out.h"
 #include "output/output.h"
 #include "status/answer.h"

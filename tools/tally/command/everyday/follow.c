@@ -6,7 +6,7 @@
 #include "cli/cli.h"
 #include "log/cluster.h"
 #include "status/answer.h"
-#include "submit/receipt_file.h"
+#include "submit/submit_receipt.h"
 
 /* Without `terminals`, a terminal stays as it is, so that it shows the progress of hashing. */
 static enum tally_err open_relays(struct follow *follow, struct output *output, bool terminals)

@@ -44,20 +44,12 @@ struct pack_work {
     struct tally_diag diag;
 };
 
-/* The `needs` of the kind (pack_needs.c). */
-void pack_needs(struct report *report, struct needs *needs);
-
 /* Add a record, unless it is chosen already. Errors: TALLY_E_TOO_LARGE, TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err pack_choose(struct pack_work *work, uint64_t index);
 
 bool pack_is_chosen(const struct pack_work *work, uint64_t index);
 /* Add the records that describe a subject. Errors: as pack_choose and prover_record. */
 TALLY_NODISCARD enum tally_err pack_choose_subject(struct pack_work *work, const char *subject);
-/* Like pack_choose(), but a note waits for pack_choose_notes(). */
-TALLY_NODISCARD enum tally_err pack_offer(struct pack_work *work,
-                                          const struct replay_item *item);
-/* Add the waiting notes or, if they do not fit, the newest of them. Errors: as pack_choose. */
-TALLY_NODISCARD enum tally_err pack_choose_notes(struct pack_work *work);
 
 /* Add the chain of membership changes, with which a verifier follows an older trust file.
  * Errors: those of source_read_links(). */
@@ -74,14 +66,5 @@ TALLY_NODISCARD enum tally_err pack_choose_answers(struct pack_work *work,
 /* Add the records from which the page finds the version that was in use at each chosen
  * approval. Repeat it after more records are chosen. Errors: as pack_choose_subject. */
 TALLY_NODISCARD enum tally_err pack_choose_in_use(struct pack_work *work);
-
-/* Return the version or the environment that the pack is for. */
-const char *pack_subject_of(const struct report *report);
-/* Create the folder with all files but the page. Errors: TALLY_E_IO and those of
- * prover_receipt(), with a text in work->diag. */
-TALLY_NODISCARD enum tally_err pack_write_files(struct pack_work *work, const char *out);
-/* Add the documents and the page to that folder, and the rows to the report. Errors: those of
- * pack_read() and documents_get(), with a text in report->refusal. */
-TALLY_NODISCARD enum tally_err pack_write_page(struct report *report, const char *out);
 
 #endif

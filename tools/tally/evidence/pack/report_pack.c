@@ -4,16 +4,441 @@
  * --environment matches. It adds the records on which the answers of `tally check` depend,
  * under whatever subject. Finally it adds, transitively, the events, subjects, keys and
  * policies that these records refer to. */
+#include <errno.h>
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
+#include "base/os/clock.h"
 #include "base/os/disk.h"
+#include "base/os/file.h"
 #include "crypto/hash.h"
+#include "evidence/pack/pack_documents.h"
 #include "evidence/pack/pack_work.h"
 #include "formats/event/event_documents.h"
 #include "output/out.h"
+#include "report/needs.h"
 #include "report/serving.h"
+
+/* ---- needs ----------------------------------------------------------------------------- */
+
+/* Selects from a mirror the records that the pass of report_pack.c must receive. The pack finds
+ * their supporting records later, through the prover. */
+
+/* Selects the last change requests before the version's registration, and one registration
+ * between each two of them if there is any. */
+static void need_changes(struct report *report, struct needs *needs)
+{
+    char model[LIMIT_SUBJECT_SIZE + 1], prefix[LIMIT_SUBJECT_SIZE + 16];
+    struct mirror_query query = {MIRROR_SUBJECT, .text = report->subject,
+                                 .type = EVENT_VERSION_REGISTERED, .allowed = true};
+    const struct mirror_matches own = needs_find(needs, query, report->arena);
+    const struct mirror_matches requests =
+        needs_find(needs,
+                   (struct mirror_query){MIRROR_INPUT_SUBJECT,
+                                         .text = report_model_of(report->subject, model),
+                                         .type = EVENT_CHANGE_REQUESTED, .allowed = true,
+                                         .to = own.count > 0 ? own.items[0].index : 0},
+                   report->arena);
+
+    if (requests.count == 0) return;
+    const size_t first =
+        requests.count > PACK_CHANGES_MAX ? requests.count - PACK_CHANGES_MAX : 0;
+
+    (void)snprintf(prefix, sizeof prefix, "%s/version/", model);
+    query.text = prefix;
+    query.prefix = true;
+    query.from = requests.items[first].index;
+    const struct mirror_matches versions = needs_find(needs, query, report->arena);
+
+    for (size_t i = first, k = 0; i < requests.count; i++) {
+        needs_record(needs, requests.items[i].index, NULL, NULL);
+        while (k < versions.count && versions.items[k].index < requests.items[i].index) k++;
+        if (k < versions.count) needs_record(needs, versions.items[k].index, NULL, NULL);
+    }
+}
+
+struct deployed {
+    struct needs *needs;
+    json_t *endpoints; /* the set of those that were visited */
+};
+
+static void need_endpoint(void *context, const struct replay_item *item)
+{
+    static const enum event_type types[] = {
+        EVENT_ENDPOINT_REGISTERED, EVENT_DEPLOYMENT_ACTIVATED, EVENT_DEPLOYMENT_ROLLED_BACK,
+        EVENT_DEPLOYMENT_RETIRED, 0};
+    const struct deployed *deployed = context;
+
+    if (json_object_get(deployed->endpoints, item->event.subject) != NULL) return;
+    (void)json_object_set_new(deployed->endpoints, item->event.subject, json_true());
+    for (const enum event_type *type = types; *type != 0; type++)
+        needs_query(deployed->needs,
+                    (struct mirror_query){MIRROR_SUBJECT, .text = item->event.subject,
+                                          .type = *type, .allowed = true});
+}
+
+static void need_artifact(void *context, const struct replay_item *item)
+{
+    const struct deployed *deployed = context;
+    struct mirror_query query = {
+        MIRROR_INPUT_HASH, .hash = &event_artifact(&item->event, "adapter")->manifest_root,
+        .type = EVENT_DEPLOYMENT_ACTIVATED, .allowed = true};
+
+    needs_each(deployed->needs, query, need_endpoint, context);
+    query.type = EVENT_DEPLOYMENT_ROLLED_BACK;
+    needs_each(deployed->needs, query, need_endpoint, context);
+}
+
+/* Selects what pack_in_use_learn() reads: the model's versions and approvals, and the changes
+ * of each endpoint that has served one of them. The bundle has the model's aliases. */
+static void need_uses(struct report *report, struct needs *needs)
+{
+    char model[LIMIT_SUBJECT_SIZE + 1], prefix[LIMIT_SUBJECT_SIZE + 16];
+    struct deployed deployed = {needs, json_object()};
+    struct mirror_query query = {MIRROR_SUBJECT, .text = prefix, .prefix = true,
+                                 .type = EVENT_STAGE_TRANSITIONED, .allowed = true};
+
+    (void)snprintf(prefix, sizeof prefix, "%s/version/",
+                   report_model_of(report->subject, model));
+    needs_query(needs, query);
+    query.type = EVENT_VERSION_REGISTERED;
+    needs_each(needs, query, need_artifact, &deployed);
+    json_decref(deployed.endpoints);
+}
+
+/* The `needs` of the kind (pack_needs.c). */
+static void pack_needs(struct report *report, struct needs *needs)
+{
+    static const enum event_type serving[] = {REPORT_SERVING_TYPES, 0};
+    static const enum event_type always[] = {EVENT_ENVIRONMENT_REGISTERED,
+                                             EVENT_LEDGER_UPGRADED, EVENT_ERASURE_REQUESTED,
+                                             EVENT_ERASURE_EXECUTED, 0};
+
+    needs_types(needs, always, needs->size);
+    if (report->subject == NULL) {
+        needs_types(needs, serving, needs->size); /* the scope has selected the rest */
+        return;
+    }
+    report_bundle.needs(report, needs);
+    need_changes(report, needs);
+    need_uses(report, needs);
+}
+
+/* ---- notes ----------------------------------------------------------------------------- */
+
+/* Selects the notes of a pack. They are the only requested records that a pack may omit,
+ * because no decision and no answer of `tally check` depends on a note. A note that another
+ * record of the pack refers to is selected through that reference. A subject with an omitted
+ * note is not proven complete, and the page reports that. */
+
+/* Notes on the pack's own subject come first, so that it stays complete if possible. */
+enum note { NOTE_NONE, NOTE_OWN, NOTE_OTHER, NOTE_DECIDED };
+enum {
+    NEWEST_MAX = 100, /* notes to keep of those that do not fit */
+    RESERVE = 64,     /* records for the keys and policies of the notes */
+};
+
+static uint64_t log_size(const struct pack_work *work)
+{
+    return work->report->checkpoint->checkpoint.size;
+}
+
+/* Like pack_choose(), but a note waits for pack_choose_notes(). */
+static enum tally_err pack_offer(struct pack_work *work, const struct replay_item *item)
+{
+    const char *own = work->report->subject;
+    const uint64_t index = item->record.index;
+
+    if (item->event.type != EVENT_ANNOTATION_ADDED || index >= log_size(work))
+        return pack_choose(work, index);
+    if (work->notes == NULL) work->notes = calloc(log_size(work), 1);
+    if (work->notes == NULL) return TALLY_E_NO_MEMORY;
+    if (work->notes[index] == NOTE_NONE)
+        work->notes[index] =
+            own != NULL && strcmp(item->event.subject, own) == 0 ? NOTE_OWN : NOTE_OTHER;
+    return TALLY_OK;
+}
+
+static enum tally_err choose_class(struct pack_work *work, enum note class)
+{
+    const uint32_t left = PACK_RECORDS_MAX - work->count;
+    enum tally_err err = TALLY_OK;
+    uint64_t waiting = 0;
+
+    for (uint64_t i = 0; i < log_size(work); i++) {
+        if (work->notes[i] == class && pack_is_chosen(work, i)) work->notes[i] = NOTE_DECIDED;
+        waiting += work->notes[i] == class;
+    }
+    const uint64_t newest = left / 2 < NEWEST_MAX ? left / 2 : NEWEST_MAX;
+    const uint64_t kept = waiting + RESERVE <= left ? waiting : newest;
+
+    for (uint64_t i = 0; waiting > 0 && err == TALLY_OK; i++) {
+        if (work->notes[i] != class) continue;
+        work->notes[i] = NOTE_DECIDED;
+        if (waiting-- <= kept)
+            err = pack_choose(work, i);
+        else
+            work->notes_omitted++;
+    }
+    return err;
+}
+
+/* Add the waiting notes or, if they do not fit, the newest of them. Errors: as pack_choose. */
+static enum tally_err pack_choose_notes(struct pack_work *work)
+{
+    if (work->notes == NULL) return TALLY_OK;
+    const enum tally_err err = choose_class(work, NOTE_OWN);
+
+    return err == TALLY_OK ? choose_class(work, NOTE_OTHER) : err;
+}
+
+/* ---- write ----------------------------------------------------------------------------- */
+
+/* Writes the files of a pack, once its records are selected. */
+
+enum { PATH_SIZE = DISK_PATH_MAX + PACK_PATH_SIZE };
+
+static enum tally_err make_folder(const char *path, struct tally_diag *diag)
+{
+    if (mkdir(path, 0755) == 0) return TALLY_OK;
+    tally_diag_set(diag, "%s: %s%s", path, strerror(errno), file_remedy(errno));
+    return TALLY_E_IO;
+}
+
+/* The thousands of small files are not synced one by one; pack_read() reads each again. */
+static enum tally_err write_file(const char *path, struct bytes data, struct tally_diag *diag)
+{
+    FILE *file = fopen(path, "wbx");
+    bool written = file != NULL && fwrite(data.data, 1, data.size, file) == data.size;
+
+    if (file != NULL) written &= fclose(file) == 0;
+    if (written) return TALLY_OK;
+    tally_diag_set(diag, "%s: %s", path, strerror(errno));
+    return TALLY_E_IO;
+}
+
+static enum tally_err write_receipt(struct pack_work *work, const char *out, uint64_t index,
+                                    const struct proof_extra *extra)
+{
+    char path[PATH_SIZE], name[PACK_PATH_SIZE];
+    struct bytes file;
+    enum tally_err err;
+
+    arena_reset(work->item, 0);
+    err = prover_receipt(work->prover, index, extra, work->item, &file, &work->diag);
+    (void)snprintf(path, sizeof path, "%s/%s", out, pack_path(index, name));
+    return err == TALLY_OK ? write_file(path, file, &work->diag) : err;
+}
+
+static enum tally_err write_receipts(struct pack_work *work, const char *out)
+{
+    struct output *output = work->report->output;
+    const uint64_t size = work->report->checkpoint->checkpoint.size;
+    struct progress progress =
+        progress_begin(output->err, !output->json, PROGRESS_RECORDS, 0, clock_monotonic_ms());
+    char path[PATH_SIZE];
+    enum tally_err err = disk_is_empty(out) ? TALLY_OK : make_folder(out, &work->diag);
+
+    (void)snprintf(path, sizeof path, "%s/" PACK_RECEIPTS, out);
+    if (err == TALLY_OK) err = make_folder(path, &work->diag);
+    qsort(work->records, work->count, sizeof *work->records, pack_compare_numbers);
+    for (uint32_t i = 0; i < work->count && err == TALLY_OK; i++) {
+        err = write_receipt(work, out, work->records[i], NULL);
+        progress_show(&progress, i + 1, work->count);
+    }
+    /* All receipts have the same checkpoint, so only the newest one carries the chain. */
+    if (err == TALLY_OK) err = pack_add_chain(work, &work->extra);
+    if (err == TALLY_OK) err = write_receipt(work, out, size - 1, &work->extra);
+    progress_end(&progress);
+    return err;
+}
+
+static enum tally_err write_proofs(struct pack_work *work, const char *out)
+{
+    char path[PATH_SIZE];
+
+    (void)snprintf(path, sizeof path, "%s/" PACK_STATUS, out);
+    enum tally_err err = work->proofs == NULL ? TALLY_OK : make_folder(path, &work->diag);
+    for (const struct pack_proof *proof = work->proofs; proof != NULL && err == TALLY_OK;
+         proof = proof->next) {
+        (void)snprintf(path, sizeof path, "%s/%s", out, proof->name);
+        err = write_file(path, proof->file, &work->diag);
+    }
+    return err;
+}
+
+/* ---- documents --------------------------------------------------------------------------- */
+
+static enum tally_err write_document(const char *out, const struct document *document,
+                                     struct tally_diag *diag)
+{
+    char path[PATH_SIZE], stem[PACK_STEM_SIZE];
+
+    (void)snprintf(path, sizeof path, "%s/" PACK_DOCUMENTS, out);
+    enum tally_err err = disk_exists(path) ? TALLY_OK : make_folder(path, diag);
+    (void)snprintf(path, sizeof path, "%s/%s.salt", out,
+                   pack_document_stem(&document->id, stem));
+    if (err == TALLY_OK && document->id.salted)
+        err = document_salt_write(path, document->salt, 0644, false, diag);
+    (void)snprintf(path, sizeof path, "%s/%s%s", out, stem, pack_document_extension(document));
+    return err == TALLY_OK
+               ? write_file(path, bytes_of(document->data, (size_t)document->size), diag)
+               : err;
+}
+
+/* Copies the documents from the store. One that the store cannot supply is left out, because
+ * the page then says so. */
+static enum tally_err copy_documents(struct report *report, const struct documents *store,
+                                     const struct pack *pack, const char *out)
+{
+    const bool anonymous = report->pack_without != NULL;
+    uint32_t missing = 0, personal = 0;
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < pack->documents_count; i++)
+        pack->documents[i].file->visited = false;
+    for (uint32_t i = 0; i < pack->documents_count && err == TALLY_OK; i++) {
+        struct pack_file *file = pack->documents[i].file;
+        struct document document = {0};
+        struct tally_diag diag = {""};
+
+        if (pack->documents[i].erased_by != 0 || file->visited || (anonymous && file->personal))
+            continue;
+        file->visited = true;
+        const enum tally_err found = documents_get(store, &file->id, &document, &diag);
+        if (found == TALLY_OK)
+            err = write_document(out, &document, &report->refusal);
+        else if (store->server != NULL && found != TALLY_E_NOT_FOUND &&
+                 found != TALLY_E_CORRUPT) {
+            output_note(report->output, "--without=documents writes a pack without the store");
+            report->refusal = diag;
+            err = found;
+        } else if (found != TALLY_E_NOT_FOUND)
+            output_note(report->output, "the pack omits a document: %s", diag.text);
+        missing += found == TALLY_E_NOT_FOUND;
+        personal += found == TALLY_OK && file->personal;
+        document_free(&document);
+    }
+    if (missing > 0)
+        output_note(report->output,
+                    "the store %s lacks %u of the documents, so the page lists them as absent; "
+                    "--documents=DIR selects another store",
+                    store->path, missing);
+    if (personal > 0)
+        output_note(
+            report->output,
+            "%u of the pack's documents may hold names or other personal data, which a later "
+            "erasure will not remove from it; --without=personal leaves them out",
+            personal);
+    return err;
+}
+
+static enum tally_err add_documents(struct report *report, const struct pack_folder *folder)
+{
+    const char *without = report->pack_without;
+    struct tally_diag diag = {""};
+    struct documents store;
+
+    if (folder->pack->documents_count == 0 ||
+        (without != NULL && strcmp(without, "documents") == 0))
+        return TALLY_OK;
+    enum tally_err err = documents_choose(report->documents.client, report->documents.folder,
+                                          &folder->pack->ledger_id, &store, &diag);
+    if (err != TALLY_OK && store.configured) {
+        report->refusal = diag;
+        return err;
+    }
+    if (err != TALLY_OK) {
+        output_note(report->output, "the pack has no documents: %s", diag.text);
+        return TALLY_OK;
+    }
+    err = copy_documents(report, &store, folder->pack, folder->directory);
+    return err == TALLY_OK ? pack_read_documents(folder) : err;
+}
+
+static const char *pack_subject_of(const struct report *report);
+
+/* ---- the page ---------------------------------------------------------------------------- */
+
+static void ask(const struct report *report, struct pack_question *question)
+{
+    *question = (struct pack_question){.has_from = report->has_from,
+                                       .has_to = report->has_to,
+                                       .from_ms = report->from_ms,
+                                       .to_ms = report->to_ms};
+    (void)snprintf(question->subject, sizeof question->subject, "%s", pack_subject_of(report));
+}
+
+static enum tally_err add_rows(struct report *report, const struct pack *pack)
+{
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < pack->subjects_count && err == TALLY_OK; i++)
+        err = report_add(
+            report, json_pack("{s:s, s:o, s:s}", "subject", pack->subjects[i].name, "records",
+                              json_integer((json_int_t)pack->subjects[i].story.records),
+                              "proven", pack->subjects[i].complete ? "complete" : ""));
+    return err;
+}
+
+static void note_expired(const struct report *report, const struct pack *pack)
+{
+    for (uint32_t i = 0; i < pack->verdicts_count; i++)
+        if (pack->verdicts[i].expired)
+            output_note(report->output,
+                        "the verdict for %s in %s is as of the ledger's newest record, and has "
+                        "expired since then; 'tally check' gives the present answer",
+                        pack->verdicts[i].version, pack->verdicts[i].environment);
+}
+
+/* Add the documents and the page to that folder, and the rows to the report. Errors: those of
+ * pack_read() and documents_get(), with a text in report->refusal.
+ *
+ * Generates the page from the written files, exactly as a verifier will. */
+static enum tally_err pack_write_page(struct report *report, const char *out)
+{
+    struct pack pack = {.edition = PACK_EDITION};
+    struct bytes trust = {0}, page = {0};
+    json_t *faults = json_array();
+    char path[PATH_SIZE];
+    enum tally_err err = disk_read_trust(report->trust_file, LIMIT_TRUST_FILE_SIZE,
+                                         report->arena, &trust, &report->refusal);
+
+    ask(report, &pack.question);
+    if (err == TALLY_OK)
+        err = pack_read(report->output, out, trust, report->arena, &pack, faults);
+    const struct pack_folder folder = {.directory = out,
+                                       .trust = trust,
+                                       .pack = &pack,
+                                       .arena = report->arena,
+                                       .faults = faults};
+    if (err == TALLY_OK) err = pack_read_attachments(folder);
+    if (err == TALLY_OK) err = add_documents(report, &folder);
+    if (json_array_size(faults) > 0)
+        tally_diag_set(
+            &report->refusal, "%s",
+            json_string_value(json_object_get(json_array_get(faults, 0), "message")));
+    json_decref(faults);
+    if (err == TALLY_OK) note_expired(report, &pack);
+    if (err == TALLY_OK) err = pack_page(report->output, &pack, &page);
+    (void)snprintf(path, sizeof path, "%s/" PACK_PAGE, out);
+    if (err == TALLY_OK) err = file_create(path, page, 0644, &report->refusal);
+    free((void *)page.data);
+    return err == TALLY_OK ? add_rows(report, &pack) : err;
+}
+
+/* Create the folder with all files but the page. Errors: TALLY_E_IO and those of
+ * prover_receipt(), with a text in work->diag. */
+static enum tally_err pack_write_files(struct pack_work *work, const char *out)
+{
+    const enum tally_err err = write_receipts(work, out);
+
+    return err == TALLY_OK ? write_proofs(work, out) : err;
+}
+
+/* ---- report pack ----------------------------------------------------------------------- */
 
 static enum tally_err work_open(struct report *report)
 {
@@ -365,7 +790,8 @@ static enum tally_err prove_complete(struct pack_work *work, struct ledger_repla
     return err == TALLY_E_LEVEL ? TALLY_OK : err;
 }
 
-const char *pack_subject_of(const struct report *report)
+/* Return the version or the environment that the pack is for. */
+static const char *pack_subject_of(const struct report *report)
 {
     return report->subject != NULL ? report->subject
                                    : report->scopes[REPORT_ENVIRONMENT].subject;

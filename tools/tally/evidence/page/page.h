@@ -131,8 +131,6 @@ char *page_time(uint64_t time_ms, char to[OUT_TIME_SIZE]);
 
 TALLY_NODISCARD enum tally_err page_opening(struct page *page);   /* page_opening.c */
 void page_recoveries(struct page *page);                          /* page_opening.c */
-void page_verdict(struct page *page);                             /* page_verdict.c */
-TALLY_NODISCARD enum tally_err page_summary(struct page *page);   /* page_summary.c */
 TALLY_NODISCARD enum tally_err page_changes(struct page *page);   /* page_changes.c */
 void page_documents(struct page *page);                           /* page_documents.c */
 TALLY_NODISCARD enum tally_err page_results(struct page *page);   /* page_results.c */

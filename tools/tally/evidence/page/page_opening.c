@@ -1,11 +1,567 @@
 /* Writes the top of the page: its head, its title and the facts about the pack. From edition 2
  * on, the verdict, the summary and the results come before those facts. */
 #include <jansson.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "base/count.h"
+#include "crypto/hash.h"
 #include "evidence/page/html.h"
 #include "evidence/page/page.h"
 #include "output/out.h"
+
+/* ---- verdict --------------------------------------------------------------------------- */
+
+/* Writes the verdict that opens the page: the answers of the pack's status proofs. It uses only
+ * their stable identifiers, because the wording of `tally check` can change between
+ * releases. */
+
+static const char *const reasons[][2] = {
+    {"revoked", "Its weights are revoked"},
+    {"quarantined", "Its weights are in quarantine"},
+    {"input_revoked", "An input that it was built from is revoked"},
+    {"input_quarantined", "A model that it was built from is in quarantine"},
+    {"data_quarantined", "Its training data are in quarantine"},
+    {"data_withdrawn", "Consent for its training data was withdrawn"},
+    {"evaluation_failed", "An evaluation of its weights, or of a source, failed"},
+    {"retired", "The version is retired or was revoked"},
+    {"not_approved", "It has no approval there, or the approval was withdrawn"},
+    {"approval_expired", "Its approval has expired"},
+    {"key_compromised", "Its approval depends on a signature by a compromised key"},
+    {"evidence_retracted", "A result that its approval relied on no longer counts"},
+    {"model_archived", "The model is archived"},
+    {"unspecified", "The ledger's feature level does not identify the reason"},
+    {NULL, NULL},
+};
+
+static const char *const warnings[][2] = {
+    {"unacknowledged_recovery", "The ledger was recovered, and later records may be lost"},
+    {"outside_finding", "A finding concerns the version but is not binding"},
+    {"data_withdrawal", "Consent for its training data is being withdrawn"},
+    {"incident", "An incident is open"},
+    {"monitoring_breach", "Monitoring reported a breach"},
+    {"rolled_back", "An endpoint was rolled back from these weights"},
+    {"rejected", "A request to approve these weights was rejected"},
+    {"stale_evaluation", "An evaluation is older than the policy permits"},
+    {"stricter_tier", "Its risk tier is now higher than it was at the approval"},
+    {"stricter_policy", "The policy is now stricter than it was at the approval"},
+    {"deprecated", "The version or its base is deprecated, or the base has an advisory"},
+    {"model_archived", "The model is archived"},
+    {"untraced", "The version names none of the versions that it was made from"},
+    {"tested_on_training_data", "An evaluation used the version's own training data"},
+    {"reused_report", "An evaluation names a report that was recorded for another model"},
+    {"missed_other_tests", "An evaluation on other tests missed a threshold of its approval"},
+    {"recipe_withdrawn", "The recipe by which it was approved has since been withdrawn"},
+    {"next_level", "The answer would be no after an upgrade of the ledger"},
+    {"unspecified", "The ledger's feature level does not identify the warning"},
+    {NULL, NULL},
+};
+
+static void put_identifier(FILE *to, const char *const (*table)[2], const char *identifier)
+{
+    while ((*table)[0] != NULL && strcmp((*table)[0], identifier) != 0) table++;
+    if ((*table)[0] != NULL)
+        (void)fputs((*table)[1], to);
+    else
+        page_word(to, identifier);
+    (void)fputc('.', to);
+}
+
+static void put_headline(struct page *page, const char *class, const char *version,
+                         const char *verdict, const char *environment, uint64_t until_ms)
+{
+    char time[OUT_TIME_SIZE];
+
+    (void)fprintf(page->to, "<li class=%s><p><b>", class);
+    if (strcmp(version, page->pack->question.subject) == 0)
+        (void)fputs("This version", page->to);
+    else
+        html_word(page->to, version);
+    (void)fprintf(page->to, " %s in ", verdict);
+    html_word(page->to, environment);
+    if (until_ms != 0) (void)fprintf(page->to, " until %s UTC", page_time(until_ms, time));
+    (void)fputs(".</b></p>\n", page->to);
+}
+
+static void put_approval(struct page *page, const struct pack_verdict *verdict)
+{
+    const uint32_t position = page_position(page, verdict->index);
+    const char *recipe = verdict->recipe[0] == '\0' ? NULL : verdict->recipe;
+    char time[OUT_TIME_SIZE];
+
+    (void)fprintf(page->to, "<p>It was approved %son %s UTC", recipe ? "automatically " : "",
+                  page_time(verdict->time_ms, time));
+    if (recipe != NULL) {
+        (void)fputs(", because it matches ", page->to);
+        html_word(page->to, recipe);
+        (void)fputs(". That needed no vote on this version; the recipe was approved", page->to);
+    }
+    if (verdict->approvers_count == 0) (void)fputs(" without a vote", page->to);
+    for (uint32_t i = 0; i < verdict->approvers_count; i++) {
+        const bool last = i + 1 == verdict->approvers_count;
+
+        (void)fputs(i == 0 ? " by " : last ? " and " : ", ", page->to);
+        page_actor(page, verdict->approvers[i]);
+    }
+    (void)fputc('.', page->to);
+    if (position != UINT32_MAX) page_mark(page, verdict->index);
+    if (page->pack->edition >= 3)
+        (void)fprintf(
+            page->to, " This verdict is as of %s UTC%s.", page_time(page->pack->time_ms, time),
+            verdict->valid_until_ms != 0 ? ", and gives no permission after its end" : "");
+    else if (verdict->valid_until_ms != 0)
+        (void)fprintf(page->to, " This permission ends on %s UTC.",
+                      page_time(verdict->valid_until_ms, time));
+}
+
+static void put_verdict(struct page *page, const struct pack_verdict *verdict)
+{
+    const bool yes = verdict->reason[0] == '\0';
+    const char *no = strcmp(verdict->reason, "not_approved") == 0 ? "open" : "stopped";
+
+    put_headline(page, yes ? "yes" : no, verdict->version, yes ? "may run" : "may not run",
+                 verdict->environment, page->pack->edition >= 3 ? verdict->valid_until_ms : 0);
+    if (yes) {
+        put_approval(page, verdict);
+    } else {
+        (void)fputs("<p>", page->to);
+        put_identifier(page->to, reasons, verdict->reason);
+    }
+    (void)fprintf(page->to, "\xc2\xa0<a class=mark href=\"%s\">proof</a></p>\n", verdict->file);
+    for (uint32_t i = 0; i < verdict->warnings_count; i++) {
+        const struct tally_warning *warning = &verdict->warnings[i];
+
+        (void)fputs("<p class=denied>Warning: ", page->to);
+        put_identifier(page->to, warnings, warning->type);
+        if (warning->index != 0 && page_position(page, warning->index) != UINT32_MAX)
+            page_mark(page, warning->index);
+        (void)fputs("</p>\n", page->to);
+    }
+    (void)fputs("</li>\n", page->to);
+}
+
+/* Is it the first approval of a version in an environment for which the pack has no proof? */
+static bool lacks_proof(const struct page *page, const struct page_event *event)
+{
+    const struct pack *pack = page->pack;
+
+    if (event->type != EVENT_STAGE_TRANSITIONED || !event->allowed ||
+        !pack_asks(pack, event->subject, event->environment))
+        return false;
+    for (uint32_t i = 0; i < pack->verdicts_count; i++)
+        if (strcmp(pack->verdicts[i].version, event->subject) == 0 &&
+            strcmp(pack->verdicts[i].environment, event->environment) == 0)
+            return false;
+    for (const struct page_event *other = page->events; other < event; other++)
+        if (other->type == EVENT_STAGE_TRANSITIONED && other->allowed &&
+            strcmp(other->subject, event->subject) == 0 &&
+            strcmp(other->environment, event->environment) == 0)
+            return false;
+    return true;
+}
+
+/* Findings come first, then permissions, then the versions that are merely not approved. */
+static uint32_t rank_of(const struct pack_verdict *verdict)
+{
+    if (verdict->reason[0] == '\0') return verdict->warnings_count > 0 ? 1 : 2;
+    return strcmp(verdict->reason, "not_approved") == 0 ? 3 : 0;
+}
+
+static void put_totals(struct page *page)
+{
+    const struct pack *pack = page->pack;
+    char time[OUT_TIME_SIZE];
+    uint64_t first_ms = 0;
+    uint32_t yes = 0;
+
+    for (uint32_t i = 0; i < pack->verdicts_count; i++) {
+        const uint64_t until_ms = pack->verdicts[i].valid_until_ms;
+
+        yes += pack->verdicts[i].reason[0] == '\0';
+        if (until_ms != 0 && (first_ms == 0 || until_ms < first_ms)) first_ms = until_ms;
+    }
+    (void)fprintf(page->to, "<p class=lead>This pack has a proof for ");
+    page_amount(page->to, pack->verdicts_count, "version");
+    (void)fprintf(page->to, ": %u may run, and %u may not.", yes, pack->verdicts_count - yes);
+    if (pack->edition >= 3 && first_ms != 0)
+        (void)fprintf(page->to, " The first permission ends on %s UTC.",
+                      page_time(first_ms, time));
+    (void)fputs("</p>\n", page->to);
+}
+
+static void page_verdict(struct page *page)
+{
+    enum { RANKS = 4 };
+    const struct pack *pack = page->pack;
+    char time[OUT_TIME_SIZE];
+
+    (void)fputs("<section id=verdict>\n<h2>Verdict</h2>\n", page->to);
+    if (pack->verdicts_count == 0)
+        (void)fputs("<p class=lead>This pack does not prove whether any version may run.</p>\n",
+                    page->to);
+    else if (event_subject_kind(pack->question.subject, NULL) != SUBJECT_VERSION)
+        put_totals(page);
+    (void)fputs("<ul class=verdicts>\n", page->to);
+    for (uint32_t i = 0; i < pack->count; i++) {
+        const struct page_event *event = &page->events[i];
+
+        if (!lacks_proof(page, event)) continue;
+        put_headline(page, "open", event->subject, "has no proven status", event->environment,
+                     0);
+        (void)fputs("<p>The pack has an approval, but no proof that it still applies.",
+                    page->to);
+        page_mark(page, event->index);
+        (void)fputs("</p></li>\n", page->to);
+    }
+    for (uint32_t rank = 0; rank < RANKS; rank++)
+        for (uint32_t i = 0; i < pack->verdicts_count; i++)
+            if (rank_of(&pack->verdicts[i]) == rank) put_verdict(page, &pack->verdicts[i]);
+    (void)fputs("</ul>\n", page->to);
+    if (pack->verdicts_count > 0)
+        (void)fprintf(page->to,
+                      "<p class=hint>This is the answer of <code>tally check</code> at %s UTC. "
+                      "A later record can change it. It states what the ledger's rules permit, "
+                      "and not whether a model is good or lawful. <a href=\"#about\">Verify "
+                      "this page</a> before you rely on it.</p>\n",
+                      page_time(pack->time_ms, time));
+    (void)fputs("</section>\n", page->to);
+}
+
+/* ---- summary --------------------------------------------------------------------------- */
+
+/* Writes the summary below the verdict: what changed, why, and what happened afterwards. */
+
+enum { ENTRIES_MAX = 8 }; /* of a row that lists only its newest entries */
+
+/* How a record relates to the pack's version. */
+enum part {
+    PART_NONE,
+    PART_OWN,
+    PART_RUN,
+    PART_INPUT,
+    PART_TEST_DATA,
+    PART_CHANGE,
+    PART_DEPLOYS
+};
+
+struct summary {
+    struct page *page;
+    struct replay_item *item;
+    uint8_t *parts; /* enum part, by position */
+    char model[LIMIT_SUBJECT_SIZE + 1], run[LIMIT_SUBJECT_SIZE + LIMIT_NAME_SIZE + 8];
+};
+
+static void mark_references(struct summary *summary, const struct event *event)
+{
+    for (uint32_t i = 0; i < event->refs_count; i++) {
+        const uint32_t position = page_find(summary->page, &event->refs[i].event_hash);
+        const enum event_rel rel = event->refs[i].rel;
+
+        if (position == UINT32_MAX || summary->parts[position] == PART_INPUT) continue;
+        const struct page_event *other = &summary->page->events[position];
+        const bool makes =
+            event->type == EVENT_VERSION_REGISTERED || event->type == EVENT_RUN_STARTED;
+
+        if (other->type == EVENT_CHANGE_REQUESTED)
+            summary->parts[position] = PART_CHANGE;
+        else if (makes && (rel == REL_BASE || rel == REL_TRAINED_ON || rel == REL_MERGES ||
+                           other->type == EVENT_CODE_REGISTERED))
+            summary->parts[position] = PART_INPUT;
+        else if (rel == REL_TESTED_ON && summary->parts[position] == PART_NONE)
+            summary->parts[position] = PART_TEST_DATA;
+    }
+}
+
+static bool is_proven_input(const struct pack *pack, const char *subject)
+{
+    for (uint32_t i = 0; i < pack->verdicts_count; i++)
+        for (uint32_t k = 0; k < pack->verdicts[i].inputs_count; k++)
+            if (strcmp(pack->verdicts[i].inputs[k].subject, subject) == 0) return true;
+    return false;
+}
+
+/* From edition 3 on, the inputs include the inherited ones, which the verdict names. */
+static void mark_proven_inputs(struct summary *summary)
+{
+    const struct page *page = summary->page;
+
+    for (uint32_t i = 0; i < page->pack->count && page->pack->edition >= 3; i++) {
+        const struct page_event *event = &page->events[i];
+        const bool registers = event->type == EVENT_BASE_MODEL_REGISTERED ||
+                               event->type == EVENT_DATASET_REGISTERED ||
+                               event->type == EVENT_VERSION_REGISTERED;
+
+        if (event->allowed && registers && is_proven_input(page->pack, event->subject))
+            summary->parts[i] = PART_INPUT;
+    }
+}
+
+/* A pack can also have deployments of other artifacts. */
+static enum tally_err find_deployments(struct summary *summary, const struct tally_hash *root)
+{
+    struct page *page = summary->page;
+    const struct event_deployment *deployment = &summary->item->event.deployment;
+
+    for (uint32_t i = 0; i < page->pack->count; i++) {
+        const enum event_type type = page->events[i].type;
+
+        if (type != EVENT_DEPLOYMENT_ACTIVATED && type != EVENT_DEPLOYMENT_ROLLED_BACK &&
+            type != EVENT_DEPLOYMENT_RETIRED)
+            continue;
+        const enum tally_err err = page_item(page, i, summary->item);
+        if (err != TALLY_OK) return err;
+        if (hash_equal(&deployment->manifest_root, root) ||
+            hash_equal(&deployment->to_root, root))
+            summary->parts[i] = PART_DEPLOYS;
+    }
+    return TALLY_OK;
+}
+
+/* Reads backwards, because the version's registration names the run, which is older. */
+static enum tally_err find_parts(struct summary *summary)
+{
+    struct page *page = summary->page;
+    const struct event *event = &summary->item->event;
+    const struct event_artifact *artifact = NULL;
+
+    for (uint32_t i = page->pack->count; i-- > 0;) {
+        const bool own = strcmp(page->events[i].subject, page->pack->question.subject) == 0;
+
+        if (!page->events[i].allowed ||
+            (!own && strcmp(page->events[i].subject, summary->run) != 0))
+            continue;
+        const enum tally_err err = page_item(page, i, summary->item);
+        if (err != TALLY_OK) return err;
+        summary->parts[i] = own ? PART_OWN : PART_RUN;
+        mark_references(summary, event);
+        if (event->type != EVENT_VERSION_REGISTERED) continue;
+        artifact = page->events[i].artifact;
+        (void)snprintf(summary->run, sizeof summary->run, "%s/run/%s", summary->model,
+                       event->version_registered.run);
+    }
+    mark_proven_inputs(summary);
+    return artifact == NULL ? TALLY_OK : find_deployments(summary, &artifact->manifest_root);
+}
+
+/* ---- the rows of a version ---- */
+
+enum row {
+    ROW_NONE,
+    ROW_MODEL,
+    ROW_CHANGE,
+    ROW_OTHER_CHANGE,
+    ROW_VERSION,
+    ROW_INPUT,
+    ROW_TEST_DATA,
+    ROW_RISK,
+    ROW_RECIPE,
+    ROW_REVIEW,
+    ROW_DEPLOYMENT,
+    ROW_INCIDENT,
+    ROW_DENIED,
+    ROWS,
+};
+
+static const struct {
+    const char *label;
+    const char *none; /* NULL: an empty row is left out */
+    bool newest;      /* it lists at most ENTRIES_MAX records */
+} rows[ROWS] = {
+    [ROW_MODEL] = {"Model", NULL, true},
+    [ROW_CHANGE] = {"Change request", "This pack links none to this version.", false},
+    [ROW_OTHER_CHANGE] = {"Other requests for the model", NULL, true},
+    [ROW_VERSION] = {"Version", NULL, false},
+    [ROW_INPUT] = {"Built from", NULL, false},
+    [ROW_TEST_DATA] = {"Tested on", NULL, false},
+    [ROW_RISK] = {"Risk", NULL, true},
+    [ROW_RECIPE] = {"Recipe", NULL, false},
+    [ROW_REVIEW] = {"Review", "This pack has no request and no vote.", true},
+    [ROW_DEPLOYMENT] = {"Deployment", "This pack has no deployment.", true},
+    [ROW_INCIDENT] = {"Incidents", NULL, true},
+    [ROW_DENIED] = {"Denied attempts", NULL, true},
+};
+
+static bool uses_recipe(const struct summary *summary, const char *recipe)
+{
+    const struct page *page = summary->page;
+
+    for (uint32_t i = 0; i < page->pack->count; i++)
+        if (summary->parts[i] == PART_OWN && page->events[i].recipe != NULL &&
+            strcmp(page->events[i].recipe, recipe) == 0)
+            return true;
+    return false;
+}
+
+static enum row row_of(const struct summary *summary, uint32_t position)
+{
+    const struct page_event *event = &summary->page->events[position];
+    const enum part part = summary->parts[position];
+
+    if (!event->allowed)
+        return strcmp(event->subject, summary->page->pack->question.subject) == 0 ? ROW_DENIED
+                                                                                  : ROW_NONE;
+    if (part == PART_INPUT) return ROW_INPUT;
+    if (part == PART_TEST_DATA) return ROW_TEST_DATA;
+    switch (event->type) {
+    case EVENT_MODEL_CREATED:
+    case EVENT_MODEL_UPDATED:
+    case EVENT_MODEL_ARCHIVED:
+        return strcmp(event->subject, summary->model) == 0 ? ROW_MODEL : ROW_NONE;
+    case EVENT_CHANGE_REQUESTED:
+        if (part == PART_CHANGE) return ROW_CHANGE;
+        return strcmp(event->model, summary->model) == 0 ? ROW_OTHER_CHANGE : ROW_NONE;
+    case EVENT_VERSION_REGISTERED:
+    case EVENT_RUN_STARTED:
+        return part == PART_NONE ? ROW_NONE : ROW_VERSION;
+    case EVENT_RECIPE_PROPOSED:
+    case EVENT_RECIPE_APPROVED:
+    case EVENT_RECIPE_WITHDRAWN:
+        return uses_recipe(summary, event->subject) ? ROW_RECIPE : ROW_NONE;
+    case EVENT_RISK_ASSESSED:
+        return part == PART_OWN ? ROW_RISK : ROW_NONE;
+    case EVENT_APPROVAL_REQUESTED:
+    case EVENT_APPROVAL_GRANTED:
+    case EVENT_APPROVAL_REJECTED:
+    case EVENT_APPROVAL_WITHDRAWN:
+    case EVENT_STAGE_TRANSITIONED:
+        return part == PART_OWN ? ROW_REVIEW : ROW_NONE;
+    case EVENT_DEPLOYMENT_ACTIVATED:
+    case EVENT_DEPLOYMENT_ROLLED_BACK:
+    case EVENT_DEPLOYMENT_RETIRED:
+        return part == PART_DEPLOYS ? ROW_DEPLOYMENT : ROW_NONE;
+    case EVENT_INCIDENT_OPENED:
+    case EVENT_INCIDENT_CLOSED:
+        return ROW_INCIDENT;
+    default:
+        return ROW_NONE;
+    }
+}
+
+static enum tally_err put_corrections(struct summary *summary, uint32_t registration)
+{
+    struct page *page = summary->page;
+
+    for (uint32_t i = registration + 1; i < page->pack->count; i++) {
+        if (!page->events[i].corrects_licence ||
+            strcmp(page->events[i].subject, page->events[registration].subject) != 0)
+            continue;
+        const enum tally_err err = page_item(page, i, summary->item);
+
+        if (err != TALLY_OK) return err;
+        page_phrase(page, summary->item, "; the licence was corrected to {licence}");
+        page_mark(page, page->events[i].index);
+    }
+    return TALLY_OK;
+}
+
+static enum tally_err put_entry(struct summary *summary, enum row row, uint32_t position)
+{
+    struct page *page = summary->page;
+    enum tally_err err = page_item(page, position, summary->item);
+
+    if (err != TALLY_OK) return err;
+    (void)fputs("<dd>", page->to);
+    if (row != ROW_INPUT && row != ROW_TEST_DATA) {
+        page_sentence(page, summary->item);
+    } else if (page->events[position].type == EVENT_VERSION_REGISTERED) {
+        page_phrase(page, summary->item, "{subject}");
+    } else {
+        page_phrase(page, summary->item, "{subject}[, with the declared licence {licence}]");
+        if (!page_has_field(page, summary->item, "licence"))
+            (void)fputs(", with no declared licence", page->to);
+    }
+    page_mark(page, page->events[position].index);
+    if (row == ROW_INPUT || row == ROW_TEST_DATA) err = put_corrections(summary, position);
+    page_quotes(page, position);
+    (void)fputs("</dd>\n", page->to);
+    return err;
+}
+
+static enum tally_err put_row(struct summary *summary, enum row row)
+{
+    struct page *page = summary->page;
+    enum tally_err err = TALLY_OK;
+    uint32_t left = 0;
+
+    for (uint32_t i = 0; i < page->pack->count; i++) left += row_of(summary, i) == row;
+    if (left == 0 && rows[row].none == NULL) return TALLY_OK;
+    (void)fprintf(page->to, "<dt>%s</dt>\n", rows[row].label);
+    if (left == 0) (void)fprintf(page->to, "<dd class=hint>%s</dd>\n", rows[row].none);
+    if (rows[row].newest && left > ENTRIES_MAX)
+        (void)fprintf(page->to, "<dd class=hint>The newest %d of %u records:</dd>\n",
+                      ENTRIES_MAX, left);
+    for (uint32_t i = 0; i < page->pack->count && err == TALLY_OK; i++)
+        if (row_of(summary, i) == row && (left-- <= ENTRIES_MAX || !rows[row].newest))
+            err = put_entry(summary, row, i);
+    return err;
+}
+
+static enum tally_err put_version(struct page *page)
+{
+    struct summary summary = {.page = page,
+                              .item = malloc(sizeof *summary.item),
+                              .parts = calloc(page->pack->count + 1, 1)};
+    enum tally_err err =
+        summary.item == NULL || summary.parts == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+
+    (void)report_model_of(page->pack->question.subject, summary.model);
+    if (err == TALLY_OK) err = find_parts(&summary);
+    for (enum row row = ROW_MODEL; row < ROWS && err == TALLY_OK; row++)
+        err = put_row(&summary, row);
+    free(summary.item);
+    free(summary.parts);
+    return err;
+}
+
+/* ---- the rows of an environment ---- */
+
+static void put_environment(struct page *page)
+{
+    static const struct {
+        const char *label;
+        enum event_type type;
+    } totals[] = {
+        {"Requests", EVENT_APPROVAL_REQUESTED},
+        {"Rejections", EVENT_APPROVAL_REJECTED},
+        {"Approvals", EVENT_STAGE_TRANSITIONED},
+        {"Deployments", EVENT_DEPLOYMENT_ACTIVATED},
+        {"Rollbacks", EVENT_DEPLOYMENT_ROLLED_BACK},
+        {"Incidents", EVENT_INCIDENT_OPENED},
+        {"Emergency access", EVENT_BREAKGLASS_OPENED},
+    };
+
+    for (size_t k = 0; k < CLI_COUNT(totals); k++) {
+        uint32_t count = 0, automatic = 0;
+
+        for (uint32_t i = 0; i < page->pack->count; i++) {
+            const struct page_event *event = &page->events[i];
+
+            if (event->type != totals[k].type || !event->allowed) continue;
+            count++;
+            automatic += event->recipe != NULL;
+        }
+        (void)fprintf(page->to, "<dt>%s</dt><dd>", totals[k].label);
+        page_amount(page->to, count, "record");
+        (void)fputs(" in this pack", page->to);
+        if (automatic > 0) (void)fprintf(page->to, ", %u of them automatic", automatic);
+        (void)fputs("</dd>\n", page->to);
+    }
+}
+
+static enum tally_err page_summary(struct page *page)
+{
+    enum tally_err err = TALLY_OK;
+
+    (void)fputs("<section id=summary>\n<h2>Summary</h2>\n<dl class=facts>\n", page->to);
+    if (event_subject_kind(page->pack->question.subject, NULL) == SUBJECT_VERSION)
+        err = put_version(page);
+    else
+        put_environment(page);
+    (void)fputs("</dl>\n</section>\n", page->to);
+    return err;
+}
+
+/* ---- page opening ---------------------------------------------------------------------- */
 
 static void put_limit(FILE *to, bool has, uint64_t time_ms)
 {

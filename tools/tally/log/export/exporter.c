@@ -6,7 +6,7 @@
 #include "base/os/clock.h"
 #include "base/pool.h"
 #include "crypto/hash.h"
-#include "output/progress.h"
+#include "output/output.h"
 
 /* Up to this many new records, each file is synced by itself. Syncing the whole file system
  * would also wait for the writes of every other program. */

@@ -1,8 +1,11 @@
 #include "log/mirror/folder.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
+#include <stdint.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -14,8 +17,126 @@
 #include "base/os/own_file.h"
 #include "base/os/state_folder.h"
 #include "log/export/exporter.h"
-#include "log/mirror/path.h"
-#include "log/mirror/prune.h"
+
+/* ---- path ------------------------------------------------------------------------------ */
+
+/* Reads the digits of an index, whatever separates them. */
+static uint64_t read_digits(const char *from, const char *to)
+{
+    uint64_t number = 0;
+
+    for (; from < to; from++) {
+        if (*from < '0' || *from > '9') continue;
+        if (__builtin_mul_overflow(number, 10, &number) ||
+            __builtin_add_overflow(number, *from - '0', &number))
+            return 0;
+    }
+    return number;
+}
+
+/* The numbers are read leniently, because only a path that they reproduce is accepted. */
+bool tiles_path_parse(const char *path, int *ret_level, uint64_t *ret_index,
+                      uint32_t *ret_width)
+{
+    char canonical[TILES_PATH_SIZE];
+
+    if (strncmp(path, "tile/", strlen("tile/")) != 0) return false;
+    const char *level = path + strlen("tile/"), *index = strchr(level, '/');
+    if (index == NULL) return false;
+    const char *partial = index + strcspn(index, ".");
+    const uint64_t width =
+        *partial == '\0' ? TILES_WIDTH : read_digits(partial, partial + strlen(partial));
+    const uint64_t number = read_digits(level, index);
+
+    if (width < 1 || width > TILES_WIDTH || number >= TILES_LEVELS) return false;
+    *ret_level = *level == 'e' ? TILES_BUNDLE : (int)number;
+    *ret_index = read_digits(index, partial);
+    *ret_width = (uint32_t)width;
+    tiles_path(*ret_level, *ret_index, *ret_width, canonical);
+    return strcmp(path, canonical) == 0;
+}
+
+/* Returns the index of the level's first tile that a tree of `size` leaves does not fill. */
+static uint64_t tiles_partial_index(int level, uint64_t size)
+{
+    return (size >> (level == TILES_BUNDLE ? 0 : level * 8)) / TILES_WIDTH;
+}
+
+/* ---- prune ----------------------------------------------------------------------------- */
+
+/* Deletes the partial tiles and bundles that the notes of an export no longer need.
+ *
+ * `folder` is a descriptor of the export directory, and `latest` and `checkpoint` are the sizes
+ * of the trees to keep. Failures are ignored, because they only waste space. */
+
+static bool is_needed(int level, uint64_t index, uint32_t width, uint64_t latest,
+                      uint64_t checkpoint)
+{
+    return width == TILES_WIDTH || width == tiles_width(level, index, latest) ||
+           width == tiles_width(level, index, checkpoint);
+}
+
+/* Deletes the partial files of a tree of `size` leaves. Another thread may be writing the files
+ * of a tree that is larger than `latest`. */
+static void tiles_prune_size(int folder, uint64_t size, uint64_t latest, uint64_t checkpoint)
+{
+    for (int level = TILES_BUNDLE; level < TILES_LEVELS; level++) {
+        const uint64_t index = tiles_partial_index(level, size);
+        const uint32_t width = tiles_width(level, index, size);
+        char path[TILES_PATH_SIZE];
+
+        if (width == 0 || is_needed(level, index, width, latest, checkpoint)) continue;
+        tiles_path(level, index, width, path);
+        (void)unlinkat(folder, path, 0);
+        /* A larger tree has no partial file of a full tile, so nobody is creating one. */
+        if (tiles_width(level, index, latest) < TILES_WIDTH) continue;
+        path[strlen(path) - strlen(strrchr(path, '/'))] = '\0';
+        (void)unlinkat(folder, path, AT_REMOVEDIR);
+    }
+}
+
+/* `path` is "" or ends in a slash. The size of a path limits the depth. */
+// NOLINTNEXTLINE(misc-no-recursion)
+static void prune_below(int folder, const char *path, uint64_t latest, uint64_t checkpoint)
+{
+    const int fd =
+        openat(folder, path[0] == '\0' ? "." : path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    DIR *open = fd < 0 ? NULL : fdopendir(fd);
+    const struct dirent *entry;
+
+    if (open == NULL && fd >= 0) (void)close(fd);
+    if (open == NULL) return;
+    while ((entry = readdir(open)) != NULL) {
+        const char *name = entry->d_name;
+        char below[TILES_PATH_SIZE + 1];
+        uint64_t index;
+        uint32_t width;
+        int level;
+
+        if (file_is_temporary(name)) (void)unlinkat(fd, name, 0);
+        const int size = snprintf(below, sizeof below - 1, "%s%s", path, name);
+        if (name[0] == '.' || size < 0 || size >= TILES_PATH_SIZE) continue;
+        if (tiles_path_parse(below, &level, &index, &width)) {
+            if (!is_needed(level, index, width, latest, checkpoint))
+                (void)unlinkat(fd, name, 0);
+        } else if (entry->d_type != DT_LNK && (path[0] != '\0' || strcmp(name, "tile") == 0 ||
+                                               strcmp(name, "chain") == 0)) {
+            memcpy(below + size, "/", sizeof "/");
+            prune_below(folder, below, latest, checkpoint);
+            (void)unlinkat(fd, name, AT_REMOVEDIR); /* it fails unless it is empty */
+        }
+    }
+    (void)closedir(open);
+}
+
+/* Deletes all other partial files, and the temporary files of a killed process. It reads every
+ * directory, and nobody may be writing. */
+static void tiles_prune_all(int folder, uint64_t latest, uint64_t checkpoint)
+{
+    prune_below(folder, "", latest, checkpoint);
+}
+
+/* ---- folder ---------------------------------------------------------------------------- */
 
 const char *const tile_note_names[TILE_NOTES] = {"latest", "checkpoint"};
 

@@ -15,6 +15,7 @@
 #include <stdatomic.h>
 
 #include "log/source/source.h"
+#include "log/tiles.h"
 
 enum tile_note { TILE_LATEST, TILE_CHECKPOINT, TILE_NOTES };
 extern const char *const tile_note_names[TILE_NOTES]; /* of their files and paths */
@@ -74,5 +75,13 @@ TALLY_NODISCARD enum tally_err tile_folder_read(struct tile_folder *folder, int 
                                                 uint64_t index, uint32_t width,
                                                 uint8_t **ret_data, size_t *ret_size,
                                                 struct tally_diag *diag);
+
+/* ---- path ------------------------------------------------------------------------------ */
+
+/* Parses the paths of tiles, which come from requests and directories. Thread-safe. */
+
+/* Parses a path. Returns false unless tiles_path() formats exactly this text. */
+bool tiles_path_parse(const char *path, int *ret_level, uint64_t *ret_index,
+                      uint32_t *ret_width);
 
 #endif

@@ -10,11 +10,17 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/assert.h"
 #include "base/os/clock.h"
 #include "base/os/file.h"
 #include "base/os/scratch.h"
 #include "crypto/hash.h"
+#include "governance/state/subject.h"
+#include "ledger/replay/saved.h"
+#include "ledger/storage/entries.h"
 #include "log/mirror/mirror_internal.h"
+
+/* ---- mirror ---------------------------------------------------------------------------- */
 
 #define TEMPORARY "tally-mirror."
 
@@ -126,7 +132,8 @@ static enum tally_err read_tile(void *folder, uint32_t level, uint64_t index, ui
                             diag);
 }
 
-void mirror_tiles(struct mirror *mirror, uint64_t size, struct tile_tree *ret_tree)
+/* Sets up the tree of the copy's first `size` records. */
+static void mirror_tiles(struct mirror *mirror, uint64_t size, struct tile_tree *ret_tree)
 {
     memset(ret_tree, 0, sizeof *ret_tree);
     ret_tree->read = read_tile;
@@ -272,4 +279,325 @@ enum tally_err mirror_busy(struct mirror *mirror, struct tally_diag *diag)
                        "again shortly",
                        copied);
     return TALLY_E_BUSY;
+}
+
+/* ---- reader ---------------------------------------------------------------------------- */
+
+enum { PAGES = 8 }; /* related records are usually adjacent */
+
+/* The leaves of a bundle, which have been checked against a checkpoint. */
+struct page {
+    uint64_t first;
+    uint32_t count; /* 0: the slot is empty */
+    uint64_t used;  /* the value of `readings` at the last use */
+    uint8_t *data;
+    struct bytes leaves[TILES_WIDTH];
+    struct tally_hash hashes[TILES_WIDTH];
+};
+
+struct mirror_reader {
+    struct mirror *mirror;
+    struct replay_origin origin; /* alarm.value is the generation */
+    struct store *store;         /* as of the newest save */
+    struct arena *scratch;
+    struct buffer *note;
+    struct export_checkpoint checkpoint;
+    struct tile_tree tree;
+    struct page pages[PAGES];
+    uint64_t readings;
+};
+
+/* ---- opening ---- */
+
+static const struct ledger_replay *hold(void *context, uint64_t generation)
+{
+    struct mirror *mirror = context;
+
+    (void)pthread_rwlock_rdlock(&mirror->files);
+    return mirror->audit == NULL || mirror->generation != generation
+               ? NULL
+               : audit_replay(mirror->audit);
+}
+
+static void release(void *context)
+{
+    (void)pthread_rwlock_unlock(&((struct mirror *)context)->files);
+}
+
+static enum tally_err check_generation(const struct mirror_reader *reader,
+                                       struct tally_diag *diag)
+{
+    if (reader->mirror->generation == reader->origin.alarm.value) return TALLY_OK;
+    tally_diag_set(diag, "the saved state of the log was replaced meanwhile; try again");
+    return TALLY_E_STALE;
+}
+
+enum tally_err mirror_reader_refresh(struct mirror_reader *reader, struct tally_diag *diag)
+{
+    struct mirror *mirror = reader->mirror;
+
+    (void)pthread_mutex_lock(&mirror->lock);
+    if (reader->note == NULL) reader->origin.alarm.value = mirror->generation;
+    enum tally_err err = check_generation(reader, diag);
+
+    if (mirror->conflict != TALLY_OK) {
+        err = mirror->conflict;
+        tally_diag_set(diag, "%s", mirror->conflict_diag.text);
+    }
+    struct buffer *note =
+        err == TALLY_OK && mirror->note != NULL ? buffer_hold(mirror->note) : NULL;
+
+    (void)pthread_mutex_unlock(&mirror->lock);
+    if (note == NULL) return err == TALLY_OK ? mirror_busy(mirror, diag) : err;
+    buffer_release(reader->note);
+    reader->note = note;
+    err = export_checkpoint_parse(buffer_bytes(note), &reader->checkpoint, diag);
+    if (reader->tree.size != mirror_reader_size(reader))
+        mirror_tiles(mirror, mirror_reader_size(reader), &reader->tree);
+    return err;
+}
+
+enum tally_err mirror_reader_open(struct mirror *mirror, struct mirror_reader **ret_reader,
+                                  struct tally_diag *diag)
+{
+    struct mirror_reader *reader = calloc(1, sizeof *reader);
+
+    if (reader == NULL) return TALLY_E_NO_MEMORY;
+    reader->mirror = mirror;
+    reader->origin = (struct replay_origin){.folder = mirror->state,
+                                            .alarm.flag = &mirror->damaged,
+                                            .hold = hold,
+                                            .release = release,
+                                            .context = mirror};
+    enum tally_err err = arena_open(0, &reader->scratch);
+
+    /* Refreshing first avoids a wait for the lock while the saved state opens. */
+    if (err == TALLY_OK) err = mirror_reader_refresh(reader, diag);
+    if (err == TALLY_OK) {
+        (void)pthread_rwlock_rdlock(&mirror->files);
+        err = check_generation(reader, diag);
+        if (err == TALLY_OK) err = replay_open_reader(&reader->origin, &reader->store, diag);
+        (void)pthread_rwlock_unlock(&mirror->files);
+    }
+    if (err == TALLY_OK)
+        *ret_reader = reader;
+    else
+        mirror_reader_close(reader);
+    return err;
+}
+
+void mirror_reader_close(struct mirror_reader *reader)
+{
+    if (reader == NULL) return;
+    for (size_t i = 0; i < PAGES; i++) free(reader->pages[i].data);
+    store_close(reader->store);
+    arena_close(reader->scratch);
+    buffer_release(reader->note);
+    free(reader);
+}
+
+const struct export_checkpoint *mirror_checkpoint(const struct mirror_reader *reader)
+{
+    return &reader->checkpoint;
+}
+
+uint64_t mirror_reader_size(const struct mirror_reader *reader)
+{
+    return reader->checkpoint.checkpoint.size;
+}
+
+struct merkle_reader mirror_tree(struct mirror_reader *reader, struct tally_diag *diag)
+{
+    reader->tree.diag = diag;
+    return tile_tree_reader(&reader->tree);
+}
+
+struct links mirror_links(const struct mirror_reader *reader, struct arena *arena)
+{
+    return export_chain_read(tile_folder_directory(reader->mirror->folder), arena);
+}
+
+/* ---- records ---- */
+
+static enum tally_err load_page(struct mirror_reader *reader, uint64_t bundle,
+                                struct page *page, struct tally_diag *diag)
+{
+    const char *directory = tile_folder_directory(reader->mirror->folder);
+    const uint32_t width = tiles_width(TILES_BUNDLE, bundle, mirror_reader_size(reader));
+    struct tally_diag *const tree_diag = reader->tree.diag;
+    struct tally_diag why = {"they do not match the checkpoint"};
+
+    free(page->data);
+    page->data = NULL;
+    page->count = 0;
+    page->first = bundle * TILES_WIDTH;
+    enum tally_err err =
+        export_bundle_read(directory, bundle, width, &page->data, page->leaves, &why);
+
+    reader->tree.diag = &why;
+    if (err == TALLY_OK) {
+        hash_leaves(page->leaves, width, page->hashes);
+        err = tile_tree_check(&reader->tree, &reader->checkpoint.checkpoint.root, bundle,
+                              page->hashes);
+    }
+    reader->tree.diag = tree_diag;
+    if (err == TALLY_OK) page->count = width;
+    if (err == TALLY_OK || err == TALLY_E_NO_MEMORY) return err;
+    if (check_generation(reader, diag) != TALLY_OK) return TALLY_E_STALE;
+    tally_diag_set(diag, "cannot read the records from %" PRIu64 " on in '%.60s': %.100s%s",
+                   page->first, directory, why.text,
+                   err == TALLY_E_IO ? "" : "; delete the folder to copy the log again");
+    return err == TALLY_E_IO ? err : TALLY_E_CORRUPT;
+}
+
+static enum tally_err find_page(struct mirror_reader *reader, uint64_t index,
+                                const struct page **ret_page, struct tally_diag *diag)
+{
+    struct page *slot = &reader->pages[0];
+
+    for (size_t i = 0; i < PAGES; i++) {
+        struct page *page = &reader->pages[i];
+
+        if (page->count > 0 && page->first / TILES_WIDTH == index / TILES_WIDTH) {
+            slot = page;
+            break;
+        }
+        if (page->used < slot->used) slot = page;
+    }
+    slot->used = ++reader->readings;
+    *ret_page = slot;
+    if (index >= slot->first && index - slot->first < slot->count) return TALLY_OK;
+    return load_page(reader, index / TILES_WIDTH, slot, diag);
+}
+
+enum tally_err mirror_record(struct mirror_reader *reader, uint64_t index, struct arena *arena,
+                             struct replay_item *ret_item, struct tally_diag *diag)
+{
+    const struct page *page = NULL;
+
+    if (index >= mirror_reader_size(reader)) {
+        tally_diag_set(diag,
+                       "there is no record with this index: the log has %" PRIu64 " records",
+                       mirror_reader_size(reader));
+        return TALLY_E_NOT_FOUND;
+    }
+    const enum tally_err err = find_page(reader, index, &page, diag);
+
+    if (err != TALLY_OK) return err;
+    const struct bytes leaf = arena_copy(arena, page->leaves[index % TILES_WIDTH]);
+
+    if (leaf.data == NULL) return TALLY_E_NO_MEMORY;
+    return replay_decode_known(leaf, &page->hashes[index % TILES_WIDTH], index, arena, ret_item,
+                               diag);
+}
+
+/* The item is valid until the reader is used again. */
+static enum tally_err peek(struct mirror_reader *reader, uint64_t index,
+                           struct replay_item *ret_item, struct tally_diag *diag)
+{
+    arena_reset(reader->scratch, 0);
+    return mirror_record(reader, index, reader->scratch, ret_item, diag);
+}
+
+enum tally_err mirror_count_before(struct mirror_reader *reader, uint64_t time_ms,
+                                   uint64_t *ret_count, struct tally_diag *diag)
+{
+    uint64_t low = 0, high = mirror_reader_size(reader);
+
+    while (low < high) {
+        const uint64_t middle = low + (high - low) / 2;
+        struct replay_item item;
+        const enum tally_err err = peek(reader, middle, &item, diag);
+
+        if (err != TALLY_OK) return err;
+        if (item.record.time_ms < time_ms)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    *ret_count = low;
+    return TALLY_OK;
+}
+
+/* ---- indexes ---- */
+
+/* The entry of an event is written once. */
+enum tally_err mirror_find_event(struct mirror_reader *reader,
+                                 const struct tally_hash *event_hash, uint64_t *ret_index,
+                                 struct tally_diag *diag)
+{
+    const struct entries entries = entries_stored(reader->store, reader->scratch, diag);
+    struct event_position position;
+    bool found = false;
+
+    arena_reset(reader->scratch, 0);
+    const enum tally_err err = event_position_get(&entries, event_hash, &found, &position);
+
+    if (err != TALLY_OK) return err;
+    if (!found || position.index >= mirror_reader_size(reader)) return TALLY_E_NOT_FOUND;
+    *ret_index = position.index;
+    return TALLY_OK;
+}
+
+enum tally_err mirror_find(struct mirror_reader *reader, const struct mirror_query *query,
+                           struct arena *arena, struct mirror_matches *ret_matches,
+                           struct tally_diag *diag)
+{
+    struct mirror_query bounded = *query;
+
+    if (bounded.to == 0 || bounded.to > mirror_reader_size(reader))
+        bounded.to = mirror_reader_size(reader);
+    return terms_find(reader->store, &bounded, arena, ret_matches, diag);
+}
+
+/* ---- private replays ---- */
+
+enum tally_err mirror_replay_to(struct mirror_reader *reader, struct ledger_replay *replay,
+                                uint64_t size, mirror_visit *visit, void *context,
+                                struct tally_diag *diag)
+{
+    struct arena *batch = NULL;
+    enum tally_err err = arena_open(0, &batch);
+
+    ASSERT(size <= mirror_reader_size(reader) && !replay_waits(replay));
+    for (uint64_t index = replay_size(replay);
+         err == TALLY_OK && (index < size || replay_waits(replay)); index++) {
+        if (!replay_waits(replay)) arena_reset(batch, 0);
+        struct replay_item *item = arena_alloc(batch, sizeof *item);
+
+        err =
+            item == NULL ? TALLY_E_NO_MEMORY : mirror_record(reader, index, batch, item, diag);
+        if (err == TALLY_OK) err = replay_push(replay, item, diag);
+        if (err == TALLY_OK && visit != NULL) err = visit(context, item);
+    }
+    arena_close(batch);
+    return err;
+}
+
+enum tally_err mirror_replay_at(struct mirror_reader *reader, uint64_t size,
+                                const struct replay_sink *sink,
+                                struct ledger_replay **ret_replay, struct tally_diag *diag)
+{
+    struct ledger_replay *replay = NULL;
+    struct replay_item next;
+    enum tally_err err = TALLY_OK;
+
+    ASSERT(size > 0 && size <= mirror_reader_size(reader));
+    if (size < mirror_reader_size(reader)) {
+        err = peek(reader, size, &next, diag);
+        if (err != TALLY_OK) return err;
+        if (next.record.kind == RECORD_EVENT) size -= next.record.event.signers[0].batch_index;
+    }
+    (void)pthread_rwlock_rdlock(&reader->mirror->files);
+    err = check_generation(reader, diag);
+    if (err == TALLY_OK) err = replay_open_private(&reader->origin, size, &replay, diag);
+    (void)pthread_rwlock_unlock(&reader->mirror->files);
+    if (err == TALLY_OK) err = mirror_replay_to(reader, replay, size, NULL, NULL, diag);
+    if (err != TALLY_OK) {
+        replay_close(replay);
+        return err;
+    }
+    if (sink != NULL) replay_set_sink(replay, sink);
+    *ret_replay = replay;
+    return TALLY_OK;
 }

@@ -10,7 +10,7 @@
 
 #include "base/os/disk.h"
 #include "formats/merkle/tile_tree.h"
-#include "log/export/export_lost.h"
+#include "log/export/fork.h"
 #include "log/mirror/terms.h"
 
 /* The locks are taken in the order of their declarations. */
@@ -50,8 +50,6 @@ struct mirror {
 TALLY_NODISCARD enum tally_err mirror_copy(struct mirror *mirror, struct source *source,
                                            struct export_loss *ret_loss,
                                            struct tally_diag *diag);
-/* Sets up the tree of the copy's first `size` records. */
-void mirror_tiles(struct mirror *mirror, uint64_t size, struct tile_tree *ret_tree);
 /* Says how far the mirror is, and returns TALLY_E_BUSY. */
 enum tally_err mirror_busy(struct mirror *mirror, struct tally_diag *diag);
 

@@ -1,15 +1,323 @@
 #include "log/source/source.h"
 
 #include <pthread.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
 #include "base/os/clock.h"
 #include "base/os/disk.h"
-#include "log/source/source_nodes.h"
-#include "log/source/source_remote.h"
+#include "client/perform.h"
+#include "crypto/hash.h"
+#include "formats/event/ledger_config.h"
+#include "formats/event/level.h"
+#include "formats/note/note.h"
+#include "formats/note/tlogproof.h"
+#include "formats/receipt/receipt.h"
+#include "formats/record/record.h"
+#include "log/confirm.h"
+#include "log/recoveries.h"
 #include "wire/wire.h"
+
+/* ---- nodes ----------------------------------------------------------------------------- */
+
+/* Reads the pages of a source (log/source/source.h) from the nodes of a
+ * cluster, and helps to choose its checkpoint. */
+
+enum {
+    WAIT_MS = 2000,   /* how long a node may wait for records it has not applied */
+    VOTERS_MS = 1000, /* how long a node may wait for all voters to cosign */
+};
+
+/* Appends the node's records to the page, which has the format of a bundle. */
+static enum tally_err take_records(const struct tally_log_result *result, uint64_t from,
+                                   uint32_t limit, struct source_page *page,
+                                   struct tally_diag *diag)
+{
+    size_t size = page->size;
+    struct bytes_writer writer;
+    uint8_t *grown;
+
+    if (result->records_count > limit || result->next != from + result->records_count) {
+        tally_diag_set(diag,
+                       "the node returned a different range of records than was requested");
+        return TALLY_E_MALFORMED;
+    }
+    for (size_t i = 0; i < result->records_count; i++) {
+        const size_t leaf_size = result->records[i].size;
+
+        if (leaf_size == 0 || leaf_size > LIMIT_RECORD_SIZE) {
+            tally_diag_set(diag,
+                           "the node returned record %llu with an invalid size of %zu bytes",
+                           (unsigned long long)from + i, leaf_size);
+            return TALLY_E_MALFORMED;
+        }
+        size += tiles_leaf_size(leaf_size);
+    }
+    grown = realloc(page->data, size);
+    if (grown == NULL) return TALLY_E_NO_MEMORY;
+    writer = bytes_writer(grown, size);
+    writer.at = page->size;
+    for (size_t i = 0; i < result->records_count; i++)
+        tiles_bundle_put(&writer, bytes_of(result->records[i].data, result->records[i].size));
+    page->data = grown;
+    page->size = size;
+    page->count += (uint32_t)result->records_count;
+    return TALLY_OK;
+}
+
+/* Fills a page of which `first` is set. Threads with their own clients may call it at once.
+ * Errors: TALLY_E_MALFORMED, TALLY_E_TIMEOUT (the node stays behind), and the client's. */
+static enum tally_err source_nodes_page(const struct source *source,
+                                        struct tally_client *client, struct source_page *page,
+                                        struct tally_diag *diag)
+{
+    const uint64_t size = source->checkpoint.checkpoint.size;
+    const uint64_t deadline_ms = clock_monotonic_ms() + source->timeout_ms;
+    const uint64_t left = size - page->first;
+    const uint32_t capacity = TILES_WIDTH - (uint32_t)(page->first % TILES_WIDTH);
+    const uint32_t count = left < capacity ? (uint32_t)left : capacity;
+
+    while (page->count < count) {
+        const struct tally_log_query query = {.from = page->first + page->count,
+                                              .to = size,
+                                              .limit = count - page->count,
+                                              .wait_ms = WAIT_MS};
+        const struct tally_log_result *result = NULL;
+        enum tally_err err = tally_client_log(client, &query, &result, diag);
+
+        if (err != TALLY_OK) return err;
+        const uint64_t applied = result->size;
+        const bool none = result->records_count == 0;
+        if (!none) err = take_records(result, query.from, query.limit, page, diag);
+        tally_client_result_free(result);
+        if (err != TALLY_OK) return err;
+        if (!none || clock_monotonic_ms() < deadline_ms) continue; /* a node may be behind */
+        tally_diag_set(diag,
+                       "the node has applied only %llu of the %llu records that its checkpoint "
+                       "covers; try again, or use another node",
+                       (unsigned long long)applied, (unsigned long long)size);
+        return TALLY_E_TIMEOUT;
+    }
+    return tiles_bundle_split(bytes_of(page->data, page->size), count, page->leaves, diag);
+}
+
+/* ---- the proofs of the Configs ---- */
+
+/* Fetches the proofs of the Configs into the source's arena. If the node lacks some up to the
+ * reported Config, other nodes are asked, and the longest list is returned.
+ *
+ * A ledger may have Configs without a proof, so a search that failed is not repeated. */
+static struct links source_nodes_links(struct source *source)
+{
+    const uint64_t deadline_ms = clock_monotonic_ms() + source->timeout_ms;
+    struct source_reported *reported = &source->reported;
+    struct links best = members_fetch(source->client, source->arena);
+
+    for (uint32_t tries = 1; best.count + 1 < reported->config && !reported->unproven &&
+                             clock_monotonic_ms() < deadline_ms;
+         tries++) {
+        client_next_node(source->client);
+        const struct links links = members_fetch(source->client, source->arena);
+
+        if (links.count > best.count) best = links;
+        reported->unproven = tries == CLIENT_TRIES_MAX && best.count + 1 < reported->config;
+    }
+    return best;
+}
+
+/* ---- choosing a checkpoint ---- */
+
+/* Updates source->reported from a node's status. */
+static void source_nodes_report(struct source *source, const struct tally_status_result *status)
+{
+    struct ledger_config *config = arena_alloc(source->arena, sizeof *config);
+    struct source_reported *reported = &source->reported;
+
+    if (config == NULL ||
+        ledger_config_decode(bytes_of(status->config.data, status->config.size), source->arena,
+                             config, NULL) != TALLY_OK ||
+        config->version <= reported->config)
+        return;
+    reported->config = config->version;
+    reported->unproven = false;
+    reported->records = status->records;
+    reported->key_due =
+        status->feature_level >= LEVEL_STATUS_PROOFS && !sign_key_given(config->log_key);
+    memcpy(reported->log_key, config->log_key, sizeof reported->log_key);
+}
+
+/* Updates it and source->confirmed through confirm_status(), if that succeeds. */
+static void source_nodes_confirm(struct source *source)
+{
+    const struct tally_status_result *status = confirm_status(source->client);
+
+    if (status == NULL) return;
+    source->confirmed = status->records;
+    source_nodes_report(source, status);
+    tally_client_result_free(status);
+}
+
+/* Returns true if the source's checkpoint covers the reported Config and has a line by its log
+ * key, and no further Config is due. It verifies nothing. */
+static bool source_nodes_settled(const struct source *source)
+{
+    const struct source_reported *reported = &source->reported;
+    const struct checkpoint *checkpoint = &source->checkpoint.checkpoint;
+    const struct bytes text = source->checkpoint.note;
+    char origin[LIMIT_KEY_NAME_SIZE + 1];
+    struct note note;
+    struct vkey key;
+
+    if (reported->key_due || checkpoint->size < reported->records) return false;
+    if (!sign_key_given(reported->log_key)) return true;
+    (void)snprintf(origin, sizeof origin, "%.*s", (int)checkpoint->origin.size,
+                   (const char *)checkpoint->origin.data);
+    if (vkey_make(origin, VKEY_ED25519, reported->log_key, &key) != TALLY_OK ||
+        note_parse(text.data, text.size, &note, NULL) != TALLY_OK)
+        return false;
+    for (uint32_t i = 0; i < note.lines_count; i++)
+        if (note_line_by(&note.lines[i], &key)) return true;
+    return false;
+}
+
+/* Warns if the chosen checkpoint may be out of date. `renews`: it is for a new trust file. */
+static void source_nodes_warn(struct output *output, const struct source *source, bool renews)
+{
+    const bool confirmed = source->confirmed > 0;
+
+    if (renews && !(confirmed && source_nodes_settled(source)))
+        output_note(output,
+                    "the checkpoint may predate a change of the members or of the log key, "
+                    "because %s; check the cluster with 'tally cluster status'",
+                    confirmed ? "the node published no complete, newer one in time"
+                              : "no leader confirmed that the node is up to date");
+    if (!renews && !source->fresh && !source_is_current(source))
+        confirm_failed(output, confirmed ? "the newest records are not in a checkpoint yet"
+                                         : CONFIRM_NO_QUORUM);
+}
+
+/* Fetches the newest checkpoint that covers record `index` and that all voters cosigned. The
+ * newest checkpoint of a busy ledger has only the minimum of cosignatures, and there may be
+ * none that has all of them; `data` is then NULL. */
+static struct bytes source_nodes_all_voters(struct source *source,
+                                            const struct tally_status_result *status,
+                                            uint64_t index)
+{
+    const struct tally_prove_result *result = NULL;
+    struct tlogproof *proof = arena_alloc(source->arena, sizeof *proof);
+    struct bytes note = {0};
+    uint32_t voters = 0;
+
+    for (size_t i = 0; i < status->members_count; i++) voters += status->members[i].voter;
+    if (proof == NULL ||
+        tally_client_prove(source->client, index, voters, VOTERS_MS, &result, NULL) != TALLY_OK)
+        return note;
+    if (tlogproof_parse(result->proof.data, result->proof.size, proof, NULL) == TALLY_OK)
+        note = arena_copy(source->arena, proof->checkpoint);
+    tally_client_result_free(result);
+    return note;
+}
+
+enum tally_err source_connect(const struct source *source, struct tally_client **ret_client,
+                              struct tally_diag *diag)
+{
+    const bool own = source->certificate.cert_file != NULL;
+
+    return tally_client_open_as(&source->nodes, own ? &source->certificate : NULL, ret_client,
+                                diag);
+}
+
+/* ---- remote ---------------------------------------------------------------------------- */
+
+/* Reads the pages of a source (log/source/source.h) from a log served over
+ * HTTP.
+ *
+ * It proves that each page is in the checkpoint's tree before it returns the page. Damage by
+ * the server, a cache or the network is therefore a read error, and a fault that an audit finds
+ * later is in the signed log. A reader belongs to one thread at a time. */
+
+struct source_remote;
+
+enum { ATTEMPTS = 3, PAUSE_MS = 100, RETRY_AFTER_MAX_S = 30 };
+
+struct source_remote {
+    struct remote_log *log;
+    struct tile_tree tree;
+};
+
+/* Creates a reader with its own connection to `log`. Returns NULL if memory runs out. */
+static struct source_remote *source_remote_open(const struct remote_log *log)
+{
+    struct source_remote *reader = calloc(1, sizeof *reader);
+
+    if (reader == NULL) return NULL;
+    reader->tree.read = remote_log_tile;
+    reader->tree.context = reader->log = remote_log_copy(log);
+    if (reader->log != NULL) return reader;
+    free(reader);
+    return NULL;
+}
+
+/* NULL is accepted. */
+static void source_remote_close(struct source_remote *reader)
+{
+    if (reader != NULL) remote_log_close(reader->log);
+    free(reader);
+}
+
+static enum tally_err fetch(struct source_remote *reader, const struct checkpoint *checkpoint,
+                            struct source_page *page, struct tally_diag *diag)
+{
+    const uint64_t index = page->first / TILES_WIDTH;
+    const uint32_t skipped = (uint32_t)(page->first % TILES_WIDTH);
+    const uint32_t width = tiles_width(TILES_BUNDLE, index, checkpoint->size);
+    struct tally_hash hashes[TILES_WIDTH];
+    char path[TILES_PATH_SIZE];
+
+    if (width <= skipped) return TALLY_OK; /* the end of the log */
+    enum tally_err err = remote_log_bundle(reader->log, index, width, &page->data, &page->size,
+                                           page->leaves, diag);
+    if (err != TALLY_OK) return err;
+    hash_leaves(page->leaves, width, hashes);
+    reader->tree.size = checkpoint->size;
+    reader->tree.diag = diag;
+    err = tile_tree_check(&reader->tree, &checkpoint->root, index, hashes);
+    if (err == TALLY_E_PROOF) {
+        tiles_path(TILES_BUNDLE, index, width, path);
+        tally_diag_set(diag,
+                       "the server's %s and tiles do not match its checkpoint, so this copy of "
+                       "the log is damaged; try again, or read another copy",
+                       path);
+        return TALLY_E_IO;
+    }
+    if (err != TALLY_OK) return err;
+    page->count = width - skipped;
+    memmove(page->leaves, page->leaves + skipped, page->count * sizeof *page->leaves);
+    return TALLY_OK;
+}
+
+/* Fills a page of which `first` is set. It retries a request that may have failed by chance.
+ * Errors: those of client/remote_log.h; TALLY_E_IO also if the page is not in the tree. */
+static enum tally_err source_remote_page(struct source_remote *reader,
+                                         const struct checkpoint *checkpoint,
+                                         struct source_page *page, struct tally_diag *diag)
+{
+    for (long attempt = 1;; attempt++) {
+        const enum tally_err err = fetch(reader, checkpoint, page, diag);
+        const struct timespec pause = {remote_log_retry_after_s(reader->log),
+                                       attempt * PAUSE_MS * 1000000};
+
+        if ((err != TALLY_E_BUSY && err != TALLY_E_IO) || attempt == ATTEMPTS ||
+            pause.tv_sec > RETRY_AFTER_MAX_S)
+            return err;
+        source_page_free(page);
+        (void)nanosleep(&pause, NULL);
+    }
+}
+
+/* ---- source ---------------------------------------------------------------------------- */
 
 enum {
     SOURCE_AHEAD = 4,   /* pages to prefetch */
@@ -489,4 +797,43 @@ void source_page_free(struct source_page *page)
     free(page->data);
     page->data = NULL;
     page->count = 0;
+}
+
+/* ---- recoveries ------------------------------------------------------------------------ */
+
+/* Finds the recoveries of a source without reading its whole log. */
+
+static bool read_recovery(struct bytes link, struct arena *arena, struct event *ret_event)
+{
+    struct tlogproof proof;
+    struct proof_extra extra;
+    struct record record;
+
+    return tlogproof_parse(link.data, link.size, &proof, NULL) == TALLY_OK &&
+           receipt_read_extra(&proof, arena, &extra, NULL) == TALLY_OK &&
+           record_decode(extra.record, arena, &record, NULL) == TALLY_OK &&
+           record.kind == RECORD_EVENT &&
+           record_event(&record, arena, ret_event, NULL) == TALLY_OK &&
+           ret_event->type == EVENT_LEDGER_RECOVERED;
+}
+
+enum tally_err source_recoveries(struct source *source, struct json_t *list,
+                                 struct tally_diag *diag)
+{
+    const uint64_t size = source->checkpoint.checkpoint.size;
+    struct tally_client *client = NULL; /* prefetch threads may be using the source's client */
+    struct links links = {0};
+    struct event event;
+    enum tally_err err = source->client != NULL ? source_connect(source, &client, diag)
+                                                : source_read_links(source, &links, diag);
+
+    if (err == TALLY_OK && client != NULL) {
+        if (source->confirmed > 0) confirm_always(client); /* avoids a node that is behind */
+        err = recoveries_ask(cluster_of(client), size, list, diag);
+    }
+    tally_client_close(client);
+    for (uint32_t i = 0; err == TALLY_OK && i < links.count; i++)
+        if (read_recovery(links.list[i], source->arena, &event) && event.recovered.size < size)
+            err = recoveries_add(list, event.recovered.size, event.recovered.time_ms);
+    return err;
 }

@@ -177,7 +177,7 @@ void source_close(struct source *source);
  * TALLY_E_NOT_FOUND, TALLY_E_MALFORMED (the diag names the file), TALLY_E_IO,
  * TALLY_E_NO_MEMORY, TALLY_E_TIMEOUT and other client errors. Over HTTP,
  * they are those of
- * log/source/source_remote.h. */
+ * log/source/source.c. */
 TALLY_NODISCARD enum tally_err source_page(struct source *source, uint64_t first,
                                            struct source_page *ret_page,
                                            struct tally_diag *diag);

@@ -1,11 +1,287 @@
 /* Prints an item of the inventory for people. */
 #include <jansson.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "base/count.h"
 #include "output/out.h"
+#include "report/cell.h"
 #include "report/inventory/model_inventory.h"
 #include "review/document_view.h"
 #include "status/answer.h"
+
+/* ---- csv ------------------------------------------------------------------------------- */
+
+/* Writes the inventory for a spreadsheet: one row for each use, or for a model without any. */
+
+struct row {
+    const json_t *item, *use; /* `use` may be NULL */
+    const char *moment;
+};
+struct column;
+typedef void cell_write(FILE *to, const struct row *row, const struct column *column);
+struct column {
+    const char *name;
+    cell_write *write;
+    const char *member, *part; /* what they mean depends on `write` */
+};
+
+/* ---- values ---- */
+
+/* Spreadsheets recognise "2026-03-01 12:00:00" as a time, but not the form of RFC 3339. */
+static void put_time(FILE *to, const char *time)
+{
+    if (strlen(time) >= strlen("2026-03-01T12:00:00"))
+        (void)fprintf(to, "%.10s %.8s", time, time + strlen("2026-03-01T"));
+}
+
+static void put_value(FILE *to, const struct column *column, const json_t *value)
+{
+    if (json_is_boolean(value))
+        (void)fputs(json_is_true(value) ? "yes" : "no", to);
+    else if (json_is_integer(value))
+        (void)fprintf(to, "%lld", (long long)json_integer_value(value));
+    else if (json_is_string(value) && strstr(column->name, "_utc") != NULL)
+        put_time(to, json_string_value(value));
+    else if (json_is_string(value))
+        (void)fputs(json_string_value(value), to);
+}
+
+static void separate(FILE *to)
+{
+    if (ftell(to) > 0) (void)fputs("; ", to);
+}
+
+/* Writes a member, or its part, or the parts of all its elements. */
+static void put_member(FILE *to, const struct column *column, const json_t *object)
+{
+    const json_t *value = json_object_get(object, column->member);
+
+    for (size_t i = 0; i < (json_is_array(value) ? json_array_size(value) : 1); i++) {
+        const json_t *each = json_is_array(value) ? json_array_get(value, i) : value;
+
+        separate(to);
+        put_value(to, column,
+                  column->part == NULL ? each : json_object_get(each, column->part));
+    }
+}
+
+/* ---- cells ---- */
+
+static void moment(FILE *to, const struct row *row, const struct column *column)
+{
+    (void)column;
+    put_time(to, row->moment);
+}
+
+static void of_model(FILE *to, const struct row *row, const struct column *column)
+{
+    put_member(to, column, row->item);
+}
+
+static void of_use(FILE *to, const struct row *row, const struct column *column)
+{
+    put_member(to, column, row->use);
+}
+
+static void problem(FILE *to, const struct row *row, const struct column *column)
+{
+    (void)column;
+    if (!json_is_true(json_object_get(row->use, "serving"))) return;
+    if (!json_is_true(json_object_get(row->use, "may_run")))
+        (void)fputs("SERVES BUT MAY NOT RUN", to);
+    else if (json_is_true(json_object_get(row->use, "differs")))
+        (void)fputs("ENDPOINT DIFFERS", to);
+}
+
+static void purpose(FILE *to, const struct row *row, const struct column *column)
+{
+    const json_t *view = json_object_get(row->item, "purpose");
+
+    put_member(to, column, row->item);
+    if (json_is_true(json_object_get(view, "truncated"))) (void)fputs(" [truncated]", to);
+}
+
+static void put_name(FILE *to, const struct row *row, const char *principal)
+{
+    const json_t *person = model_inventory_person(row->item, principal);
+    const char *state = out_text_in(person, "state");
+
+    separate(to);
+    if (strcmp(state, "present") == 0)
+        (void)fputs(out_text_in(person, "name"), to);
+    else if (person != NULL)
+        (void)fprintf(to, "[%s]", strcmp(state, "none") == 0 ? "not recorded" : state);
+}
+
+static void owner_name(FILE *to, const struct row *row, const struct column *column)
+{
+    put_name(to, row, out_text_in(row->item, column->member));
+}
+
+static void approver_names(FILE *to, const struct row *row, const struct column *column)
+{
+    const json_t *approvers = json_object_get(row->use, column->member);
+
+    for (size_t i = 0; i < json_array_size(approvers); i++)
+        put_name(to, row, json_string_value(json_array_get(approvers, i)));
+}
+
+/* `member` is a kind of input, or NULL for those that others attributed. With a `part`, the
+ * cell has their licences, in the same order. */
+static void inputs(FILE *to, const struct row *row, const struct column *column)
+{
+    const json_t *input;
+    size_t i;
+
+    json_array_foreach(json_object_get(row->use, "inputs"), i, input)
+    {
+        const bool by_others = strcmp(out_text_in(input, "link"), "by_others") == 0;
+        const json_t *licences = json_object_get(input, "licences");
+
+        if (by_others != (column->member == NULL) ||
+            (!by_others && strcmp(out_text_in(input, "kind"), column->member) != 0))
+            continue;
+        separate(to);
+        if (column->part == NULL || json_array_size(licences) == 0)
+            (void)fputs(column->part == NULL ? out_text_in(input, "subject") : "[none]", to);
+        for (size_t k = 0; column->part != NULL && k < json_array_size(licences); k++) {
+            const char *text = json_string_value(json_array_get(licences, k));
+
+            (void)fprintf(to, "%s%s", k == 0 ? "" : " and ",
+                          text[0] == '\0' ? "[not stated]" : text);
+        }
+    }
+}
+
+/* The suites whose newest result is `member`. */
+static void suites(FILE *to, const struct row *row, const struct column *column)
+{
+    const json_t *each;
+    size_t i;
+
+    json_array_foreach(json_object_get(row->use, "evaluations"), i, each)
+    {
+        if (strcmp(out_text_in(each, "result"), column->member) != 0) continue;
+        separate(to);
+        (void)fputs(out_text_in(each, "suite"), to);
+    }
+}
+
+static void last_evaluation(FILE *to, const struct row *row, const struct column *column)
+{
+    const char *newest = "";
+    const json_t *each;
+    size_t i;
+
+    json_array_foreach(json_object_get(row->use, column->member), i, each)
+    {
+        if (strcmp(out_text_in(each, "time"), newest) > 0) newest = out_text_in(each, "time");
+    }
+    put_time(to, newest);
+}
+
+/* The names are released, and new columns come last. */
+static const struct column columns[] = {
+    {"as_of_utc", moment, NULL, NULL},
+    {"model", of_model, "model", NULL},
+    {"name", of_model, "name", NULL},
+    {"problem", problem, NULL, NULL},
+    {"owner", of_model, "owner", NULL},
+    {"owner_name", owner_name, "owner", NULL},
+    {"purpose", purpose, "purpose", "text"},
+    {"purpose_state", of_model, "purpose", "state"},
+    {"tier", of_model, "tier", NULL},
+    {"archived", of_model, "archived", NULL},
+    {"versions", of_model, "versions_count", NULL},
+    {"version", of_use, "version", NULL},
+    {"serving", of_use, "serving", NULL},
+    {"how", of_use, "how", NULL},
+    {"environment", of_use, "environment", NULL},
+    {"endpoint", of_use, "endpoint", NULL},
+    {"alias", of_use, "alias", NULL},
+    {"since_utc", of_use, "since", NULL},
+    {"observed_utc", of_use, "observed", NULL},
+    {"endpoint_differs", of_use, "differs", NULL},
+    {"may_run", of_use, "may_run", NULL},
+    {"reason", of_use, "reason", NULL},
+    {"why", of_use, "why", NULL},
+    {"valid_until_utc", of_use, "valid_until", NULL},
+    {"warnings", of_use, "warnings", "type"},
+    {"approvers", of_use, "approvers", NULL},
+    {"approver_names", approver_names, "approvers", NULL},
+    {"recipe", of_use, "recipe", NULL},
+    {"approved_utc", of_use, "approved", NULL},
+    {"approval_expires_utc", of_use, "approval_expires", NULL},
+    {"version_tier", of_use, "tier", NULL},
+    {"hosted", of_use, "hosted", NULL},
+    {"bases", inputs, "base", NULL},
+    {"base_licences", inputs, "base", "licences"},
+    {"data_sets", inputs, "dataset", NULL},
+    {"data_licences", inputs, "dataset", "licences"},
+    {"source_versions", inputs, "version", NULL},
+    {"source_licences", inputs, "version", "licences"},
+    {"attributed_by_others", inputs, NULL, NULL},
+    {"last_evaluation_utc", last_evaluation, "evaluations", NULL},
+    {"suites_passed", suites, "passed", NULL},
+    {"suites_measured", suites, "measured", NULL},
+    {"suites_inconclusive", suites, "inconclusive", NULL},
+    {"suites_failed", suites, "failed", NULL},
+    {"monitoring_kind", of_use, "monitoring", "kind"},
+    {"monitoring_outcome", of_use, "monitoring", "outcome"},
+    {"monitored_until_utc", of_use, "monitoring", "period_end"},
+    {"open_breaches", of_use, "breaches", "kind"},
+    {"open_incidents", of_model, "incidents", "incident"},
+    {"incident_severities", of_model, "incidents", "severity"},
+    {"older_approvals", of_model, "older_approvals", NULL},
+    {"checked_version", of_use, "checked_version", NULL},
+    {"manifest_root", of_use, "manifest_root", NULL},
+};
+
+/* Excel reads a file as UTF-8 only if it begins with a byte order mark. */
+void model_inventory_csv_header(FILE *out)
+{
+    (void)fputs("\xef\xbb\xbf", out);
+    for (size_t i = 0; i < CLI_COUNT(columns); i++)
+        (void)fprintf(out, "%s%s", i == 0 ? "" : ",", columns[i].name);
+    (void)fputs("\r\n", out);
+}
+
+static enum tally_err write_row(FILE *out, const struct row *row)
+{
+    for (size_t i = 0; i < CLI_COUNT(columns); i++) {
+        char *text = NULL;
+        size_t size;
+        FILE *to = open_memstream(&text, &size);
+
+        if (to == NULL) return TALLY_E_NO_MEMORY;
+        columns[i].write(to, row, &columns[i]);
+        const bool written = fclose(to) == 0;
+
+        if (i > 0) (void)fputc(',', out);
+        if (written) report_csv_field(out, text);
+        free(text);
+        if (!written) return TALLY_E_NO_MEMORY;
+    }
+    (void)fputs("\r\n", out);
+    return TALLY_OK;
+}
+
+enum tally_err model_inventory_csv(FILE *out, const json_t *item, uint64_t moment_ms)
+{
+    const json_t *uses = json_object_get(item, "uses");
+    char time[OUT_TIME_SIZE];
+    struct row row = {.item = item, .moment = out_time_ms(moment_ms, time)};
+    enum tally_err err = TALLY_OK;
+
+    for (size_t i = 0; err == TALLY_OK && (i == 0 || i < json_array_size(uses)); i++) {
+        row.use = json_array_get(uses, i);
+        err = write_row(out, &row);
+    }
+    return err;
+}
+
+/* ---- print ----------------------------------------------------------------------------- */
 
 enum { TEXT_LINES_MAX = 10, PERSON_SIZE = NAMES_SHOWN_SIZE + 32, LINE_SIZE = 1024 };
 

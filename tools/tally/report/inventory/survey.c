@@ -2,7 +2,12 @@
 
 #include <jansson.h>
 
+#include "base/count.h"
+#include "governance/eligibility/ancestry.h"
 #include "output/out.h"
+#include "review/document_view.h"
+
+/* ---- survey ---------------------------------------------------------------------------- */
 
 bool survey_ok(struct survey *survey, enum tally_err err)
 {
@@ -128,4 +133,345 @@ const struct replay_item *survey_event(struct survey *survey, const struct tally
 json_t *survey_time(uint64_t time_ms)
 {
     return time_ms == 0 ? json_null() : out_json_time(time_ms);
+}
+
+/* ---- incidents ------------------------------------------------------------------------- */
+
+/* Finds the open incidents, and the models and versions that each of them concerns. */
+
+/* Notes that the incident is about this subject, or about its model. */
+static void link_to(struct survey *survey, const char *incident, const char *about)
+{
+    char model[LIMIT_SUBJECT_SIZE + 1];
+
+    if (strncmp(about, "model/", strlen("model/")) == 0) about = report_model_of(about, model);
+    if (json_object_get(survey->incidents_of, about) == NULL)
+        survey_set(survey, survey->incidents_of, about, json_object());
+    survey_set(survey, json_object_get(survey->incidents_of, about), incident,
+               json_incref(json_object_get(survey->incidents, incident)));
+}
+
+/* An incident also concerns a model if the quarantine or revocation of a version names it. */
+static void add_open(struct survey *survey, const struct tally_hash *opening)
+{
+    static const char *const severities[] = {"", "low", "medium", "high", "serious"};
+    const struct entries *entries = survey_entries(survey);
+    const struct replay_item *opened = survey_event(survey, opening);
+    struct about about;
+
+    if (opened == NULL || opened->event.type != EVENT_INCIDENT_OPENED) return;
+    const char *incident = opened->event.subject;
+
+    if (!survey_ok(survey, about_get(entries, incident, strlen(incident), &about))) return;
+    survey_set(
+        survey, survey->incidents, incident,
+        json_pack("{s:s, s:s, s:s, s:o, s:o}", "incident", incident, "about",
+                  opened->event.incident.about, "severity",
+                  severities[about.severity < CLI_COUNT(severities) ? about.severity : 0],
+                  "opened", out_json_time(opened->record.time_ms), "index",
+                  out_json_number(opened->record.index)));
+    link_to(survey, incident, opened->event.incident.about);
+    const struct mirror_matches named =
+        survey_find(survey, (struct mirror_query){MIRROR_INPUT_SUBJECT, .text = incident});
+
+    for (size_t i = 0; i < named.count; i++) {
+        const uint16_t type = named.items[i].type;
+        const struct replay_item *item =
+            type == EVENT_VERSION_QUARANTINED || type == EVENT_VERSION_REVOKED
+                ? survey_record(survey, named.items[i].index)
+                : NULL;
+
+        if (item != NULL) link_to(survey, incident, item->event.subject);
+    }
+}
+
+struct openings {
+    struct survey *survey;
+    uint32_t count;
+    struct tally_hash *items;
+};
+
+static bool take_incident(void *context, struct bytes key, struct bytes value)
+{
+    struct openings *open = context;
+    struct survey *survey = open->survey;
+    struct subject_state state = {0};
+
+    (void)key;
+    if (!subject_state_decode(value, &state))
+        return survey_ok(survey, entry_damaged(&survey->entries, "state of an incident"));
+    if (!state.registered || state.ended) return true;
+    open->items =
+        arena_grow(survey->report->arena, open->items, open->count, sizeof *open->items);
+    if (!survey_has(survey, open->items)) return false;
+    open->items[open->count++] = state.registration;
+    return true;
+}
+
+void incidents_read_open(struct survey *survey)
+{
+    struct openings open = {.survey = survey};
+
+    survey_scan(survey, 's', "incident/", take_incident, &open);
+    for (uint32_t i = 0; i < open.count && survey->err == TALLY_OK; i++)
+        add_open(survey, &open.items[i]);
+}
+
+static void add_about(struct survey *survey, const char *subject, json_t *set)
+{
+    json_t *about = subject[0] == '\0' ? NULL : json_object_get(survey->incidents_of, subject);
+
+    if (about != NULL) survey_merge(survey, set, json_incref(about));
+}
+
+static void add_findings(struct survey *survey, const struct findings *findings, json_t *set)
+{
+    for (uint32_t i = 0; i < findings->count; i++) {
+        const struct finding *finding = &findings->items[i];
+        json_t *open = json_object_get(survey->incidents, finding->subject);
+
+        if (finding->kind == FINDING_INCIDENT && open != NULL)
+            survey_set(survey, set, finding->subject, json_incref(open));
+    }
+}
+
+/* These are the incidents about which a yes warns, and those about attributed inputs. */
+static void add_of_lineage(struct survey *survey, const char *version, json_t *set)
+{
+    const struct entries *entries = survey_entries(survey);
+    struct registration registration;
+    struct provenance provenance;
+    struct setting *settings = NULL;
+    struct inquiry inquiry;
+    uint32_t count = 0;
+
+    if (!survey_ok(survey, inquiry_open(entries, report_moment(survey->report), &inquiry)) ||
+        !survey_ok(survey, registration_get(entries, version, &registration)) ||
+        !survey_ok(survey,
+                   provenance_read(entries, version, &registration, NULL, &provenance)) ||
+        !survey_ok(survey, ancestry_settings(&inquiry, &provenance, true, &settings, &count)))
+        return;
+    for (uint32_t i = 0; i < provenance.count; i++) {
+        const struct provenance_item *item = &provenance.items[i];
+
+        for (uint32_t k = 0; k < item->registration.keys.count && provenance_by_makers(item);
+             k++)
+            add_findings(survey, &item->contents[k].findings, set);
+    }
+    for (uint32_t i = 0; i < count; i++) add_findings(survey, &settings[i].incidents, set);
+}
+
+void incidents_of_use(struct survey *survey, const struct use *use, json_t *set)
+{
+    char environment[sizeof "environment/" + LIMIT_SUBJECT_SIZE];
+
+    if (json_object_size(set) == json_object_size(survey->incidents)) return;
+    (void)snprintf(environment, sizeof environment, "environment/%s", use->environment);
+    add_about(survey, environment, set);
+    if (use->target != NULL) add_about(survey, use->target->endpoint, set);
+    if (use->version[0] != '\0') add_of_lineage(survey, use->version, set);
+}
+
+void incidents_of_model(struct survey *survey, const struct model_uses *model, json_t *set)
+{
+    add_about(survey, model->model, set);
+    for (uint32_t i = 0; i < model->uses.count && survey->err == TALLY_OK; i++)
+        incidents_of_use(survey, &model->uses.items[i], set);
+}
+
+/* ---- texts ----------------------------------------------------------------------------- */
+
+/* Reads purposes and names from the document store. As in the other reports, erasures and names
+ * are those of the whole log, whatever the moment is. */
+
+enum { PURPOSE_SIZE_MAX = 4000 }; /* bytes; a cell of a spreadsheet holds 32,767 characters */
+enum { NOTES_READ_MAX = 200 };
+
+static void add_erasure(struct survey *survey, struct erasure_index *erasures,
+                        const struct replay_item *item)
+{
+    if (item != NULL)
+        (void)survey_ok(survey, erasure_index_add(erasures, item->record.index, &item->event));
+}
+
+static bool is_erased(struct survey *survey, const struct event *event,
+                      const struct tally_hash *document)
+{
+    const struct mirror_matches found = survey_find(
+        survey, (struct mirror_query){MIRROR_DOCUMENT, .hash = document,
+                                      .type = EVENT_ERASURE_EXECUTED, .to = UINT64_MAX});
+    struct erasure_index erasures = {0};
+
+    for (size_t i = 0; i < found.count; i++) {
+        const struct replay_item *executed = survey_record(survey, found.items[i].index);
+
+        add_erasure(survey, &erasures, executed);
+        if (executed != NULL)
+            add_erasure(survey, &erasures,
+                        survey_event(survey, &executed->event.erasure.event));
+    }
+    const bool erased = erasure_index_find(&erasures, &event->hash, document, NULL);
+
+    erasure_index_free(&erasures);
+    return erased || survey->err != TALLY_OK;
+}
+
+static const struct event_document *named_in(struct survey *survey,
+                                             const struct replay_item *item, const char *role)
+{
+    struct event_documents named;
+
+    return item != NULL && survey_ok(survey, event_documents(&item->event,
+                                                             survey->entries.arena, &named))
+               ? event_document(&named, role)
+               : NULL;
+}
+
+/* ---- purposes ---- */
+
+static json_t *purpose_json(const char *state, const char *text, size_t size, bool truncated,
+                            const struct tally_hash *hash)
+{
+    return json_pack("{s:s, s:s%, s:b, s:o}", "state", state, "text", text, size, "truncated",
+                     truncated, "hash",
+                     hash == NULL ? json_null() : out_json_hex(hash->bytes, TALLY_HASH_BYTES));
+}
+
+static json_t *purpose_of_note(struct survey *survey, const struct replay_item *note)
+{
+    const struct event_document *named = named_in(survey, note, "digest");
+
+    if (named == NULL) return purpose_json("unavailable", "", 0, false, NULL);
+    const bool erased = is_erased(survey, &note->event, &named->id.hash);
+    json_t *view =
+        document_view(survey->store, &(struct event_document){named->id, "purpose"}, erased);
+    const char *text = out_text_in(view, "text");
+    size_t size = strnlen(text, PURPOSE_SIZE_MAX);
+
+    while (size > 0 && ((unsigned char)text[size] & 0xc0) == 0x80) size--;
+    const bool truncated = text[size] != '\0';
+
+    while (size > 0 && strchr(" \n", text[size - 1]) != NULL) size--;
+    json_t *purpose = purpose_json(erased     ? "erased"
+                                   : size > 0 ? "present"
+                                              : "unavailable",
+                                   text, size, truncated, &named->id.hash);
+
+    (void)survey_has(survey, view);
+    json_decref(view);
+    return purpose;
+}
+
+static bool states_purpose(struct survey *survey, const struct replay_item *note)
+{
+    json_t *payload = note == NULL ? NULL : report_payload(note);
+    const bool states =
+        survey_has(survey, payload) && strcmp(out_text_in(payload, "kind"), "purpose") == 0;
+
+    json_decref(payload);
+    return states;
+}
+
+/* The state has no authorisation chain for a note. As for a name, every key of its actor is
+ * suspect from the start of a compromise until its declaration. */
+static bool is_compromised(struct survey *survey, const struct replay_item *note)
+{
+    const struct mirror_matches revoked = survey_find(
+        survey, (struct mirror_query){MIRROR_SUBJECT, .text = note->event.actor,
+                                      .type = EVENT_KEY_REVOKED, .from = note->record.index});
+
+    for (size_t i = 0; i < revoked.count; i++) {
+        const struct replay_item *item = survey_record(survey, revoked.items[i].index);
+
+        if (item != NULL && item->event.key_revoked.compromised &&
+            item->event.key_revoked.compromised_since <= note->record.index)
+            return true;
+    }
+    return false;
+}
+
+/* No index has the kinds of notes, so they are read from the newest on. */
+json_t *texts_purpose(struct survey *survey, const char *model, bool bounded)
+{
+    const struct mirror_query query = {MIRROR_SUBJECT, .text = model,
+                                       .type = EVENT_ANNOTATION_ADDED, .allowed = true,
+                                       .to = survey->size};
+    struct report *report = survey->report;
+    struct mirror_matches notes = {.count = 0};
+
+    (void)survey_ok(survey, mirror_find(report->reader, &query, survey->of_model, &notes,
+                                        &report->refusal));
+    for (size_t seen = 0; seen < notes.count && survey->err == TALLY_OK; seen++) {
+        if (bounded && seen == NOTES_READ_MAX)
+            return purpose_json("unavailable", "", 0, false, NULL);
+        (void)survey_entries(survey);
+        const struct replay_item *note =
+            survey_record(survey, notes.items[notes.count - 1 - seen].index);
+
+        if (states_purpose(survey, note) && !is_compromised(survey, note))
+            return purpose_of_note(survey, note);
+    }
+    return purpose_json("none", "", 0, false, NULL);
+}
+
+/* ---- names ---- */
+
+static struct mirror_matches events_about(struct survey *survey, const char *principal,
+                                          enum event_type type, uint64_t from)
+{
+    return survey_find(survey,
+                       (struct mirror_query){MIRROR_SUBJECT, .text = principal, .type = type,
+                                             .from = from, .to = UINT64_MAX});
+}
+
+static void learn(struct survey *survey, struct name_directory *names,
+                  const struct replay_item *item)
+{
+    if (item != NULL)
+        (void)survey_ok(survey, names_learn(names, &item->event, item->record.index,
+                                            survey->entries.arena));
+}
+
+/* Returns the state of the name. One that a compromised key recorded does not count. */
+static const char *find_name(struct survey *survey, const char *principal,
+                             char ret_name[NAMES_SIZE_MAX + 1])
+{
+    static const struct erasure_index none;
+    const struct mirror_matches all = events_about(survey, principal, EVENT_PRINCIPAL_NAMED, 0);
+    const struct replay_item *named =
+        all.count == 0 ? NULL : survey_record(survey, all.items[all.count - 1].index);
+    const struct event_document *document = named_in(survey, named, NAMES_KIND);
+    struct name_directory names = {0};
+    const char *state = "unavailable";
+
+    if (document == NULL) return "none";
+    const struct mirror_matches revoked =
+        events_about(survey, named->event.actor, EVENT_KEY_REVOKED, named->record.index);
+
+    learn(survey, &names, named);
+    for (size_t i = 0; i < revoked.count; i++)
+        learn(survey, &names, survey_record(survey, revoked.items[i].index));
+    if (names_actor(&names, principal) == NULL)
+        state = "none";
+    else if (is_erased(survey, &named->event, &document->id.hash))
+        state = "erased";
+    else if (names_find(&names, &none, survey->store, principal, ret_name))
+        state = "present";
+    names_free(&names);
+    return state;
+}
+
+json_t *texts_person(struct survey *survey, const char *principal)
+{
+    char name[NAMES_SIZE_MAX + 1] = "";
+
+    if (json_object_get(survey->people, principal) == NULL) {
+        (void)survey_entries(survey);
+        const char *state = find_name(survey, principal, name);
+
+        survey_set(
+            survey, survey->people, principal,
+            json_pack("{s:s, s:s, s:s}", "principal", principal, "state", state, "name", name));
+    }
+    return json_incref(json_object_get(survey->people, principal));
 }

@@ -1,11 +1,10 @@
-/* The route that lists what uses an input, with the schema of report/impact_view.h. */
+/* The route that lists what uses an input, with the schema of report/impact.h. */
 #include <jansson.h>
 
 #include "base/text/moment.h"
 #include "governance/state/subject.h"
 #include "output/out.h"
-#include "report/impact_code.h"
-#include "report/impact_view.h"
+#include "report/impact.h"
 #include "server/api/api_mirror.h"
 #include "server/api/list_cursor.h"
 #include "server/api/read_schemas.h"

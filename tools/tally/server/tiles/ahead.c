@@ -5,7 +5,7 @@
 
 #include "base/alloc.h"
 #include "http_server/server.h"
-#include "log/mirror/path.h"
+#include "log/mirror/folder.h"
 
 enum {
     AHEAD_RECORDS = 64 * 1024, /* a tile that needs more new records gets status 404 at once */

@@ -5,7 +5,7 @@
 
 #include "base/os/disk.h"
 #include "base/os/file.h"
-#include "log/mirror/path.h"
+#include "log/mirror/folder.h"
 
 #define CACHED ", max-age=604800, immutable"
 

@@ -6,8 +6,7 @@
 
 #include "base/os/file.h"
 #include "crypto/hash.h"
-#include "log/export/fork_report.h"
-#include "log/export/fork_source.h"
+#include "log/export/fork.h"
 #include "log/mirror/folder.h"
 #include "output/out.h"
 #include "server/runtime/plain.h"

@@ -1,0 +1,371 @@
+#include "log/export/fork.h"
+
+#include <jansson.h>
+#include <stdlib.h>
+
+#include "base/os/disk.h"
+#include "client/read/history.h"
+#include "crypto/hash.h"
+#include "formats/merkle/tile_tree.h"
+#include "formats/record/record.h"
+#include "log/cluster.h"
+#include "output/out.h"
+
+/* ---- export lost ----------------------------------------------------------------------- */
+
+/* Returns whether the directory has another record at the index of this recovery.
+ * *ret_recovered_ms is the time of that record if it is a recovery too, or else 0. */
+static bool was_dropped_by(const char *directory, uint64_t size, struct arena *arena,
+                           const struct history_event *recovery, uint64_t *ret_recovered_ms)
+{
+    if (recovery->index >= size) return false;
+    const uint64_t bundle = recovery->index / TILES_WIDTH;
+    const uint64_t left = size - bundle * TILES_WIDTH;
+    struct bytes leaves[TILES_WIDTH];
+    struct tally_diag diag = {""};
+    struct record record;
+    struct event event = {.type = 0};
+    uint8_t *data = NULL;
+    const bool dropped =
+        export_bundle_read(directory, bundle, left < TILES_WIDTH ? (uint32_t)left : TILES_WIDTH,
+                           &data, leaves, &diag) == TALLY_OK &&
+        record_decode(leaves[recovery->index % TILES_WIDTH], arena, &record, NULL) ==
+            TALLY_OK &&
+        (record_event(&record, arena, &event, NULL) != TALLY_OK ||
+         !hash_equal(&event.hash, &recovery->event.hash));
+
+    *ret_recovered_ms = event.type == EVENT_LEDGER_RECOVERED ? event.recovered.time_ms : 0;
+    free(data);
+    return dropped;
+}
+
+bool export_is_lost(const struct source *source, const char *directory, uint64_t size,
+                    struct export_loss *ret_loss, struct tally_diag *diag)
+{
+    struct tally_client *client = NULL; /* prefetch threads may be using the source's client */
+    struct history history = {.count = 0};
+
+    if (source->client == NULL || source_connect(source, &client, NULL) != TALLY_OK)
+        return false;
+    const enum tally_err err = history_read(cluster_of(client), NULL, EVENT_LEDGER_RECOVERED,
+                                            source->arena, &history, NULL);
+    tally_client_close(client);
+    for (uint32_t i = 0; err == TALLY_OK && i < history.count; i++) {
+        const struct history_event *recovery = &history.events[i];
+        const uint64_t time_ms = recovery->event.recovered.time_ms;
+        uint64_t own_ms = 0;
+
+        if (!was_dropped_by(directory, size, source->arena, recovery, &own_ms)) continue;
+        if (ret_loss != NULL)
+            *ret_loss = (struct export_loss){
+                .time_ms = time_ms,
+                .proven = source->chain != NULL && own_ms != time_ms &&
+                          trust_chain_has_recovery(source->chain, recovery->index, time_ms)};
+        tally_diag_set(diag,
+                       "the node reports a recovery that kept only %llu of the %llu records in "
+                       "'%.80s'; keep that directory for the lost records, and use a new one",
+                       (unsigned long long)recovery->index, (unsigned long long)size,
+                       directory);
+        return true;
+    }
+    return false;
+}
+
+/* ---- source ---------------------------------------------------------------------------- */
+
+struct tiled {
+    struct tile_tree tree; /* first, because the history's context points to it */
+    struct fork_history history;
+    const char *directory; /* or NULL */
+    struct source *source;
+    struct source_page page;
+};
+
+/* Hashes the leaves from `first` on, which fill whole pages. */
+static enum tally_err hash_pages(struct tiled *tiled, uint64_t first, uint64_t count,
+                                 struct tally_hash *ret_root, struct tally_diag *diag)
+{
+    struct merkle_frontier frontier = {.size = 0};
+    struct tally_hash hashes[TILES_WIDTH];
+    enum tally_err err = TALLY_OK;
+
+    while (err == TALLY_OK && frontier.size < count) {
+        err = source_page(tiled->source, first + frontier.size, &tiled->page, diag);
+        if (err == TALLY_OK) hash_leaves(tiled->page.leaves, TILES_WIDTH, hashes);
+        for (uint32_t i = 0; err == TALLY_OK && i < TILES_WIDTH; i++)
+            (void)merkle_append(&frontier, &hashes[i], NULL);
+        source_page_free(&tiled->page);
+    }
+    merkle_frontier_root(&frontier, ret_root);
+    return err;
+}
+
+static enum tally_err read_tile(void *context, uint32_t level, uint64_t index, uint32_t width,
+                                struct tally_hash *ret_hashes, struct tally_diag *diag)
+{
+    struct tiled *tiled = context;
+    const uint64_t span = UINT64_C(1) << level * TILES_HEIGHT;
+    enum tally_err err = TALLY_OK;
+
+    if (tiled->directory != NULL)
+        return export_tile_read(tiled->directory, level, index, width, ret_hashes, diag);
+    if (tiled->source->remote != NULL)
+        return remote_log_tile(tiled->source->remote, level, index, width, ret_hashes, diag);
+    if (level == 0) {
+        err = source_page(tiled->source, index * TILES_WIDTH, &tiled->page, diag);
+        if (err == TALLY_OK) hash_leaves(tiled->page.leaves, width, ret_hashes);
+        source_page_free(&tiled->page);
+    }
+    for (uint32_t i = 0; level > 0 && err == TALLY_OK && i < width; i++)
+        err = hash_pages(tiled, (index * TILES_WIDTH + i) * span, span, &ret_hashes[i], diag);
+    return err;
+}
+
+static enum tally_err read_record(void *context, uint64_t index, struct arena *arena,
+                                  struct bytes *ret_record)
+{
+    struct tiled *tiled = context;
+    struct source_page *page = &tiled->page;
+    const uint64_t bundle = index / TILES_WIDTH;
+    const uint32_t width = tiles_width(TILES_BUNDLE, bundle, tiled->tree.size);
+    struct tally_diag *diag = tiled->tree.diag;
+    enum tally_err err;
+
+    if (tiled->directory != NULL)
+        err = export_bundle_read(tiled->directory, bundle, width, &page->data, page->leaves,
+                                 diag);
+    else if (tiled->source->remote != NULL)
+        err = remote_log_bundle(tiled->source->remote, bundle, width, &page->data, &page->size,
+                                page->leaves, diag);
+    else
+        err = source_page(tiled->source, bundle * TILES_WIDTH, page, diag);
+    if (err == TALLY_OK) *ret_record = arena_copy(arena, page->leaves[index % TILES_WIDTH]);
+    if (err == TALLY_OK && ret_record->data == NULL) err = TALLY_E_NO_MEMORY;
+    source_page_free(page);
+    return err;
+}
+
+static struct tiled *tiled_new(uint64_t size, struct links links, struct arena *arena,
+                               struct tally_diag *diag)
+{
+    struct tiled *tiled = arena_zalloc(arena, 1, sizeof *tiled);
+
+    if (tiled == NULL) return NULL;
+    tiled->tree.read = read_tile;
+    tiled->tree.context = tiled;
+    tiled->tree.size = size;
+    tiled->tree.diag = diag;
+    tiled->history = (struct fork_history){.links = links.list,
+                                           .links_count = links.count,
+                                           .tree = tile_tree_reader(&tiled->tree),
+                                           .record = read_record};
+    return tiled;
+}
+
+struct fork_history *fork_history_of_export(const char *directory, uint64_t size,
+                                            struct arena *arena, struct tally_diag *diag)
+{
+    struct tiled *tiled = tiled_new(size, export_chain_read(directory, arena), arena, diag);
+
+    if (tiled == NULL) return NULL;
+    tiled->directory = directory;
+    return &tiled->history;
+}
+
+struct fork_history *fork_history_of_source(struct source *source, struct arena *arena,
+                                            struct tally_diag *diag)
+{
+    struct tiled *tiled =
+        tiled_new(source->checkpoint.checkpoint.size, source_links(source), arena, diag);
+
+    if (tiled == NULL) return NULL;
+    tiled->source = source;
+    tiled->history.note = source->checkpoint.note;
+    return &tiled->history;
+}
+
+/* ---- export ---------------------------------------------------------------------------- */
+
+/* Without a trust file the proof is built all the same, and *ret_verdict stays NULL. */
+static enum tally_err make_proof(struct source *source, const char *directory,
+                                 const struct export_checkpoint *old, struct bytes *ret_proof,
+                                 const struct fork_verdict **ret_verdict)
+{
+    struct arena *arena = source->arena;
+    struct tally_diag diag = {""};
+    struct bytes trust = {0};
+    struct fork_history *saved =
+        fork_history_of_export(directory, old->checkpoint.size, arena, &diag);
+    const struct fork_history *served = fork_history_of_source(source, arena, &diag);
+    enum tally_err err = saved == NULL || served == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+
+    if (err == TALLY_OK && source->trust != NULL)
+        err = disk_read_trust(source->trust_file, LIMIT_TRUST_FILE_SIZE, arena, &trust, &diag);
+    if (err != TALLY_OK) return err;
+    saved->note = old->note;
+    return fork_proof_make(trust, saved, served, arena, ret_proof, ret_verdict, &diag);
+}
+
+enum tally_err export_fork(struct output *output, struct source *source, const char *directory,
+                           const struct export_checkpoint *old, enum tally_err err,
+                           struct tally_diag *diag)
+{
+    const struct fork_verdict *verdict = NULL;
+    struct tally_diag why = {""};
+    struct bytes proof = {0};
+    const bool made = make_proof(source, directory, old, &proof, &verdict) == TALLY_OK;
+    const bool verified = made && verdict != NULL;
+
+    /* The nodes' own account of a recovery counts only where nothing could be verified. */
+    if (!verified && export_is_lost(source, directory, old->checkpoint.size, NULL, diag))
+        return TALLY_E_LOST;
+    if (!made) {
+        output_note(output,
+                    "cannot tell a fork from a recovery, because the evidence could not be "
+                    "collected; keep the directory, and run the command again");
+        return err;
+    }
+    const bool recovery = verified && verdict->authorised;
+    const char *name = recovery ? "recovery.tally-fork" : "fork.tally-fork";
+
+    if (export_file_write_synced(directory, name, proof, &why) == TALLY_OK)
+        output_note(output, "wrote the evidence to '%s/%s'; 'tally verify' checks it offline",
+                    directory, name);
+    else
+        output_note(output, "cannot save the evidence: %s", why.text);
+    if (recovery)
+        tally_diag_set(
+            diag,
+            "the root keys authorised a recovery that kept only %llu of the %llu "
+            "records in '%.80s'; keep that directory for the lost records, and use a "
+            "new one",
+            (unsigned long long)verdict->divergence, (unsigned long long)old->checkpoint.size,
+            directory);
+    else if (err == TALLY_E_STALE)
+        tally_diag_set(diag, "the node's log is shorter than the log in the export directory, "
+                             "and differs from it; keep the directory as evidence");
+    return recovery ? TALLY_E_LOST : TALLY_E_SPLIT_VIEW;
+}
+
+/* ---- report ---------------------------------------------------------------------------- */
+
+static const char *const side_names[] = {"first", "second"};
+
+/* Returns the size of the history from which the recovery dropped records. */
+static uint64_t dropped_end(const struct fork_verdict *verdict)
+{
+    const int side = verdict->recovered_side == FORK_FIRST ? FORK_SECOND : FORK_FIRST;
+
+    return verdict->sides[side].checkpoint.size;
+}
+
+static const char *key_kind(const struct fork_verdict *verdict, const struct vkey *key)
+{
+    if (key->type == VKEY_ED25519) return "log";
+    return trust_is_member(&verdict->sides[FORK_FIRST].trust, key) ? "member" : "witness";
+}
+
+static json_t *json_side(const struct fork_signed *side)
+{
+    json_t *cosigners = json_array();
+
+    for (uint32_t i = 0; i < side->trust.witnesses_count; i++)
+        if ((side->witnesses >> i & 1) != 0)
+            (void)json_array_append_new(cosigners, json_string(side->trust.witnesses[i].name));
+    return json_pack("{s:o, s:o, s:o}", "size", out_json_number(side->checkpoint.size), "root",
+                     out_json_hex(side->checkpoint.root.bytes, TALLY_HASH_BYTES), "cosigners",
+                     cosigners);
+}
+
+static json_t *json_recovery(const struct fork_verdict *verdict)
+{
+    return json_pack("{s:o, s:o, s:s, s:{s:o, s:o}}", "id",
+                     out_json_hex(verdict->recovery_hash.bytes, TALLY_HASH_BYTES), "time",
+                     out_json_time(verdict->recovery_ms), "recovered",
+                     side_names[verdict->recovered_side], "dropped", "first",
+                     out_json_number(verdict->divergence), "count",
+                     out_json_number(dropped_end(verdict) - verdict->divergence));
+}
+
+json_t *fork_report_json(const struct fork_verdict *verdict)
+{
+    json_t *keys = json_array();
+    char text[VKEY_TEXT_MAX];
+
+    for (uint32_t i = 0; i < verdict->keys_count; i++) {
+        const struct vkey *key = verdict->keys[i];
+
+        vkey_format(key, text);
+        (void)json_array_append_new(keys,
+                                    json_pack("{s:s, s:s, s:s}", "name", key->name, "kind",
+                                              key_kind(verdict, key), "key", text));
+    }
+    return json_pack("{s:s, s:s, s:o, s:o, s:o, s:o*, s:o*}", "verdict",
+                     verdict->authorised ? "recovery" : "fork", "origin",
+                     trust_origin(&verdict->sides[FORK_FIRST].trust), "first",
+                     json_side(&verdict->sides[FORK_FIRST]), "second",
+                     json_side(&verdict->sides[FORK_SECOND]), "signed_both", keys, "divergence",
+                     verdict->has_divergence ? out_json_number(verdict->divergence) : NULL,
+                     "recovery", verdict->authorised ? json_recovery(verdict) : NULL);
+}
+
+static void print_side(struct output *output, const char *label, const struct fork_signed *side)
+{
+    char hex[OUT_HEX_SIZE], names[TRUST_WITNESSES_MAX * (LIMIT_KEY_NAME_SIZE + 2) + 1] = "";
+    struct bytes_writer writer = bytes_writer((uint8_t *)names, sizeof names - 1);
+
+    for (uint32_t i = 0; i < side->trust.witnesses_count; i++) {
+        if ((side->witnesses >> i & 1) == 0) continue;
+        if (writer.at > 0) bytes_put_text(&writer, ", ");
+        bytes_put_text(&writer, side->trust.witnesses[i].name);
+    }
+    out_line(output, label, "%llu records, root %s", (unsigned long long)side->checkpoint.size,
+             out_hex(side->checkpoint.root.bytes, hex));
+    if (writer.at > 0) out_line(output, "", "cosigned by %s", names);
+}
+
+void fork_report_print(struct output *output, const struct fork_verdict *verdict)
+{
+    char text[VKEY_TEXT_MAX], time[OUT_TIME_SIZE], hex[OUT_HEX_SIZE];
+
+    out_line(output, "ledger", "%s", trust_origin(&verdict->sides[FORK_FIRST].trust));
+    for (int i = 0; i < FORK_SIDES; i++) print_side(output, side_names[i], &verdict->sides[i]);
+    if (verdict->authorised) {
+        out_line(output, "recovery", "%s", out_hex(verdict->recovery_hash.bytes, hex));
+        out_line(output, "", "at %s; the %s history continues from it",
+                 out_time_ms(verdict->recovery_ms, time), side_names[verdict->recovered_side]);
+        out_line(output, "dropped", "records %llu to %llu, and any later ones",
+                 (unsigned long long)verdict->divergence,
+                 (unsigned long long)dropped_end(verdict) - 1);
+        return;
+    }
+    if (verdict->has_divergence)
+        out_line(output, "recovery",
+                 "none explains why the histories differ from record %llu on",
+                 (unsigned long long)verdict->divergence);
+    for (uint32_t i = 0; i < verdict->keys_count; i++) {
+        vkey_format(verdict->keys[i], text);
+        out_line(output, key_kind(verdict, verdict->keys[i]), "%s signed both", text);
+    }
+    if (verdict->keys_count == 0)
+        out_line(output, "keys",
+                 "none signed both; each note has the quorum of its own members");
+}
+
+enum tally_err fork_report_conclusion(const struct fork_verdict *verdict,
+                                      struct tally_diag *ret_sentence)
+{
+    if (verdict->authorised) {
+        tally_diag_set(ret_sentence,
+                       "this is no fork: the root keys authorised a recovery that dropped "
+                       "records %llu to %llu",
+                       (unsigned long long)verdict->divergence,
+                       (unsigned long long)dropped_end(verdict) - 1);
+        return TALLY_E_LOST;
+    }
+    tally_diag_set(ret_sentence,
+                   "a fork is proven: the members signed two histories that differ within "
+                   "their first %llu records",
+                   (unsigned long long)verdict->sides[FORK_FIRST].checkpoint.size);
+    return TALLY_E_SPLIT_VIEW;
+}
