@@ -7,7 +7,7 @@
 #include "formats/event/level.h"
 #include "formats/record/batch.h"
 #include "log/cluster.h"
-#include "server/api/response.h"
+#include "server/api/call.h"
 #include "server/api/write_draft.h"
 #include "server/api/write_schemas.h"
 #include "support/command/ledger_cluster.h"

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "server/tiles/status_query.h"
+#include "server/tiles/status.h"
 
 enum { FIELDS_MAX = 8 };
 

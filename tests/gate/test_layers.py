@@ -15,7 +15,7 @@ USES = ['#include "cli/cli.h"', '#include "cli/cli_help.h"', "struct cli;", 'con
 
 class CommandLineTest(unittest.TestCase):
     def test_reported_below_the_commands(self):
-        for name in ["server/tiles/service.c", "server/delivery/command.c", "submit/submit.h", "output/out.h"]:
+        for name in ["server/tiles/service.c", "server/delivery/target.c", "submit/submit.h", "output/out.h"]:
             for line in USES:
                 self.assertTrue(command_line_fault(f"tools/tally/{name}", line), (name, line))
 

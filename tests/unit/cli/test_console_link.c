@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "server/console/link.h"
+#include "server/console/readers.h"
 #include "support/check_main.h"
 #include "support/command/cli_run.h"
 #include "wire/http/url.h"

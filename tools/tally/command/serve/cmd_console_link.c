@@ -3,7 +3,7 @@
 
 #include "command/commands.h"
 #include "crypto/keys/keyfile.h"
-#include "server/console/link.h"
+#include "server/console/readers.h"
 #include "wire/http/url.h"
 
 static enum tally_err make(struct cli *cli, const struct http_url *url, const struct link *link)

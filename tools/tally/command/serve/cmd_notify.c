@@ -8,7 +8,7 @@
 #include "command/options.h"
 #include "log/audit/audit.h"
 #include "output/out.h"
-#include "server/notify/send_test.h"
+#include "server/notify/notifier.h"
 #include "server/serve/server.h"
 
 static enum tally_err print_targets(struct cli *cli, const struct notify_settings *settings)

@@ -3,7 +3,7 @@
 
 #include "command/commands.h"
 #include "output/out.h"
-#include "server/notify/send_test.h"
+#include "server/notify/notifier.h"
 #include "server/serve/config.h"
 #include "server/serve/server.h"
 

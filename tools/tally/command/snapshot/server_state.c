@@ -120,7 +120,7 @@ static enum tally_err hash_committed(const char *folder, const char *queue,
     return err;
 }
 
-/* The files of a queue (server/delivery/queue.h) fit together if `committed`, which is copied
+/* The files of a queue (server/delivery/courier.h) fit together if `committed`, which is copied
  * first, is still the same after the others have been copied. */
 static enum tally_err save_queue(const char *from, const char *queue, const char *to,
                                  struct tally_diag *diag)

@@ -91,4 +91,17 @@ bool api_has_trust(struct api *api);
 enum tally_err api_generation(struct api *api, uint64_t *ret_generation,
                               struct tally_diag *diag);
 
+/* ---- log watch ------------------------------------------------------------------------- */
+
+/* A thread that waits at a node for new records, on behalf of all requests that
+ * are parked for long polling. It wakes them when the log grows, and is idle while none waits.
+ * Thread-safe. */
+
+struct log_watch;
+
+/* Keeps the watch active for at least `wait_ms`, and starts its thread if necessary. Errors:
+ * TALLY_E_IO (it cannot be started). */
+TALLY_NODISCARD enum tally_err log_watch_extend(struct log_watch *watch, uint32_t wait_ms,
+                                                struct tally_diag *diag);
+
 #endif

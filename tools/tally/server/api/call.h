@@ -6,8 +6,12 @@
 #ifndef API_CALL_H
 #define API_CALL_H
 
+#include <tally/err.h>
+
 #include "formats/event/event_types.h"
+#include "http_server/message.h"
 #include "server/api/api.h"
+#include "server/api/schema.h"
 #include "server/api/tokens.h"
 
 struct json_t;
@@ -73,5 +77,23 @@ enum tally_err call_fail(struct call *call, enum tally_err err, const char *form
  * released. */
 enum tally_err call_problem(struct call *call, unsigned status, enum tally_err err,
                             struct json_t *members);
+
+/* ---- response -------------------------------------------------------------------------- */
+
+/* Builds the JSON responses of the HTTP API, and its RFC 9457 problems.
+ * Thread-safe. */
+
+#define PROBLEM_TYPE "application/problem+json"
+
+extern const struct api_schema problem_schema;
+
+/* Returns the usual HTTP status of an error. It is never below 400, even for TALLY_OK. */
+unsigned problem_status(enum tally_err err);
+/* Returns a problem. `detail` may contain any bytes; "" selects the text of `err`. `members`
+ * (NULL: none) is an object with further members, and is released. */
+struct http_response problem_response(unsigned status, enum tally_err err, const char *detail,
+                                      struct json_t *members);
+/* Formats the HTTP server's own refusals; see `refuse` in http_server/server.h. */
+struct http_response problem_refuse(void *context, unsigned status, const char *text);
 
 #endif

@@ -9,7 +9,7 @@
 #include "crypto/hash.h"
 #include "output/out.h"
 #include "server/api/api_mirror.h"
-#include "server/api/response.h"
+#include "server/api/call.h"
 #include "server/api/routes.h"
 #include "server/api/uploads.h"
 

@@ -5,9 +5,9 @@
 
 #include "base/alloc.h"
 #include "base/count.h"
-#include "server/api/command_schemas.h"
-#include "server/api/response.h"
+#include "server/api/call.h"
 #include "server/api/routes.h"
+#include "server/api/write_schemas.h"
 
 static const struct route_error common_errors[] = {
     {400, .text = "The request is malformed or invalid."},

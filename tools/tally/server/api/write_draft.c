@@ -9,9 +9,9 @@
 #include "base/text/out_values.h"
 #include "client/build/workflow_documents.h"
 #include "formats/event/draft.h"
+#include "server/api/call.h"
 #include "server/api/erased.h"
 #include "server/api/member_words.h"
-#include "server/api/response.h"
 #include "server/api/uploads.h"
 #include "server/api/writer.h"
 

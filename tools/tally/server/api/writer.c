@@ -1,6 +1,8 @@
 #include "server/api/writer.h"
 
 #include <jansson.h>
+#include <pthread.h>
+#include <stdbool.h>
 #include <stdlib.h>
 #include <tally/receipt.h>
 
@@ -10,13 +12,92 @@
 #include "crypto/hash.h"
 #include "formats/record/batch.h"
 #include "server/api/erased.h"
-#include "server/api/errands.h"
 #include "server/api/member_words.h"
 #include "server/api/routes.h"
 #include "server/api/uploads.h"
 #include "server/api/write_effects.h"
 #include "server/api/write_request.h"
 #include "status/denial.h"
+
+/* ---- errands --------------------------------------------------------------------------- */
+
+/* Runs each of several slow functions in a thread of its own, so that none delays
+ * another. The caller bounds their number. Thread-safe. */
+
+struct errands;
+
+/* Each thread joins the one that ended before it, so only the last one remains to be joined. */
+struct errands {
+    pthread_mutex_t lock;
+    pthread_cond_t idle;
+    size_t running;
+    bool has_last;
+    pthread_t last;
+};
+
+struct errand {
+    struct errands *errands;
+    void (*run)(void *context);
+    void *context;
+};
+
+static void *perform(void *context)
+{
+    struct errand *errand = context;
+    struct errands *errands = errand->errands;
+
+    errand->run(errand->context);
+    free(errand);
+    (void)pthread_mutex_lock(&errands->lock);
+    const bool joins = errands->has_last;
+    const pthread_t previous = errands->last;
+
+    errands->has_last = true;
+    errands->last = pthread_self();
+    if (--errands->running == 0) (void)pthread_cond_signal(&errands->idle);
+    (void)pthread_mutex_unlock(&errands->lock);
+    if (joins) (void)pthread_join(previous, NULL);
+    return NULL;
+}
+
+/* These two functions stop the process if memory runs out. If no thread can be started, `run`
+ * is called in the caller's thread. */
+static struct errands *errands_open(void)
+{
+    struct errands *errands = alloc_or_stop(sizeof *errands);
+
+    *errands =
+        (struct errands){.lock = PTHREAD_MUTEX_INITIALIZER, .idle = PTHREAD_COND_INITIALIZER};
+    return errands;
+}
+
+static void errands_start(struct errands *errands, void (*run)(void *context), void *context)
+{
+    struct errand *errand = alloc_or_stop(sizeof *errand);
+    pthread_t thread;
+
+    *errand = (struct errand){errands, run, context};
+    (void)pthread_mutex_lock(&errands->lock);
+    const bool started = pthread_create(&thread, NULL, perform, errand) == 0;
+
+    if (started) errands->running++;
+    (void)pthread_mutex_unlock(&errands->lock);
+    if (started) return;
+    free(errand);
+    run(context);
+}
+
+/* Waits for all functions, including those that they start meanwhile. */
+static void errands_close(struct errands *errands)
+{
+    (void)pthread_mutex_lock(&errands->lock);
+    while (errands->running > 0) (void)pthread_cond_wait(&errands->idle, &errands->lock);
+    (void)pthread_mutex_unlock(&errands->lock);
+    if (errands->has_last) (void)pthread_join(errands->last, NULL);
+    free(errands);
+}
+
+/* ---- writer ---------------------------------------------------------------------------- */
 
 enum { QUEUED_EVENTS_MAX = 4096 };
 

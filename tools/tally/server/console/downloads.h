@@ -24,4 +24,24 @@ bool downloads_own(const char *path);
  * documents only if its settings name a store. */
 struct http_response downloads_serve(struct api *api, const struct http_request *request);
 
+/* ---- packs ----------------------------------------------------------------------------- */
+
+/* Writes the console's evidence packs from a mirror of the log.
+ *
+ * It reads the server's mirror. If the trust file requires outside witnesses, it instead keeps
+ * a private mirror of the witnessed log. Thread-safe; packs of the witnessed log wait for each
+ * other. */
+
+struct pack_order {
+    const char *version; /* MODEL/VERSION, or its subject */
+    const char *folder;  /* to create */
+    bool (*abandoned)(void *context);
+    /* Receives the number of verified records, and of all records. */
+    void (*progress)(void *context, uint64_t done, uint64_t total);
+    void *context;
+};
+
+/* Deletes the private mirror, just before the process exits. Thread-safe. */
+void packs_remove(void);
+
 #endif

@@ -8,11 +8,69 @@
 #ifndef DELIVERY_COURIER_H
 #define DELIVERY_COURIER_H
 
+#include <stdint.h>
 #include <stdio.h>
+#include <tally/err.h>
 
 #include "output/output.h"
-#include "server/delivery/queue.h"
 #include "server/delivery/target.h"
+
+/* ---- queue ----------------------------------------------------------------------------- */
+
+/* A durable first-in, first-out queue of messages in a folder.
+ *
+ * A producer stages messages and then commits them together with its *position*, a JSON value
+ * that says how far it has read its input. After a crash, either both are present or neither
+ * is, so a producer that resumes from its position queues each message exactly once. A consumer
+ * sees only committed messages, and removes each one after it has been delivered.
+ *
+ *   messages   one JSON object on each line; emptied whenever everything has been delivered
+ *   committed  the end of the committed messages, and the producer's position
+ *   cursor     the end of the delivered messages
+ *
+ * Errors     TALLY_E_IO, TALLY_E_NO_MEMORY and TALLY_E_CORRUPT, with the file in the diag.
+ * Threads    One producer and one consumer. Any thread may call delivery_queue_counts(). */
+
+struct delivery_queue;
+struct json_t;
+
+/* Opens the queue, and creates the folder if it is missing. *ret_position is a new reference to
+ * the last committed position, or NULL for a new queue. TALLY_E_BUSY means that another process
+ * has the queue open. Close the queue even after an error. */
+TALLY_NODISCARD enum tally_err delivery_queue_open(const char *folder,
+                                                   struct delivery_queue **ret_queue,
+                                                   struct json_t **ret_position,
+                                                   struct tally_diag *diag);
+void delivery_queue_close(struct delivery_queue *queue); /* NULL is accepted */
+
+TALLY_NODISCARD enum tally_err delivery_queue_stage(struct delivery_queue *queue,
+                                                    const struct json_t *message,
+                                                    struct tally_diag *diag);
+/* Returns the number of messages that are staged. */
+uint64_t delivery_queue_staged(const struct delivery_queue *queue);
+/* Forgets the staged messages. */
+void delivery_queue_discard(struct delivery_queue *queue);
+/* Makes the staged messages and the position durable. */
+TALLY_NODISCARD enum tally_err delivery_queue_commit(struct delivery_queue *queue,
+                                                     struct json_t *position,
+                                                     struct tally_diag *diag);
+
+/* Reads the oldest message as a new reference, and the wall time at which it was staged.
+ * *ret_message is NULL if the queue is empty. */
+TALLY_NODISCARD enum tally_err delivery_queue_peek(struct delivery_queue *queue,
+                                                   struct json_t **ret_message,
+                                                   uint64_t *ret_queued_ms,
+                                                   struct tally_diag *diag);
+/* Durably removes the message that the last peek returned. */
+TALLY_NODISCARD enum tally_err delivery_queue_remove(struct delivery_queue *queue,
+                                                     struct tally_diag *diag);
+
+struct delivery_counts {
+    uint64_t waiting, delivered; /* messages; `delivered` counts since the queue was created */
+};
+struct delivery_counts delivery_queue_counts(struct delivery_queue *queue);
+
+/* ---- courier --------------------------------------------------------------------------- */
 
 struct courier;
 

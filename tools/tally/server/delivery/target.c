@@ -1,12 +1,391 @@
 #include "server/delivery/target.h"
 
+#include <errno.h>
+#include <inttypes.h>
 #include <jansson.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
+#include <sys/wait.h>
 #include <time.h>
+#include <unistd.h>
 
+#include "base/os/child.h"
+#include "base/os/clock.h"
+#include "base/os/file.h"
+#include "base/text/base64.h"
+#include "base/text/text.h"
+#include "crypto/secret.h"
 #include "output/out.h"
+#include "wire/http/client.h"
+#include "wire/http/url.h"
+
+/* ---- command --------------------------------------------------------------------------- */
+
+/* Delivers a message by running a command, without a shell, with the message as its input. */
+
+static void delivery_command_check(struct config *config, const struct delivery_target *target)
+{
+    const struct config_text *program = &target->command.items[0];
+
+    if (target->secret_file.text != NULL || target->ca_file.text != NULL ||
+        target->proxy.text != NULL || target->headers.count > 0 ||
+        target->headers_file.text != NULL)
+        config_fault(config, target->location,
+                     "'secret_file', 'ca_file', 'proxy', 'headers' and 'headers_file' apply "
+                     "only to a webhook");
+    if (program->text == NULL) return;
+    if (program->text[0] != '/')
+        config_fault(config, program->location,
+                     "the first item of 'command' must be the absolute path of a program");
+    else if (access(program->text, X_OK) != 0)
+        config_fault(config, program->location,
+                     "cannot run this program: %s; write each argument as an item of its own",
+                     strerror(errno));
+}
+
+static enum tally_err delivery_command_send(const struct delivery_target *target,
+                                            struct bytes input, struct tally_diag *diag)
+{
+    const char *program = target->command.items[0].text;
+    const char *argv[DELIVERY_ARGUMENTS_MAX + 1] = {program};
+    const uint32_t timeout_ms = delivery_timeout_ms(target);
+    int status = 0;
+
+    for (uint32_t i = 1; i < target->command.count; i++)
+        argv[i] = target->command.items[i].text;
+    (void)signal(SIGCHLD, SIG_DFL); /* the exit status is lost if it is ignored */
+    const enum tally_err err = child_run_unattended(argv, input, timeout_ms, &status);
+
+    if (err == TALLY_E_TIMEOUT)
+        tally_diag_set(diag, "%s did not finish within %u s and was killed", program,
+                       timeout_ms / 1000);
+    else if (err != TALLY_OK)
+        tally_diag_set(diag, "cannot run %s: %s", program, strerror(errno));
+    else if (!WIFEXITED(status))
+        tally_diag_set(diag, "%s was ended by signal %d", program, WTERMSIG(status));
+    else if (WEXITSTATUS(status) != 0)
+        tally_diag_set(diag, "%s exited with status %d", program, WEXITSTATUS(status));
+    else
+        return TALLY_OK;
+    return err == TALLY_OK ? TALLY_E_IO : err;
+}
+
+/* ---- webhook --------------------------------------------------------------------------- */
+
+/* Delivers a message by HTTP POST, with the headers and the HMAC-SHA256 signature of the
+ * Standard Webhooks specification. */
+
+#define SECRET_PREFIX "whsec_"
+#define SPACE         " \t\r\n"
+
+enum {
+    FILE_SIZE_MAX = 4096,
+    HEADERS_FILE_SIZE_MAX = 8192,
+    OWN_HEADERS = 5, /* Authorization, Content-Type and three of the specification */
+    CA_SIZE_MAX = 4 * 1024 * 1024,
+    KEYS_MAX = 2, /* the old and the new one, during a rotation */
+    KEY_SIZE_MIN = 24,
+    KEY_SIZE_MAX = 64,
+    CODE_SIZE = 32,
+    SIGNATURES_SIZE = KEYS_MAX * (sizeof " v1," + BASE64_TEXT_SIZE(CODE_SIZE)),
+};
+
+/* What one attempt reads from the target and its files. */
+struct secrets {
+    char url[FILE_SIZE_MAX + 1];         /* without credentials */
+    char credentials[FILE_SIZE_MAX + 1]; /* USER:PASSWORD, decoded */
+    char authorization[sizeof "Basic " + BASE64_TEXT_SIZE(FILE_SIZE_MAX)];
+    char lines[2 * HEADERS_FILE_SIZE_MAX]; /* the text of `headers` */
+    struct http_field headers[DELIVERY_HEADERS_MAX + OWN_HEADERS];
+    size_t headers_count;
+    char text[FILE_SIZE_MAX + 1];
+    uint8_t keys[KEYS_MAX][KEY_SIZE_MAX];
+    size_t sizes[KEYS_MAX], count;
+};
+
+/* ---- secrets ---- */
+
+/* The diag does not repeat a value that looks like the secret itself instead of a path. */
+static enum tally_err read_secret(const char *key, const char *path, size_t size_max,
+                                  char *ret_text, struct tally_diag *diag)
+{
+    uint8_t *data = NULL;
+    size_t size = 0;
+    const enum tally_err err = file_read_private(path, size_max, &data, &size, diag);
+
+    if (err != TALLY_OK) {
+        if (strstr(path, SECRET_PREFIX) != NULL || strstr(path, "://") != NULL ||
+            strstr(path, ": ") != NULL)
+            tally_diag_set(diag, "'%s' must be the path of a file that holds the secret", key);
+        return err;
+    }
+    memcpy(ret_text, data, size + 1);
+    text_cut_end(ret_text);
+    secret_wipe(data, size);
+    free(data);
+    return TALLY_OK;
+}
+
+static bool parse_keys(struct secrets *secrets)
+{
+    const size_t prefix = strlen(SECRET_PREFIX);
+    char *rest = NULL;
+
+    for (const char *word = strtok_r(secrets->text, SPACE, &rest); word != NULL;
+         word = strtok_r(NULL, SPACE, &rest)) {
+        if (secrets->count == KEYS_MAX || strncmp(word, SECRET_PREFIX, prefix) != 0)
+            return false;
+        const char *digits = word + prefix;
+        const size_t size = base64_decoded_size(digits, strlen(digits));
+
+        if (size < KEY_SIZE_MIN || size > KEY_SIZE_MAX ||
+            !base64_decode(digits, strlen(digits), secrets->keys[secrets->count]))
+            return false;
+        secrets->sizes[secrets->count++] = size;
+    }
+    return secrets->count > 0;
+}
+
+static enum tally_err load_keys(const char *path, struct secrets *secrets,
+                                struct tally_diag *diag)
+{
+    const enum tally_err err =
+        read_secret("secret_file", path, FILE_SIZE_MAX, secrets->text, diag);
+
+    if (err != TALLY_OK || parse_keys(secrets)) return err;
+    tally_diag_set(diag,
+                   "'%s' must have one or two lines, each with '" SECRET_PREFIX
+                   "' and 24 to 64 random bytes in base64",
+                   path);
+    return TALLY_E_MALFORMED;
+}
+
+/* ---- the URL and the headers ---- */
+
+static void add_header(struct secrets *secrets, const char *name, const char *value)
+{
+    secrets->headers[secrets->headers_count++] = (struct http_field){name, value};
+}
+
+static bool has_header(const struct secrets *secrets, const char *name)
+{
+    for (size_t i = 0; i < secrets->headers_count; i++)
+        if (strcasecmp(secrets->headers[i].name, name) == 0) return true;
+    return false;
+}
+
+static enum tally_err load_url(const struct delivery_target *target, struct secrets *secrets,
+                               struct tally_diag *diag)
+{
+    struct http_url url;
+    enum tally_err err = TALLY_OK;
+
+    if (target->url.text != NULL)
+        (void)snprintf(secrets->url, sizeof secrets->url, "%s", target->url.text);
+    else
+        err = read_secret("url_file", target->url_file.text, FILE_SIZE_MAX, secrets->url, diag);
+    if (err != TALLY_OK) return err;
+    if (!http_url_cut_credentials(secrets->url, secrets->credentials)) return TALLY_E_NO_MEMORY;
+    if (secrets->credentials[0] != '\0') {
+        base64_encode(secrets->credentials, strlen(secrets->credentials),
+                      stpcpy(secrets->authorization, "Basic "));
+        add_header(secrets, "Authorization", secrets->authorization);
+    }
+    if (http_url_parse(secrets->url, &url)) return TALLY_OK;
+    tally_diag_set(diag, "the target's URL must start with https:// or http://, and have no "
+                         "fragment or space; percent-encode punctuation in a password");
+    return TALLY_E_INVALID;
+}
+
+/* Returns what is wrong with the line, which may be a secret, or NULL. */
+static const char *take_header(struct secrets *secrets, char *line)
+{
+    static const char *const reserved[] = {"Host",
+                                           "Content-Length",
+                                           "Content-Encoding",
+                                           "Transfer-Encoding",
+                                           "Connection",
+                                           "Expect",
+                                           "Upgrade",
+                                           "Proxy-Authorization",
+                                           "webhook-id",
+                                           "webhook-timestamp",
+                                           "webhook-signature"};
+    char *colon = strchr(line, ':');
+
+    if (colon == NULL) return "must have the form 'Name: value'";
+    *colon = '\0';
+    for (size_t i = 0; i < sizeof reserved / sizeof reserved[0]; i++)
+        if (strcasecmp(line, reserved[i]) == 0) return "is one that Tally controls; remove it";
+    if (has_header(secrets, line)) return "repeats another one, or the URL's credentials";
+    add_header(secrets, line, colon + 1 + strspn(colon + 1, " \t"));
+    return NULL;
+}
+
+static enum tally_err load_headers(const struct delivery_target *target,
+                                   struct secrets *secrets, struct tally_diag *diag)
+{
+    struct text text = text_begin(secrets->lines, HEADERS_FILE_SIZE_MAX);
+    const char *path = target->headers_file.text, *fault = NULL;
+    char *rest = NULL;
+    unsigned count = 0;
+
+    for (uint32_t i = 0; i < target->headers.count; i++)
+        if (target->headers.items[i].text != NULL)
+            text_put(&text, "%s\n", target->headers.items[i].text);
+    if (text.at + 1 == text.size) {
+        tally_diag_set(diag, "'headers' must be shorter than 8 KiB");
+        return TALLY_E_INVALID;
+    }
+    const enum tally_err err =
+        path == NULL
+            ? TALLY_OK
+            : read_secret("headers_file", path, HEADERS_FILE_SIZE_MAX, text.to + text.at, diag);
+    if (err != TALLY_OK) return err;
+    if (path != NULL && text.to[text.at] == '\0') {
+        tally_diag_set(diag, "'%s' is empty; write one 'Name: value' on each line", path);
+        return TALLY_E_INVALID;
+    }
+    for (char *line = strtok_r(text.to, "\r\n", &rest); line != NULL && fault == NULL;
+         line = strtok_r(NULL, "\r\n", &rest))
+        fault = ++count > DELIVERY_HEADERS_MAX ? "is one too many" : take_header(secrets, line);
+    if (fault == NULL) return TALLY_OK;
+    const bool listed = path == NULL || count <= target->headers.count;
+    tally_diag_set(diag, "header %u of '%s' %s", listed ? count : count - target->headers.count,
+                   listed ? "headers" : "headers_file", fault);
+    return TALLY_E_INVALID;
+}
+
+/* The caller wipes *ret_secrets, even after an error. */
+static enum tally_err load(const struct delivery_target *target, struct secrets *ret_secrets,
+                           struct tally_diag *diag)
+{
+    memset(ret_secrets, 0, sizeof *ret_secrets);
+    enum tally_err err = load_url(target, ret_secrets, diag);
+
+    if (err == TALLY_OK) err = load_headers(target, ret_secrets, diag);
+    if (err == TALLY_OK && target->secret_file.text != NULL)
+        err = load_keys(target->secret_file.text, ret_secrets, diag);
+    return err;
+}
+
+static struct http_call call_of(const struct delivery_target *target,
+                                const struct secrets *secrets, struct bytes body)
+{
+    return (struct http_call){.method = "POST",
+                              .url = secrets->url,
+                              .headers = {secrets->headers, secrets->headers_count},
+                              .body = body,
+                              .ca_file = target->ca_file.text,
+                              .proxy = target->proxy.text,
+                              .timeout_ms = delivery_timeout_ms(target)};
+}
+
+static void delivery_webhook_check(struct config *config, const struct delivery_target *target)
+{
+    const struct config_text *ca = &target->ca_file;
+    struct tally_diag diag = {"out of memory"};
+    struct secrets secrets;
+    uint8_t *data = NULL;
+    size_t size = 0;
+    const enum tally_err err = load(target, &secrets, &diag);
+    const struct http_call call = call_of(target, &secrets, bytes_of("", 0));
+
+    if (err != TALLY_OK || http_call_check(&call, &diag) != TALLY_OK)
+        config_fault(config, target->location, "%s", diag.text);
+    secret_wipe(&secrets, sizeof secrets);
+    if (ca->text != NULL && file_read(ca->text, CA_SIZE_MAX, &data, &size, &diag) != TALLY_OK)
+        config_fault(config, ca->location, "%s", diag.text);
+    else if (data != NULL && memmem(data, size, "CERTIFICATE-", strlen("CERTIFICATE-")) == NULL)
+        config_fault(config, ca->location, "'ca_file' must contain a certificate in PEM");
+    free(data);
+}
+
+/* ---- requests ---- */
+
+/* Writes "v1,BASE64" for each key, separated by spaces. They sign "ID.TIMESTAMP.BODY". */
+static enum tally_err sign(const struct secrets *secrets, const char *id, const char *timestamp,
+                           struct bytes body, char ret_signatures[SIGNATURES_SIZE])
+{
+    struct text text = text_begin(ret_signatures, SIGNATURES_SIZE);
+    const size_t head = strlen(id) + strlen(timestamp) + 2;
+    char *content = malloc(head + body.size + 1);
+
+    if (content == NULL) return TALLY_E_NO_MEMORY;
+    (void)snprintf(content, head + 1, "%s.%s.", id, timestamp);
+    memcpy(content + head, body.data, body.size);
+    for (size_t i = 0; i < secrets->count; i++) {
+        char digits[BASE64_TEXT_SIZE(CODE_SIZE) + 1] = "";
+        uint8_t code[CODE_SIZE];
+
+        secret_hmac(secrets->keys[i], secrets->sizes[i], content, head + body.size, code);
+        base64_encode(code, sizeof code, digits);
+        text_put(&text, "%sv1,%s", i == 0 ? "" : " ", digits);
+    }
+    free(content);
+    return TALLY_OK;
+}
+
+/* `secrets` has only the configured headers. */
+static void explain(const struct delivery_target *target, const struct secrets *secrets,
+                    const struct http_reply *reply, struct tally_diag *diag)
+{
+    const char *hidden[DELIVERY_HEADERS_MAX + OWN_HEADERS + 4] = {
+        strpbrk(strstr(secrets->url, "://") + strlen("://"), "/?"), secrets->credentials,
+        target->proxy.text == NULL ? "" : target->proxy.text};
+    const char *remedy = "";
+    char reason[HTTP_REASON_SIZE];
+
+    if (hidden[0] == NULL) hidden[0] = "";
+    for (size_t i = 0; i < secrets->headers_count; i++)
+        hidden[3 + i] = secrets->headers[i].value;
+    http_reply_reason(reply, hidden, reason);
+    if (reply->status / 100 == 3)
+        remedy = "; redirects are not followed, so configure the final URL";
+    else if (reply->status == 401)
+        remedy = "; check the credentials in the URL or in 'headers_file'";
+    const bool quotes = reason[0] != '\0' && reply->status / 100 != 3;
+    tally_diag_set(diag, "the receiver%s answered with status %u%s%s%s%s",
+                   reply->proxied ? " or the proxy" : "", reply->status, quotes ? " (" : "",
+                   quotes ? reason : "", quotes ? ")" : "", remedy);
+}
+
+static enum tally_err delivery_webhook_send(const struct delivery_target *target,
+                                            const char *id, struct bytes body,
+                                            uint32_t *ret_retry_after_s,
+                                            struct tally_diag *diag)
+{
+    char timestamp[24], signatures[SIGNATURES_SIZE];
+    struct http_reply reply = {.body = NULL};
+    struct secrets secrets;
+    enum tally_err err = load(target, &secrets, diag);
+    const size_t configured = secrets.headers_count;
+
+    (void)snprintf(timestamp, sizeof timestamp, "%" PRIu64, clock_wall_ms() / 1000);
+    if (err == TALLY_OK) err = sign(&secrets, id, timestamp, body, signatures);
+    if (!has_header(&secrets, "Content-Type"))
+        add_header(&secrets, "Content-Type", "application/json");
+    add_header(&secrets, "webhook-id", id);
+    add_header(&secrets, "webhook-timestamp", timestamp);
+    if (secrets.count > 0) add_header(&secrets, "webhook-signature", signatures);
+    const struct http_call call = call_of(target, &secrets, body);
+
+    if (err == TALLY_OK) err = http_call(&call, &reply, diag);
+    if (err == TALLY_OK && reply.status / 100 != 2) {
+        secrets.headers_count = configured;
+        explain(target, &secrets, &reply, diag);
+        if (ret_retry_after_s != NULL) *ret_retry_after_s = reply.retry_after_s;
+        err = TALLY_E_IO;
+    }
+    secret_wipe(&secrets, sizeof secrets);
+    free(reply.body);
+    return err;
+}
+
+/* ---- target ---------------------------------------------------------------------------- */
 
 #define LOWER_AND_DIGITS "abcdefghijklmnopqrstuvwxyz0123456789"
 

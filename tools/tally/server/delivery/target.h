@@ -72,14 +72,5 @@ static inline uint32_t delivery_timeout_ms(const struct delivery_target *target)
 
     return (uint32_t)(seconds == 0 ? DELIVERY_TIMEOUT_S : seconds) * 1000;
 }
-void delivery_webhook_check(struct config *config, const struct delivery_target *target);
-TALLY_NODISCARD enum tally_err delivery_webhook_send(const struct delivery_target *target,
-                                                     const char *id, struct bytes body,
-                                                     uint32_t *ret_retry_after_s,
-                                                     struct tally_diag *diag);
-void delivery_command_check(struct config *config, const struct delivery_target *target);
-TALLY_NODISCARD enum tally_err delivery_command_send(const struct delivery_target *target,
-                                                     struct bytes input,
-                                                     struct tally_diag *diag);
 
 #endif

@@ -6,7 +6,7 @@
  * which its answers were followed, and the ids of the messages about deadlines and open
  * mismatches that were queued.
  *
- * Errors are those of server/delivery/queue.h, unless a function names others. One thread. */
+ * Errors are those of server/delivery/courier.h, unless a function names others. One thread. */
 #ifndef NOTIFY_FEED_H
 #define NOTIFY_FEED_H
 

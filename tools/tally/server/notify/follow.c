@@ -3,12 +3,120 @@
 #include <inttypes.h>
 #include <jansson.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/os/clock.h"
+#include "ledger/replay/replay.h"
+#include "log/mirror/mirror.h"
+#include "output/out.h"
+#include "server/notify/message.h"
 #include "server/notify/resume.h"
-#include "server/notify/signatures.h"
-#include "server/notify/unknown_names.h"
+#include "server/notify/settings.h"
+#include "server/runtime/plain.h"
 #include "server/signatures/signature_requests.h"
+
+/* ---- signatures ------------------------------------------------------------------------ */
+
+/* Builds the message about an event that waits for a signature. One thread. */
+
+/* Returns a new message about an entry of server/signatures/signature_requests.h, or NULL
+ * without memory. Its id depends only on the event. The topic borrows from the entry. */
+static json_t *notify_signature_request(const struct notify_log *log, const json_t *entry,
+                                        uint64_t now_ms, struct notify_topic *ret_topic)
+{
+    const json_t *waiting = json_object_get(entry, "waiting_for");
+    char line[DELIVERY_TEXT_SIZE], id[NOTIFY_ID_SIZE];
+    struct text text = text_begin(line, sizeof line);
+    const struct notify_head head = {
+        .id = id, .type = NOTIFY_SIGNATURE, .time_ms = now_ms, .text = line, .subject = ""};
+    json_t *data = json_deep_copy(entry);
+
+    *ret_topic = (struct notify_topic){NOTIFY_SIGNATURE, out_text_in(entry, "type"),
+                                       out_text_in(entry, "subject")};
+    (void)snprintf(id, sizeof id, "signature-%.32s", out_text_in(entry, "event_hash"));
+    delivery_put_quoted(&text, "Signature requested: ", ret_topic->event);
+    delivery_put_quoted(&text, " about ", ret_topic->subject);
+    for (size_t i = 0; i < json_array_size(waiting); i++)
+        delivery_put_quoted(&text, i == 0 ? " waits for " : ", ",
+                            json_string_value(json_array_get(waiting, i)));
+    delivery_put_quoted(&text, "; by ", out_text_in(entry, "actor"));
+    text_put(&text, ", not yet recorded");
+    /* A comment must stay erasable, and a signature is only for the server's callers. */
+    (void)json_object_del(data, "comment");
+    (void)json_object_del(data, "pending");
+    return notify_message_new(log, &head, data);
+}
+
+/* ---- unknown names --------------------------------------------------------------------- */
+
+/* Warns about filters of targets that match nothing in the ledger, because a
+ * misspelt name would suppress messages silently. One thread. */
+
+/* The principals of the genesis need not have a record of their own. */
+static bool is_founder(struct mirror_reader *reader, const char *subject, struct arena *arena)
+{
+    static const char prefix[] = "principal/";
+    struct tally_diag diag = {""};
+    struct replay_item item;
+
+    if (strncmp(subject, prefix, strlen(prefix)) != 0) return false;
+    if (mirror_record(reader, 0, arena, &item, &diag) != TALLY_OK) return true;
+    for (uint32_t i = 0; i < item.event.genesis.principals_count; i++)
+        if (strcmp(item.event.genesis.principals[i].id, subject + strlen(prefix)) == 0)
+            return true;
+    return false;
+}
+
+static bool is_known(struct mirror_reader *reader, const char *subject, struct arena *arena)
+{
+    char below[LIMIT_SUBJECT_SIZE + 2];
+    struct mirror_query query = {MIRROR_SUBJECT, .text = subject, .limit = 1};
+    struct mirror_matches found = {0};
+    struct tally_diag diag = {""};
+
+    if (strchr(subject, '/') == NULL) return true; /* the settings' check knows the kinds */
+    if (mirror_find(reader, &query, arena, &found, &diag) != TALLY_OK || found.count > 0)
+        return true;
+    (void)snprintf(below, sizeof below, "%s/", subject);
+    query.text = below;
+    query.prefix = true;
+    return mirror_find(reader, &query, arena, &found, &diag) != TALLY_OK || found.count > 0 ||
+           is_founder(reader, subject, arena);
+}
+
+/* Prints a note for each such entry of `subjects` and `waiting_for`. A name that cannot be
+ * looked up is skipped. */
+static void notify_report_unknown_names(struct output *output,
+                                        const struct notify_settings *settings,
+                                        struct mirror_reader *reader)
+{
+    struct arena *arena = NULL;
+
+    if (arena_open(0, &arena) != TALLY_OK) return;
+    for (size_t n = 0; n < settings->targets.count; n++) {
+        const struct notify_target *target = notify_target_at(settings, n);
+        const uint32_t subjects = target->subjects.count;
+
+        for (uint32_t i = 0; i < subjects + target->waiting_for.count; i++) {
+            const char *name = i < subjects ? target->subjects.items[i].text
+                                            : target->waiting_for.items[i - subjects].text;
+            const bool bare = i >= subjects && strchr(name, '/') == NULL;
+            char subject[LIMIT_SUBJECT_SIZE + 1];
+
+            (void)snprintf(subject, sizeof subject, "%s%s", bare ? "principal/" : "", name);
+            arena_reset(arena, 0);
+            if (is_known(reader, subject, arena)) continue;
+            output_note(output,
+                        "warning: the target %s lists %s in '%s', but the ledger has no such "
+                        "name yet; check the spelling",
+                        target->delivery.name.text, name,
+                        i < subjects ? "subjects" : "waiting_for");
+        }
+    }
+    arena_close(arena);
+}
+
+/* ---- follow ---------------------------------------------------------------------------- */
 
 enum {
     SCAN_EVERY_MS = 1000,

@@ -10,11 +10,36 @@
 #define RUNTIME_RUNTIME_H
 
 #include <stdatomic.h>
+#include <stdio.h>
 #include <stdnoreturn.h>
 
 #include "http_server/server.h"
+#include "output/expiring.h"
 #include "output/output.h"
-#include "server/runtime/monitoring.h"
+
+/* ---- monitoring ------------------------------------------------------------------------ */
+
+/* The listener for probes and Prometheus: /livez, /readyz and /metrics.
+ *
+ * It serves plain HTTP on any address and needs no credentials, so that a load balancer or a
+ * kubelet can probe it by IP address. It must therefore disclose no records. A process has at
+ * most one. Thread-safe. */
+
+/* What the listener reports. It calls one function at a time. */
+struct monitored {
+    /* Returns NULL, or a static sentence that says why requests should go to another replica.
+     * It may take a few seconds. */
+    const char *(*unready)(void *context);
+    void (*metrics)(void *context, FILE *out); /* see metrics.h */
+    void *context;
+    struct expiring expiring; /* reported in the metrics, and in the log */
+};
+
+/* Returns a response with the metrics of `monitored`, for a server that also has them on its
+ * main listener. `type` is a static string. */
+struct http_response monitoring_metrics(const struct monitored *monitored, const char *type);
+
+/* ---- runtime --------------------------------------------------------------------------- */
 
 /* The part of a runtime's options that its operator chooses. */
 struct runtime_settings {

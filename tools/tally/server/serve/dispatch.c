@@ -2,14 +2,164 @@
 
 #include <string.h>
 
+#include "base/os/clock.h"
+#include "server/api/call.h"
 #include "server/api/key_callers.h"
-#include "server/api/response.h"
 #include "server/api/routes.h"
 #include "server/console/ask.h"
 #include "server/console/downloads.h"
 #include "server/console/pages.h"
 #include "server/console/readers.h"
 #include "server/tiles/read.h"
+
+/* ---- callers --------------------------------------------------------------------------- */
+
+enum tally_err callers_open(const struct access_settings *settings, struct output *output,
+                            struct callers *callers, struct tally_diag *diag)
+{
+    enum tally_err err = TALLY_OK;
+
+    callers->settings = settings;
+    if (settings->tokens != NULL)
+        err = tokens_open(settings->tokens, output, &callers->tokens, diag);
+    if (err == TALLY_OK && settings->token_file != NULL)
+        err = http_secrets_open(settings->token_file, "token", runtime_log, NULL,
+                                &callers->plain_tokens, diag);
+    return err;
+}
+
+void callers_close(struct callers *callers)
+{
+    tokens_close(callers->tokens);
+    http_secrets_close(callers->plain_tokens);
+}
+
+static bool is_listed(const char *list, const char *name)
+{
+    while (list != NULL && *list != '\0') {
+        const size_t size = strcspn(list, ",");
+
+        if (size > 0 && size == strlen(name) && memcmp(list, name, size) == 0) return true;
+        list += size + (list[size] == ',');
+    }
+    return false;
+}
+
+static struct caller caller_of(enum access access, const char *kind, const char *name)
+{
+    struct caller caller = {.access = access};
+
+    (void)snprintf(caller.name, sizeof caller.name, "%s%s", kind, name);
+    return caller;
+}
+
+/* Returns the token, or NULL. A proxy may pass on its own credentials in the same header. */
+static const char *token_in(const struct http_request *request)
+{
+    const char *text = http_bearer(request);
+
+    if (text == NULL) return NULL;
+    return request->proxied && strncmp(text, TOKEN_PREFIX, strlen(TOKEN_PREFIX)) != 0 ? NULL
+                                                                                      : text;
+}
+
+static struct caller callers_identify(const struct callers *callers,
+                                      const struct http_request *request)
+{
+    struct caller caller = caller_of(ACCESS_NONE, "an anonymous caller", "");
+    const struct access_settings *settings = callers->settings;
+    const char *token = settings->ignores_tokens ? NULL : token_in(request);
+
+    if (callers->plain_tokens != NULL && http_secrets_have(callers->plain_tokens, token))
+        return caller_of(ACCESS_FULL, "a reader with the token", "");
+    if (token != NULL) {
+        if (callers->tokens != NULL) (void)tokens_find(callers->tokens, token, &caller);
+        return caller;
+    }
+    for (size_t i = 0; i < request->names_count; i++)
+        if (is_listed(settings->full_clients, request->names[i]))
+            return caller_of(ACCESS_FULL, "certificate ", request->names[i]);
+    for (size_t i = 0; i < request->names_count; i++)
+        if (is_listed(settings->gate_clients, request->names[i]))
+            return caller_of(ACCESS_GATE, "certificate ", request->names[i]);
+    if (request->proxied && settings->proxy != ACCESS_NONE)
+        return request->user == NULL ? caller_of(settings->proxy, "the proxy", "")
+                                     : caller_of(settings->proxy, "user ", request->user);
+    caller.access = settings->anonymous;
+    caller.anonymous = true;
+    return caller;
+}
+
+/* ---- readiness ------------------------------------------------------------------------- */
+
+enum { REUSE_MS = 1000, TIMEOUT_MS = 2000 };
+
+/* The read is linearizable, so it fails on a node that is cut off from the others. */
+static enum tally_err read_log(struct tally_client *client)
+{
+    const struct tally_log_query query = {.from = 1, .limit = 1};
+    const struct tally_log_result *result = NULL;
+    const enum tally_err err = tally_client_log(client, &query, &result, NULL);
+
+    tally_client_result_free(result);
+    return err;
+}
+
+static enum tally_err read_status(struct tally_client *client)
+{
+    const struct tally_status_result *result = NULL;
+    const enum tally_err err = tally_client_status(client, &result, NULL);
+
+    tally_client_result_free(result);
+    return err;
+}
+
+static enum tally_err ask_cluster(struct readiness *readiness)
+{
+    struct cluster_options options = readiness->cluster;
+    enum tally_err err = TALLY_OK;
+
+    options.timeout_ms = TIMEOUT_MS;
+    if (readiness->client == NULL)
+        err = cluster_connect(&options, true, &readiness->client, NULL);
+    if (err == TALLY_OK) err = read_log(readiness->client);
+    if (err == TALLY_E_ACCESS && !readiness->reads_log) err = read_status(readiness->client);
+    if (err != TALLY_OK) { /* a new client reads the trust file and the certificate again */
+        tally_client_close(readiness->client);
+        readiness->client = NULL;
+    }
+    return err;
+}
+
+const char *readiness_of_nodes(struct readiness *readiness)
+{
+    if (readiness->asked_ms != 0 && clock_monotonic_ms() - readiness->asked_ms < REUSE_MS)
+        return readiness->reason;
+    const enum tally_err err = ask_cluster(readiness);
+
+    readiness->asked_ms = clock_monotonic_ms();
+    readiness->reason =
+        err == TALLY_OK ? NULL
+        : err == TALLY_E_ACCESS
+            ? "the nodes refuse this server; give it a valid reader certificate with full "
+              "access"
+            : "the server cannot reach a majority of the nodes; run 'tally cluster status' on "
+              "its machine";
+    return readiness->reason;
+}
+
+const char *readiness_of_copy(struct follower *follower)
+{
+    const struct follower_health health = follower_health(follower);
+
+    if (health.conflict != TALLY_OK)
+        return "the nodes' log contradicts the server's copy; see the server's messages";
+    if (health.verification != TALLY_OK)
+        return "the server cannot verify its copy of the log; see the server's messages";
+    return health.caught_up ? NULL : "the server has not copied and verified the log yet";
+}
+
+/* ---- dispatch -------------------------------------------------------------------------- */
 
 enum {
     GATEWAY_WORKERS = 64,

@@ -7,7 +7,77 @@
 #ifndef SERVE_DISPATCH_H
 #define SERVE_DISPATCH_H
 
-#include "server/serve/parts.h"
+#include "crypto/keys/keyfile.h"
+#include "http_server/bearer.h"
+#include "log/cluster.h"
+#include "log/mirror/follow.h"
+#include "server/serve/settings.h"
+
+/* ---- callers --------------------------------------------------------------------------- */
+
+/* Decides who made a request, and which access level it has. Thread-safe.
+ *
+ * The first of these that a request has decides: a bearer token, a listed client certificate,
+ * the proxy's secret. An invalid token therefore gets no access, whatever else is present. */
+
+struct callers {
+    const struct access_settings *settings;
+    struct tokens *tokens;             /* or NULL */
+    struct http_secrets *plain_tokens; /* or NULL */
+};
+
+/* Fills zeroed callers; close them even after an error. `settings` must stay valid. Errors:
+ * those of tokens_open() and http_secrets_open(). */
+TALLY_NODISCARD enum tally_err callers_open(const struct access_settings *settings,
+                                            struct output *output, struct callers *callers,
+                                            struct tally_diag *diag);
+void callers_close(struct callers *callers);
+
+/* ---- readiness ------------------------------------------------------------------------- */
+
+/* Finds out whether the nodes serve this server, and its copy is usable, for
+ * /readyz.
+ *
+ * It asks only when it is called, and at most once a second. One thread at a time. */
+
+/* Set the first two members, and zero the others. */
+struct readiness {
+    struct cluster_options cluster;
+    bool reads_log; /* the server needs full access; otherwise gate access is enough */
+
+    struct tally_client *client;
+    uint64_t asked_ms; /* monotonic */
+    const char *reason;
+};
+
+/* Returns NULL, or a static sentence that says what is wrong. It takes at most 2 seconds. */
+const char *readiness_of_nodes(struct readiness *readiness);
+/* Likewise for the copy of the log. It does not wait. */
+const char *readiness_of_copy(struct follower *follower);
+
+/* ---- parts ----------------------------------------------------------------------------- */
+
+/* The open parts of a server, which server.c owns and dispatch.c routes requests to.
+ *
+ * A part that is switched off is NULL. The members do not change while requests are served. */
+
+struct server {
+    struct output *output;
+    const struct server_settings *settings;
+    struct monitored monitored;
+    struct readiness readiness;
+    struct callers callers;
+    struct console_readers *readers; /* of access links */
+    struct api *api;                 /* for the console, the gateway and documents */
+    struct user_key key;             /* of a sidecar */
+    struct mirror *mirror;           /* NULL unless the settings have its directory */
+    struct follower *follower;       /* of that mirror */
+    struct signature_requests *signature_requests;
+    struct tile_server *tiles;
+    struct notifier *notifier;
+};
+
+/* ---- dispatch -------------------------------------------------------------------------- */
 
 /* Returns the options of the main listener. */
 struct http_server_options dispatch_options(struct server *server);

@@ -10,7 +10,7 @@
 #include "server/api/key_callers.h"
 #include "server/api/uploads.h"
 #include "server/api/writer.h"
-#include "server/console/packs.h"
+#include "server/console/downloads.h"
 #include "server/console/readers.h"
 #include "server/runtime/metrics.h"
 #include "server/serve/dispatch.h"

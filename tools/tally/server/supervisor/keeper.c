@@ -1,8 +1,14 @@
 #include "server/supervisor/keeper.h"
 
+#include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
 #include <poll.h>
 #include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
 #include <sys/socket.h>
@@ -10,8 +16,214 @@
 #include <unistd.h>
 
 #include "base/os/clock.h"
-#include "server/supervisor/descendants.h"
-#include "server/supervisor/launch.h"
+#include "base/text/decimal.h"
+
+/* ---- launch ---------------------------------------------------------------------------- */
+
+/* Starts the command of a keeper, with default signals and its own environment. */
+
+/* SIGHUP keeps its disposition, so that nohup works. */
+static void reset_signals(void)
+{
+    sigset_t none;
+
+    for (int number = 1; number < NSIG; number++)
+        if (number != SIGHUP) (void)signal(number, SIG_DFL);
+    (void)sigemptyset(&none);
+    (void)sigprocmask(SIG_SETMASK, &none, NULL);
+}
+
+/* systemd names the process that may use its sockets and its watchdog. */
+static bool take_over(const char *variable, pid_t supervisor)
+{
+    const char *value = getenv(variable);
+    char pid[16];
+
+    (void)snprintf(pid, sizeof pid, "%d", (int)supervisor);
+    if (value == NULL || strcmp(value, pid) != 0) return true;
+    (void)snprintf(pid, sizeof pid, "%d", (int)getpid());
+    return setenv(variable, pid, 1) == 0;
+}
+
+static bool set_variables(const struct keeper_setup *setup)
+{
+    for (size_t i = 0; i < setup->options->variables_count; i++) {
+        const struct supervisor_variable *variable = &setup->options->variables[i];
+
+        if (variable->value == NULL ? unsetenv(variable->name) != 0
+                                    : setenv(variable->name, variable->value, 1) != 0)
+            return false;
+    }
+    /* LISTEN_PIDFDID is a second, optional name of the process in LISTEN_PID. */
+    return take_over("LISTEN_PID", setup->supervisor) && unsetenv("LISTEN_PIDFDID") == 0 &&
+           take_over("WATCHDOG_PID", setup->supervisor);
+}
+
+/* Returns only after an error, with errno set. */
+static void become_command(const struct keeper_setup *setup, pid_t keeper)
+{
+    /* This covers the case in which the keeper and the supervisor are killed together. */
+    (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
+    if (getppid() != keeper) _exit(SUPERVISOR_CANNOT_RUN);
+    if (!setup->terminal && setpgid(0, 0) != 0) return;
+    if (!set_variables(setup)) return;
+    reset_signals();
+    (void)execvp(setup->options->argv[0], (char *const *)setup->options->argv);
+}
+
+/* Returns 0 once the program runs, or an errno value. The caller must have only one thread.
+ *
+ * With a terminal, the command stays in the caller's process group, so that job control works.
+ * Otherwise it leads a new group, so that a signal to the old one reaches it only once. */
+static int launch_command(const struct keeper_setup *setup, pid_t *ret_pid)
+{
+    const pid_t keeper = getpid();
+    int report[2], error = 0;
+
+    if (pipe2(report, O_CLOEXEC) != 0) return errno;
+    const pid_t pid = fork();
+    if (pid == 0) {
+        become_command(setup, keeper);
+        error = errno;
+        _exit(write(report[1], &error, sizeof error) < 0 ? SUPERVISOR_CANNOT_RUN : 0);
+    }
+    if (pid < 0) error = errno;
+    close(report[1]);
+    /* A successful exec closes the pipe. */
+    if (pid > 0 && read(report[0], &error, sizeof error) > 0) (void)waitpid(pid, NULL, 0);
+    close(report[0]);
+    if (error == 0) *ret_pid = pid;
+    return error;
+}
+
+/* ---- descendants ----------------------------------------------------------------------- */
+
+struct list {
+    pid_t *pids;
+    size_t count, capacity;
+};
+
+void descendants_signal_one(struct descendants *descendants, pid_t pid, bool force)
+{
+    if (force) {
+        (void)kill(pid, SIGKILL);
+        return;
+    }
+    if (pid > 0 && pid < DESCENDANTS_PID_LIMIT) {
+        uint8_t *byte = &descendants->terminated[pid / 8];
+        const uint8_t bit = (uint8_t)(1U << (unsigned)(pid % 8));
+
+        if ((*byte & bit) != 0) return;
+        *byte |= bit;
+    }
+    (void)kill(pid, SIGTERM);
+    (void)kill(pid, SIGCONT); /* a stopped process cannot handle SIGTERM */
+}
+
+/* Does /proc list children, and does it belong to the caller's PID namespace? */
+static bool descendants_visible(void)
+{
+    char path[64], text[4096], line[32];
+
+    (void)snprintf(path, sizeof path, "/proc/self/task/%d/children", (int)getpid());
+    if (access(path, R_OK) != 0) return false;
+    const int fd = open("/proc/self/status", O_RDONLY | O_CLOEXEC);
+    if (fd < 0) return false;
+    const ssize_t got = read(fd, text, sizeof text - 1);
+
+    close(fd);
+    text[got < 0 ? 0 : got] = '\0';
+    /* The line has one id for each namespace from that of /proc to the caller's. */
+    (void)snprintf(line, sizeof line, "\nNSpid:\t%d\n", (int)getpid());
+    return strstr(text, "\nNSpid:") == NULL || strstr(text, line) != NULL;
+}
+
+/* Without memory, the process is left to a later search. */
+static void append(struct list *list, pid_t pid)
+{
+    if (list->count == list->capacity) {
+        const size_t capacity = 2 * list->capacity + 256;
+        pid_t *pids = reallocarray(list->pids, capacity, sizeof *pids);
+
+        if (pids == NULL) return;
+        list->pids = pids;
+        list->capacity = capacity;
+    }
+    list->pids[list->count++] = pid;
+}
+
+/* Appends the process ids in a file, each of which a space follows. */
+static void append_file(struct list *list, const char *path)
+{
+    FILE *file = fopen(path, "re");
+    char *word = NULL;
+    size_t capacity = 0;
+    ssize_t size = 0;
+    uint64_t pid = 0;
+
+    if (file == NULL) return;
+    while ((size = getdelim(&word, &capacity, ' ', file)) > 0)
+        if (decimal_parse(word, (size_t)size - 1, DESCENDANTS_PID_LIMIT - 1, &pid) && pid != 0)
+            append(list, (pid_t)pid);
+    free(word);
+    (void)fclose(file);
+}
+
+/* Each thread of a process has its own children. */
+static void append_children(struct list *list, pid_t parent)
+{
+    char path[PATH_MAX];
+    const struct dirent *entry = NULL;
+
+    (void)snprintf(path, sizeof path, "/proc/%d/task", (int)parent);
+    DIR *threads = opendir(path);
+    if (threads == NULL) return;
+    while ((entry = readdir(threads)) != NULL) {
+        if (entry->d_name[0] == '.') continue;
+        (void)snprintf(path, sizeof path, "/proc/%d/task/%s/children", (int)parent,
+                       entry->d_name);
+        append_file(list, path);
+    }
+    closedir(threads);
+}
+
+static bool has_child(idtype_t type, pid_t pid)
+{
+    siginfo_t info;
+
+    return waitid(type, (id_t)pid, &info, WEXITED | WNOHANG | WNOWAIT) == 0;
+}
+
+/* Asks the kernel about every process id, beginning with the most likely ones. */
+static void signal_children(struct descendants *descendants, bool force)
+{
+    const pid_t self = getpid();
+
+    if (!has_child(P_ALL, 0)) return;
+    for (pid_t step = 1; step < DESCENDANTS_PID_LIMIT; step++) {
+        const pid_t pid = (self + step) % DESCENDANTS_PID_LIMIT;
+
+        if (pid != 0 && has_child(P_PID, pid)) descendants_signal_one(descendants, pid, force);
+    }
+}
+
+void descendants_signal(struct descendants *descendants, bool force)
+{
+    struct list list = {0};
+
+    if (descendants_visible()) append_children(&list, getpid());
+    if (list.count == 0) signal_children(descendants, force);
+    for (size_t i = 0; i < list.count; i++) {
+        const pid_t pid = list.pids[i];
+
+        /* A process that ends passes its children on, so they are listed first. */
+        append_children(&list, pid);
+        descendants_signal_one(descendants, pid, force);
+    }
+    free(list.pids);
+}
+
+/* ---- keeper ---------------------------------------------------------------------------- */
 
 enum {
     SEARCH_MS = 100, /* between two searches for descendants during a stop */

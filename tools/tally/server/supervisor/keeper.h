@@ -5,6 +5,10 @@
 #ifndef SUPERVISOR_KEEPER_H
 #define SUPERVISOR_KEEPER_H
 
+#include <stdbool.h>
+#include <stdint.h>
+#include <sys/types.h>
+
 #include "server/supervisor/supervisor.h"
 
 enum keeper_kind {
@@ -39,5 +43,28 @@ struct keeper_setup {
 
 /* Runs in the child of fork(), with all signals blocked. */
 _Noreturn void keeper_run(const struct keeper_setup *setup);
+
+/* ---- descendants ----------------------------------------------------------------------- */
+
+/* Finds and signals every process below the calling one.
+ *
+ * The caller must be a subreaper or PID 1, so that a process stays below it when its parent
+ * ends. One search can miss a process that forks meanwhile, so the caller repeats it until
+ * waitpid() reports no children. One thread at a time may use a `struct descendants`. */
+
+enum { DESCENDANTS_PID_LIMIT = 1 << 22 }; /* Linux has no higher process id */
+
+/* The processes that have received SIGTERM. It begins zeroed. */
+struct descendants {
+    uint8_t terminated[DESCENDANTS_PID_LIMIT / 8];
+};
+
+/* Sends SIGKILL, or else SIGTERM and SIGCONT unless the process has already received them. A
+ * negative `pid` is a process group, as for kill(), and is not remembered. */
+void descendants_signal_one(struct descendants *descendants, pid_t pid, bool force);
+
+/* Calls descendants_signal_one() for every descendant, and for a parent before its children.
+ * Without /proc it reaches only the caller's own children, and takes about a second. */
+void descendants_signal(struct descendants *descendants, bool force);
 
 #endif

@@ -13,7 +13,6 @@
 #include <unistd.h>
 
 #include "base/os/clock.h"
-#include "server/supervisor/descendants.h"
 #include "server/supervisor/keeper.h"
 
 enum { RENEW_MS = 500, SEARCH_MS = 20 };

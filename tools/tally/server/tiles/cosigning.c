@@ -2,15 +2,462 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
+#include <strings.h>
 #include <unistd.h>
 
 #include "base/alloc.h"
+#include "base/assert.h"
+#include "base/count.h"
 #include "base/os/clock.h"
 #include "crypto/hash.h"
 #include "crypto/secret.h"
-#include "server/tiles/cosigning_report.h"
-#include "server/tiles/cosigning_rounds.h"
+#include "formats/merkle/tile_tree.h"
+#include "formats/note/add_checkpoint.h"
+#include "formats/note/trust.h"
+#include "log/export_dir.h"
+#include "log/mirror/folder.h"
+#include "output/output.h"
+#include "server/runtime/metrics.h"
+#include "server/runtime/plain.h"
+#include "server/tiles/cosigning_policy.h"
+#include "wire/http/client.h"
+#include "wire/http/url.h"
+
+/* ---- call ------------------------------------------------------------------------------ */
+
+/* One `add-checkpoint` request to an outside witness, and its verified answer.
+ *
+ * A call blocks until the witness has answered or the timeout has passed. Thread-safe. */
+
+#define COSIGNING_EVIDENCE "evidence" /* the subdirectory of the tile folder */
+
+enum { COSIGNING_URL_SIZE = TRUST_URL_MAX + sizeof "/" ADD_CHECKPOINT_PATH };
+
+/* Set the first group of members and the two sizes of `answer`, and zero the rest. */
+struct cosigning_call {
+    struct tile_folder *folder;
+    const struct trust_witness *witness;
+    const char *ca_file; /* NULL: the system's authorities */
+    uint32_t timeout_ms;
+    struct bytes note; /* the members' note, which has been verified */
+
+    struct cosigning_answer answer;
+    struct add_checkpoint_cosignature cosignature; /* if answer.verified */
+    struct tally_diag diag;                        /* why answer.status is 0 */
+    struct bytes_writer request;
+    struct http_reply reply;
+};
+
+/* Forms the URL of a witness's add-checkpoint call. Returns false if its prefix is not
+ * valid. */
+static bool cosigning_call_url(const struct trust_witness *witness,
+                               char ret_url[COSIGNING_URL_SIZE])
+{
+    const size_t size = strlen(witness->url);
+    struct http_url url;
+
+    (void)snprintf(ret_url, COSIGNING_URL_SIZE, "%s%s" ADD_CHECKPOINT_PATH, witness->url,
+                   size > 0 && witness->url[size - 1] == '/' ? "" : "/");
+    return strchr(witness->url, '?') == NULL && http_url_parse(ret_url, &url);
+}
+
+static enum tally_err read_tile(void *folder, uint32_t level, uint64_t index, uint32_t width,
+                                struct tally_hash *ret_hashes, struct tally_diag *diag)
+{
+    uint8_t *data = NULL;
+    size_t size = 0;
+    const enum tally_err err =
+        tile_folder_read(folder, (int)level, index, width, &data, &size, diag);
+
+    if (err != TALLY_OK) return err;
+    ASSERT(size == width * sizeof *ret_hashes);
+    memcpy(ret_hashes, data, size);
+    free(data);
+    return TALLY_OK;
+}
+
+static enum tally_err build_request(struct cosigning_call *call)
+{
+    struct add_checkpoint request = {.old_size = call->answer.old_size, .note = call->note};
+    struct tile_tree tree = {.read = read_tile,
+                             .context = call->folder,
+                             .size = call->answer.size,
+                             .diag = &call->diag};
+    const struct merkle_reader reader = tile_tree_reader(&tree);
+    struct merkle_proof proof;
+    const enum tally_err err =
+        merkle_prove_consistency(&reader, request.old_size, tree.size, &proof);
+
+    if (err != TALLY_OK) return err;
+    request.hashes_count = proof.count;
+    memcpy(request.hashes, proof.hashes, proof.count * sizeof proof.hashes[0]);
+    call->request =
+        bytes_writer(alloc_or_stop(ADD_CHECKPOINT_BODY_MAX), ADD_CHECKPOINT_BODY_MAX);
+    add_checkpoint_put(&call->request, &request);
+    if (!call->request.bad) return TALLY_OK;
+    tally_diag_set(&call->diag, "the members' note is too large for a request");
+    return TALLY_E_TOO_LARGE;
+}
+
+/* Media types are case-insensitive, and web frameworks add parameters such as a charset. */
+static bool is_size_type(const char *type)
+{
+    const size_t size = strcspn(type, "; \t");
+
+    return size == strlen(ADD_CHECKPOINT_SIZE_TYPE) &&
+           strncasecmp(type, ADD_CHECKPOINT_SIZE_TYPE, size) == 0;
+}
+
+/* Sends the request, with a consistency proof from the folder, and completes `answer`. */
+static void cosigning_call_send(struct cosigning_call *call)
+{
+    static const struct http_field headers[] = {{"Content-Type", "text/plain; charset=utf-8"}};
+    struct cosigning_answer *answer = &call->answer;
+    char url[COSIGNING_URL_SIZE];
+    struct note note;
+
+    if (!cosigning_call_url(call->witness, url) || build_request(call) != TALLY_OK) return;
+    const struct http_call request = {.method = "POST",
+                                      .url = url,
+                                      .headers = {headers, 1},
+                                      .body = bytes_of(call->request.data, call->request.at),
+                                      .ca_file = call->ca_file,
+                                      .timeout_ms = call->timeout_ms,
+                                      .body_max = ADD_CHECKPOINT_BODY_MAX};
+    if (http_call(&request, &call->reply, &call->diag) != TALLY_OK) return;
+
+    const struct bytes body = bytes_of(call->reply.body, call->reply.size);
+    answer->status = call->reply.status;
+    answer->retry_after_s = call->reply.retry_after_s;
+    answer->has_size = answer->status == 409 && is_size_type(call->reply.type) &&
+                       add_checkpoint_size_parse(body, &answer->witness_size);
+    answer->verified = answer->status == 200 &&
+                       note_parse(call->note.data, call->note.size, &note, NULL) == TALLY_OK &&
+                       add_checkpoint_cosignature(body, note.text, &call->witness->key,
+                                                  &call->cosignature) == TALLY_OK;
+    answer->signed_s = call->cosignature.time_s;
+    answer->wall_s = clock_wall_ms() / 1000;
+}
+
+/* Saves the request and the response in the folder, and returns the file's path relative to it.
+ * Errors: TALLY_E_IO, TALLY_E_NO_MEMORY. */
+static enum tally_err cosigning_call_save(const struct cosigning_call *call,
+                                          char ret_path[TILES_PATH_SIZE],
+                                          struct tally_diag *diag)
+{
+    const char *directory = tile_folder_directory(call->folder);
+    char key[VKEY_TEXT_MAX], *data = NULL;
+    size_t size = 0;
+    FILE *out = open_memstream(&data, &size);
+
+    if (out == NULL) return TALLY_E_NO_MEMORY;
+    vkey_format(&call->witness->key, key);
+    (void)fprintf(out, "witness %s\ntime %" PRIu64 "\nrequest %zu\n", key, call->answer.wall_s,
+                  call->request.at);
+    (void)fwrite(call->request.data, 1, call->request.at, out);
+    (void)fprintf(out, "status %u\nresponse %zu\n", call->reply.status, call->reply.size);
+    (void)fwrite(call->reply.body, 1, call->reply.size, out);
+    (void)snprintf(ret_path, TILES_PATH_SIZE,
+                   COSIGNING_EVIDENCE "/%08" PRIx32 "-%" PRIu64 ".txt", call->witness->key.id,
+                   call->answer.size);
+    enum tally_err err = fclose(out) == 0 ? TALLY_OK : TALLY_E_NO_MEMORY;
+    if (err == TALLY_OK)
+        err = export_file_write_synced(directory, ret_path, bytes_of(data, size), diag);
+    free(data);
+    return err;
+}
+
+static void cosigning_call_free(struct cosigning_call *call)
+{
+    free(call->request.data);
+    free(call->reply.body);
+}
+
+/* ---- report ---------------------------------------------------------------------------- */
+
+/* The messages and metrics that tell an operator how the outside witnesses
+ * answer. Thread-safe. */
+
+#define COSIGNING_RECOVERY_REMEDY                                                              \
+    "if it has not cosigned since the ledger's recovery, ask its operator to run 'tally "      \
+    "witness accept' and restart it, or to reset a standard witness with the new log key"
+
+/* What is known of one witness. */
+struct cosigning_status {
+    const char *name;
+    enum cosigning_outcome outcome;
+    unsigned http_status; /* of the last request; 0: it got no response */
+    uint64_t size;        /* the latest size that the witness is known to have cosigned */
+    uint64_t success_s;   /* when it last cosigned, since 1970; 0: not since the start */
+    uint64_t requests, failures;
+    bool alert; /* it has needed an operator's attention, and has not cosigned since */
+};
+
+#define PREFIX "tally_tiles_witness"
+
+static const char *remedy_of_refusal(unsigned status)
+{
+    if (status == 403) return "give its operator the key in the trust file's 'log' line";
+    if (status == 404)
+        return "check its URL, and give its operator the key in the trust file's 'log' line";
+    if (status / 100 == 3) return "redirects are not followed, so give it the final URL";
+    return "check its URL, or ask its operator";
+}
+
+static void put_conflict(struct text *text, const struct cosigning_call *call)
+{
+    struct tally_diag diag = {"out of memory"};
+    char path[TILES_PATH_SIZE];
+
+    text_put(text, "; it may have cosigned another history of this log");
+    if (cosigning_call_save(call, path, &diag) == TALLY_OK)
+        text_put(text, "; the request and the answer are saved as %s", path);
+    else
+        text_put(text, "; the request and the answer were not saved: %s", diag.text);
+}
+
+/* Prints why a call failed, and the remedy. For a conflict it also saves the call.
+ * `recovering` is that of the witness's `struct cosigning_peer`. */
+static void cosigning_report_failure(struct output *output, const struct cosigning_call *call,
+                                     enum cosigning_outcome outcome, bool recovering,
+                                     uint64_t pause_ms)
+{
+    const struct cosigning_answer *answer = &call->answer;
+    char line[DELIVERY_TEXT_SIZE], excerpt[81];
+    struct text text = text_begin(line, sizeof line);
+
+    if (answer->status == 0) {
+        text_put(&text, "%s", call->diag.text);
+    } else if (outcome == COSIGNING_BAD_SIGNATURE) {
+        text_put(&text, "its answer has no valid cosignature; check its key in the trust file");
+    } else if (outcome == COSIGNING_BAD_TIME) {
+        text_put(&text, "its cosignature is dated more than %d minutes %s; check both clocks",
+                 COSIGNING_CLOCK_SKEW_S / 60,
+                 answer->signed_s > answer->wall_s ? "ahead" : "ago");
+    } else {
+        text_put(&text, "it answered size %" PRIu64 " with status %u", answer->size,
+                 answer->status);
+        (void)snprintf(excerpt, sizeof excerpt, "%s", call->reply.body);
+        excerpt[strcspn(excerpt, "\r\n")] = '\0';
+        if (excerpt[0] != '\0') delivery_put_quoted(&text, " and ", excerpt);
+    }
+    if (recovering && (answer->status == 403 || outcome == COSIGNING_CONFLICT))
+        text_put(&text, "; " COSIGNING_RECOVERY_REMEDY);
+    else if (outcome == COSIGNING_REFUSED)
+        text_put(&text, "; %s", remedy_of_refusal(answer->status));
+    if (outcome == COSIGNING_CONFLICT) put_conflict(&text, call);
+    output_note(output, "%switness %s: %s; next attempt in %" PRIu64 " s",
+                cosigning_outcome_alerts(outcome) ? "alert: " : "", call->witness->name, line,
+                (pause_ms + 999) / 1000);
+}
+
+/* Writes metrics in the Prometheus text format. */
+static void cosigning_report_metrics(FILE *out, const struct cosigning_status *statuses,
+                                     size_t count)
+{
+    static const struct metrics_family rows[] = {
+        {"size", "Latest tree size that the witness is known to have cosigned."},
+        {"last_success_timestamp_seconds", "Time of its last cosignature, or 0."},
+        {"http_status", "Status of its last answer, or 0 if there was none."},
+        {"alert", "1 from an alert until the witness cosigns again."},
+        {"requests_total", "Requests to the witness that have ended."},
+        {"failures_total", "Requests that ended in an alert or a backoff."},
+    };
+    static const struct metrics_family states = {
+        "state", "1 for the meaning of the witness's last answer."};
+
+    if (count == 0) return;
+    for (size_t row = 0; row < CLI_COUNT(rows); row++) {
+        metrics_begin(out, PREFIX, &rows[row]);
+        for (const struct cosigning_status *at = statuses; at < statuses + count; at++) {
+            const uint64_t values[] = {at->size,  at->success_s, at->http_status,
+                                       at->alert, at->requests,  at->failures};
+
+            metrics_put_series(out, PREFIX, &rows[row],
+                               (const char *[]){"witness", at->name, NULL}, values[row]);
+        }
+    }
+    metrics_begin(out, PREFIX, &states);
+    for (const struct cosigning_status *at = statuses; at < statuses + count; at++) {
+        for (enum cosigning_outcome state = 0; state < COSIGNING_OUTCOMES; state++) {
+            const char *labels[] = {"witness", at->name, "state", cosigning_outcome_name(state),
+                                    NULL};
+
+            metrics_put_series(out, PREFIX, &states, labels, at->outcome == state);
+        }
+    }
+}
+
+/* ---- rounds ---------------------------------------------------------------------------- */
+
+_Static_assert(TRUST_SUBMITTED_MAX <= 6, "`quorums` has a bit for each set of peers");
+
+static bool has_quorum(const struct cosigning_round *round)
+{
+    return (round->quorums >> round->cosigned & 1) != 0;
+}
+
+static bool has_cosigned(const struct cosigning_round *round, uint32_t peer)
+{
+    return (round->cosigned >> peer & 1) != 0;
+}
+
+static bool is_published(const struct cosigning_round *round)
+{
+    return round->published && round->published_set == round->cosigned;
+}
+
+/* ---- opening and closing ---- */
+
+static void close_round(struct cosigning_rounds *rounds, uint32_t index)
+{
+    buffer_release(rounds->open[index].note);
+    rounds->open_count--;
+    memmove(&rounds->open[index], &rounds->open[index + 1],
+            (rounds->open_count - index) * sizeof rounds->open[0]);
+    rounds->changes++;
+}
+
+static bool is_kept(const struct cosigning_rounds *rounds, const struct cosigning_round *round)
+{
+    for (uint32_t peer = 0; peer < rounds->count; peer++)
+        if (rounds->kept[peer] == round->number) return true;
+    return false;
+}
+
+static void open_round(struct cosigning_rounds *rounds, const struct cosigning_round *like,
+                       uint64_t now_ms)
+{
+    const struct cosigning_round round = {.number = ++rounds->changes,
+                                          .size = like->size,
+                                          .note = buffer_hold(like->note),
+                                          .quorums = like->quorums,
+                                          .opened_ms = now_ms};
+
+    for (uint32_t i = rounds->open_count; i-- > 1;)
+        if (!is_kept(rounds, &rounds->open[i])) close_round(rounds, i);
+    ASSERT(rounds->open_count < sizeof rounds->open / sizeof rounds->open[0]);
+    rounds->open[rounds->open_count++] = round;
+}
+
+void cosigning_rounds_offer(struct cosigning_rounds *rounds,
+                            const struct cosigning_round *round, uint64_t now_ms)
+{
+    if (rounds->open_count == 0 || round->size > rounds->open[rounds->open_count - 1].size)
+        open_round(rounds, round, now_ms);
+}
+
+/* An unavailable witness does not end the target, because one that audits the log answers 503
+ * until it has reached it. */
+static bool target_is_over(const struct cosigning_rounds *rounds, uint64_t now_ms)
+{
+    const struct cosigning_round *target = &rounds->open[0];
+
+    if (rounds->open_count == 1) return false;
+    if (has_quorum(target)) return is_published(target);
+    for (uint32_t i = 1; i < rounds->open_count; i++)
+        if (has_quorum(&rounds->open[i])) return true;
+    return now_ms >= target->opened_ms + rounds->timing.resubmit_ms;
+}
+
+/* Chooses the round that a peer keeps open: the target or the one that it has kept so far,
+ * unless it has passed both without cosigning them. Nobody has been sent a larger tree than the
+ * newest. */
+static uint64_t round_to_keep(const struct cosigning_rounds *rounds, uint32_t peer)
+{
+    for (uint32_t i = 0; i < rounds->open_count; i++) {
+        const struct cosigning_round *round = &rounds->open[i];
+
+        if ((i == 0 || i == rounds->open_count - 1 || round->number == rounds->kept[peer]) &&
+            (has_cosigned(round, peer) || rounds->peers[peer].size <= round->size))
+            return round->number;
+    }
+    return 0;
+}
+
+/* ---- requests ---- */
+
+const struct cosigning_round *cosigning_rounds_pick(const struct cosigning_rounds *rounds,
+                                                    uint32_t peer, uint64_t now_ms,
+                                                    uint64_t *ret_wake_ms)
+{
+    const struct cosigning_peer *state = &rounds->peers[peer];
+
+    *ret_wake_ms = COSIGNING_NEVER;
+    if (rounds->open_count == 0) return NULL;
+    const struct cosigning_round *round = rounds->open,
+                                 *newest = round + rounds->open_count - 1;
+    /* A witness that has refused is tried with the newest note, which may have a new log
+     * key. */
+    while (round < newest && (has_cosigned(round, peer) || round->published ||
+                              state->size > round->size || state->outcome == COSIGNING_REFUSED))
+        round++;
+    if (has_cosigned(round, peer)) return NULL;
+    *ret_wake_ms = cosigning_peer_due_ms(state, round->size);
+    return *ret_wake_ms <= now_ms ? round : NULL;
+}
+
+void cosigning_rounds_cosigned(struct cosigning_rounds *rounds, uint32_t peer, uint64_t number,
+                               const uint8_t cosignature[COSIGNATURE_BYTES])
+{
+    for (uint32_t i = 0; i < rounds->open_count; i++) {
+        if (rounds->open[i].number != number) continue;
+        rounds->open[i].cosigned |= 1u << peer;
+        memcpy(rounds->open[i].cosignatures[peer], cosignature, COSIGNATURE_BYTES);
+    }
+}
+
+/* ---- publishing ---- */
+
+/* Is a cosignature of the target still to be expected from a peer that has not failed? */
+static bool expects_more(const struct cosigning_rounds *rounds)
+{
+    for (uint32_t i = 0; i < rounds->count; i++) {
+        const struct cosigning_peer *peer = &rounds->peers[i];
+
+        if (!has_cosigned(&rounds->open[0], i) && peer->size <= rounds->open[0].size &&
+            peer->outcome != COSIGNING_UNAVAILABLE && !cosigning_outcome_alerts(peer->outcome))
+            return true;
+    }
+    return false;
+}
+
+const struct cosigning_round *cosigning_rounds_step(struct cosigning_rounds *rounds,
+                                                    uint64_t now_ms, uint64_t *ret_wake_ms)
+{
+    const uint64_t resubmit_ms = rounds->timing.resubmit_ms;
+    struct cosigning_round *target = &rounds->open[0];
+
+    *ret_wake_ms = COSIGNING_NEVER;
+    if (rounds->open_count == 0) return NULL;
+    const struct cosigning_round *newest = &rounds->open[rounds->open_count - 1];
+    if (now_ms >= newest->opened_ms + resubmit_ms) open_round(rounds, newest, now_ms);
+    while (target_is_over(rounds, now_ms)) {
+        close_round(rounds, 0);
+        target->opened_ms = now_ms;
+    }
+    for (uint32_t i = 0; i < rounds->count; i++) rounds->kept[i] = round_to_keep(rounds, i);
+    *ret_wake_ms = target->opened_ms + resubmit_ms;
+    if (!has_quorum(target) || is_published(target)) return NULL;
+
+    if (target->publish_ms == 0) target->publish_ms = now_ms + rounds->timing.grace_ms;
+    if (!target->published && now_ms < target->publish_ms && expects_more(rounds)) {
+        *ret_wake_ms = target->publish_ms;
+        return NULL;
+    }
+    target->published = true;
+    target->published_set = target->cosigned;
+    return target;
+}
+
+void cosigning_rounds_free(struct cosigning_rounds *rounds)
+{
+    while (rounds->open_count > 0) close_round(rounds, 0);
+}
+
+/* ---- cosigning ------------------------------------------------------------------------- */
 
 /* The second offer after an answer is the first whose update certainly began after it. */
 enum { OFFERS_UNTIL_ALERT = 2, PUBLISH_RETRY_MS = 5000 };

@@ -6,6 +6,8 @@
 #ifndef TILES_STATUS_H
 #define TILES_STATUS_H
 
+#include "client/gate/fetch.h"
+#include "governance/eligibility/eligibility.h"
 #include "http_server/message.h"
 #include "server/tiles/follow.h"
 
@@ -21,5 +23,15 @@ struct http_response tiles_status_handle(struct tiles_status *status,
                                          const struct http_request *request);
 /* Writes the route's metrics in Prometheus's text format. */
 void tiles_status_metrics(struct tiles_status *status, FILE *out);
+
+/* ---- query ----------------------------------------------------------------------------- */
+
+/* Parses the query of the tile server's `GET /status`. Thread-safe. */
+
+/* Returns a static text that says what is wrong with the query, or NULL. The question borrows
+ * from the request. An unknown parameter is refused, because the client may assume that it
+ * limits the question. */
+const char *status_query_parse(const struct http_request *request,
+                               struct eligibility_question *ret_question);
 
 #endif

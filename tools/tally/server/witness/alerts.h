@@ -4,13 +4,30 @@
  * Alerts about records are staged during the audit, and committed with the audited size once
  * all signatures have been verified. Each is therefore queued once, and sent at least once.
  *
- * Errors are those of server/delivery/queue.h. Only the thread that follows the log calls these
- * functions, unless a comment says otherwise. */
+ * Errors are those of server/delivery/courier.h. Only the thread that follows the log calls
+ * these functions, unless a comment says otherwise. */
 #ifndef WITNESS_ALERTS_H
 #define WITNESS_ALERTS_H
 
-#include "server/witness/watch.h"
+#include "ledger/replay/replay.h"
 #include "server/witness/witness.h"
+
+/* ---- watch ----------------------------------------------------------------------------- */
+
+/* The filter of `tally witness run --watch`. A parsed filter is thread-safe. */
+
+enum { WITNESS_WATCH_MAX = 256 };
+
+struct witness_watch {
+    uint32_t count;
+    struct witness_watched {
+        char text[LIMIT_SUBJECT_SIZE + 1];
+        bool is_key; /* otherwise `text` is a subject, or the first segments of one */
+        struct tally_hash key_id;
+    } items[WITNESS_WATCH_MAX];
+};
+
+/* ---- alerts ---------------------------------------------------------------------------- */
 
 struct witness_alerts;
 

@@ -1,18 +1,414 @@
 #include "server/witness/follow.h"
 
+#include <dirent.h>
 #include <inttypes.h>
 #include <jansson.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
+#include "base/count.h"
 #include "base/os/clock.h"
 #include "base/os/file.h"
+#include "base/text/inert.h"
 #include "crypto/hash.h"
+#include "http_server/server.h"
 #include "log/mirror/folder.h"
 #include "output/out.h"
 #include "server/runtime/plain.h"
 #include "server/witness/conflict.h"
 #include "server/witness/recovery.h"
-#include "server/witness/unproven.h"
+
+/* ---- unproven -------------------------------------------------------------------------- */
+
+/* Keeps the notes of the members that are larger than the witness's copy, until they
+ * can be compared with it.
+ *
+ * * A note that the next poll does not reach is stored in pending/. If it is still beyond the
+ * copy after the follower's patience, it causes the alert `unproven` and moves to unproven/.
+ * Once the copy is large enough, the note is either deleted or evidence of a fork. */
+
+enum { WITNESS_UNPROVEN_MAX = 256 }; /* notes in both folders; further ones are dropped */
+
+/* Only the thread that follows the log calls these functions, without the mutex. Errors:
+ * TALLY_E_IO, TALLY_E_CORRUPT (the copy is damaged), and those of witness_conflict(). */
+
+enum { NAME_SIZE = 300 };
+
+static int is_note(const struct dirent *entry)
+{
+    return entry->d_name[0] >= '0' && entry->d_name[0] <= '9' &&
+           !file_is_temporary(entry->d_name);
+}
+
+/* Returns the number of notes in a folder that may be missing. Free them with free_list(). */
+static int list(const struct witness *witness, const char *folder, struct dirent ***ret_entries)
+{
+    char path[DISK_PATH_MAX];
+    const int count = scandir(witness_path(witness, folder, path), ret_entries, is_note, NULL);
+
+    if (count < 0) *ret_entries = NULL;
+    return count < 0 ? 0 : count;
+}
+
+static void free_list(struct dirent **entries, int count)
+{
+    for (int i = 0; i < count; i++) free(entries[i]);
+    free((void *)entries);
+}
+
+static const char *const folders[] = {"pending", "unproven"};
+
+static bool is_full(const struct witness *witness)
+{
+    int total = 0;
+
+    for (size_t i = 0; i < CLI_COUNT(folders); i++) {
+        struct dirent **entries = NULL;
+        const int count = list(witness, folders[i], &entries);
+
+        free_list(entries, count);
+        total += count;
+    }
+    return total >= WITNESS_UNPROVEN_MAX;
+}
+
+static enum tally_err send_alert(struct witness_follower *follower, const char *id,
+                                 const struct export_checkpoint *note, struct tally_diag *diag)
+{
+    char line[256];
+
+    (void)snprintf(line, sizeof line,
+                   "Unproven checkpoint: the members signed %" PRIu64
+                   " records, but the log does not serve them; the note is kept as unproven/%s",
+                   note->checkpoint.size, id);
+    json_t *alert = witness_alert_new(
+        follower->witness, "unproven", id, line,
+        json_pack("{s:s%}", "note", (const char *)note->note.data, note->note.size));
+    const enum tally_err err = witness_alerts_send(follower->alerts, alert, diag);
+
+    json_decref(alert);
+    return err;
+}
+
+/* Keeps a note whose tiles are missing, and alerts once it has been kept for long enough.
+ *
+ * The age of a note is that of its file, so a restart does not postpone the alert. The alert
+ * comes before the file in unproven/, which prevents a second one. */
+static enum tally_err witness_unproven_keep(struct witness_follower *follower,
+                                            const struct export_checkpoint *note,
+                                            struct tally_diag *diag)
+{
+    const struct witness *witness = follower->witness;
+    char id[48], pending[64], unproven[64], root[OUT_HEX_SIZE], path[DISK_PATH_MAX];
+    struct stat status;
+
+    (void)snprintf(id, sizeof id, "%" PRIu64 "-%.16s", note->checkpoint.size,
+                   out_hex(note->checkpoint.root.bytes, root));
+    (void)snprintf(pending, sizeof pending, "pending/%s", id);
+    (void)snprintf(unproven, sizeof unproven, "unproven/%s", id);
+    const bool alerted = disk_exists(witness_path(witness, unproven, path));
+
+    if (stat(witness_path(witness, pending, path), &status) != 0)
+        return alerted || is_full(witness)
+                   ? TALLY_OK
+                   : export_file_write_synced(witness->folder, pending, note->note, diag);
+    const uint64_t stored_ms =
+        (uint64_t)status.st_mtim.tv_sec * 1000 + (uint64_t)status.st_mtim.tv_nsec / 1000000;
+
+    if (!alerted && clock_wall_ms() < stored_ms + follower->patience_ms) return TALLY_OK;
+    enum tally_err err = alerted ? TALLY_OK : send_alert(follower, id, note, diag);
+
+    if (err == TALLY_OK)
+        err = export_file_write_synced(witness->folder, unproven, note->note, diag);
+    return err == TALLY_OK ? disk_remove(path, diag) : err;
+}
+
+/* Did a recovery drop records of this note? It can then never be compared. */
+static bool is_lost(struct witness *witness, const struct export_checkpoint *note)
+{
+    struct trust_signed by;
+
+    witness_lock(witness);
+    const bool lost =
+        trust_chain_check(witness->chain, note->note, &by, NULL) == TALLY_OK &&
+        trust_chain_covers(witness->chain, note->checkpoint.size - 1, 0, NULL) == TALLY_E_LOST;
+
+    witness_unlock(witness);
+    return lost;
+}
+
+/* *ret_settled tells whether the copy has turned out to contain the note's tree. */
+static enum tally_err examine(struct witness_follower *follower,
+                              const struct export_checkpoint *copy,
+                              const struct export_checkpoint *note, bool *ret_settled,
+                              struct tally_diag *diag)
+{
+    struct tally_hash root;
+
+    *ret_settled = false;
+    if (note->checkpoint.size > copy->checkpoint.size)
+        return witness_unproven_keep(follower, note, diag);
+    const enum tally_err err = witness_prefix(follower->witness, NULL, NULL, &copy->checkpoint,
+                                              note->checkpoint.size, &root, diag);
+
+    if (err != TALLY_OK) return err == TALLY_E_PROOF ? TALLY_E_CORRUPT : err;
+    *ret_settled = hash_equal(&root, &note->checkpoint.root);
+    if (*ret_settled) return TALLY_OK;
+    return is_lost(follower->witness, note) ? witness_unproven_keep(follower, note, diag)
+                                            : witness_conflict(follower, copy, note, diag);
+}
+
+static enum tally_err examine_folder(struct witness_follower *follower,
+                                     const struct export_checkpoint *copy, const char *folder,
+                                     struct tally_diag *diag)
+{
+    struct witness *witness = follower->witness;
+    struct dirent **entries = NULL;
+    const int count = list(witness, folder, &entries);
+    enum tally_err err = TALLY_OK;
+
+    for (int i = 0; i < count && err == TALLY_OK && !witness->halted; i++) {
+        char name[NAME_SIZE], path[DISK_PATH_MAX];
+        struct export_checkpoint note;
+        struct bytes text = {0};
+        bool in_office = false, settled = false;
+
+        (void)snprintf(name, sizeof name, "%s/%s", folder, entries[i]->d_name);
+        if (disk_read(witness_path(witness, name, path), LIMIT_NOTE_SIZE, follower->arena,
+                      &text, NULL) != TALLY_OK ||
+            export_checkpoint_parse(text, &note, NULL) != TALLY_OK)
+            continue;
+        /* A damaged file must not pass for a conflict. */
+        witness_lock(witness);
+        const bool usable = note.checkpoint.size > copy->checkpoint.size ||
+                            witness_check_note(witness, &note, &in_office, NULL) == TALLY_OK;
+
+        witness_unlock(witness);
+        if (usable) err = examine(follower, copy, &note, &settled, diag);
+        if (err == TALLY_OK && settled) err = disk_remove(path, diag);
+    }
+    free_list(entries, count);
+    return err;
+}
+
+/* Takes a note that arrived before the last poll began, and that the log should thus have
+ * had. */
+static bool take_expected(struct witness_follower *follower, size_t slot,
+                          struct witness_note *ret_note)
+{
+    struct witness_expected *expected = &follower->witness->expected[slot];
+
+    witness_lock(follower->witness);
+    const bool due = expected->note.note != NULL && expected->seen_ms < follower->polled_ms;
+
+    if (due) {
+        *ret_note = expected->note;
+        expected->note = (struct witness_note){.note = NULL};
+    }
+    witness_unlock(follower->witness);
+    return due;
+}
+
+/* Examines all kept notes after a poll. `copy` is the copy's note, and may be empty. */
+static enum tally_err witness_unproven_check(struct witness_follower *follower,
+                                             const struct export_checkpoint *copy,
+                                             struct tally_diag *diag)
+{
+    enum tally_err err = TALLY_OK;
+
+    for (size_t i = 0; i < WITNESS_EXPECTED_MAX && err == TALLY_OK; i++) {
+        struct witness_note taken = {.note = NULL};
+        struct export_checkpoint note;
+        bool settled = false;
+
+        if (follower->witness->halted || !take_expected(follower, i, &taken)) continue;
+        err = export_checkpoint_parse(buffer_bytes(taken.note), &note, diag);
+        if (err == TALLY_OK) err = examine(follower, copy, &note, &settled, diag);
+        witness_note_set(&taken, NULL);
+    }
+    for (size_t i = 0; i < CLI_COUNT(folders) && err == TALLY_OK; i++)
+        err = examine_folder(follower, copy, folders[i], diag);
+    return err;
+}
+
+/* ---- verify ---------------------------------------------------------------------------- */
+
+enum { STEP_RECORDS = 256 * 1024 }; /* between two saves of a long audit */
+
+/* Closes the audit. The verifier can be used again. */
+static void witness_verifier_close(struct witness_verifier *verifier)
+{
+    audit_close(verifier->audit);
+    verifier->audit = NULL;
+    witness_alerts_discard(verifier->alerts);
+}
+
+/* ---- faults ---- */
+
+static enum tally_err compare_tile(void *context, uint32_t level, uint64_t index,
+                                   const struct tally_hash *hashes, uint32_t width,
+                                   struct tally_diag *diag)
+{
+    struct tally_hash stored[TILES_WIDTH];
+    const enum tally_err err = export_tile_read(context, level, index, width, stored, diag);
+
+    if (err != TALLY_OK) return err;
+    return memcmp(stored, hashes, width * sizeof *hashes) == 0 ? TALLY_OK : TALLY_E_CORRUPT;
+}
+
+static enum tally_err add_bundle(const char *directory, uint64_t size,
+                                 struct tiles_builder *builder, struct tally_diag *diag)
+{
+    const uint64_t index = builder->size / TILES_WIDTH;
+    const uint32_t width = tiles_width(TILES_BUNDLE, index, size);
+    struct tally_hash hashes[TILES_WIDTH];
+    struct bytes leaves[TILES_WIDTH];
+    uint8_t *data = NULL;
+    enum tally_err err = export_bundle_read(directory, index, width, &data, leaves, diag);
+
+    if (err == TALLY_OK) hash_leaves(leaves, width, hashes);
+    for (uint32_t i = 0; i < width && err == TALLY_OK; i++)
+        err = tiles_add(builder, &hashes[i], compare_tile, (void *)directory, diag);
+    free(data);
+    return err;
+}
+
+/* Checks that every file of the copy is what the members signed. Only then is a fault of the
+ * audit a fault of the log, and not of this disk. */
+static enum tally_err check_copy(const struct source *copy, struct tally_diag *diag)
+{
+    const struct checkpoint *checkpoint = &copy->checkpoint.checkpoint;
+    struct tiles_builder *builder = calloc(1, sizeof *builder);
+    enum tally_err err = builder == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+    struct tally_hash root;
+
+    while (err == TALLY_OK && builder->size < checkpoint->size)
+        err = add_bundle(copy->directory, checkpoint->size, builder, diag);
+    if (err == TALLY_OK)
+        err = tiles_finish(builder, compare_tile, (void *)copy->directory, diag);
+    if (err == TALLY_OK) tiles_root(builder, &root);
+    free(builder);
+    if (err == TALLY_E_IO || err == TALLY_E_NO_MEMORY) return err;
+    return err == TALLY_OK && hash_equal(&root, &checkpoint->root) ? TALLY_OK : TALLY_E_CORRUPT;
+}
+
+static void stop_at_fault(struct witness_verifier *verifier)
+{
+    const struct export_checkpoint *latest = &verifier->source.checkpoint;
+    const struct audit_result *result = &verifier->result;
+    const bool level = result->err == TALLY_E_LEVEL;
+    char line[DELIVERY_TEXT_SIZE], id[64], cause[sizeof result->diag.text];
+    struct text text = text_begin(line, sizeof line);
+
+    text_put(&text,
+             level ? "Unknown feature level" : "Fault in the log that the members signed");
+    if (result->has_index) text_put(&text, ", at record %" PRIu64, result->index);
+    text_put(&text, ": ");
+    /* The diagnosis may quote the record. */
+    (void)inert_copy(bytes_of(result->diag.text, strlen(result->diag.text)), false, cause);
+    delivery_put_quoted(&text, "", cause);
+    (void)snprintf(id, sizeof id, "%" PRIu64, result->index);
+    json_t *data = json_pack("{s:o*, s:s, s:s, s:s%}", "index",
+                             result->has_index ? out_json_number(result->index) : NULL, "error",
+                             tally_err_name(result->err), "cause", cause, "note",
+                             (const char *)latest->note.data, latest->note.size);
+
+    witness_lock(verifier->witness);
+    witness_stop(
+        verifier->witness,
+        witness_alert_new(verifier->witness, level ? "level" : "fault", id, line, data),
+        !level);
+    witness_unlock(verifier->witness);
+}
+
+static enum tally_err failed(struct witness_verifier *verifier, enum tally_err err,
+                             struct tally_diag *diag)
+{
+    const enum tally_err fault = verifier->result.err;
+
+    witness_verifier_close(verifier);
+    *diag = verifier->diag.text[0] != '\0' ? verifier->diag : verifier->result.diag;
+    if (verifier->witness->halted) return TALLY_OK;
+    /* The next audit rebuilds a damaged state. */
+    if (fault == TALLY_OK || fault == TALLY_E_IO || fault == TALLY_E_NO_MEMORY ||
+        fault == TALLY_E_BUSY || fault == TALLY_E_CORRUPT)
+        return err == TALLY_E_CORRUPT ? TALLY_E_IO : err;
+    err = check_copy(&verifier->source, diag);
+    if (err == TALLY_OK) stop_at_fault(verifier);
+    return err;
+}
+
+/* ---- auditing ---- */
+
+static enum tally_err on_record(void *context, const struct replay_item *item)
+{
+    struct witness_verifier *verifier = context;
+
+    if (verifier->witness->halted) return TALLY_E_BUSY;
+    return witness_alerts_record(verifier->alerts, audit_replay(verifier->audit), item,
+                                 &verifier->diag);
+}
+
+static enum tally_err open_audit(struct witness_verifier *verifier)
+{
+    struct witness *witness = verifier->witness;
+
+    verifier->sink = (struct audit_sink){.context = verifier, .record = on_record};
+    verifier->options =
+        (struct audit_options){.output = witness->output,
+                               .source = &verifier->source,
+                               .threads = witness->threads,
+                               .sink = &verifier->sink,
+                               .state = witness_path(witness, "replay", verifier->state),
+                               .step = STEP_RECORDS};
+    const enum tally_err err =
+        audit_open(&verifier->options, &verifier->result, &verifier->audit);
+
+    if (err == TALLY_OK)
+        output_note(witness->output, "auditing from record %" PRIu64, verifier->result.resumed);
+    return err;
+}
+
+static enum tally_err publish(struct witness *witness, const struct export_checkpoint *latest,
+                              struct tally_diag *diag)
+{
+    witness_lock(witness);
+    const enum tally_err err =
+        witness_store(witness, "audited", latest, &witness->audited, diag);
+
+    witness_unlock(witness);
+    if (witness->server != NULL) http_server_wake(witness->server);
+    return err;
+}
+
+/* Audits a bounded number of records towards `latest`, the copy's note, which must extend the
+ * audited tree. It queues their alerts, and stores `latest` as the audited note once it is
+ * reached. A fault of the log is no error: it stops the witness. Errors: TALLY_E_CORRUPT (the
+ * copy is damaged), and other troubles with the folder, which a later call may not have. */
+static enum tally_err witness_verify(struct witness_verifier *verifier,
+                                     const struct export_checkpoint *latest,
+                                     struct tally_diag *diag)
+{
+    struct witness *witness = verifier->witness;
+    struct tally_diag *why = &verifier->diag;
+
+    /* Only this thread changes the chain's members, so it may read them without the mutex. */
+    verifier->source = (struct source){.directory = tile_folder_directory(witness->copy),
+                                       .checkpoint = *latest,
+                                       .trust = trust_chain_now(witness->chain)};
+    why->text[0] = '\0';
+    enum tally_err err = verifier->audit == NULL ? open_audit(verifier) : TALLY_OK;
+
+    if (err == TALLY_OK) err = audit_continue(verifier->audit);
+    if (err == TALLY_OK)
+        err = witness_alerts_commit(verifier->alerts, verifier->result.size, why);
+    if (err == TALLY_OK && verifier->result.whole) err = publish(witness, latest, why);
+    if (err == TALLY_OK) err = audit_save(verifier->audit);
+    return err == TALLY_OK ? TALLY_OK : failed(verifier, err, diag);
+}
+
+/* ---- follow ---------------------------------------------------------------------------- */
 
 enum { POLL_MIN_MS = 20 }; /* anyone can cause a poll, so polls keep this distance */
 

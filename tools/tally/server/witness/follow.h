@@ -7,7 +7,29 @@
 #define WITNESS_FOLLOW_H
 
 #include "client/remote_log.h"
-#include "server/witness/verify.h"
+#include "log/audit/audit.h"
+#include "server/witness/alerts.h"
+
+/* ---- verify ---------------------------------------------------------------------------- */
+
+/* Audits the new records of the witness's copy, and advances the audited tree.
+ *
+ * Only the thread that follows the log uses it. */
+
+/* Set the first two members, and zero the others. */
+struct witness_verifier {
+    struct witness *witness;
+    struct witness_alerts *alerts;
+    struct source source; /* the copy */
+    struct audit_sink sink;
+    struct audit_options options;
+    struct audit_result result;
+    struct audit *audit; /* NULL: the next step resumes from the saved state */
+    char state[DISK_PATH_MAX];
+    struct tally_diag diag; /* of the sink */
+};
+
+/* ---- follow ---------------------------------------------------------------------------- */
 
 /* Set the members up to `patience_ms`, and zero the others. */
 struct witness_follower {

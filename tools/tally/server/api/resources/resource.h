@@ -4,8 +4,8 @@
  * filters and describes an item. The engine orders the items by the record that created them,
  * which never changes, so that a cursor stays exact while their state changes. Items always
  * show the mirror's newest state. One thread for each view. */
-#ifndef API_RESOURCES_RESOURCE_H
-#define API_RESOURCES_RESOURCE_H
+#ifndef RESOURCES_RESOURCE_H
+#define RESOURCES_RESOURCE_H
 
 #include "base/text/out_values.h"
 #include "ledger/answers/approval_check.h"
