@@ -116,7 +116,7 @@ THIRD = {
     "microhttpd.h": r"node/net/monitor_http\.c",
     "rocksdb": r"node/store/store_rocksdb\w*\.[ch]",
     "jansson.h": r"(lib/(artifact|formats/event|formats/record|client/documents|client/read|client/build|base)/[\w/]+|tools/tally/\w+/[\w/]+|tools/tally/main|node/main|node/run/memory)\.c",
-    "zlib.h": r"lib/artifact/formats/inflate\.c|lib/wire/http/reply\.c",
+    "zlib.h": r"lib/artifact/formats/inflate\.c|lib/wire/http/client\.c",
     "zstd.h": r"lib/artifact/formats/inflate\.c",
     "curl": r"lib/wire/http/transport_curl\.c",
     "p11-kit": r"tools/signers/\w+\.c",
