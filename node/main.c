@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/build_id.h"
+#include "base/fail.h"
 #include "base/os/disk.h"
 #include "base/text/redact.h"
 #include "base/text/text.h"
@@ -89,7 +90,7 @@ static void print_error(const char *text)
     }
 }
 
-static int fail(enum tally_err err, const struct tally_diag *diag)
+static int exit_status_of(enum tally_err err, const struct tally_diag *diag)
 {
     char line[sizeof diag->text + 256];
 
@@ -120,7 +121,7 @@ static int keygen(const struct options *options)
         return wrong_usage("keygen requires --name and --out", NULL);
     }
     if (err == TALLY_OK) err = keyfile_node_create(options->out, options->name, &diag);
-    if (err != TALLY_OK) return fail(err, &diag);
+    if (err != TALLY_OK) return exit_status_of(err, &diag);
     printf("%s: secret key of node %s; keep it on this machine until `tallyd init` moves it "
            "into the data directory\n",
            options->out, options->name);
@@ -150,17 +151,15 @@ static int init_as_configured(const struct options *options)
     struct tally_diag diag = {{0}};
     enum tally_err err = read_config(options->config, &config, &node, &diag);
 
-    if (err == TALLY_OK && node.init.location.line == 0) {
-        tally_diag_set(&diag,
-                       "configuration file %s has no 'init' section; add one that names the "
-                       "genesis file and the node key",
-                       options->config);
-        err = TALLY_E_INVALID;
-    }
+    if (err == TALLY_OK && node.init.location.line == 0)
+        err = fail(&diag, TALLY_E_INVALID,
+                   "configuration file %s has no 'init' section; add one that names the "
+                   "genesis file and the node key",
+                   options->config);
     if (err == TALLY_OK) err = setup_data(&node, (uint32_t)options->member, &diag);
     if (err == TALLY_OK) printf("%s is ready for `tallyd run`\n", node.data);
     config_close(config);
-    return err == TALLY_OK ? 0 : fail(err, &diag);
+    return err == TALLY_OK ? 0 : exit_status_of(err, &diag);
 }
 
 static int init(const struct options *options)
@@ -176,7 +175,7 @@ static int init(const struct options *options)
     }
     err = run_init(options->data, options->genesis, options->key, (uint32_t)options->member,
                    &diag);
-    if (err != TALLY_OK) return fail(err, &diag);
+    if (err != TALLY_OK) return exit_status_of(err, &diag);
     printf("%s is ready for `tallyd run`\n", options->data);
     return 0;
 }
@@ -225,7 +224,7 @@ static int run_node(const struct node_config *node)
     sigset_t signals;
     enum tally_err err;
 
-    if (peers == NULL) return fail(TALLY_E_NO_MEMORY, &diag);
+    if (peers == NULL) return exit_status_of(TALLY_E_NO_MEMORY, &diag);
     for (uint32_t i = 0; i < node->peers_count; i++) {
         peers[i] = (struct run_peer){.name = node->peers[i].name.text,
                                      .peer_url = node->peers[i].peer_url.text,
@@ -248,7 +247,7 @@ static int run_node(const struct node_config *node)
     if (err == TALLY_OK) wait_for_end(run, &signals);
     run_close(run);
     free(peers);
-    return err == TALLY_OK ? 0 : fail(err, &diag);
+    return err == TALLY_OK ? 0 : exit_status_of(err, &diag);
 }
 
 static int setup(const struct options *options)
@@ -271,15 +270,13 @@ static int setup(const struct options *options)
         err = setup_write(path, options->name, options->address, options->data,
                           options->restrict_reading != 0, &diag);
     if (err == TALLY_OK) err = read_config(path, &config, &node, &diag);
-    if (err == TALLY_OK && options->restrict_reading != 0 && node.readers.count == 0) {
-        tally_diag_set(&diag, "%.120s already exists and lets anyone read; add 'readers' to it",
-                       path);
-        err = TALLY_E_CONFLICT;
-    }
+    if (err == TALLY_OK && options->restrict_reading != 0 && node.readers.count == 0)
+        err = fail(&diag, TALLY_E_CONFLICT,
+                   "%.120s already exists and lets anyone read; add 'readers' to it", path);
     if (err == TALLY_OK) err = setup_line(&node, options->site, options->address, line, &diag);
     if (err == TALLY_OK && made) setup_explain(path, &node);
     config_close(config);
-    if (err != TALLY_OK) return fail(err, &diag);
+    if (err != TALLY_OK) return exit_status_of(err, &diag);
     puts(line);
     return 0;
 }
@@ -298,20 +295,20 @@ static int run_or_print(const struct options *options, bool print, const char *d
     err = read_config(options->config, &config, &node, &diag);
     if (err == TALLY_OK && drill_key != NULL) err = run_drill_begin(&node, drill_key, &diag);
     if (err != TALLY_OK) {
-        status = fail(err, &diag);
+        status = exit_status_of(err, &diag);
     } else if (print && node.nowhere != NULL) {
         tally_diag_set(&diag,
                        "%s: clients cannot connect to '%s'; set 'advertise' to the address "
                        "that they should use, such as tls+tcp://n1.example:7500",
                        options->config, node.nowhere);
-        status = fail(TALLY_E_INVALID, &diag);
+        status = exit_status_of(TALLY_E_INVALID, &diag);
     } else if (print) {
         node_config_print(&node, stdout);
         status = 0;
     } else {
         run_memory_budget(node.memory_mib);
         err = setup_data(&node, (uint32_t)options->member, &diag);
-        status = err == TALLY_OK ? run_node(&node) : fail(err, &diag);
+        status = err == TALLY_OK ? run_node(&node) : exit_status_of(err, &diag);
     }
     config_close(config);
     run_log_flush();
@@ -401,7 +398,7 @@ static int check(const struct options *options)
         fprintf(stderr, "tallyd: `tallyd run` repairs a damaged database with data from the "
                         "other members\n");
     }
-    return fail(err, &diag);
+    return exit_status_of(err, &diag);
 }
 
 static int recover(const struct options *options)
@@ -414,7 +411,7 @@ static int recover(const struct options *options)
                            "node may forget votes and cosignatures that its log does not show",
                            NULL);
     const enum tally_err err = run_recover(options->data, &recovered, &diag);
-    if (err != TALLY_OK) return fail(err, &diag);
+    if (err != TALLY_OK) return exit_status_of(err, &diag);
     printf("created a new safety file in %s: the log ends at block %llu, signed up to %llu "
            "records\nWhen the ledger is running again, record the reason: tally annotate "
            "--subject=ledger/%s --kind=witness-lost --file=REPORT --key=KEY\n",

@@ -13,6 +13,7 @@
 #include "artifact/formats/pickle.h"
 #include "artifact/location.h"
 #include "base/bytes.h"
+#include "base/fail.h"
 #include "base/limits.h"
 #include "base/os/file.h"
 #include "crypto/hash.h"
@@ -467,15 +468,13 @@ static enum tally_err join(const struct reading *reading, const char *name,
                            char to[PATH_CAPACITY])
 {
     if (location_path(reading->directory, name, to, PATH_CAPACITY)) return TALLY_OK;
-    tally_diag_set(reading->diag, "%s: the path is too long", reading->directory);
-    return TALLY_E_IO;
+    return fail(reading->diag, TALLY_E_IO, "%s: the path is too long", reading->directory);
 }
 
 static enum tally_err changed(const struct reading *reading, const char *path)
 {
-    tally_diag_set(reading->diag,
-                   "%s: the file changed while the folder was being read; try again", path);
-    return TALLY_E_MISMATCH;
+    return fail(reading->diag, TALLY_E_MISMATCH,
+                "%s: the file changed while the folder was being read; try again", path);
 }
 
 /* ---- the configuration --------------------------------------------------------------- */
@@ -519,8 +518,7 @@ static enum tally_err read_config(const struct reading *reading,
         return TALLY_OK;
     }
     if (!is_named(file)) return TALLY_OK;
-    tally_diag_set(reading->diag, "%s: %s", file->path, why.text);
-    return err;
+    return fail(reading->diag, err, "%s: %s", file->path, why.text);
 }
 
 /* A large file is a candidate only if it has the standard name. In subfolders only that name

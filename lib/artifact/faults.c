@@ -21,6 +21,7 @@
 #include "artifact/manifest.h"
 #include "artifact/object.h"
 #include "base/bytes.h"
+#include "base/fail.h"
 #include "base/os/disk.h"
 #include "base/os/file.h"
 
@@ -615,10 +616,8 @@ static enum tally_err look_inside(struct search *search, int fd,
     uint8_t start[START_SIZE] = {0};
     const size_t size = file->size < START_SIZE ? (size_t)file->size : START_SIZE;
 
-    if (!file_read_at(fd, start, size, 0)) {
-        tally_diag_set(search->diag, "%s: cannot read the file", file->path);
-        return TALLY_E_IO;
-    }
+    if (!file_read_at(fd, start, size, 0))
+        return fail(search->diag, TALLY_E_IO, "%s: cannot read the file", file->path);
     for (size_t i = 0; i < sizeof pointers / sizeof pointers[0]; i++) {
         const size_t begin = strlen(pointers[i].begin);
 
@@ -664,10 +663,7 @@ static enum tally_err faults_file(struct search *search, const struct tally_mani
     }
     (void)location_path(search->directory, file->path, path, sizeof path);
     fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
-    if (fd < 0) {
-        tally_diag_set(search->diag, "%s: %s", path, strerror(errno));
-        return err;
-    }
+    if (fd < 0) return fail(search->diag, err, "%s: %s", path, strerror(errno));
     err = look_inside(search, fd, file);
     close(fd);
     return err;

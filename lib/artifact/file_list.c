@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "artifact/manifest.h"
+#include "base/fail.h"
 #include "base/os/file.h"
 #include "base/text/decimal.h"
 #include "base/text/lines.h"
@@ -100,16 +101,13 @@ enum tally_err file_list_parse(struct bytes list, const uint8_t *root, struct ar
     for (char *end; count < lines; text = end + 1) {
         end = strchr(text, '\n');
         if (end != NULL) *end = '\0';
-        if (end == NULL || !take_line(text, &files[count++])) {
-            tally_diag_set(diag, "line %zu is not a valid file list entry", count);
-            return TALLY_E_MALFORMED;
-        }
+        if (end == NULL || !take_line(text, &files[count++]))
+            return fail(diag, TALLY_E_MALFORMED, "line %zu is not a valid file list entry",
+                        count);
     }
     manifest_root(files, count, &found);
-    if (count == 0 || memcmp(found.bytes, root, sizeof found.bytes) != 0) {
-        tally_diag_set(diag, "the file list belongs to a different folder");
-        return TALLY_E_MISMATCH;
-    }
+    if (count == 0 || memcmp(found.bytes, root, sizeof found.bytes) != 0)
+        return fail(diag, TALLY_E_MISMATCH, "the file list belongs to a different folder");
     *ret_files = files;
     *ret_count = count;
     return TALLY_OK;

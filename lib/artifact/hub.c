@@ -10,6 +10,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "base/fail.h"
 #include "base/os/disk.h"
 #include "base/os/file.h"
 
@@ -94,17 +95,15 @@ enum tally_err tally_hub_find(const char *id, char *to, size_t to_size, struct t
     const char *revision = parse_id(id, folder);
     struct stat status;
 
-    if (revision == NULL) {
-        tally_diag_set(diag, "'%.100s' is not a hub id of the form ORG/NAME[@REVISION]", id);
-        return TALLY_E_INVALID;
-    }
+    if (revision == NULL)
+        return fail(diag, TALLY_E_INVALID,
+                    "'%.100s' is not a hub id of the form ORG/NAME[@REVISION]", id);
     if (find_cache(cache) && find_commit(cache, folder, revision, commit) &&
         (size_t)snprintf(to, to_size, "%s/%s/snapshots/%s", cache, folder, commit) < to_size &&
         stat(to, &status) == 0 && S_ISDIR(status.st_mode))
         return TALLY_OK;
-    tally_diag_set(diag,
-                   "%.70s is neither a folder nor a model in the Hugging Face cache '%.70s'; "
-                   "check the name, or run 'hf download'",
-                   id, cache);
-    return TALLY_E_NOT_FOUND;
+    return fail(diag, TALLY_E_NOT_FOUND,
+                "%.70s is neither a folder nor a model in the Hugging Face cache '%.70s'; "
+                "check the name, or run 'hf download'",
+                id, cache);
 }

@@ -12,6 +12,7 @@
 #include "artifact/manifest.h"
 #include "artifact/ollama.h"
 #include "base/arena.h"
+#include "base/fail.h"
 #include "base/os/disk.h"
 #include "crypto/hash.h"
 
@@ -115,8 +116,7 @@ static enum tally_err check_gguf(const char *location, struct tally_diag *diag)
              fnmatch("*-00001-of-00001.gguf", name, FNM_CASEFOLD) != 0)
         why = "this is one part of a split model; pass a folder that contains all parts";
     if (why == NULL) return TALLY_OK;
-    tally_diag_set(diag, "%.150s: %s", location, why);
-    return TALLY_E_INVALID;
+    return fail(diag, TALLY_E_INVALID, "%.150s: %s", location, why);
 }
 
 /* Hashes the files of `model`, or without it the one file. */
@@ -145,11 +145,10 @@ static enum tally_err hash_files(struct manifest_hash *how, const struct ollama_
     for (size_t i = 0; i < count; i++) {
         manifest->size += files[i].size;
         if (model == NULL || hash_equal(&files[i].digest, &model->files[i].stated)) continue;
-        tally_diag_set(diag,
-                       "%.60s: the blob of %s, %s, does not have the digest in its name; pull "
-                       "or create the model again",
-                       how->directory, files[i].path, model->files[i].blob);
-        return TALLY_E_MISMATCH;
+        return fail(diag, TALLY_E_MISMATCH,
+                    "%.60s: the blob of %s, %s, does not have the digest in its name; pull "
+                    "or create the model again",
+                    how->directory, files[i].path, model->files[i].blob);
     }
     manifest->files = files;
     manifest->files_count = count;
@@ -170,10 +169,8 @@ enum tally_err location_read(struct manifest_hash how, struct tally_manifest *re
     if (stored) qsort(model.files, model.count, sizeof *model.files, compare_names);
     how.size = 0;
     how.root = location_open_root(how.directory);
-    if (how.root < 0) {
-        tally_diag_set(diag, "%.150s: %s", how.directory, strerror(errno));
-        return TALLY_E_IO;
-    }
+    if (how.root < 0)
+        return fail(diag, TALLY_E_IO, "%.150s: %s", how.directory, strerror(errno));
     err = arena_open(0, &arena);
     struct tally_manifest manifest = {.memory = arena};
 

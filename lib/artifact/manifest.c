@@ -21,6 +21,7 @@
 #include "base/arena.h"
 #include "base/assert.h"
 #include "base/bytes.h"
+#include "base/fail.h"
 #include "base/os/file.h"
 #include "crypto/hash.h"
 #include "formats/merkle/merkle.h"
@@ -147,8 +148,7 @@ static bool file_add(struct walk *walk, const char *path, uint64_t size)
 static enum tally_err refuse(const struct walk *walk, enum tally_err err, const char *path,
                              const char *why)
 {
-    tally_diag_set(walk->diag, "%s/%s: %s", walk->directory, path, why);
-    return err;
+    return fail(walk->diag, err, "%s/%s: %s", walk->directory, path, why);
 }
 
 static enum tally_err refuse_errno(const struct walk *walk, const char *path)
@@ -403,14 +403,12 @@ static enum tally_err read_all(struct walk *walk, int root, struct tally_manifes
         err = read_directory(walk, root, walk->directories.items[next]);
         if (err != TALLY_OK) return err;
     }
-    if (walk->files_count == 0) {
-        tally_diag_set(
-            walk->diag, "%s: the folder contains no files%s", walk->directory,
-            walk->ignored.count == 0
-                ? ""
-                : " other than ignored ones, such as caches and version control data");
-        return TALLY_E_NOT_FOUND;
-    }
+    if (walk->files_count == 0)
+        return fail(walk->diag, TALLY_E_NOT_FOUND, "%s: the folder contains no files%s",
+                    walk->directory,
+                    walk->ignored.count == 0
+                        ? ""
+                        : " other than ignored ones, such as caches and version control data");
     qsort(walk->files, walk->files_count, sizeof *walk->files, compare_files);
     if (walk->ignored.count > 0) {
         qsort(walk->ignored.items, walk->ignored.count, sizeof *walk->ignored.items,
@@ -597,8 +595,7 @@ static bool any_folder(const char *path, folder_test *test,
 
 static enum tally_err list_refuse(const char *path, const char *why, struct tally_diag *diag)
 {
-    tally_diag_set(diag, "the path '%.120s' is invalid: %s", path, why);
-    return TALLY_E_INVALID;
+    return fail(diag, TALLY_E_INVALID, "the path '%.120s' is invalid: %s", path, why);
 }
 
 static int list_compare_paths(const void *a, const void *b)
@@ -632,10 +629,9 @@ enum tally_err manifest_of_list(struct tally_manifest_file *files, size_t count,
         manifest.size += file.size;
         files[manifest.files_count++] = file;
     }
-    if (manifest.files_count == 0) {
-        tally_diag_set(diag, "the list contains no files other than ignored ones");
-        return TALLY_E_INVALID;
-    }
+    if (manifest.files_count == 0)
+        return fail(diag, TALLY_E_INVALID,
+                    "the list contains no files other than ignored ones");
     qsort(files, manifest.files_count, sizeof *files, compare_folded);
     for (size_t i = 1; i < manifest.files_count; i++)
         if (compare_folded(&files[i - 1], &files[i]) == 0)
@@ -696,19 +692,15 @@ enum tally_err tally_manifest_read_file(const char *path, tally_manifest_progres
         tally_diag_set(diag, "%.150s: %s", path, strerror(error));
         return error == ENOENT || error == ENOTDIR ? TALLY_E_NOT_FOUND : TALLY_E_IO;
     }
-    if (!manifest_is_file(path, directory) || !bytes_utf8(name, strlen(name))) {
-        tally_diag_set(diag, "%.150s: this is not a regular file with a name in UTF-8", path);
-        return TALLY_E_INVALID;
-    }
+    if (!manifest_is_file(path, directory) || !bytes_utf8(name, strlen(name)))
+        return fail(diag, TALLY_E_INVALID,
+                    "%.150s: this is not a regular file with a name in UTF-8", path);
     const struct manifest_hash how = {.root = open(directory, O_PATH | O_DIRECTORY | O_CLOEXEC),
                                       .directory = directory,
                                       .size = (uint64_t)status.st_size,
                                       .progress = progress,
                                       .context = context};
-    if (how.root < 0) {
-        tally_diag_set(diag, "%.150s: %s", directory, strerror(errno));
-        return TALLY_E_IO;
-    }
+    if (how.root < 0) return fail(diag, TALLY_E_IO, "%.150s: %s", directory, strerror(errno));
     enum tally_err err = arena_open(0, &arena);
     struct tally_manifest manifest = {.memory = arena};
 

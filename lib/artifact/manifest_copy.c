@@ -19,6 +19,7 @@
 #include "artifact/leftovers.h"
 #include "artifact/location.h"
 #include "artifact/manifest.h"
+#include "base/fail.h"
 #include "base/os/file.h"
 #include "base/os/own_file.h"
 #include "crypto/hash.h"
@@ -183,8 +184,7 @@ struct copying {
 static enum tally_err refuse(struct copying *copying, enum tally_err err, const char *directory,
                              const char *path, const char *why)
 {
-    tally_diag_set(copying->diag, "%.100s/%.80s: %s", directory, path, why);
-    return err;
+    return fail(copying->diag, err, "%.100s/%.80s: %s", directory, path, why);
 }
 
 /* Copy a file to its end, hashing it at the same time. */
@@ -259,11 +259,10 @@ static enum tally_err refuse_target(struct copying *copying)
 
 static enum tally_err refuse_taken_over(struct copying *copying)
 {
-    tally_diag_set(copying->diag,
-                   "%.100s: another process has taken over the copy, because this file system "
-                   "does not share locks; try again when that process has finished",
-                   copying->to_name);
-    return TALLY_E_BUSY;
+    return fail(copying->diag, TALLY_E_BUSY,
+                "%.100s: another process has taken over the copy, because this file system "
+                "does not share locks; try again when that process has finished",
+                copying->to_name);
 }
 
 /* Creates the source's empty folders, which a manifest does not list but a server may need. */
@@ -316,11 +315,10 @@ static enum tally_err refuse_links(struct copying *copying,
             (void)fts_set(tree, entry, FTS_SKIP);
         } else if (entry->fts_info == FTS_SL || entry->fts_info == FTS_SLNONE ||
                    (entry->fts_info == FTS_F && entry->fts_statp->st_nlink > 1)) {
-            tally_diag_set(copying->diag,
-                           "%.130s is a %s link, so the target is not a separate copy; empty "
-                           "the target, or choose another folder",
-                           entry->fts_path, entry->fts_info == FTS_F ? "hard" : "symbolic");
-            err = TALLY_E_CONFLICT;
+            err = fail(copying->diag, TALLY_E_CONFLICT,
+                       "%.130s is a %s link, so the target is not a separate copy; empty "
+                       "the target, or choose another folder",
+                       entry->fts_path, entry->fts_info == FTS_F ? "hard" : "symbolic");
         }
     }
     if (tree != NULL) (void)fts_close(tree);
@@ -341,10 +339,9 @@ static enum tally_err look(struct copying *copying, const struct tally_manifest 
 
     tally_manifest_free(&found);
     if (same || err == TALLY_E_NOT_FOUND) return err;
-    tally_diag_set(copying->diag,
-                   "%.200s: the target folder already contains different files%s%s",
-                   copying->to_name, err == TALLY_OK ? "" : ": ", why.text);
-    return TALLY_E_CONFLICT;
+    return fail(copying->diag, TALLY_E_CONFLICT,
+                "%.200s: the target folder already contains different files%s%s",
+                copying->to_name, err == TALLY_OK ? "" : ": ", why.text);
 }
 
 static enum tally_err copy_files(struct copying *copying, const struct tally_manifest *manifest)
@@ -408,13 +405,11 @@ enum tally_err tally_manifest_check_apart(const struct tally_manifest *manifest,
     char path[PATH_MAX], twin[PATH_MAX + MANIFEST_PATH_MAX + 2];
     struct stat top, file;
 
-    if (stat(directory, &top) == 0 && is_within(to, &top)) {
-        tally_diag_set(diag,
-                       "%.70s: the target is the folder %.70s or inside it, so it would not "
-                       "be a separate copy; choose another folder",
-                       to, directory);
-        return TALLY_E_INVALID;
-    }
+    if (stat(directory, &top) == 0 && is_within(to, &top))
+        return fail(diag, TALLY_E_INVALID,
+                    "%.70s: the target is the folder %.70s or inside it, so it would not "
+                    "be a separate copy; choose another folder",
+                    to, directory);
     if (stat(to, &top) != 0) return TALLY_OK;
     for (size_t i = 0; i < manifest->files_count; i++) {
         if (!location_path(directory, manifest->files[i].path, path, sizeof path)) continue;
@@ -422,11 +417,10 @@ enum tally_err tally_manifest_check_apart(const struct tally_manifest *manifest,
         (void)snprintf(twin, sizeof twin, "%s/%s", to, manifest->files[i].path);
         if (!is_within(path, &top) && (stat(path, &file) != 0 || !is_within(twin, &file)))
             continue;
-        tally_diag_set(diag,
-                       "%.70s: the target contains %.90s or shares its content, so it "
-                       "would not be a separate copy; choose another folder",
-                       to, path);
-        return TALLY_E_CONFLICT;
+        return fail(diag, TALLY_E_CONFLICT,
+                    "%.70s: the target contains %.90s or shares its content, so it "
+                    "would not be a separate copy; choose another folder",
+                    to, path);
     }
     return TALLY_OK;
 }

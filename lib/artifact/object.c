@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/fail.h"
 #include "base/limits.h"
 #include "base/text/lines.h"
 
@@ -100,10 +101,8 @@ enum tally_err object_read(struct bytes json, struct arena *arena, struct object
         if (object.members[i].name == NULL) return TALLY_E_NO_MEMORY;
     }
     twice = find_twice(&object);
-    if (twice != NULL) {
-        tally_diag_set(diag, "the key '%.80s' appears twice", twice);
-        return TALLY_E_MALFORMED;
-    }
+    if (twice != NULL)
+        return fail(diag, TALLY_E_MALFORMED, "the key '%.80s' appears twice", twice);
     *ret_object = object;
     return TALLY_OK;
 }

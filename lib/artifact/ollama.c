@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/bytes.h"
+#include "base/fail.h"
 #include "base/os/file.h"
 
 #define WORD  "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_"
@@ -155,28 +156,22 @@ static enum tally_err find_manifest(const char *text, struct ollama_model *model
     char name[NAME_SIZE], store[PATH_MAX];
 
     if (snprintf(name, sizeof name, "%s", given + strspn(given, "/")) >= NAME_SIZE ||
-        !split(name, parts) || is_digest(parts)) {
-        tally_diag_set(
-            diag,
-            "%.100s: the name is not valid, or has the form of a digest; write it as "
-            "'ollama list' shows it, such as ollama:llama3.2:3b",
-            text);
-        return TALLY_E_INVALID;
-    }
-    if (!find_store(store) || snprintf(model->blobs, PATH_MAX, "%s/blobs", store) >= PATH_MAX) {
-        tally_diag_set(diag, "%.100s: set OLLAMA_MODELS to the path of Ollama's store", text);
-        return TALLY_E_NOT_FOUND;
-    }
+        !split(name, parts) || is_digest(parts))
+        return fail(diag, TALLY_E_INVALID,
+                    "%.100s: the name is not valid, or has the form of a digest; write it as "
+                    "'ollama list' shows it, such as ollama:llama3.2:3b",
+                    text);
+    if (!find_store(store) || snprintf(model->blobs, PATH_MAX, "%s/blobs", store) >= PATH_MAX)
+        return fail(diag, TALLY_E_NOT_FOUND,
+                    "%.100s: set OLLAMA_MODELS to the path of Ollama's store", text);
     const int error = search(store, parts, model->manifest);
 
     if (error == 0) return TALLY_OK;
-    if (error == EEXIST) {
-        tally_diag_set(diag,
-                       "%.80s: several names in Ollama's store match, which differ only in "
-                       "letter case; remove all but one",
-                       text);
-        return TALLY_E_INVALID;
-    }
+    if (error == EEXIST)
+        return fail(diag, TALLY_E_INVALID,
+                    "%.80s: several names in Ollama's store match, which differ only in "
+                    "letter case; remove all but one",
+                    text);
     tally_diag_set(diag,
                    "%.60s: %s in %.80s; OLLAMA_MODELS must name the store that Ollama uses",
                    text, error == ENOENT ? "there is no such model" : strerror(error), store);
@@ -266,16 +261,15 @@ static enum tally_err add_files(const char *text, json_t *manifest, struct ollam
         known = name != NULL;
         if (known) good = add_file(model, layer, name);
     }
-    if (!good) {
-        tally_diag_set(diag, "%.60s: its manifest %.130s is damaged; pull or create it again",
-                       text, model->manifest);
-        return TALLY_E_MALFORMED;
-    }
+    if (!good)
+        return fail(diag, TALLY_E_MALFORMED,
+                    "%.60s: its manifest %.130s is damaged; pull or create it again", text,
+                    model->manifest);
     if (known && has_file(model, "model.gguf")) return TALLY_OK;
-    tally_diag_set(diag, "%.100s: %s; only local models in the GGUF format are supported", text,
-                   known ? "the store has no weights for it"
-                         : "it has a layer of an unsupported media type");
-    return TALLY_E_INVALID;
+    return fail(diag, TALLY_E_INVALID,
+                "%.100s: %s; only local models in the GGUF format are supported", text,
+                known ? "the store has no weights for it"
+                      : "it has a layer of an unsupported media type");
 }
 
 /* Sets `*ret_manifest` to a new reference, or to NULL if the file is not JSON. */
@@ -320,12 +314,10 @@ static enum tally_err select_variant(const char *text, const char *blobs, json_t
     *manifest = NULL;
     if (!good) return TALLY_OK; /* add_files() reports the damage */
     if (count == 1) return read_manifest(stored, manifest, diag);
-    tally_diag_set(
-        diag,
-        "%.80s: the store has %zu variants of it for different runners, and only one "
-        "can be checked; remove the model, and pull or create one variant",
-        text, count);
-    return TALLY_E_INVALID;
+    return fail(diag, TALLY_E_INVALID,
+                "%.80s: the store has %zu variants of it for different runners, and only one "
+                "can be checked; remove the model, and pull or create one variant",
+                text, count);
 }
 
 enum tally_err ollama_find(const char *text, struct ollama_model *ret_model,

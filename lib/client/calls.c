@@ -5,6 +5,7 @@
 #include <tally/effects.h>
 #include <tally/eligibility.h>
 
+#include "base/fail.h"
 #include "base/os/clock.h"
 #include "client/members.h"
 #include "client/perform.h"
@@ -61,9 +62,9 @@ void tally_client_result_free(const void *public_result)
 
 static enum tally_err node_too_old(struct tally_diag *diag)
 {
-    tally_diag_set(diag, "the node's version of tallyd does not support this request; upgrade "
-                         "tallyd on every node");
-    return TALLY_E_LEVEL;
+    return fail(diag, TALLY_E_LEVEL,
+                "the node's version of tallyd does not support this request; upgrade "
+                "tallyd on every node");
 }
 
 static void discard(struct result *result)
@@ -216,9 +217,8 @@ enum tally_err tally_client_serving(struct tally_client *client,
     if (err != TALLY_OK) return err == TALLY_E_MALFORMED ? node_too_old(diag) : err;
     if (!has_answers(query, &result->response.serving)) {
         discard(result);
-        tally_diag_set(diag,
-                       "the node's response lists an artifact without its eligibility answer");
-        return TALLY_E_MALFORMED;
+        return fail(diag, TALLY_E_MALFORMED,
+                    "the node's response lists an artifact without its eligibility answer");
     }
     *ret_result = &result->response.serving;
     return TALLY_OK;
@@ -447,13 +447,11 @@ enum tally_err tally_client_transfer_by(struct tally_client *client, uint32_t me
     if (err == TALLY_OK) err = tally_client_status(client, &status, diag);
     if (err != TALLY_OK) return err;
     request.transfer.time_ms = clock_wall_ms();
-    if (pubkey_type(pubkey_unwrap(signer->public_key)) != PUBKEY_ED25519) {
-        tally_diag_set(
-            diag,
+    if (pubkey_type(pubkey_unwrap(signer->public_key)) != PUBKEY_ED25519)
+        return fail(
+            diag, TALLY_E_INVALID,
             "a leadership transfer cannot be signed with a P-256 key or a passkey; use an "
             "admin's Ed25519 key");
-        return TALLY_E_INVALID;
-    }
     memcpy(request.transfer.public_key, signer->public_key, sizeof request.transfer.public_key);
     const size_t size =
         rpc_transfer_text(status->origin, member, request.transfer.time_ms, text);

@@ -6,6 +6,7 @@
 #include <time.h>
 
 #include "base/assert.h"
+#include "base/fail.h"
 #include "base/limits.h"
 #include "base/os/clock.h"
 #include "client/forks.h"
@@ -88,14 +89,11 @@ static uint64_t min_u64(uint64_t a, uint64_t b)
 static enum tally_err options_check(const struct tally_client_options *options,
                                     struct tally_diag *diag)
 {
-    if (options == NULL || options->urls == NULL) {
-        tally_diag_set(diag, "no node URL was given");
-        return TALLY_E_INVALID;
-    }
-    if (options->timeout_ms > RPC_TIMEOUT_MS_MAX) {
-        tally_diag_set(diag, "the timeout must be at most %d ms", RPC_TIMEOUT_MS_MAX);
-        return TALLY_E_INVALID;
-    }
+    if (options == NULL || options->urls == NULL)
+        return fail(diag, TALLY_E_INVALID, "no node URL was given");
+    if (options->timeout_ms > RPC_TIMEOUT_MS_MAX)
+        return fail(diag, TALLY_E_INVALID, "the timeout must be at most %d ms",
+                    RPC_TIMEOUT_MS_MAX);
     return TALLY_OK;
 }
 
@@ -326,8 +324,7 @@ static bool attempt(struct call *call, struct result **ret_result, enum tally_er
         return false;
     }
     if (err != TALLY_OK) {
-        tally_diag_set(diag, "%s", trouble.text);
-        *ret_err = err;
+        *ret_err = fail(diag, err, "%s", trouble.text);
         return true;
     }
     if (!connected) {
@@ -391,10 +388,8 @@ static enum tally_err give_up(const struct call *call, struct tally_diag *diag)
     const char *what = "no node completed the request before the deadline";
     const bool undecided = call->request->kind == RPC_APPEND && call->unknown;
 
-    if (!undecided && call->client->tls.refused_until_ms > call->began_ms) {
-        tally_diag_set(diag, MEMBERS_REFUSED);
-        return TALLY_E_ACCESS;
-    }
+    if (!undecided && call->client->tls.refused_until_ms > call->began_ms)
+        return fail(diag, TALLY_E_ACCESS, MEMBERS_REFUSED);
     if (call->busy && !call->unknown) {
         what = "the ledger was busy until the deadline; try again later";
     } else if (undecided) {

@@ -7,6 +7,7 @@
 #include <tally/client.h>
 #include <time.h>
 
+#include "base/fail.h"
 #include "base/limits.h"
 #include "base/os/clock.h"
 #include "base/os/file.h"
@@ -38,11 +39,10 @@ enum tally_err credentials_take(const struct tally_certificate *given,
 
     *ret_credentials = (struct credentials){0};
     if (files.cert_file == NULL && files.key_file == NULL) return TALLY_OK;
-    if (files.cert_file == NULL) {
-        tally_diag_set(diag, "a certificate's key was given without the certificate; set "
-                             "TALLY_CERT, or unset TALLY_CERT_KEY");
-        return TALLY_E_INVALID;
-    }
+    if (files.cert_file == NULL)
+        return fail(diag, TALLY_E_INVALID,
+                    "a certificate's key was given without the certificate; set "
+                    "TALLY_CERT, or unset TALLY_CERT_KEY");
     ret_credentials->cert = strdup(files.cert_file);
     ret_credentials->key = strdup(files.key_file != NULL ? files.key_file : files.cert_file);
     if (ret_credentials->cert == NULL || ret_credentials->key == NULL) return TALLY_E_NO_MEMORY;

@@ -4,6 +4,7 @@
 #include <tally/event.h>
 
 #include "base/arena.h"
+#include "base/fail.h"
 #include "base/limits.h"
 #include "base/os/clock.h"
 #include "client/sign_batch.h"
@@ -25,11 +26,10 @@ enum tally_err tally_public_key_parse(const void *data, size_t size,
     struct pubkey_wrapped wrapped;
     enum tally_err err = TALLY_OK;
 
-    if (pubkey_type(given) == PUBKEY_PASSKEY_RS256) {
-        tally_diag_set(diag, "an RS256 passkey can sign only in a browser; list its key id "
-                             "in the event's required_signers");
-        return TALLY_E_INVALID;
-    }
+    if (pubkey_type(given) == PUBKEY_PASSKEY_RS256)
+        return fail(diag, TALLY_E_INVALID,
+                    "an RS256 passkey can sign only in a browser; list its key id "
+                    "in the event's required_signers");
     if (pubkey_type(given) != PUBKEY_UNKNOWN)
         key = pubkey_of(given);
     else if (size == P256_POINT_BYTES && given.data[0] == 0x04)
@@ -120,10 +120,7 @@ static enum tally_err make_events(const char *const *json, size_t count,
                                                &events[i], &detail);
 
         if (err == TALLY_OK) err = event_decode(events[i], arena, &event, &detail);
-        if (err != TALLY_OK) {
-            tally_diag_set(diag, "event %zu: %s", i, detail.text);
-            return err;
-        }
+        if (err != TALLY_OK) return fail(diag, err, "event %zu: %s", i, detail.text);
     }
     *ret_events = events;
     return TALLY_OK;

@@ -4,6 +4,8 @@
 #include <stdatomic.h>
 #include <stdbool.h>
 
+#include "base/fail.h"
+
 static atomic_bool used, forked;
 
 static void after_fork(void)
@@ -23,8 +25,7 @@ enum tally_err forks_check(struct tally_diag *diag)
     (void)pthread_once(&once, watch_forks);
     atomic_store(&used, true);
     if (!atomic_load(&forked)) return TALLY_OK;
-    tally_diag_set(
-        diag, "cannot use the Tally client in a process that was forked after its parent "
-              "opened one; open clients only after the fork, or start the child with exec");
-    return TALLY_E_INVALID;
+    return fail(diag, TALLY_E_INVALID,
+                "cannot use the Tally client in a process that was forked after its parent "
+                "opened one; open clients only after the fork, or start the child with exec");
 }

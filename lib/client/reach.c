@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/fail.h"
 #include "base/limits.h"
 #include "base/os/clock.h"
 #include "client/credentials.h"
@@ -95,23 +96,19 @@ static enum tally_err add_url(struct reach *reach, const char *url, size_t size,
 {
     struct node *node = &reach->nodes[reach->count];
 
-    if (reach->count == REACH_NODES_MAX || size > LIMIT_URL_SIZE) {
-        tally_diag_set(
-            diag, "the list of nodes may have at most %d URLs of at most %d characters each",
-            REACH_NODES_MAX, LIMIT_URL_SIZE);
-        return TALLY_E_INVALID;
-    }
+    if (reach->count == REACH_NODES_MAX || size > LIMIT_URL_SIZE)
+        return fail(diag, TALLY_E_INVALID,
+                    "the list of nodes may have at most %d URLs of at most %d characters each",
+                    REACH_NODES_MAX, LIMIT_URL_SIZE);
     memcpy(node->url, url, size);
     node->url[size] = '\0';
     const enum tally_err err = wire_url_check(node->url, diag);
     if (err != TALLY_OK) return err;
-    if (wire_url_tls(node->url) != wire_url_tls(reach->nodes[0].url)) {
-        tally_diag_set(diag,
-                       "cannot use URL '%.80s': all node URLs must have the same scheme, "
-                       "either tcp or tls+tcp",
-                       node->url);
-        return TALLY_E_INVALID;
-    }
+    if (wire_url_tls(node->url) != wire_url_tls(reach->nodes[0].url))
+        return fail(diag, TALLY_E_INVALID,
+                    "cannot use URL '%.80s': all node URLs must have the same scheme, "
+                    "either tcp or tls+tcp",
+                    node->url);
     node->reach = reach;
     reach->count++;
     return TALLY_OK;

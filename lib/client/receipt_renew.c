@@ -6,6 +6,7 @@
 #include <time.h>
 
 #include "base/buffer.h"
+#include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/text/lines.h"
 #include "formats/receipt/config_proof.h"
@@ -81,8 +82,7 @@ static enum tally_err open_remote(struct receipt_renewer *renewer, const char *u
 {
     if (url == NULL) url = receipt_judge_trust(renewer->before)->log_url;
     if (url[0] != '\0') return remote_log_open(url, 0, &renewer->remote, diag);
-    tally_diag_set(diag, "the trust file does not give the log's URL");
-    return TALLY_E_INVALID;
+    return fail(diag, TALLY_E_INVALID, "the trust file does not give the log's URL");
 }
 
 enum tally_err receipt_renewer_fetch(struct receipt_renewer *renewer, const char *url,
@@ -167,12 +167,10 @@ static enum tally_err build(struct receipt_renewer *renewer, struct receipt_part
     const struct merkle_reader reader = tile_tree_reader(&renewer->tree);
     struct merkle_proof path;
 
-    if (parts.index >= renewer->tree.size) {
-        tally_diag_set(
-            diag, "the log's checkpoint has %llu records, and does not cover record %llu yet",
-            (unsigned long long)renewer->tree.size, (unsigned long long)parts.index);
-        return TALLY_E_QUORUM;
-    }
+    if (parts.index >= renewer->tree.size)
+        return fail(diag, TALLY_E_QUORUM,
+                    "the log's checkpoint has %llu records, and does not cover record %llu yet",
+                    (unsigned long long)renewer->tree.size, (unsigned long long)parts.index);
     enum tally_err err =
         merkle_prove_inclusion(&reader, parts.index, renewer->tree.size, &path);
     if (err == TALLY_OK) err = extend_chain(renewer, arena, &parts.extra);
@@ -197,17 +195,14 @@ static enum tally_err check_growth(struct receipt_renewer *renewer,
     if (err == TALLY_OK) err = merkle_prove_consistency(&reader, old->size, now->size, &proof);
     if (err != TALLY_OK) return err;
     if (tally_verify_consistency(old->size, &prefix, now->size, &now->root, proof.hashes,
-                                 proof.count) != TALLY_OK) {
-        tally_diag_set(
-            diag, "the log's tiles do not match its checkpoint; use another copy of the log");
-        return TALLY_E_PROOF;
-    }
+                                 proof.count) != TALLY_OK)
+        return fail(diag, TALLY_E_PROOF,
+                    "the log's tiles do not match its checkpoint; use another copy of the log");
     if (memcmp(prefix.bytes, old->root, TALLY_HASH_BYTES) == 0) return TALLY_OK;
-    tally_diag_set(diag,
-                   "the log's tree of %llu records does not extend the receipt's tree of %llu "
-                   "records; keep the receipt and the log as evidence",
-                   (unsigned long long)now->size, (unsigned long long)old->size);
-    return TALLY_E_SPLIT_VIEW;
+    return fail(diag, TALLY_E_SPLIT_VIEW,
+                "the log's tree of %llu records does not extend the receipt's tree of %llu "
+                "records; keep the receipt and the log as evidence",
+                (unsigned long long)now->size, (unsigned long long)old->size);
 }
 
 static bool has_cosigner(const struct tally_receipt *receipt, const char *name)
@@ -257,11 +252,9 @@ static enum tally_err judge_new(struct receipt_renewer *renewer,
 
         if (grown != TALLY_OK) err = grown;
     }
-    if (err == TALLY_OK && new->unwitnessed) {
-        tally_diag_set(diag,
-                       "the log's checkpoint lacks the cosignatures of outside witnesses");
-        err = TALLY_E_QUORUM;
-    }
+    if (err == TALLY_OK && new->unwitnessed)
+        err = fail(diag, TALLY_E_QUORUM,
+                   "the log's checkpoint lacks the cosignatures of outside witnesses");
     *ret_better = err == TALLY_OK && (old == NULL || old->unwitnessed ||
                                       is_better(receipt_judge_trust(renewer->after), new, old));
     tally_receipt_free(new);
@@ -282,9 +275,9 @@ static enum tally_err read_parts(struct bytes receipt, struct arena *arena,
     if (err != TALLY_OK) return err;
     ret_parts->index = proof.index;
     if (ret_parts->extra.shown_count == 0) return TALLY_OK;
-    tally_diag_set(diag, "the file is a status proof, which is tied to its checkpoint; get a "
-                         "new one with 'tally check'");
-    return TALLY_E_INVALID;
+    return fail(diag, TALLY_E_INVALID,
+                "the file is a status proof, which is tied to its checkpoint; get a "
+                "new one with 'tally check'");
 }
 
 enum tally_err receipt_renew(struct receipt_renewer *renewer, struct bytes receipt,

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/fail.h"
 #include "base/os/disk.h"
 #include "base/os/file.h"
 #include "wire/http/token_file.h"
@@ -67,18 +68,14 @@ enum tally_err remote_log_open(const char *url, uint32_t timeout_ms,
     const char *ca_file = getenv("TALLY_LOG_CA");
     struct http_url parsed;
 
-    if (!http_url_parse_base(url, &parsed)) {
-        tally_diag_set(diag,
-                       "the log's URL is not valid; use the form https://HOST[:PORT][/PATH], "
-                       "without a user name or a query");
-        return TALLY_E_INVALID;
-    }
-    if (!parsed.tls && !http_host_is_loopback(parsed.host)) {
-        tally_diag_set(diag,
-                       "http:// is allowed only for a log on this machine; use https://%.120s",
-                       parsed.authority);
-        return TALLY_E_INVALID;
-    }
+    if (!http_url_parse_base(url, &parsed))
+        return fail(diag, TALLY_E_INVALID,
+                    "the log's URL is not valid; use the form https://HOST[:PORT][/PATH], "
+                    "without a user name or a query");
+    if (!parsed.tls && !http_host_is_loopback(parsed.host))
+        return fail(diag, TALLY_E_INVALID,
+                    "http:// is allowed only for a log on this machine; use https://%.120s",
+                    parsed.authority);
     struct remote_log *log = calloc(1, sizeof *log);
     if (log == NULL) return TALLY_E_NO_MEMORY;
     log->timeout_ms = timeout_ms;
@@ -147,18 +144,16 @@ static enum tally_err refused(const struct remote_log *log, const char *path,
     } else if (status / 100 == 3) {
         meaning = ": redirects are not followed; give the log's final URL";
     }
-    tally_diag_set(diag, "%.100s%.*s returned HTTP status %u%s%s%s", log->base,
-                   (int)strcspn(path, "?"), path, status, meaning,
-                   reason[0] == '\0' ? "" : "; it says: ", reason);
-    return err;
+    return fail(diag, err, "%.100s%.*s returned HTTP status %u%s%s%s", log->base,
+                (int)strcspn(path, "?"), path, status, meaning,
+                reason[0] == '\0' ? "" : "; it says: ", reason);
 }
 
 static enum tally_err unusable(const struct remote_log *log, const char *path, const char *why,
                                struct tally_diag *diag)
 {
-    tally_diag_set(diag, "the reply from %.100s%.*s is unusable: %s", log->base,
-                   (int)strcspn(path, "?"), path, why);
-    return TALLY_E_IO;
+    return fail(diag, TALLY_E_IO, "the reply from %.100s%.*s is unusable: %s", log->base,
+                (int)strcspn(path, "?"), path, why);
 }
 
 static enum tally_err get_once(struct remote_log *log, const char *path, size_t size_max,

@@ -1,5 +1,6 @@
 #include "client/sign_batch.h"
 
+#include "base/fail.h"
 #include "base/limits.h"
 #include "crypto/hash.h"
 #include "crypto/keys/keyfile.h"
@@ -8,32 +9,26 @@
 enum tally_err sign_batch_check(const struct tally_signer *signers, size_t count,
                                 struct tally_diag *diag)
 {
-    if (count == 0 || count > LIMIT_EVENT_SIGNERS) {
-        tally_diag_set(diag, "an event must have 1 to %d signers, not %zu", LIMIT_EVENT_SIGNERS,
-                       count);
-        return TALLY_E_INVALID;
-    }
+    if (count == 0 || count > LIMIT_EVENT_SIGNERS)
+        return fail(diag, TALLY_E_INVALID, "an event must have 1 to %d signers, not %zu",
+                    LIMIT_EVENT_SIGNERS, count);
     for (size_t i = 0; i < count; i++) {
         const struct tally_signer *signer = &signers[i];
 
         if (signer->name == NULL || !keyfile_name_valid(signer->name) ||
-            signer->public_key == NULL || signer->sign == NULL) {
-            tally_diag_set(
-                diag, "signer %zu needs a valid name, a public key and a signing function", i);
-            return TALLY_E_INVALID;
-        }
-        if (pubkey_is_passkey(pubkey_unwrap(signer->public_key))) {
-            tally_diag_set(diag,
-                           "signer %zu is a passkey, which can sign only in a browser; write "
-                           "a .pending file and co-sign it in the console",
-                           i);
-            return TALLY_E_INVALID;
-        }
-        if (signer->meaning != NULL && event_meaning_named(signer->meaning) == 0) {
-            tally_diag_set(diag, "signer %zu has the unknown signature meaning '%s'", i,
-                           signer->meaning);
-            return TALLY_E_INVALID;
-        }
+            signer->public_key == NULL || signer->sign == NULL)
+            return fail(diag, TALLY_E_INVALID,
+                        "signer %zu needs a valid name, a public key and a signing function",
+                        i);
+        if (pubkey_is_passkey(pubkey_unwrap(signer->public_key)))
+            return fail(diag, TALLY_E_INVALID,
+                        "signer %zu is a passkey, which can sign only in a browser; write "
+                        "a .pending file and co-sign it in the console",
+                        i);
+        if (signer->meaning != NULL && event_meaning_named(signer->meaning) == 0)
+            return fail(diag, TALLY_E_INVALID,
+                        "signer %zu has the unknown signature meaning '%s'", i,
+                        signer->meaning);
     }
     return TALLY_OK;
 }
@@ -69,9 +64,9 @@ static enum tally_err order_signers(const struct event *first,
         ret_signers[found++] = signer;
     }
     if (found == first->signers_count && found == count) return TALLY_OK;
-    tally_diag_set(diag, "the signing keys do not match the required_signers of the first "
-                         "event; sign with exactly the keys that it lists");
-    return TALLY_E_SIGNERS;
+    return fail(diag, TALLY_E_SIGNERS,
+                "the signing keys do not match the required_signers of the first "
+                "event; sign with exactly the keys that it lists");
 }
 
 enum tally_err sign_batch_fits(const struct event *event, const struct tally_signer *signers,

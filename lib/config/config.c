@@ -9,6 +9,7 @@
 
 #include "base/arena.h"
 #include "base/assert.h"
+#include "base/fail.h"
 #include "base/limits.h"
 #include "base/os/file.h"
 #include "base/text/decimal.h"
@@ -365,11 +366,9 @@ enum tally_err config_open_text(const char *path, struct bytes text, struct conf
     enum tally_err err = TALLY_E_NO_MEMORY;
     struct config *config = NULL;
 
-    if (text.size > LIMIT_CONFIG_FILE_SIZE) {
-        tally_diag_set(diag, "%s is larger than the limit of %d bytes", path,
-                       LIMIT_CONFIG_FILE_SIZE);
-        return TALLY_E_TOO_LARGE;
-    }
+    if (text.size > LIMIT_CONFIG_FILE_SIZE)
+        return fail(diag, TALLY_E_TOO_LARGE, "%s is larger than the limit of %d bytes", path,
+                    LIMIT_CONFIG_FILE_SIZE);
     config = calloc(1, sizeof *config);
     if (config == NULL) return TALLY_E_NO_MEMORY;
     (void)snprintf(config->path, sizeof config->path, "%s", path);
@@ -392,11 +391,10 @@ enum tally_err config_open(const char *path, struct config **ret_config,
 
     if (err != TALLY_OK) return err;
     if (redact_find((const char *)data) != NULL) {
-        tally_diag_set(diag,
-                       "%.120s contains the text of a secret key; a configuration file must "
-                       "name the key's file instead",
-                       path);
-        err = TALLY_E_MALFORMED;
+        err = fail(diag, TALLY_E_MALFORMED,
+                   "%.120s contains the text of a secret key; a configuration file must "
+                   "name the key's file instead",
+                   path);
     } else {
         err = config_open_text(path, bytes_of(data, size), ret_config, diag);
     }

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/fail.h"
 #include "crypto/hash.h"
 #include "crypto/x509/pem.h"
 
@@ -152,10 +153,7 @@ enum tally_err pubkey_verify_assertion(struct bytes key, const struct tally_hash
                             : "the signature has an assertion, but the key is not a passkey";
     uint8_t buffer[WEBAUTHN_SIGNED_SIZE_MAX];
 
-    if (fault != NULL) {
-        tally_diag_set(diag, "%s", fault);
-        return TALLY_E_SIGNATURE;
-    }
+    if (fault != NULL) return fail(diag, TALLY_E_SIGNATURE, "%s", fault);
     const struct pubkey plain = pubkey_plain(key);
     const struct bytes message = webauthn_signed(assertion, buffer);
     enum tally_err err = TALLY_E_SIGNATURE;

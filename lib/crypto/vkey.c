@@ -2,6 +2,7 @@
 
 #include "base/assert.h"
 #include "base/bytes.h"
+#include "base/fail.h"
 #include "base/text/base64.h"
 #include "crypto/hash.h"
 #include <string.h>
@@ -90,14 +91,12 @@ enum tally_err vkey_parse_any(const char *text, size_t size, struct vkey *ret_vk
     const char *plus = size > 0 ? memchr(text, '+', size) : NULL;
     const size_t name_size = plus != NULL ? (size_t)(plus - text) : size;
     const size_t rest = size - name_size;
-    if (plus == NULL || rest < 10 || plus[9] != '+' || !bytes_unhex(plus + 1, 8, id, 4)) {
-        tally_diag_set(diag, "the key is not of the form <name>+<8 hex digits>+<base64>");
-        return TALLY_E_MALFORMED;
-    }
-    if (!vkey_name_valid(text, name_size)) {
-        tally_diag_set(diag, "the text before the first '+' is not a valid key name");
-        return TALLY_E_MALFORMED;
-    }
+    if (plus == NULL || rest < 10 || plus[9] != '+' || !bytes_unhex(plus + 1, 8, id, 4))
+        return fail(diag, TALLY_E_MALFORMED,
+                    "the key is not of the form <name>+<8 hex digits>+<base64>");
+    if (!vkey_name_valid(text, name_size))
+        return fail(diag, TALLY_E_MALFORMED,
+                    "the text before the first '+' is not a valid key name");
     const char *base64 = plus + 10;
     const size_t base64_size = rest - 10;
     struct bytes_reader reader = bytes_reader(id, sizeof id);
@@ -110,18 +109,14 @@ enum tally_err vkey_parse_any(const char *text, size_t size, struct vkey *ret_vk
         return TALLY_OK;
     }
     if (base64_decoded_size(base64, base64_size) != sizeof material ||
-        !base64_decode(base64, base64_size, material)) {
-        tally_diag_set(diag, "the key is not the base64 encoding of %u bytes",
-                       KEY_MATERIAL_BYTES);
-        return TALLY_E_MALFORMED;
-    }
+        !base64_decode(base64, base64_size, material))
+        return fail(diag, TALLY_E_MALFORMED, "the key is not the base64 encoding of %u bytes",
+                    KEY_MATERIAL_BYTES);
     struct vkey vkey;
     fill(text, name_size, material, &vkey);
-    if (stated != vkey.id) {
-        tally_diag_set(diag, "the key id does not match the key; it should be %08x",
-                       (unsigned)vkey.id);
-        return TALLY_E_MALFORMED;
-    }
+    if (stated != vkey.id)
+        return fail(diag, TALLY_E_MALFORMED,
+                    "the key id does not match the key; it should be %08x", (unsigned)vkey.id);
     *ret_vkey = vkey;
     return TALLY_OK;
 }
@@ -133,10 +128,9 @@ enum tally_err vkey_parse(const char *text, size_t size, struct vkey *ret_vkey,
     const enum tally_err err = vkey_parse_any(text, size, &vkey, diag);
 
     if (err != TALLY_OK) return err;
-    if (!known(vkey.type)) {
-        tally_diag_set(diag, "key type 0x%02x is not supported", (unsigned)vkey.type);
-        return TALLY_E_MALFORMED;
-    }
+    if (!known(vkey.type))
+        return fail(diag, TALLY_E_MALFORMED, "key type 0x%02x is not supported",
+                    (unsigned)vkey.type);
     *ret_vkey = vkey;
     return TALLY_OK;
 }

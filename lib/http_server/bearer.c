@@ -8,6 +8,7 @@
 #include <strings.h>
 
 #include "base/alloc.h"
+#include "base/fail.h"
 #include "base/os/file.h"
 #include "base/os/watched_file.h"
 #include "wire/http/url.h"
@@ -57,12 +58,11 @@ static enum tally_err load(struct http_secrets *secrets, struct tally_diag *diag
     free(data);
     if (valid) return TALLY_OK;
     secrets->count = 0;
-    tally_diag_set(
-        diag,
-        "the %s in %.80s must be one line of %d to %d letters, digits or +/=-._~, or "
-        "up to %d such lines; create it with 'openssl rand -hex 32'",
-        secrets->what, secrets->file.path, HTTP_SECRET_MIN, HTTP_SECRET_MAX, HTTP_SECRETS_MAX);
-    return TALLY_E_INVALID;
+    return fail(diag, TALLY_E_INVALID,
+                "the %s in %.80s must be one line of %d to %d letters, digits or +/=-._~, or "
+                "up to %d such lines; create it with 'openssl rand -hex 32'",
+                secrets->what, secrets->file.path, HTTP_SECRET_MIN, HTTP_SECRET_MAX,
+                HTTP_SECRETS_MAX);
 }
 
 /* A pipe, such as /dev/stdin, can be read only once. */

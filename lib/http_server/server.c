@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/queue.h"
 #include "base/text/address.h"
@@ -506,22 +507,19 @@ enum tally_err http_server_open(const struct http_server_options *options,
 {
     struct address address;
 
-    if (!address_parse(options->address, &address)) {
-        tally_diag_set(
-            diag, "cannot listen on '%.80s': expected ADDRESS:PORT, such as 127.0.0.1:7700",
-            options->address);
-        return TALLY_E_INVALID;
-    }
+    if (!address_parse(options->address, &address))
+        return fail(diag, TALLY_E_INVALID,
+                    "cannot listen on '%.80s': expected ADDRESS:PORT, such as 127.0.0.1:7700",
+                    options->address);
     struct http_server *server = calloc(1, sizeof *server);
     if (server == NULL) return TALLY_E_NO_MEMORY;
     server->options = *options;
     TAILQ_INIT(&server->asleep);
     enum tally_err err = http_site_open(options, &server->site, diag);
     const int listener = err == TALLY_OK ? address_listen(&address, SOMAXCONN) : -1;
-    if (err == TALLY_OK && listener < 0) {
-        tally_diag_set(diag, "cannot listen on %s: %s", options->address, strerror(errno));
-        err = TALLY_E_IO;
-    }
+    if (err == TALLY_OK && listener < 0)
+        err = fail(diag, TALLY_E_IO, "cannot listen on %s: %s", options->address,
+                   strerror(errno));
     if (err != TALLY_OK) {
         http_site_close(&server->site);
         free(server);
@@ -538,16 +536,12 @@ const char *http_server_url(const struct http_server *server)
 
 enum tally_err http_server_run(struct http_server *server, struct tally_diag *diag)
 {
-    if (event_base_dispatch(server->base) != 0) {
-        tally_diag_set(diag, "the HTTP server cannot wait for connections: %s",
-                       strerror(errno));
-        return TALLY_E_IO;
-    }
-    if (server->jobs > 0) {
-        tally_diag_set(diag, "the HTTP server stopped with %zu unfinished requests",
-                       server->jobs);
-        return TALLY_E_IO;
-    }
+    if (event_base_dispatch(server->base) != 0)
+        return fail(diag, TALLY_E_IO, "the HTTP server cannot wait for connections: %s",
+                    strerror(errno));
+    if (server->jobs > 0)
+        return fail(diag, TALLY_E_IO, "the HTTP server stopped with %zu unfinished requests",
+                    server->jobs);
     http_workers_close(server->workers);
     server->workers = NULL;
     return TALLY_OK;

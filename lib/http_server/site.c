@@ -3,6 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/fail.h"
+
 static const char *scheme_of(bool tls)
 {
     return tls ? "https://" : "http://";
@@ -11,12 +13,10 @@ static const char *scheme_of(bool tls)
 static enum tally_err set_public_url(struct http_site *site, const char *text,
                                      struct tally_diag *diag)
 {
-    if (!http_url_parse_base(text, &site->public)) {
-        tally_diag_set(diag,
-                       "--public-url is not valid; use the form https://HOST[:PORT]/PATH/, "
-                       "with only letters, digits and - . _ ~ in the path");
-        return TALLY_E_INVALID;
-    }
+    if (!http_url_parse_base(text, &site->public))
+        return fail(diag, TALLY_E_INVALID,
+                    "--public-url is not valid; use the form https://HOST[:PORT]/PATH/, "
+                    "with only letters, digits and - . _ ~ in the path");
     (void)snprintf(site->origin, sizeof site->origin, "%s%s", scheme_of(site->public.tls),
                    site->public.authority);
     return TALLY_OK;
@@ -39,23 +39,17 @@ enum tally_err http_site_open(const struct http_server_options *options, struct 
 {
     enum tally_err err = TALLY_OK;
 
-    if ((options->certificate == NULL) != (options->key == NULL)) {
-        tally_diag_set(diag, "a certificate and its key must be given together");
-        return TALLY_E_INVALID;
-    }
-    if (options->certificate == NULL && options->client_ca != NULL) {
-        tally_diag_set(diag,
-                       "client certificates require HTTPS; add a certificate and its key");
-        return TALLY_E_INVALID;
-    }
+    if ((options->certificate == NULL) != (options->key == NULL))
+        return fail(diag, TALLY_E_INVALID, "a certificate and its key must be given together");
+    if (options->certificate == NULL && options->client_ca != NULL)
+        return fail(diag, TALLY_E_INVALID,
+                    "client certificates require HTTPS; add a certificate and its key");
     if (options->certificate == NULL && !options->plain_anywhere &&
-        !http_address_is_loopback(options->address)) {
-        tally_diag_set(diag,
-                       "%.80s is reachable from other machines, whose browsers require HTTPS; "
-                       "add --tls-cert=FILE --tls-key=FILE",
-                       options->address);
-        return TALLY_E_INVALID;
-    }
+        !http_address_is_loopback(options->address))
+        return fail(diag, TALLY_E_INVALID,
+                    "%.80s is reachable from other machines, whose browsers require HTTPS; "
+                    "add --tls-cert=FILE --tls-key=FILE",
+                    options->address);
     site->public.target[0] = '/';
     site->any = options->any_site && !http_address_is_loopback(options->address);
     if (options->public_url != NULL) err = set_public_url(site, options->public_url, diag);

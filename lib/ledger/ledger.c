@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/fail.h"
 #include "crypto/hash.h"
 #include "formats/event/level.h"
 #include "formats/record/genesis.h"
@@ -26,11 +27,10 @@ static enum tally_err take_level(struct ledger *ledger, uint32_t level, struct t
     ledger->level = level;
     if (level >= LEVEL_STATUS_PROOFS) store_new_forms(ledger->store);
     if (level_known(level)) return TALLY_OK;
-    tally_diag_set(diag,
-                   "the ledger is at feature level %u, but this program supports levels up to "
-                   "%d; install a newer version",
-                   (unsigned)level, LEVEL_NEWEST);
-    return TALLY_E_LEVEL;
+    return fail(diag, TALLY_E_LEVEL,
+                "the ledger is at feature level %u, but this program supports levels up to "
+                "%d; install a newer version",
+                (unsigned)level, LEVEL_NEWEST);
 }
 
 /* The level is stored immediately, before the event's other changes. A program that does not
@@ -305,11 +305,9 @@ enum tally_err ledger_apply(struct ledger *ledger, struct bytes block, bool veri
 
     if (err != TALLY_OK) return TALLY_E_INVALID;
     if (apply.header.index != ledger->applied.block + 1 ||
-        (apply.header.index == 1 && apply.header.kind != BLOCK_GENESIS)) {
-        tally_diag_set(diag, "block %" PRIu64 " does not follow block %" PRIu64,
-                       apply.header.index, ledger->applied.block);
-        return TALLY_E_INVALID;
-    }
+        (apply.header.index == 1 && apply.header.kind != BLOCK_GENESIS))
+        return fail(diag, TALLY_E_INVALID, "block %" PRIu64 " does not follow block %" PRIu64,
+                    apply.header.index, ledger->applied.block);
     (void)ledger_govern(ledger, diag);
     arena_reset(ledger->block, 0);
     arena_reset(ledger->scratch, 0);
@@ -468,12 +466,10 @@ static enum tally_err restore(struct ledger *ledger, const struct merkle_frontie
 
     if (err == TALLY_E_NOT_FOUND) return TALLY_OK;
     if (err != TALLY_OK) return err;
-    if (ledger->applied.block > store_last(ledger->store)) {
-        tally_diag_set(diag,
-                       "the applied index is beyond the %" PRIu64 " blocks that are stored",
-                       store_last(ledger->store));
-        return TALLY_E_CORRUPT;
-    }
+    if (ledger->applied.block > store_last(ledger->store))
+        return fail(diag, TALLY_E_CORRUPT,
+                    "the applied index is beyond the %" PRIu64 " blocks that are stored",
+                    store_last(ledger->store));
     err = ledger_read_identity(ledger->store, ledger->scratch, &identity, diag);
     if (err == TALLY_E_NOT_FOUND) return TALLY_E_CORRUPT;
     if (err == TALLY_OK) err = level_check(ledger, diag);
@@ -505,10 +501,8 @@ enum tally_err ledger_open_at(struct store *store, const struct merkle_frontier 
     struct ledger *ledger = NULL;
     enum tally_err err;
 
-    if (store_last(store) == 0) {
-        tally_diag_set(diag, "the database contains no ledger");
-        return TALLY_E_NOT_FOUND;
-    }
+    if (store_last(store) == 0)
+        return fail(diag, TALLY_E_NOT_FOUND, "the database contains no ledger");
     err = store_whole(store, diag);
     if (err == TALLY_OK) err = open_empty(store, &ledger);
     if (err == TALLY_OK) ledger->tree = tree;
@@ -548,10 +542,8 @@ static enum tally_err create_block(struct store *store, struct bytes data,
     const struct store_append sync = {.hard_state = &hard_state};
     enum tally_err err;
 
-    if (store_last(store) != 0) {
-        tally_diag_set(diag, "the database already contains a ledger");
-        return TALLY_E_CONFLICT;
-    }
+    if (store_last(store) != 0)
+        return fail(diag, TALLY_E_CONFLICT, "the database already contains a ledger");
     err = store_append(store, &append, diag);
     if (err == TALLY_OK) err = ledger_apply_first(store, data, diag);
     /* Sync again to make the applied state durable. Otherwise a power failure could leave a log
@@ -568,10 +560,8 @@ enum tally_err ledger_create_block(struct store *store, const struct tally_hash 
     if (block_header_decode(block, &header, diag) == TALLY_OK) {
         hash_leaf(block_body(block).data, block_body(block).size, &hash);
     }
-    if (!hash_equal(&hash, ledger_id) || header.kind != BLOCK_GENESIS || header.index != 1) {
-        tally_diag_set(diag, "the block is not the genesis block of this ledger");
-        return TALLY_E_CORRUPT;
-    }
+    if (!hash_equal(&hash, ledger_id) || header.kind != BLOCK_GENESIS || header.index != 1)
+        return fail(diag, TALLY_E_CORRUPT, "the block is not the genesis block of this ledger");
     return create_block(store, block, diag);
 }
 

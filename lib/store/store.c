@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/fail.h"
 #include "crypto/hash.h"
 #include "store/index_buffer.h"
 #include "store/store_internal.h"
@@ -57,18 +58,16 @@ enum tally_err store_unframe(uint64_t index, struct bytes framed, struct bytes *
     struct bytes data;
 
     if (reader.bad || (version != FRAME_SHA256 && version != FRAME_SIPHASH) ||
-        stored_index != index) {
-        tally_diag_set(diag, "stored block %llu has an invalid header or the wrong index",
-                       (unsigned long long)index);
-        return TALLY_E_CORRUPT;
-    }
+        stored_index != index)
+        return fail(diag, TALLY_E_CORRUPT,
+                    "stored block %llu has an invalid header or the wrong index",
+                    (unsigned long long)index);
     data = bytes_of(framed.data + STORE_FRAME_SIZE, framed.size - STORE_FRAME_SIZE);
     frame_check(version, index, data, check);
-    if (memcmp(check, stored_check, CHECK_SIZE) != 0) {
-        tally_diag_set(diag, "stored block %llu is damaged: its checksum does not match",
-                       (unsigned long long)index);
-        return TALLY_E_CORRUPT;
-    }
+    if (memcmp(check, stored_check, CHECK_SIZE) != 0)
+        return fail(diag, TALLY_E_CORRUPT,
+                    "stored block %llu is damaged: its checksum does not match",
+                    (unsigned long long)index);
     *ret_data = data;
     return TALLY_OK;
 }
@@ -212,11 +211,10 @@ static enum tally_err collect_read(struct store *store, uint64_t from, size_t co
         const uint64_t last = store->last;
         enum tally_err err;
 
-        if (from == 0 || from > last) {
-            tally_diag_set(diag, "block %llu does not exist; the log ends at block %llu",
-                           (unsigned long long)from, (unsigned long long)last);
-            return TALLY_E_NOT_FOUND;
-        }
+        if (from == 0 || from > last)
+            return fail(diag, TALLY_E_NOT_FOUND,
+                        "block %llu does not exist; the log ends at block %llu",
+                        (unsigned long long)from, (unsigned long long)last);
         *ret_collect = (struct store_collect){
             .from = from,
             .count_max = count_max <= last - from ? count_max : (size_t)(last - from + 1),
@@ -290,8 +288,7 @@ enum tally_err store_hold(struct store *store, uint64_t index, struct buffer **r
 enum tally_err store_whole(const struct store *store, struct tally_diag *diag)
 {
     if (store->lacks == NULL) return TALLY_OK;
-    tally_diag_set(diag, "%s", store->lacks);
-    return TALLY_E_CORRUPT;
+    return fail(diag, TALLY_E_CORRUPT, "%s", store->lacks);
 }
 
 enum tally_err store_put(struct store *store, const struct store_put *puts, size_t puts_count,

@@ -6,6 +6,7 @@
 
 #include "base/alloc.h"
 #include "base/assert.h"
+#include "base/fail.h"
 #include "store/mem_table.h"
 #include "store/store_internal.h"
 
@@ -161,8 +162,7 @@ static enum tally_err append_mem(struct store *store, const struct store_append 
     if (fail) load(self);
     unlock(self);
     if (!fail) return TALLY_OK;
-    tally_diag_set(diag, "injected fault");
-    return TALLY_E_IO;
+    return fail(diag, TALLY_E_IO, "injected fault");
 }
 
 static enum tally_err repair_mem(struct store *store, const struct store_block *block,
@@ -187,10 +187,9 @@ static enum tally_err read_blocks(const struct mem_table *table, struct store_co
         const struct mem_item *item = mem_table_get(table, block_key(index, key));
         enum tally_err err;
 
-        if (item == NULL) {
-            tally_diag_set(diag, "block %llu is missing", (unsigned long long)index);
-            return TALLY_E_CORRUPT;
-        }
+        if (item == NULL)
+            return fail(diag, TALLY_E_CORRUPT, "block %llu is missing",
+                        (unsigned long long)index);
         err = store_collect_add(collect, mem_item_value(item), &more, diag);
         if (err != TALLY_OK) return err;
     }
@@ -228,8 +227,7 @@ static enum tally_err put_mem(struct store *store, const struct store_put *puts,
     }
     unlock(self);
     if (!fail) return TALLY_OK;
-    tally_diag_set(diag, "injected fault");
-    return TALLY_E_IO;
+    return fail(diag, TALLY_E_IO, "injected fault");
 }
 
 static enum tally_err clear_mem(struct store *store, struct tally_diag *diag)
@@ -258,8 +256,7 @@ static enum tally_err get_mem(struct store *store, enum store_family family, str
     unlock(self);
     if (copy != NULL) return TALLY_OK;
     if (item == NULL) return TALLY_E_NOT_FOUND;
-    tally_diag_set(diag, "out of memory while reading a stored value");
-    return TALLY_E_NO_MEMORY;
+    return fail(diag, TALLY_E_NO_MEMORY, "out of memory while reading a stored value");
 }
 
 /* Return a copy, so that no lock is held while it is visited. The caller must free() it. */

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "base/fail.h"
 #include "crypto/hash.h"
 #include "store/store_internal.h"
 
@@ -258,8 +259,7 @@ static enum tally_err store_sqlite_finish(struct store_sqlite *self, int code,
         if (self->alarm.flag != NULL) atomic_store(self->alarm.flag, self->alarm.value);
         err = TALLY_E_CORRUPT;
     } else if (kind == SQLITE_BUSY) {
-        tally_diag_set(diag, "%s is in use by another process", self->path);
-        err = TALLY_E_CONFLICT;
+        err = fail(diag, TALLY_E_CONFLICT, "%s is in use by another process", self->path);
     } else {
         tally_diag_set(diag, "%s: %s", self->path, sqlite3_errstr(code));
         if (kind == SQLITE_NOMEM) err = TALLY_E_NO_MEMORY;

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/fail.h"
 #include "base/limits.h"
 #include "base/os/file.h"
 #include "base/os/watched_file.h"
@@ -105,15 +106,14 @@ static enum tally_err take_keys(const char *path, char **text, struct tally_diag
     if (trust == NULL) {
         err = TALLY_E_NO_MEMORY;
     } else if (trust_parse(*text, strlen(*text), trust, &fault) != TALLY_OK) {
-        tally_diag_set(diag, "%.100s is neither a PEM certificate file nor a trust file: %.80s",
-                       path, fault.text);
-        err = TALLY_E_IO;
+        err = fail(diag, TALLY_E_IO,
+                   "%.100s is neither a PEM certificate file nor a trust file: %.80s", path,
+                   fault.text);
     } else if (trust->tls_count == 0) {
-        tally_diag_set(diag,
-                       "trust file %.120s contains no TLS keys; provide the nodes' "
-                       "certificates instead",
-                       path);
-        err = TALLY_E_INVALID;
+        err = fail(diag, TALLY_E_INVALID,
+                   "trust file %.120s contains no TLS keys; provide the nodes' "
+                   "certificates instead",
+                   path);
     } else {
         free(*text);
         *text = identity_keys_of(trust);
@@ -131,24 +131,18 @@ static enum tally_err files_check(const char *url, const struct wire_tls *tls, b
     const bool cert = tls->cert != NULL;
     const bool ca = tls->ca != NULL;
 
-    if (cert != (tls->key != NULL)) {
-        tally_diag_set(diag, "%.120s: a certificate and its private key must be given together",
-                       url);
-        return TALLY_E_INVALID;
-    }
-    if (!wire_url_tls(url) && (cert || ca)) {
-        tally_diag_set(
-            diag,
+    if (cert != (tls->key != NULL))
+        return fail(diag, TALLY_E_INVALID,
+                    "%.120s: a certificate and its private key must be given together", url);
+    if (!wire_url_tls(url) && (cert || ca))
+        return fail(
+            diag, TALLY_E_INVALID,
             "%.120s: certificates cannot be used with tcp://; use tls+tcp:// or omit them",
             url);
-        return TALLY_E_INVALID;
-    }
-    if (wire_url_tls(url) && (server ? !cert : !ca)) {
-        tally_diag_set(diag, "%.120s: tls+tcp:// requires %s", url,
-                       server ? "a certificate and its private key"
-                              : "a file of trusted certificates or a trust file");
-        return TALLY_E_INVALID;
-    }
+    if (wire_url_tls(url) && (server ? !cert : !ca))
+        return fail(diag, TALLY_E_INVALID, "%.120s: tls+tcp:// requires %s", url,
+                    server ? "a certificate and its private key"
+                           : "a file of trusted certificates or a trust file");
     return TALLY_OK;
 }
 
@@ -184,9 +178,8 @@ static enum tally_err configure(const struct identity *identity, struct tls_conf
         if (*ret_config == NULL) {
             const char *file = fault.in_ca ? tls->ca : tls->cert;
 
-            tally_diag_set(diag, "cannot use %.120s: %s", file == NULL ? "TLS" : name_of(file),
-                           fault.why);
-            err = TALLY_E_IO;
+            err = fail(diag, TALLY_E_IO, "cannot use %.120s: %s",
+                       file == NULL ? "TLS" : name_of(file), fault.why);
         }
     }
     pem_free(cert);

@@ -3,6 +3,7 @@
 #include <pthread.h>
 #include <string.h>
 
+#include "base/fail.h"
 #include "base/limits.h"
 
 static const char tcp_scheme[] = "tcp://";
@@ -41,11 +42,10 @@ enum tally_err wire_url_check(const char *url, struct tally_diag *diag)
     const bool port = colon != NULL && colon[1] >= '0' && colon[1] <= '9';
 
     if ((tcp || wire_url_tls(url)) && port && strlen(url) <= LIMIT_URL_SIZE) return TALLY_OK;
-    tally_diag_set(diag,
-                   "invalid URL '%.80s': expected tls+tcp://HOST:PORT or tcp://HOST:PORT, at "
-                   "most %d characters",
-                   url, LIMIT_URL_SIZE);
-    return TALLY_E_INVALID;
+    return fail(diag, TALLY_E_INVALID,
+                "invalid URL '%.80s': expected tls+tcp://HOST:PORT or tcp://HOST:PORT, at "
+                "most %d characters",
+                url, LIMIT_URL_SIZE);
 }
 
 const char *wire_url_address(const char *url)

@@ -10,6 +10,7 @@
 
 #include "base/alloc.h"
 #include "base/assert.h"
+#include "base/fail.h"
 #include "core/node_internal.h"
 #include "crypto/hash.h"
 #include "formats/record/block.h"
@@ -128,11 +129,9 @@ static enum tally_err take_start(struct node *node, const struct node_start *sta
         if (block == NULL) return TALLY_E_NO_MEMORY;
         err = block_header_decode(stored->data, &header, diag);
         if (err == TALLY_OK && (header.index != stored->index ||
-                                (i > 0 && !hash_equal(&header.previous, &previous)))) {
-            tally_diag_set(diag, "block %llu does not follow the block before it",
-                           (unsigned long long)stored->index);
-            err = TALLY_E_CORRUPT;
-        }
+                                (i > 0 && !hash_equal(&header.previous, &previous))))
+            err = fail(diag, TALLY_E_CORRUPT, "block %llu does not follow the block before it",
+                       (unsigned long long)stored->index);
         if (err == TALLY_OK && !node_slot_put(node, stored->index, block))
             err = TALLY_E_MALFORMED;
         buffer_release(block);
@@ -220,9 +219,8 @@ enum tally_err node_open(const struct node_setup *setup, const struct node_start
     if (start->boundary.size > 0 &&
         publish_boundary(node->publish, start->boundary.size, &start->boundary.root) ==
             PUBLISH_DIVERGENT) {
-        tally_diag_set(diag,
-                       "the root of the stored checkpoint does not match the stored records");
-        err = TALLY_E_CORRUPT;
+        err = fail(diag, TALLY_E_CORRUPT,
+                   "the root of the stored checkpoint does not match the stored records");
         goto out;
     }
     *ret_node = node;

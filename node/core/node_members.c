@@ -7,6 +7,7 @@
 
 #include "base/alloc.h"
 #include "base/assert.h"
+#include "base/fail.h"
 #include "core/node_internal.h"
 #include "formats/event/ledger_config.h"
 #include "formats/record/block.h"
@@ -176,10 +177,9 @@ enum tally_err node_members_start(struct node *node, const struct node_start *st
     node->level = start->level;
     begin_to_settle(node);
     /* A leader whose removal is applied may have signed blocks that are not applied yet. */
-    if (start->former.size > 0 && !node_members_decode(node, start->former, &former)) {
-        tally_diag_set(diag, "the previous cluster configuration cannot be decoded");
-        return TALLY_E_CORRUPT;
-    }
+    if (start->former.size > 0 && !node_members_decode(node, start->former, &former))
+        return fail(diag, TALLY_E_CORRUPT,
+                    "the previous cluster configuration cannot be decoded");
     for (uint32_t i = 0; i < node->config.publish->members_count; i++)
         know(node, &node->config.publish->members[i]);
     ret_configs[0].index = 1; /* the Config at the end of the applied log */
@@ -188,17 +188,14 @@ enum tally_err node_members_start(struct node *node, const struct node_start *st
         const struct node_config_block *block = &start->configs[i];
         struct raft_members members;
 
-        if (!node_members_decode(node, block->config, &members)) {
-            tally_diag_set(diag, "the cluster configuration in block %llu cannot be decoded",
-                           (unsigned long long)block->index);
-            return TALLY_E_CORRUPT;
-        }
+        if (!node_members_decode(node, block->config, &members))
+            return fail(diag, TALLY_E_CORRUPT,
+                        "the cluster configuration in block %llu cannot be decoded",
+                        (unsigned long long)block->index);
         if (block->index <= commit) count = 0;
-        if (count == RAFT_CONFIGS_MAX) {
-            tally_diag_set(diag,
-                           "the log has too many uncommitted cluster configuration changes");
-            return TALLY_E_CORRUPT;
-        }
+        if (count == RAFT_CONFIGS_MAX)
+            return fail(diag, TALLY_E_CORRUPT,
+                        "the log has too many uncommitted cluster configuration changes");
         ret_configs[count++] =
             (struct raft_config_at){.index = block->index, .members = members};
     }

@@ -6,6 +6,7 @@
 #include "base/alloc.h"
 #include "base/arena.h"
 #include "base/assert.h"
+#include "base/fail.h"
 #include "crypto/hash.h"
 #include "formats/event/ledger_config.h"
 #include "formats/note/checkpoint.h"
@@ -55,13 +56,11 @@ static enum tally_err find_self(const struct node_keys *keys, uint32_t join_as,
         if (memcmp(member->log_key, own.log, 32) != 0 ||
             memcmp(member->cosign_key, own.cosign, 32) != 0 ||
             memcmp(member->peer_key, own.peer, 32) != 0 ||
-            member->incarnation != own.incarnation) {
-            tally_diag_set(diag,
-                           "the ledger already has a member named %s with different keys; give "
-                           "the new node a new name",
-                           own.name);
-            return TALLY_E_MISMATCH;
-        }
+            member->incarnation != own.incarnation)
+            return fail(diag, TALLY_E_MISMATCH,
+                        "the ledger already has a member named %s with different keys; give "
+                        "the new node a new name",
+                        own.name);
         config->self = member->id;
         config->keys = keys;
         return TALLY_OK;
@@ -71,8 +70,7 @@ static enum tally_err find_self(const struct node_keys *keys, uint32_t join_as,
         config->keys = keys;
         return TALLY_OK;
     }
-    tally_diag_set(diag, "the ledger has no member named %s", own.name);
-    return TALLY_E_NOT_FOUND;
+    return fail(diag, TALLY_E_NOT_FOUND, "the ledger has no member named %s", own.name);
 }
 
 /* The publication policy as a trust file: the members' keys, and the Config's own lines. */
@@ -157,11 +155,10 @@ static enum tally_err follow(const struct publish_config *now, struct bytes proo
     if (err == TALLY_OK) err = config_proof_check(trust, proof, arena, &encoded, config, diag);
     if (err != TALLY_OK) return err;
     if (config->version != now->version + 1 ||
-        memcmp(&config->previous_digest, &now->digest, sizeof now->digest) != 0) {
-        tally_diag_set(diag, "cluster configuration version %llu does not follow version %llu",
-                       (unsigned long long)config->version, (unsigned long long)now->version);
-        return TALLY_E_STALE;
-    }
+        memcmp(&config->previous_digest, &now->digest, sizeof now->digest) != 0)
+        return fail(diag, TALLY_E_STALE,
+                    "cluster configuration version %llu does not follow version %llu",
+                    (unsigned long long)config->version, (unsigned long long)now->version);
     return publish_config_change(now, encoded, ret_next, diag);
 }
 
@@ -397,11 +394,10 @@ static enum tally_err policy_make(const struct publish *publish,
                strcmp(ret_policy->trust.witnesses[witness].key.name, name) != 0) {
             witness++;
         }
-        if (witness == ret_policy->trust.witnesses_count) {
-            tally_diag_set(diag, "the publication policy has no key for member %s",
-                           config->members[i].name);
-            return TALLY_E_MALFORMED;
-        }
+        if (witness == ret_policy->trust.witnesses_count)
+            return fail(diag, TALLY_E_MALFORMED,
+                        "the publication policy has no key for member %s",
+                        config->members[i].name);
         ret_policy->voter[position] = true;
         ret_policy->witness_of[position] = (uint8_t)witness;
     }

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/fail.h"
 #include "base/text/address.h"
 
 struct monitor_http {
@@ -58,10 +59,9 @@ enum tally_err monitor_http_open(const char *address, monitor_http_page *page, v
     struct monitor_http *net;
     int fd;
 
-    if (!address_parse(address, &parsed)) {
-        tally_diag_set(diag, "invalid address '%.80s': expected ADDRESS:PORT", address);
-        return TALLY_E_INVALID;
-    }
+    if (!address_parse(address, &parsed))
+        return fail(diag, TALLY_E_INVALID, "invalid address '%.80s': expected ADDRESS:PORT",
+                    address);
     net = calloc(1, sizeof *net);
     if (net == NULL) return TALLY_E_NO_MEMORY;
     net->page = page;

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/fail.h"
 #include "client/rpc/proto.h"
 #include "net/peer_net.h"
 #include "peer.pb-c.h"
@@ -215,8 +216,7 @@ enum tally_err peer_message_encode(const struct peer_message *message,
 
 static enum tally_err refuse(struct tally_diag *diag, const char *what)
 {
-    tally_diag_set(diag, "%s", what);
-    return TALLY_E_MALFORMED;
+    return fail(diag, TALLY_E_MALFORMED, "%s", what);
 }
 
 static enum tally_err take_append(const Tally__RaftMessage *from, struct peer_message *to,

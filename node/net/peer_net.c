@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/fail.h"
 #include "base/limits.h"
 #include "base/queue.h"
 #include "crypto/secret.h"
@@ -116,10 +117,9 @@ static enum tally_err config_check(const struct peer_net_config *config,
 {
     ASSERT(config->self != 0);
     ASSERT(config->peers_count <= LIMIT_MEMBERS);
-    if (wire_url_tls(config->listen_url) && config->tls.cert == NULL) {
-        tally_diag_set(diag, "listening on %.120s requires a certificate", config->listen_url);
-        return TALLY_E_INVALID;
-    }
+    if (wire_url_tls(config->listen_url) && config->tls.cert == NULL)
+        return fail(diag, TALLY_E_INVALID, "listening on %.120s requires a certificate",
+                    config->listen_url);
     return TALLY_OK;
 }
 
@@ -453,12 +453,10 @@ static enum tally_err peer_open(struct peer_net *net, struct peer *peer,
                                 const struct peer_net_peer *config, struct tally_diag *diag)
 {
     ASSERT(config->id != 0 && config->id != net->config.self);
-    if (wire_url_tls(config->url) != wire_url_tls(net->config.listen_url)) {
-        tally_diag_set(
-            diag, "%.80s and %.80s use different schemes; all members must use the same one",
-            net->config.listen_url, config->url);
-        return TALLY_E_INVALID;
-    }
+    if (wire_url_tls(config->url) != wire_url_tls(net->config.listen_url))
+        return fail(diag, TALLY_E_INVALID,
+                    "%.80s and %.80s use different schemes; all members must use the same one",
+                    net->config.listen_url, config->url);
 
     struct dialer_config dialer = {
         .url = config->url,
@@ -533,12 +531,10 @@ enum tally_err peer_net_add(struct peer_net *net, const struct peer_net_peer *co
         if (atomic_exchange(&peer->removed, false)) trust_peer(net);
         return TALLY_OK;
     }
-    if (net->peers_count == PEER_NET_PEERS_MAX) {
-        tally_diag_set(
-            diag,
+    if (net->peers_count == PEER_NET_PEERS_MAX)
+        return fail(
+            diag, TALLY_E_BUSY,
             "too many members have joined, left or moved since this node started; restart it");
-        return TALLY_E_BUSY;
-    }
     peer = calloc(1, sizeof *peer);
     if (peer == NULL) return TALLY_E_NO_MEMORY;
     err = peer_open(net, peer, config, diag);

@@ -14,6 +14,7 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "base/build_id.h"
+#include "base/fail.h"
 #include "base/os/clock.h"
 #include "crypto/secret.h"
 #include "run/run_internal.h"
@@ -555,11 +556,10 @@ static enum tally_err open_peers(struct run *run, struct tally_diag *diag)
     if (err == TALLY_OK) err = run_guests_configured(run, peers, &config.peers_count, diag);
     if (err != TALLY_OK) return err;
     if (others > 0 && config.peers_count == 0 &&
-        (run->config->peers_count == 0 || !run_names_keys(run))) {
-        tally_diag_set(diag, "no address is known for any other member; add one under 'peers' "
-                             "in the configuration file");
-        return TALLY_E_INVALID;
-    }
+        (run->config->peers_count == 0 || !run_names_keys(run)))
+        return fail(diag, TALLY_E_INVALID,
+                    "no address is known for any other member; add one under 'peers' "
+                    "in the configuration file");
     memcpy(config.ledger_id, run->publish.ledger_id.bytes, sizeof config.ledger_id);
     config.key = run->keys.peer;
     wire_tls_tell(run_on_tls_reason, run);

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "base/fail.h"
 #include "base/os/file.h"
 #include "crypto/hash.h"
 
@@ -83,8 +84,8 @@ enum tally_err journal_read(const char *path, struct arena *arena,
     }
     free(file);
     if (ret_entries->count > 0) return TALLY_OK;
-    tally_diag_set(diag, "journal %s is truncated or contains no intact entry", path);
-    return TALLY_E_CORRUPT;
+    return fail(diag, TALLY_E_CORRUPT, "journal %s is truncated or contains no intact entry",
+                path);
 }
 
 enum tally_err journal_write(int fd, size_t slot, struct bytes entry, struct tally_diag *diag)
@@ -96,6 +97,5 @@ enum tally_err journal_write(int fd, size_t slot, struct bytes entry, struct tal
     if (pwrite(fd, bytes, size, (off_t)(slot * PAIR_SIZE)) == (ssize_t)size &&
         fdatasync(fd) == 0)
         return TALLY_OK;
-    tally_diag_set(diag, "cannot write the journal: %s", strerror(errno));
-    return TALLY_E_IO;
+    return fail(diag, TALLY_E_IO, "cannot write the journal: %s", strerror(errno));
 }

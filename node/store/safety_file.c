@@ -11,6 +11,7 @@
 
 #include "base/assert.h"
 #include "base/bytes.h"
+#include "base/fail.h"
 #include "base/os/file.h"
 #include "crypto/hash.h"
 #include "store/journal.h"
@@ -46,8 +47,8 @@ struct safety_file_content {
 /* Describe errno in `diag` and return TALLY_E_IO. */
 static enum tally_err safety_file_refuse(const char *doing, struct tally_diag *diag)
 {
-    tally_diag_set(diag, "cannot %s the safety file (`witness`): %s", doing, strerror(errno));
-    return TALLY_E_IO;
+    return fail(diag, TALLY_E_IO, "cannot %s the safety file (`witness`): %s", doing,
+                strerror(errno));
 }
 
 /* A file of the wrong size is damaged even if it has an intact copy, because no update
@@ -58,11 +59,9 @@ static enum tally_err read_file(int fd, const char *path, uint8_t file[SAFETY_FI
     struct stat status;
 
     if (fstat(fd, &status) != 0) return safety_file_refuse("inspect", diag);
-    if (status.st_size != SAFETY_FILE_SIZE) {
-        tally_diag_set(diag, "safety file %s has %lld bytes instead of %d", path,
-                       (long long)status.st_size, SAFETY_FILE_SIZE);
-        return TALLY_E_CORRUPT;
-    }
+    if (status.st_size != SAFETY_FILE_SIZE)
+        return fail(diag, TALLY_E_CORRUPT, "safety file %s has %lld bytes instead of %d", path,
+                    (long long)status.st_size, SAFETY_FILE_SIZE);
     if (pread(fd, file, SAFETY_FILE_SIZE, 0) != SAFETY_FILE_SIZE)
         return safety_file_refuse("read", diag);
     return TALLY_OK;
@@ -155,8 +154,7 @@ static enum tally_err read_journal(const char *safety_file_path, struct arena *a
     for (size_t i = 0; i < entries.count; i++) {
         read_blocks(entries.items[i], &counted);
         if (read_promise(entries.items[i], content)) continue;
-        tally_diag_set(diag, "journal %s belongs to a different node", path);
-        return TALLY_E_CORRUPT;
+        return fail(diag, TALLY_E_CORRUPT, "journal %s belongs to a different node", path);
     }
     content->carried.items = arena_zalloc(arena, counted.count, sizeof *counted.items);
     if (content->carried.items == NULL) return TALLY_E_NO_MEMORY;
@@ -180,8 +178,8 @@ static enum tally_err safety_file_read_content(int fd, const char *path, struct 
     if (ret_content->sequence >= HAS_JOURNAL)
         return read_journal(path, arena, ret_content, diag);
     if (ret_content->found) return TALLY_OK;
-    tally_diag_set(diag, "safety file %s is damaged: none of its four copies is intact", path);
-    return TALLY_E_CORRUPT;
+    return fail(diag, TALLY_E_CORRUPT,
+                "safety file %s is damaged: none of its four copies is intact", path);
 }
 
 /* Errors: TALLY_E_NOT_FOUND, TALLY_E_IO. */
@@ -193,8 +191,7 @@ static enum tally_err safety_file_open_fd(const char *path, int flags, int *ret_
     if (fd < 0) {
         const enum tally_err err = errno == ENOENT ? TALLY_E_NOT_FOUND : TALLY_E_IO;
 
-        tally_diag_set(diag, "cannot open %s: %s", path, strerror(errno));
-        return err;
+        return fail(diag, err, "cannot open %s: %s", path, strerror(errno));
     }
     *ret_fd = fd;
     return TALLY_OK;
@@ -404,11 +401,10 @@ enum tally_err safety_file_check(const struct safety_file_data *data, uint64_t s
 {
     if (size > data->signed_size) return TALLY_OK;
     if (size == data->signed_size && hash_equal(root, &data->signed_root)) return TALLY_OK;
-    tally_diag_set(diag,
-                   "this node already cosigned a tree of size %llu; refusing to cosign a "
-                   "conflicting tree of size %llu",
-                   (unsigned long long)data->signed_size, (unsigned long long)size);
-    return TALLY_E_SPLIT_VIEW;
+    return fail(diag, TALLY_E_SPLIT_VIEW,
+                "this node already cosigned a tree of size %llu; refusing to cosign a "
+                "conflicting tree of size %llu",
+                (unsigned long long)data->signed_size, (unsigned long long)size);
 }
 
 /* Durable when it returns. */

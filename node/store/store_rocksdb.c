@@ -20,6 +20,7 @@
 #include <sys/stat.h>
 
 #include "base/assert.h"
+#include "base/fail.h"
 #include "base/os/file.h"
 #include "store/budget.h"
 #include "store/index_buffer.h"
@@ -195,10 +196,8 @@ static enum tally_err take_block(struct got *got, size_t position,
     got->messages[position] = NULL;
     err = store_rocksdb_error(message, "cannot read blocks", diag);
     if (err != TALLY_OK) return err;
-    if (got->values[position] == NULL) {
-        tally_diag_set(diag, "block %llu is missing from the database", index);
-        return TALLY_E_CORRUPT;
-    }
+    if (got->values[position] == NULL)
+        return fail(diag, TALLY_E_CORRUPT, "block %llu is missing from the database", index);
     value = rocksdb_pinnableslice_value(got->values[position], &size);
     return store_collect_add(collect, bytes_of(value, size), ret_more, diag);
 }
@@ -453,11 +452,10 @@ static enum tally_err load_number(struct store_rocksdb *self, struct bytes key,
     const uint8_t version = bytes_get_u8(&reader);
 
     *ret_number = bytes_get_u64(&reader);
-    if (!bytes_reader_done(&reader) || version != NUMBER_VERSION) {
-        tally_diag_set(
-            diag, "the stored index of the last block, or a write sequence number, is damaged");
-        err = TALLY_E_CORRUPT;
-    }
+    if (!bytes_reader_done(&reader) || version != NUMBER_VERSION)
+        err =
+            fail(diag, TALLY_E_CORRUPT,
+                 "the stored index of the last block, or a write sequence number, is damaged");
     store_value_free(&value);
     return err;
 }
@@ -496,10 +494,8 @@ static enum tally_err load_hard_state(struct store_rocksdb *self, struct tally_d
     self->store.hard_state.term = bytes_get_u64(&reader);
     self->store.hard_state.vote = bytes_get_u32(&reader);
     self->store.hard_state.commit = bytes_get_u64(&reader);
-    if (!bytes_reader_done(&reader) || version != HARD_STATE_VERSION) {
-        tally_diag_set(diag, "the stored Raft term and vote are damaged");
-        err = TALLY_E_CORRUPT;
-    }
+    if (!bytes_reader_done(&reader) || version != HARD_STATE_VERSION)
+        err = fail(diag, TALLY_E_CORRUPT, "the stored Raft term and vote are damaged");
     store_value_free(&value);
     return err;
 }
@@ -795,10 +791,8 @@ enum tally_err store_rocksdb_create(const char *path, struct tally_diag *diag)
     struct stat status;
     enum tally_err err;
 
-    if (stat(path, &status) == 0) {
-        tally_diag_set(diag, "database %s already exists", path);
-        return TALLY_E_CONFLICT;
-    }
+    if (stat(path, &status) == 0)
+        return fail(diag, TALLY_E_CONFLICT, "database %s already exists", path);
     err = open_database(path, OPEN_CREATE, &store, diag);
     if (err != TALLY_OK) return err;
     store_close(store);
@@ -810,10 +804,8 @@ static enum tally_err open_existing(const char *path, enum open_mode mode,
 {
     struct stat status;
 
-    if (stat(path, &status) != 0) {
-        tally_diag_set(diag, "database %s does not exist", path);
-        return TALLY_E_NOT_FOUND;
-    }
+    if (stat(path, &status) != 0)
+        return fail(diag, TALLY_E_NOT_FOUND, "database %s does not exist", path);
     return open_database(path, mode, ret_store, diag);
 }
 
@@ -854,10 +846,7 @@ enum tally_err store_rocksdb_opens_again(const char *path, struct tally_diag *di
 
         store_close(store);
         if (err != TALLY_E_CORRUPT) return err;
-        if (strcmp(why.text, last.text) == 0) {
-            tally_diag_set(diag, "%s", why.text);
-            return err;
-        }
+        if (strcmp(why.text, last.text) == 0) return fail(diag, err, "%s", why.text);
         last = why;
     }
     return TALLY_E_BUSY;

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/fail.h"
 #include "base/os/window.h"
 
 enum {
@@ -236,27 +237,24 @@ enum tally_err gguf_visit(int fd, uint64_t size, const struct tensor_visitor *vi
                               .view = &view,
                               .alignment = ALIGNMENT};
 
-    if (!take_header(&reading)) {
-        tally_diag_set(
-            diag, reading.file.at >= size
-                      ? "the file is truncated inside its GGUF header"
-                      : "the file has no valid GGUF header (versions 1 to 3), or is truncated");
-        return TALLY_E_MALFORMED;
-    }
+    if (!take_header(&reading))
+        return fail(
+            diag, TALLY_E_MALFORMED,
+            reading.file.at >= size
+                ? "the file is truncated inside its GGUF header"
+                : "the file has no valid GGUF header (versions 1 to 3), or is truncated");
     const uint64_t at =
         (reading.file.at + reading.alignment - 1) / reading.alignment * reading.alignment;
 
     if (reading.last.type >= TYPE_Q2_0 && reading.newer_types_differ) reading.last.size = 0;
     if (reading.last.at + reading.last.size > reading.data_end)
         reading.data_end = reading.last.at + reading.last.size;
-    if (reading.data_end > 0 && (at > size || reading.data_end > size - at)) {
-        tally_diag_set(diag,
-                       "the file is truncated: its tensors need %llu bytes after offset %llu, "
-                       "but its size is %llu",
-                       (unsigned long long)reading.data_end, (unsigned long long)at,
-                       (unsigned long long)size);
-        return TALLY_E_MALFORMED;
-    }
+    if (reading.data_end > 0 && (at > size || reading.data_end > size - at))
+        return fail(diag, TALLY_E_MALFORMED,
+                    "the file is truncated: its tensors need %llu bytes after offset %llu, "
+                    "but its size is %llu",
+                    (unsigned long long)reading.data_end, (unsigned long long)at,
+                    (unsigned long long)size);
     view.data_at = at;
     view.end_unchecked = reading.last.exists && reading.last.size == 0;
     view.last_type = (uint32_t)reading.last.type;

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "base/fail.h"
 #include "base/os/file.h"
 #include "base/text/decimal.h"
 #include "base/text/json_scan.h"
@@ -56,15 +57,13 @@ static enum tally_err refuse(const struct parse *parse, struct bytes name, const
 {
     const int shown = name.size > 80 ? 80 : (int)name.size;
 
-    tally_diag_set(parse->diag, "tensor '%.*s': %s", shown,
-                   name.size == 0 ? "" : (const char *)name.data, why);
-    return TALLY_E_MALFORMED;
+    return fail(parse->diag, TALLY_E_MALFORMED, "tensor '%.*s': %s", shown,
+                name.size == 0 ? "" : (const char *)name.data, why);
 }
 
 static enum tally_err refuse_all(const struct parse *parse, const char *why)
 {
-    tally_diag_set(parse->diag, "the header %s", why);
-    return TALLY_E_MALFORMED;
+    return fail(parse->diag, TALLY_E_MALFORMED, "the header %s", why);
 }
 
 static const char not_json[] = "is not valid JSON";
@@ -344,9 +343,9 @@ static enum tally_err check_tensors(struct parse *parse)
         end = tensors[i].end;
     }
     if (end == parse->view->data_size) return TALLY_OK;
-    tally_diag_set(parse->diag, "the last %llu bytes of the file belong to no tensor",
-                   (unsigned long long)(parse->view->data_size - end));
-    return TALLY_E_MALFORMED;
+    return fail(parse->diag, TALLY_E_MALFORMED,
+                "the last %llu bytes of the file belong to no tensor",
+                (unsigned long long)(parse->view->data_size - end));
 }
 
 static enum tally_err take_members(struct parse *parse)
@@ -425,19 +424,15 @@ enum tally_err safetensors_header_size(const uint8_t *first, uint64_t file_size,
 {
     const uint64_t size = bytes_little(first, 8);
 
-    if (file_size < 8) {
-        tally_diag_set(diag,
-                       "the file has %llu bytes, which is too short for a safetensors file",
-                       (unsigned long long)file_size);
-        return TALLY_E_MALFORMED;
-    }
-    if (size > SAFETENSORS_HEADER_MAX || size > file_size - 8) {
-        tally_diag_set(diag, "the header size is %llu bytes, more than the %s",
-                       (unsigned long long)size,
-                       size > SAFETENSORS_HEADER_MAX ? "format allows"
-                                                     : "file holds, so the file is truncated");
-        return TALLY_E_MALFORMED;
-    }
+    if (file_size < 8)
+        return fail(diag, TALLY_E_MALFORMED,
+                    "the file has %llu bytes, which is too short for a safetensors file",
+                    (unsigned long long)file_size);
+    if (size > SAFETENSORS_HEADER_MAX || size > file_size - 8)
+        return fail(diag, TALLY_E_MALFORMED, "the header size is %llu bytes, more than the %s",
+                    (unsigned long long)size,
+                    size > SAFETENSORS_HEADER_MAX ? "format allows"
+                                                  : "file holds, so the file is truncated");
     *ret_size = size;
     return TALLY_OK;
 }
@@ -459,17 +454,14 @@ enum tally_err safetensors_visit(int fd, const struct tensor_visitor *visitor,
     enum tally_err err;
 
     if (fstat(fd, &status) != 0 ||
-        (status.st_size >= 8 && !file_read_at(fd, first, sizeof first, 0))) {
-        tally_diag_set(diag, "cannot read the file");
-        return TALLY_E_IO;
-    }
+        (status.st_size >= 8 && !file_read_at(fd, first, sizeof first, 0)))
+        return fail(diag, TALLY_E_IO, "cannot read the file");
     err = safetensors_header_size(first, (uint64_t)status.st_size, &size, diag);
     if (err != TALLY_OK) return err;
     header = malloc((size_t)size + 1);
     if (header == NULL) return TALLY_E_NO_MEMORY;
     if (!file_read_at(fd, header, (size_t)size, 8)) {
-        tally_diag_set(diag, "cannot read the file");
-        err = TALLY_E_IO;
+        err = fail(diag, TALLY_E_IO, "cannot read the file");
     } else {
         err = parse_header(bytes_of(header, (size_t)size), (uint64_t)status.st_size - 8 - size,
                            visitor, arena, ret_view, diag);

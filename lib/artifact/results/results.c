@@ -13,6 +13,7 @@
 
 #include "artifact/results/plain.h"
 #include "artifact/results/tool.h"
+#include "base/fail.h"
 #include "base/os/file.h"
 
 /* ---- output folder --------------------------------------------------------------------- */
@@ -57,18 +58,15 @@ static enum tally_err search(char *path, size_t size, uint32_t depth,
     enum tally_err err = TALLY_OK;
     struct stat info;
 
-    if (folder == NULL) {
-        tally_diag_set(diag, "cannot list %s: %s", path, strerror(errno));
-        return TALLY_E_IO;
-    }
+    if (folder == NULL)
+        return fail(diag, TALLY_E_IO, "cannot list %s: %s", path, strerror(errno));
     for (const struct dirent *entry; err == TALLY_OK && (entry = readdir(folder)) != NULL;) {
         if (entry->d_name[0] == '.' || strcmp(entry->d_name, "lost+found") == 0) continue;
         const size_t end =
             size + (size_t)snprintf(path + size, DISK_PATH_MAX - size, "/%s", entry->d_name);
 
         if (end >= DISK_PATH_MAX) {
-            tally_diag_set(diag, "a path in the folder is too long");
-            err = TALLY_E_TOO_LARGE;
+            err = fail(diag, TALLY_E_TOO_LARGE, "a path in the folder is too long");
         } else if (lstat(path, &info) == 0 && S_ISDIR(info.st_mode)) {
             if (depth < DEPTH_MAX) err = search(path, end, depth + 1, found, diag);
         } else if (is_result(entry->d_name)) {

@@ -8,6 +8,7 @@
 #include "artifact/manifest.h"
 #include "artifact/statements/members.h"
 #include "base/assert.h"
+#include "base/fail.h"
 #include "base/text/json_scan.h"
 #include "base/text/lines.h"
 #include "crypto/hash.h"
@@ -305,11 +306,10 @@ static enum tally_err read_envelope(const json_t *root, struct arena *arena,
     const enum tally_err err = dsse_read(root, arena, &view->envelope, diag);
 
     if (err != TALLY_OK) return err;
-    if (!is_statement_type(view->envelope.payload_type)) {
-        tally_diag_set(diag, "payloadType is '%.100s', not application/vnd.in-toto+json",
-                       view->envelope.payload_type);
-        return TALLY_E_MALFORMED;
-    }
+    if (!is_statement_type(view->envelope.payload_type))
+        return fail(diag, TALLY_E_MALFORMED,
+                    "payloadType is '%.100s', not application/vnd.in-toto+json",
+                    view->envelope.payload_type);
     view->has_envelope = true;
     return read_statement(view->envelope.payload, arena, view, diag);
 }
@@ -356,9 +356,9 @@ static bool is_several(struct bytes text)
 
 static enum tally_err refuse_inner(struct tally_diag *diag)
 {
-    tally_diag_set(diag, "the statement is nested inside other JSON; put the bundle or "
-                         "envelope into a file of its own");
-    return TALLY_E_MALFORMED;
+    return fail(diag, TALLY_E_MALFORMED,
+                "the statement is nested inside other JSON; put the bundle or "
+                "envelope into a file of its own");
 }
 
 /* A syntax error matters only if the document seems to contain something signed. */
@@ -384,10 +384,8 @@ enum tally_err attest_read(struct bytes document, struct arena *arena,
     json_t *root = NULL;
     size_t count = 4;
 
-    if (document.size > ATTEST_SIZE_MAX) {
-        tally_diag_set(diag, "the document is larger than 128 MiB");
-        return TALLY_E_TOO_LARGE;
-    }
+    if (document.size > ATTEST_SIZE_MAX)
+        return fail(diag, TALLY_E_TOO_LARGE, "the document is larger than 128 MiB");
     hash_sha256(document.data, document.size, &view.digest);
     struct bytes text = document;
     if (lines_utf8(&text, diag) != TALLY_OK && is_wide_json(document)) return TALLY_E_MALFORMED;

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/fail.h"
 #include "base/text/base64.h"
 
 static const char bundle_type[] = "application/vnd.dev.sigstore.bundle";
@@ -27,8 +28,7 @@ const char *const dsse_members[] = {
 
 static enum tally_err fault(struct tally_diag *diag, const char *what)
 {
-    tally_diag_set(diag, "%s", what);
-    return TALLY_E_MALFORMED;
+    return fail(diag, TALLY_E_MALFORMED, "%s", what);
 }
 
 /* Base64 of the standard or the URL-safe alphabet, with its padding or without; `what` names
@@ -40,10 +40,8 @@ static enum tally_err decode(const json_t *value, size_t size_max, struct arena 
     const size_t length = json_string_length(value), padding = (4 - length % 4) % 4;
     const char *text = json_string_value(value);
 
-    if (text == NULL || length == 0 || length / 4 * 3 > size_max) {
-        tally_diag_set(diag, "%s is missing, too long or not a string", what);
-        return TALLY_E_MALFORMED;
-    }
+    if (text == NULL || length == 0 || length / 4 * 3 > size_max)
+        return fail(diag, TALLY_E_MALFORMED, "%s is missing, too long or not a string", what);
     char *copy = arena_alloc(arena, length + padding);
     uint8_t *to = arena_alloc(arena, (length + padding) / 4 * 3);
 
@@ -53,11 +51,10 @@ static enum tally_err decode(const json_t *value, size_t size_max, struct arena 
     memset(copy + length, '=', padding);
     *ret_bytes = bytes_of(to, base64_decoded_size(copy, length + padding));
     if (ret_bytes->size > 0 && base64_decode(copy, length + padding, to)) return TALLY_OK;
-    tally_diag_set(
-        diag,
+    return fail(
+        diag, TALLY_E_MALFORMED,
         "%s is not valid base64, so the signed file is damaged; ask its signer for a new copy",
         what);
-    return TALLY_E_MALFORMED;
 }
 
 /* Read the certificate attached to a signature: DER or PEM in base64, or plain PEM, which may
@@ -337,11 +334,9 @@ static enum tally_err verify(const struct verifier *verifier,
     struct pem_key *own = NULL;
     enum tally_err err = TALLY_OK;
 
-    if (trust->root != NULL && signature->certificates_count == 0) {
-        tally_diag_set(
-            diag, "the signature has no certificate to verify against the root certificate");
-        return TALLY_E_SIGNATURE;
-    }
+    if (trust->root != NULL && signature->certificates_count == 0)
+        return fail(diag, TALLY_E_SIGNATURE,
+                    "the signature has no certificate to verify against the root certificate");
     if (trust->root != NULL)
         err = pem_chain_key(trust->root, signature->certificates, signature->certificates_count,
                             trust->now_s, &own, ret_valid, diag);

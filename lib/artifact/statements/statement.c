@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "artifact/statements/members.h"
+#include "base/fail.h"
 #include "base/limits.h"
 #include "crypto/hash.h"
 
@@ -41,8 +42,7 @@ struct reader {
 
 static enum tally_err fault(struct reader *reader, const char *what, const char *name)
 {
-    tally_diag_set(reader->diag, "%s%.200s", what, name);
-    return TALLY_E_MALFORMED;
+    return fail(reader->diag, TALLY_E_MALFORMED, "%s%.200s", what, name);
 }
 
 static const char *text_of(const json_t *object, const char *key)
@@ -145,10 +145,9 @@ static enum tally_err open_list(struct reader *reader, const json_t *list)
     reader->count = json_array_size(list);
     if (reader->count == 0)
         return fault(reader, "the statement names no files or subjects", "");
-    if (reader->count > STATEMENT_FILES_MAX) {
-        tally_diag_set(reader->diag, "the statement names more than a million files");
-        return TALLY_E_TOO_LARGE;
-    }
+    if (reader->count > STATEMENT_FILES_MAX)
+        return fail(reader->diag, TALLY_E_TOO_LARGE,
+                    "the statement names more than a million files");
     reader->entries = arena_zalloc(reader->arena, reader->count, sizeof *reader->entries);
     return reader->entries == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }

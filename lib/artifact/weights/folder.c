@@ -14,6 +14,7 @@
 #include "artifact/weights/classify.h"
 #include "artifact/weights/digests.h"
 #include "artifact/weights/documentation.h"
+#include "base/fail.h"
 #include "base/os/file.h"
 #include "crypto/hash.h"
 
@@ -380,10 +381,9 @@ static int folder_size(const char *path)
 
 static enum tally_err changed(const struct folder *folder, const char *path)
 {
-    tally_diag_set(folder->diag,
-                   "%s/%s: the file changed while the folder was being read; try again",
-                   folder->directory, path);
-    return TALLY_E_MISMATCH;
+    return fail(folder->diag, TALLY_E_MISMATCH,
+                "%s/%s: the file changed while the folder was being read; try again",
+                folder->directory, path);
 }
 
 /* ---- single files -------------------------------------------------------------------- */
@@ -401,9 +401,9 @@ static enum tally_err classify_all(struct folder *folder)
         if (classify_file(folder->root, folder->directory, item->file, &item->class) ==
             TALLY_OK)
             continue;
-        tally_diag_set(folder->diag, "%s/%s: the file cannot be read or has changed; try again",
-                       folder->directory, item->file->path);
-        return TALLY_E_IO;
+        return fail(folder->diag, TALLY_E_IO,
+                    "%s/%s: the file cannot be read or has changed; try again",
+                    folder->directory, item->file->path);
     }
     return TALLY_OK;
 }
@@ -624,10 +624,8 @@ static enum tally_err read_model(struct folder *folder, struct tensors *tensors,
                                  struct weight_digests *ret_weights)
 {
     folder->root = location_open_root(folder->directory);
-    if (folder->root < 0) {
-        tally_diag_set(folder->diag, "%s: %s", folder->directory, strerror(errno));
-        return TALLY_E_IO;
-    }
+    if (folder->root < 0)
+        return fail(folder->diag, TALLY_E_IO, "%s: %s", folder->directory, strerror(errno));
     enum tally_err err = arena_open(0, &folder->arena);
     if (err == TALLY_OK) err = classify_all(folder);
     if (err == TALLY_OK && second_pass != NULL) err = read_tensors(folder, *second_pass);

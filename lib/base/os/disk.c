@@ -9,6 +9,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include "base/fail.h"
 #include "base/os/file.h"
 #include "base/text/lines.h"
 
@@ -62,8 +63,7 @@ enum tally_err disk_remove(const char *path, struct tally_diag *diag)
 {
     if (unlink(path) == 0) return file_sync_directory(path, diag);
     if (errno == ENOENT) return TALLY_OK;
-    tally_diag_set(diag, "cannot remove %s: %s", path, strerror(errno));
-    return TALLY_E_IO;
+    return fail(diag, TALLY_E_IO, "cannot remove %s: %s", path, strerror(errno));
 }
 
 bool disk_exists(const char *path)
@@ -92,11 +92,9 @@ enum tally_err disk_available(const char *path, uint64_t *ret_available,
 {
     struct statvfs status;
 
-    if (statvfs(path, &status) != 0) {
-        tally_diag_set(diag, "cannot determine the free space of %s: %s", path,
-                       strerror(errno));
-        return TALLY_E_IO;
-    }
+    if (statvfs(path, &status) != 0)
+        return fail(diag, TALLY_E_IO, "cannot determine the free space of %s: %s", path,
+                    strerror(errno));
     *ret_available = (uint64_t)status.f_bavail * status.f_frsize;
     return TALLY_OK;
 }

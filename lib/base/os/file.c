@@ -18,6 +18,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/fail.h"
 #include "base/text/redact.h"
 
 /* ---- pipe ------------------------------------------------------------------------------ */
@@ -97,11 +98,9 @@ static enum tally_err pipe_read(int fd, const char *path, bool secret, size_t si
     }
     explicit_bzero(data, size_max + 2);
     free(data);
-    if (size > 0) {
-        tally_diag_set(diag, "%s: the pipe delivers more than the limit of %zu bytes", path,
-                       size_max);
-        return TALLY_E_TOO_LARGE;
-    }
+    if (size > 0)
+        return fail(diag, TALLY_E_TOO_LARGE,
+                    "%s: the pipe delivers more than the limit of %zu bytes", path, size_max);
     tally_diag_set(diag, "%s: %s", path,
                    size < 0 ? strerror(error)
                             : "the pipe is empty; its writer failed, or it was already read");
@@ -114,8 +113,7 @@ static const char temporary_prefix[] = ".tally-";
 
 static enum tally_err refuse(const char *path, const char *why, struct tally_diag *diag)
 {
-    tally_diag_set(diag, "%s: %s", path, why);
-    return TALLY_E_IO;
+    return fail(diag, TALLY_E_IO, "%s: %s", path, why);
 }
 
 ssize_t file_read_on(int fd, uint8_t *to, size_t size)
@@ -167,11 +165,10 @@ static enum tally_err read_open(int fd, const char *path, bool secret, size_t si
         if (err != TALLY_OK) return err;
     }
     if (!S_ISREG(status.st_mode)) return refuse(path, "not a regular file", diag);
-    if ((uint64_t)status.st_size > size_max) {
-        tally_diag_set(diag, "%s: the file has %lld bytes, over the limit of %zu", path,
-                       (long long)status.st_size, size_max);
-        return TALLY_E_TOO_LARGE;
-    }
+    if ((uint64_t)status.st_size > size_max)
+        return fail(diag, TALLY_E_TOO_LARGE,
+                    "%s: the file has %lld bytes, over the limit of %zu", path,
+                    (long long)status.st_size, size_max);
     /* Read one extra byte to detect a file that has grown. */
     data = malloc((size_t)status.st_size + 2);
     if (data == NULL) return TALLY_E_NO_MEMORY;

@@ -8,6 +8,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/fail.h"
+
 const char *scratch_directory(void)
 {
     const char *path = getenv("TMPDIR");
@@ -39,11 +41,10 @@ int scratch_file(void)
 enum tally_err scratch_folder(char ret_path[DISK_PATH_MAX], struct tally_diag *diag)
 {
     if (name_template(ret_path) && mkdtemp(ret_path) != NULL) return TALLY_OK;
-    tally_diag_set(diag,
-                   "cannot create a temporary folder in '%.80s': %s; set TMPDIR to a writable "
-                   "directory",
-                   scratch_directory(), strerror(errno));
-    return TALLY_E_IO;
+    return fail(diag, TALLY_E_IO,
+                "cannot create a temporary folder in '%.80s': %s; set TMPDIR to a writable "
+                "directory",
+                scratch_directory(), strerror(errno));
 }
 
 static int remove_entry(const char *path, const struct stat *status, int type,

@@ -8,14 +8,14 @@
 #include <sys/file.h>
 #include <sys/stat.h>
 
+#include "base/fail.h"
 #include "base/os/file.h"
 #include "base/os/own_file.h"
 
 static enum tally_err failed(const char *action, const char *path, struct tally_diag *diag)
 {
-    tally_diag_set(diag, "cannot %s '%s': %s%s", action, path, strerror(errno),
-                   file_remedy(errno));
-    return TALLY_E_IO;
+    return fail(diag, TALLY_E_IO, "cannot %s '%s': %s%s", action, path, strerror(errno),
+                file_remedy(errno));
 }
 
 /* The folder may be new, or a killed process may have created it without syncing its parent. In
@@ -51,9 +51,8 @@ enum tally_err state_folder_lock(const char *folder, const char *file, int *ret_
     if (*ret_fd < 0) return failed("open", file == NULL ? folder : path, diag);
     if (flock(*ret_fd, LOCK_EX | LOCK_NB) == 0) return TALLY_OK;
     if (errno == EWOULDBLOCK) {
-        tally_diag_set(diag, "another process is using '%s'; stop it, or use another folder",
-                       folder);
-        err = TALLY_E_BUSY;
+        err = fail(diag, TALLY_E_BUSY,
+                   "another process is using '%s'; stop it, or use another folder", folder);
     } else {
         err = failed("lock", folder, diag);
     }

@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "base/fail.h"
+
 bool lines_take(struct bytes *rest, struct bytes *ret_line)
 {
     const uint8_t *end = rest->size > 0 ? memchr(rest->data, '\n', rest->size) : NULL;
@@ -20,10 +22,8 @@ enum tally_err lines_utf8(struct bytes *text, struct tally_diag *diag)
     /* Detect UTF-16 by its byte order mark, or by an ASCII first character. */
     if (text->size >= 2 &&
         ((data[0] == 0xff && data[1] == 0xfe) || (data[0] == 0xfe && data[1] == 0xff) ||
-         (data[0] == 0) != (data[1] == 0))) {
-        tally_diag_set(diag, "the text is encoded as UTF-16; save it as UTF-8");
-        return TALLY_E_MALFORMED;
-    }
+         (data[0] == 0) != (data[1] == 0)))
+        return fail(diag, TALLY_E_MALFORMED, "the text is encoded as UTF-16; save it as UTF-8");
     if (text->size >= 3 && memcmp(data, "\xef\xbb\xbf", 3) == 0)
         *text = bytes_of(data + 3, text->size - 3);
     return TALLY_OK;

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/fail.h"
 #include "base/os/disk.h"
 #include "base/os/file.h"
 #include "base/text/lines.h"
@@ -32,11 +33,9 @@ enum tally_err document_of(struct bytes content, const uint8_t *salt,
     struct hash_state state;
 
     begin(salt, &state, ret_document);
-    if (content.size > DOCUMENT_SIZE_MAX) {
-        tally_diag_set(diag, "the document has %zu bytes, over the limit of %d", content.size,
-                       (int)DOCUMENT_SIZE_MAX);
-        return TALLY_E_TOO_LARGE;
-    }
+    if (content.size > DOCUMENT_SIZE_MAX)
+        return fail(diag, TALLY_E_TOO_LARGE, "the document has %zu bytes, over the limit of %d",
+                    content.size, (int)DOCUMENT_SIZE_MAX);
     ret_document->data = calloc(content.size + 1, 1);
     if (ret_document->data == NULL) return TALLY_E_NO_MEMORY;
     if (content.size > 0) memcpy(ret_document->data, content.data, content.size);
@@ -103,10 +102,8 @@ enum tally_err document_load_salted(const char *path, bool make, struct document
     enum tally_err err = TALLY_E_CONFLICT;
 
     *ret_document = (struct document){0};
-    if (size < 0 || (size_t)size >= sizeof salt_path || !disk_exists(path)) {
-        tally_diag_set(diag, "%s: no such file", path);
-        return TALLY_E_NOT_FOUND;
-    }
+    if (size < 0 || (size_t)size >= sizeof salt_path || !disk_exists(path))
+        return fail(diag, TALLY_E_NOT_FOUND, "%s: no such file", path);
     if (make) {
         secret_random(salt, sizeof salt);
         err = document_salt_write(salt_path, salt, 0600, false, diag);
@@ -139,8 +136,7 @@ enum tally_err document_salt_read(const char *path, uint8_t ret_salt[DOCUMENT_SA
     secret_wipe(data, size);
     free(data);
     if (good) return TALLY_OK;
-    tally_diag_set(diag, "%s: %s", path, fault.text);
-    return TALLY_E_MALFORMED;
+    return fail(diag, TALLY_E_MALFORMED, "%s: %s", path, fault.text);
 }
 
 enum tally_err document_salt_write(const char *path, const uint8_t salt[DOCUMENT_SALT_SIZE],

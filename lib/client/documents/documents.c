@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "base/fail.h"
 #include "base/os/file.h"
 #include "client/documents/documents_server.h"
 #include "crypto/hash.h"
@@ -54,8 +55,7 @@ static enum tally_err check_length(const struct documents *store, int size,
                                    struct tally_diag *diag)
 {
     if (size > 0 && (size_t)size < sizeof store->path) return TALLY_OK;
-    tally_diag_set(diag, "the path of the document store is too long");
-    return TALLY_E_INVALID;
+    return fail(diag, TALLY_E_INVALID, "the path of the document store is too long");
 }
 
 enum tally_err documents_open_default(const struct tally_hash *ledger_id,
@@ -66,12 +66,11 @@ enum tally_err documents_open_default(const struct tally_hash *ledger_id,
     char hex[HEX_DIGITS + 1];
 
     *ret_store = (struct documents){.configured = false};
-    if (ledger_id == NULL || (!has_data && (home == NULL || home[0] != '/'))) {
-        tally_diag_set(diag, "there is no default document store, because %s; set %s",
-                       ledger_id == NULL ? "the ledger's id is unknown" : "HOME is not set",
-                       DOCUMENTS_VARIABLE);
-        return TALLY_E_INVALID;
-    }
+    if (ledger_id == NULL || (!has_data && (home == NULL || home[0] != '/')))
+        return fail(diag, TALLY_E_INVALID,
+                    "there is no default document store, because %s; set %s",
+                    ledger_id == NULL ? "the ledger's id is unknown" : "HOME is not set",
+                    DOCUMENTS_VARIABLE);
     bytes_hex(ledger_id->bytes, TALLY_HASH_BYTES, hex);
     const int size =
         snprintf(ret_store->path, sizeof ret_store->path, "%s%s/tally/documents/%s",
@@ -88,8 +87,7 @@ enum tally_err documents_open(const char *folder, const struct tally_hash *ledge
     if (!documents_is_url(folder))
         return check_length(
             ret_store, snprintf(ret_store->path, sizeof ret_store->path, "%s", folder), diag);
-    tally_diag_set(diag, "this document store must be a folder, and not a URL");
-    return TALLY_E_INVALID;
+    return fail(diag, TALLY_E_INVALID, "this document store must be a folder, and not a URL");
 }
 
 const char *documents_path(const struct documents *store, const struct document_id *id,
@@ -100,8 +98,7 @@ const char *documents_path(const struct documents *store, const struct document_
 
 static enum tally_err fail_at(const char *path, struct tally_diag *diag)
 {
-    tally_diag_set(diag, "%s: %s", path, strerror(errno));
-    return TALLY_E_IO;
+    return fail(diag, TALLY_E_IO, "%s: %s", path, strerror(errno));
 }
 
 /* ---- writing ------------------------------------------------------------------------- */
@@ -150,11 +147,10 @@ enum tally_err documents_put(const struct documents *store, const struct documen
     char path[DISK_PATH_MAX], salt_path[DISK_PATH_MAX];
     uint32_t mode = 0;
 
-    if (document->data == NULL) {
-        tally_diag_set(diag, "the document has %llu bytes, over the limit of %d",
-                       (unsigned long long)document->size, (int)DOCUMENT_SIZE_MAX);
-        return TALLY_E_TOO_LARGE;
-    }
+    if (document->data == NULL)
+        return fail(diag, TALLY_E_TOO_LARGE,
+                    "the document has %llu bytes, over the limit of %d",
+                    (unsigned long long)document->size, (int)DOCUMENT_SIZE_MAX);
     if (store->server != NULL) return server_put(store->server, document, diag);
     /* A process that was killed after it renamed the file has not made that durable. */
     if (documents_verify(store, &document->id, NULL) == TALLY_OK) {
@@ -241,9 +237,8 @@ static enum tally_err get_from_server(const struct documents *store,
 
     if (err != TALLY_OK || ret_document->id.salted == id->salted) return err;
     document_free(ret_document);
-    tally_diag_set(diag, "the store %s has the document only %s a salt", store->path,
-                   id->salted ? "without" : "with");
-    return TALLY_E_NOT_FOUND;
+    return fail(diag, TALLY_E_NOT_FOUND, "the store %s has the document only %s a salt",
+                store->path, id->salted ? "without" : "with");
 }
 
 enum tally_err documents_get(const struct documents *store, const struct document_id *id,
@@ -262,15 +257,13 @@ enum tally_err documents_get(const struct documents *store, const struct documen
     document_free(ret_document);
     if (err == TALLY_E_IO || err == TALLY_E_NO_MEMORY) return err;
     bytes_hex(id->hash.bytes, TALLY_HASH_BYTES, hex);
-    if (!has_content || !may_exist(path_of(store, id, "", path))) {
-        tally_diag_set(diag, "document %s is not in the store %s", hex, store->path);
-        return TALLY_E_NOT_FOUND;
-    }
-    tally_diag_set(diag, "document %s is damaged: %s; restore it in the store %s", hex,
-                   err == TALLY_E_NOT_FOUND ? "its salt is missing"
-                                            : "it does not match its hash",
-                   store->path);
-    return TALLY_E_CORRUPT;
+    if (!has_content || !may_exist(path_of(store, id, "", path)))
+        return fail(diag, TALLY_E_NOT_FOUND, "document %s is not in the store %s", hex,
+                    store->path);
+    return fail(diag, TALLY_E_CORRUPT, "document %s is damaged: %s; restore it in the store %s",
+                hex,
+                err == TALLY_E_NOT_FOUND ? "its salt is missing" : "it does not match its hash",
+                store->path);
 }
 
 enum tally_err documents_verify(const struct documents *store, const struct document_id *id,

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/text/text.h"
 #include "client/documents/documents_server.h"
@@ -30,20 +31,17 @@ enum tally_err documents_url_check(const char *url, struct tally_diag *diag)
 {
     struct http_url parsed;
 
-    if (strlen(url) >= DOCUMENTS_URL_SIZE || !http_url_parse_base(url, &parsed)) {
-        tally_diag_set(diag,
-                       "the URL of the document store is not valid; use the form "
-                       "https://HOST[:PORT][/PATH] in at most %d bytes, without a user name or "
-                       "a query",
-                       DOCUMENTS_URL_SIZE - 1);
-        return TALLY_E_INVALID;
-    }
+    if (strlen(url) >= DOCUMENTS_URL_SIZE || !http_url_parse_base(url, &parsed))
+        return fail(diag, TALLY_E_INVALID,
+                    "the URL of the document store is not valid; use the form "
+                    "https://HOST[:PORT][/PATH] in at most %d bytes, without a user name or "
+                    "a query",
+                    DOCUMENTS_URL_SIZE - 1);
     if (parsed.tls || http_host_is_loopback(parsed.host)) return TALLY_OK;
-    tally_diag_set(
-        diag,
+    return fail(
+        diag, TALLY_E_INVALID,
         "http:// is allowed only for a document store on this machine; use https://%.120s",
         parsed.authority);
-    return TALLY_E_INVALID;
 }
 
 /* What is known about the ledger. */
@@ -97,11 +95,10 @@ static enum tally_err open_server(struct documents_client *client, const char *u
 
     if (err != TALLY_OK) return err;
     (void)snprintf(base, sizeof base, "%s%s", url, url[strlen(url) - 1] == '/' ? "" : "/");
-    if (client->server != NULL && strcmp(client->server->base, base) != 0) {
-        tally_diag_set(diag, "a command can use only one server as a document store; copy the "
-                             "documents to a folder first");
-        return TALLY_E_INVALID;
-    }
+    if (client->server != NULL && strcmp(client->server->base, base) != 0)
+        return fail(diag, TALLY_E_INVALID,
+                    "a command can use only one server as a document store; copy the "
+                    "documents to a folder first");
     if (client->server == NULL) {
         client->server = calloc(1, sizeof *client->server);
         if (client->server == NULL) return TALLY_E_NO_MEMORY;
@@ -185,8 +182,8 @@ static enum tally_err find_token(const struct documents_server *server,
         return http_token_read("TALLY_TOKEN_FILE", &server->url, !server->from_trust, ret_token,
                                diag);
     if (ret_token[strspn(ret_token, HTTP_ALPHANUMERIC "-._~+/=")] == '\0') return TALLY_OK;
-    tally_diag_set(diag, "TALLY_TOKEN contains characters that no token has; copy it again");
-    return TALLY_E_INVALID;
+    return fail(diag, TALLY_E_INVALID,
+                "TALLY_TOKEN contains characters that no token has; copy it again");
 }
 
 static enum tally_err sign(const struct documents_server *server,
@@ -196,11 +193,10 @@ static enum tally_err sign(const struct documents_server *server,
     struct credential credential = {.ledger_id = server->ledger_id,
                                     .until_s = clock_wall_ms() / 1000 + CREDENTIAL_LIFE_S};
 
-    if (!server->has_ledger_id) {
-        tally_diag_set(diag, "a key opens the document store only with the ledger's id; give "
-                             "--trust=FILE, or set TALLY_TOKEN");
-        return TALLY_E_INVALID;
-    }
+    if (!server->has_ledger_id)
+        return fail(diag, TALLY_E_INVALID,
+                    "a key opens the document store only with the ledger's id; give "
+                    "--trust=FILE, or set TALLY_TOKEN");
     (void)snprintf(credential.origin, sizeof credential.origin, "%s://%s",
                    server->url.tls ? "https" : "http", server->url.authority);
     return credential_sign(&credential, signer, ret_text, diag);
@@ -222,11 +218,9 @@ static enum tally_err sign_with_any_key(const struct documents_server *server,
         return sign(server, client->signer, ret_text, diag);
     if (path == NULL) return TALLY_OK;
     /* The path may be the secret itself by mistake, so it is not repeated. */
-    if (!disk_exists(path)) {
-        tally_diag_set(diag, "the key file of %s does not exist",
-                       client->key_file != NULL ? "--key" : "TALLY_KEY");
-        return TALLY_E_INVALID;
-    }
+    if (!disk_exists(path))
+        return fail(diag, TALLY_E_INVALID, "the key file of %s does not exist",
+                    client->key_file != NULL ? "--key" : "TALLY_KEY");
     err = keyfile_user_load(path, &key, diag);
     if (err == TALLY_OK) err = sign(server, &key.signer, ret_text, diag);
     keyfile_user_wipe(&key);

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/text/base64.h"
 #include "base/text/inert.h"
@@ -52,10 +53,9 @@ enum tally_err credential_sign(const struct credential *credential,
     uint8_t message[MESSAGE_SIZE], signature[SIGN_SIGNATURE_BYTES], encoded[ENCODED_MAX];
     struct bytes_writer writer = bytes_writer(encoded, sizeof encoded);
 
-    if (!can_sign(key)) {
-        tally_diag_set(diag, "a passkey cannot sign a credential; set TALLY_TOKEN");
-        return TALLY_E_INVALID;
-    }
+    if (!can_sign(key))
+        return fail(diag, TALLY_E_INVALID,
+                    "a passkey cannot sign a credential; set TALLY_TOKEN");
     const enum tally_err err =
         signer_sign(signer, message_of(credential, message), signature, diag);
     if (err != TALLY_OK) return err;
@@ -188,16 +188,16 @@ static void introduce_key(struct documents_server *server, const struct request 
     }
 }
 
-static enum tally_err fail(struct documents_server *server, enum tally_err err, bool give_up,
-                           const struct tally_diag *why, struct tally_diag *diag)
+static enum tally_err fail_request(struct documents_server *server, enum tally_err err,
+                                   bool give_up, const struct tally_diag *why,
+                                   struct tally_diag *diag)
 {
     if (server->client->failure == TALLY_OK || give_up) {
         server->client->failure = err;
         server->client->why = *why;
         server->given_up = give_up;
     }
-    tally_diag_set(diag, "%s", why->text);
-    return err;
+    return fail(diag, err, "%s", why->text);
 }
 
 /* Sends a request until its reply is final, or the retries are used up. Free reply->body. */
@@ -211,7 +211,7 @@ static enum tally_err exchange(struct documents_server *server, const struct req
     *ret_reply = (struct http_reply){0};
     if (server->given_up) return documents_client_failure(server->client, diag);
     enum tally_err err = server_authorise(server, &cause);
-    if (err != TALLY_OK) return fail(server, err, true, &cause, diag);
+    if (err != TALLY_OK) return fail_request(server, err, true, &cause, diag);
     const uint64_t deadline_ms = clock_monotonic_ms() + timeout_ms;
 
     for (unsigned attempt = 0;; attempt++) {
@@ -232,7 +232,7 @@ static enum tally_err exchange(struct documents_server *server, const struct req
                    strstr(cause.text, "certificate") != NULL
                        ? "set TALLY_LOG_CA to trust a private authority"
                        : "check its URL, or try again later");
-    return fail(server, err == TALLY_E_INVALID ? err : TALLY_E_IO, true, &why, diag);
+    return fail_request(server, err == TALLY_E_INVALID ? err : TALLY_E_IO, true, &why, diag);
 }
 
 /* ---- refusals ------------------------------------------------------------------------ */
@@ -285,8 +285,8 @@ static enum tally_err refused(struct documents_server *server, struct http_reply
     free(reply->body);
     tally_diag_set(&why, "%.80s answered %u: %s", server->base, status,
                    advice != NULL ? advice : detail.text);
-    return fail(server, status == 401 || status == 403 ? TALLY_E_ACCESS : TALLY_E_IO,
-                status == 401 || (transient && status != 500), &why, diag);
+    return fail_request(server, status == 401 || status == 403 ? TALLY_E_ACCESS : TALLY_E_IO,
+                        status == 401 || (transient && status != 500), &why, diag);
 }
 
 static enum tally_err damaged(const struct documents_server *server,
@@ -295,11 +295,10 @@ static enum tally_err damaged(const struct documents_server *server,
     char hex[HEX_SIZE];
 
     bytes_hex(hash->bytes, TALLY_HASH_BYTES, hex);
-    tally_diag_set(diag,
-                   "document %s is damaged: it does not match its hash; restore it in the "
-                   "store %s",
-                   hex, server->base);
-    return TALLY_E_CORRUPT;
+    return fail(diag, TALLY_E_CORRUPT,
+                "document %s is damaged: it does not match its hash; restore it in the "
+                "store %s",
+                hex, server->base);
 }
 
 /* Explains a reply that brings no document, and frees it. */
@@ -314,9 +313,8 @@ static enum tally_err not_served(struct documents_server *server, const struct t
     free(reply->body);
     if (is_damaged) return damaged(server, hash, diag);
     bytes_hex(hash->bytes, TALLY_HASH_BYTES, hex);
-    tally_diag_set(diag, "document %s %s the store %s", hex,
-                   erased ? "was erased, and is not served by" : "is not in", server->base);
-    return TALLY_E_NOT_FOUND;
+    return fail(diag, TALLY_E_NOT_FOUND, "document %s %s the store %s", hex,
+                erased ? "was erased, and is not served by" : "is not in", server->base);
 }
 
 /* ---- operations ---------------------------------------------------------------------- */

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <tally/status.h>
 
+#include "base/fail.h"
 #include "base/os/clock.h"
 #include "client/gate/fetch.h"
 #include "client/gate/result.h"
@@ -54,17 +55,15 @@ static enum tally_err contradiction_of_node(struct cluster cluster, const struct
 
     if (err != TALLY_OK) return err;
     if (memcmp(status->ledger_id, trust->ledger_id.bytes, TALLY_HASH_BYTES) != 0) {
-        tally_diag_set(&why, "the node belongs to another ledger than %.160s",
-                       trust_origin(trust));
-        err = TALLY_E_WRONG_LEDGER;
+        err = fail(&why, TALLY_E_WRONG_LEDGER, "the node belongs to another ledger than %.160s",
+                   trust_origin(trust));
     } else if (status->checkpoint.size > 0) {
         err = trust_check_later(trust, status->checkpoint.data, status->checkpoint.size, &found,
                                 &why);
     }
     cluster.calls->free_result(status);
     if (err == TALLY_OK || err == TALLY_E_QUORUM) return TALLY_OK;
-    tally_diag_set(diag, "%s", why.text);
-    return err;
+    return fail(diag, err, "%s", why.text);
 }
 
 /* Returns an error if the yes contradicts the file. That is either its defect, and `diag` is
@@ -75,16 +74,13 @@ static enum tally_err contradiction_of_yes(const struct trust_chain *chain,
 {
     const struct trust *trust = trust_chain_now(chain);
 
-    if (trust->expires_s != 0 && clock_wall_ms() / 1000 >= trust->expires_s) {
-        tally_diag_set(diag,
-                       "the trust file has expired; ask the ledger's operator for a new copy");
-        return TALLY_E_STALE;
-    }
-    if (yes->status != NULL && contradiction_predates(chain, yes->status->receipt)) {
-        tally_diag_set(diag, "the status proof is older than the checkpoint in the "
-                             "trust file; the node is withholding newer records");
-        return TALLY_E_STALE;
-    }
+    if (trust->expires_s != 0 && clock_wall_ms() / 1000 >= trust->expires_s)
+        return fail(diag, TALLY_E_STALE,
+                    "the trust file has expired; ask the ledger's operator for a new copy");
+    if (yes->status != NULL && contradiction_predates(chain, yes->status->receipt))
+        return fail(diag, TALLY_E_STALE,
+                    "the status proof is older than the checkpoint in the "
+                    "trust file; the node is withholding newer records");
     switch (yes->defect) {
     case TALLY_OK:
     case TALLY_E_QUORUM:
@@ -97,10 +93,10 @@ static enum tally_err contradiction_of_yes(const struct trust_chain *chain,
         if (yes->sent_proof || trust->tls_count == 0 || yes->question->strict ||
             yes->question->base_root != NULL || yes->question->weights_count > 0)
             return TALLY_OK;
-        tally_diag_set(diag, "the node sent no status proof, although the trust file is "
-                             "of a feature level that has them; check the node's URL, "
-                             "and report this to the ledger's operator");
-        return TALLY_E_PROOF;
+        return fail(diag, TALLY_E_PROOF,
+                    "the node sent no status proof, although the trust file is "
+                    "of a feature level that has them; check the node's URL, "
+                    "and report this to the ledger's operator");
     default:
         return yes->defect;
     }
@@ -134,11 +130,10 @@ static enum tally_err witnessed_not_yet(const struct trust *trust, const char *w
         if ((outsiders >> i & 1) != 0)
             used += (size_t)snprintf(names + used, sizeof names - used, "%s%s",
                                      used > 0 ? ", " : "", trust->witnesses[i].name);
-    tally_diag_set(diag,
-                   "the node's yes is not witnessed: %s; try again, or check the tile server "
-                   "and the witnesses (%s)",
-                   why, names);
-    return TALLY_E_QUORUM;
+    return fail(diag, TALLY_E_QUORUM,
+                "the node's yes is not witnessed: %s; try again, or check the tile server "
+                "and the witnesses (%s)",
+                why, names);
 }
 
 static enum tally_err verify(const struct witnessed_query *query, struct bytes proof,
@@ -161,14 +156,11 @@ static enum tally_err verify(const struct witnessed_query *query, struct bytes p
     if (err == TALLY_E_QUORUM)
         return witnessed_not_yet(query->trust,
                                  "the tile server's checkpoint lacks cosignatures", diag);
-    if (err == TALLY_E_LEVEL && query->question->weights_count > 0) {
-        tally_diag_set(diag, "%s", why.text);
-        return err;
-    }
-    if (err == TALLY_E_STALE || err == TALLY_E_LEVEL || err == TALLY_E_LOST) {
-        tally_diag_set(diag, "the tile server has no current proof: %.200s", why.text);
-        return TALLY_E_STALE;
-    }
+    if (err == TALLY_E_LEVEL && query->question->weights_count > 0)
+        return fail(diag, err, "%s", why.text);
+    if (err == TALLY_E_STALE || err == TALLY_E_LEVEL || err == TALLY_E_LOST)
+        return fail(diag, TALLY_E_STALE, "the tile server has no current proof: %.200s",
+                    why.text);
     tally_diag_set(diag,
                    "the tile server sent an invalid status proof (%.140s); report this to the "
                    "ledger's operator",
@@ -278,8 +270,8 @@ static enum tally_err ask_node(const struct asking *asking, bool proof, uint32_t
 
 static enum tally_err no_proof(struct tally_diag *diag)
 {
-    tally_diag_set(diag, "the node that answered does not support status proofs; upgrade it");
-    return TALLY_E_LEVEL;
+    return fail(diag, TALLY_E_LEVEL,
+                "the node that answered does not support status proofs; upgrade it");
 }
 
 /* Later rounds allow more time for a proof, unless the call can do without it. */

@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/fail.h"
 #include "base/limits.h"
 #include "base/os/clock.h"
 #include "base/os/file.h"
@@ -55,11 +56,9 @@ static enum tally_err verify_file(const struct slot *slot, const char *path,
     free(data);
     if (err != TALLY_OK) return err;
     err = tally_status_check_age(result->status, clock_wall_ms(), max_age_ms, diag);
-    if (err == TALLY_OK && gate_is_yes(result) && result->status->receipt->unwitnessed) {
-        tally_diag_set(diag,
-                       "the status proof lacks the outside cosignatures that a yes requires");
-        err = TALLY_E_QUORUM;
-    }
+    if (err == TALLY_OK && gate_is_yes(result) && result->status->receipt->unwitnessed)
+        err = fail(diag, TALLY_E_QUORUM,
+                   "the status proof lacks the outside cosignatures that a yes requires");
     if (err == TALLY_OK)
         *ret_result = result;
     else
@@ -170,9 +169,8 @@ static void slot_name(const struct cache *cache, const char *environment, struct
 
 static enum tally_err failed(const struct slot *slot, const char *verb, struct tally_diag *diag)
 {
-    tally_diag_set(diag, "cannot %s the cache '%.80s': %s%s", verb, slot->gate->cache,
-                   strerror(errno), file_remedy(errno));
-    return TALLY_E_IO;
+    return fail(diag, TALLY_E_IO, "cannot %s the cache '%.80s': %s%s", verb, slot->gate->cache,
+                strerror(errno), file_remedy(errno));
 }
 
 static enum tally_err slot_lock(struct slot *slot, bool to_write, struct tally_diag *diag)
@@ -224,11 +222,10 @@ static enum tally_err invalidate(const struct slot *slot, struct tally_diag *dia
 
 static enum tally_err yes_may_remain(const struct tally_diag *why, struct tally_diag *diag)
 {
-    tally_diag_set(diag,
-                   "the artifact must not run, but an earlier yes may remain cached: %.130s; "
-                   "repair or delete the cache",
-                   why->text);
-    return TALLY_E_IO;
+    return fail(diag, TALLY_E_IO,
+                "the artifact must not run, but an earlier yes may remain cached: %.130s; "
+                "repair or delete the cache",
+                why->text);
 }
 
 enum tally_err cache_forget(const struct cache *cache, const char *environment,
@@ -259,10 +256,10 @@ static enum tally_err check_not_reversed(const struct slot *slot, const char *pa
 
     gate_result_free(newer);
     if (!reversed) return TALLY_OK;
-    tally_diag_set(diag, "the node answered yes, but the cache has a newer status proof whose "
-                         "answer is no; the node is lagging, is withholding newer records, or "
-                         "was replaced in a recovery");
-    return TALLY_E_STALE;
+    return fail(diag, TALLY_E_STALE,
+                "the node answered yes, but the cache has a newer status proof whose "
+                "answer is no; the node is lagging, is withholding newer records, or "
+                "was replaced in a recovery");
 }
 
 static bool reverses(const struct slot *slot, const char *path, const struct gate_result *yes)
@@ -390,7 +387,6 @@ enum tally_err cache_load(const struct cache *cache, const char *outage,
         return TALLY_OK;
     }
     if (err == TALLY_E_NOT_FOUND) tally_diag_set(&why, "it has no proof for this question");
-    tally_diag_set(diag, "the cache cannot answer (%.110s), and %s",
-                   why.text[0] != '\0' ? why.text : tally_err_text(err), outage);
-    return TALLY_E_TIMEOUT;
+    return fail(diag, TALLY_E_TIMEOUT, "the cache cannot answer (%.110s), and %s",
+                why.text[0] != '\0' ? why.text : tally_err_text(err), outage);
 }

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "base/fail.h"
 #include "base/limits.h"
 #include "base/text/text.h"
 #include "client/remote_log.h"
@@ -37,12 +38,10 @@ enum tally_err gate_fetch(const char *url, const struct tally_question *question
     struct http_reply reply = {0};
     struct tally_diag why = {""};
 
-    if (url[0] == '\0') {
-        tally_diag_set(diag,
-                       "the trust file requires outside witnesses, but its 'log' line has "
-                       "no URL of a tile server; ask the ledger's operator for a new copy");
-        return TALLY_E_INVALID;
-    }
+    if (url[0] == '\0')
+        return fail(diag, TALLY_E_INVALID,
+                    "the trust file requires outside witnesses, but its 'log' line has "
+                    "no URL of a tile server; ask the ledger's operator for a new copy");
     bytes_hex(query->manifest_root, TALLY_HASH_BYTES, root);
     text_put(&text, "status?root=%s", root);
     add_parameter(&text, "environment", query->environment);
@@ -62,8 +61,7 @@ enum tally_err gate_fetch(const char *url, const struct tally_question *question
         return TALLY_OK;
     }
     if (err == TALLY_E_IO) err = TALLY_E_TIMEOUT;
-    tally_diag_set(diag, "no witnessed status proof came from the tile server: %.145s%s",
-                   why.text,
-                   err == TALLY_E_TIMEOUT ? "; check that 'tally tiles' is running" : "");
-    return err;
+    return fail(diag, err, "no witnessed status proof came from the tile server: %.145s%s",
+                why.text,
+                err == TALLY_E_TIMEOUT ? "; check that 'tally tiles' is running" : "");
 }

@@ -5,6 +5,7 @@
 #include <tally/hosted.h>
 
 #include "artifact/weights.h"
+#include "base/fail.h"
 #include "base/os/clock.h"
 #include "client/gate/ask.h"
 #include "client/gate/cache.h"
@@ -34,16 +35,13 @@ enum tally_err tally_hosted_read(const char *identifier, const struct tally_hash
     const enum tally_err err = hosted_parse(identifier, &hosted, diag);
 
     if (err != TALLY_OK) return err;
-    if (files_root != NULL && any_prompt) {
-        tally_diag_set(diag, "give either the files of a hosted model or accept any prompt, "
-                             "but not both");
-        return TALLY_E_INVALID;
-    }
+    if (files_root != NULL && any_prompt)
+        return fail(diag, TALLY_E_INVALID,
+                    "give either the files of a hosted model or accept any prompt, "
+                    "but not both");
     hosted_any_files(files);
-    if (files_root != NULL && (hash_is_zero(files_root) || hash_equal(files_root, files))) {
-        tally_diag_set(diag, "no folder has the manifest root that was given");
-        return TALLY_E_INVALID;
-    }
+    if (files_root != NULL && (hash_is_zero(files_root) || hash_equal(files_root, files)))
+        return fail(diag, TALLY_E_INVALID, "no folder has the manifest root that was given");
     if (files_root != NULL)
         *files = *files_root;
     else if (!any_prompt)
@@ -92,10 +90,9 @@ enum tally_err tally_gate_verify(const struct tally_gate *gate, const void *proo
     const struct bytes bytes = bytes_of(proof, proof_size);
     struct gate_result *result = NULL;
 
-    if (gate->trust == NULL) {
-        tally_diag_set(diag, "a status proof can be verified only with a trust file");
-        return TALLY_E_INVALID;
-    }
+    if (gate->trust == NULL)
+        return fail(diag, TALLY_E_INVALID,
+                    "a status proof can be verified only with a trust file");
     const enum tally_err err =
         gate_prompts_decide((struct gate_source){.decide = offline_decide, .context = &bytes},
                             gate, question, &result, diag);
@@ -182,8 +179,7 @@ static enum tally_err ask_with_cache(struct cluster cluster, const struct tally_
         return TALLY_E_IO;
     if (err == TALLY_E_TIMEOUT && gate->source != TALLY_CACHE_ONLINE)
         return cache_load(&cache, why.text, ret_result, diag);
-    tally_diag_set(diag, "%s", why.text);
-    return err;
+    return fail(diag, err, "%s", why.text);
 }
 
 /* Answers one question, from the nodes or from the cache. */

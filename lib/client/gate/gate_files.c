@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "artifact/leftovers.h"
+#include "base/fail.h"
 #include "client/build/register/prompts.h"
 #include "client/gate/cache.h"
 #include "crypto/hash.h"
@@ -294,9 +295,9 @@ static enum tally_err add_unlisted(struct checking *checking, int folder,
     for (uint32_t i = 0; i < weights->count && fits; i++)
         fits = add_digest(checking, folder, &weights->digests[i]);
     if (fits) return TALLY_OK;
-    tally_diag_set(diag, "the question and the files have more than %d weight digests in all",
-                   TALLY_QUESTION_WEIGHTS_MAX);
-    return TALLY_E_INVALID;
+    return fail(diag, TALLY_E_INVALID,
+                "the question and the files have more than %d weight digests in all",
+                TALLY_QUESTION_WEIGHTS_MAX);
 }
 
 /* ---- asking ---- */
@@ -537,16 +538,13 @@ static enum tally_err gate_files_decide(struct gate_source source,
     if (!(are_prompts ||
           is_behind(&gate->artifact,
                     hosted ? question->weights[HOSTED_ASKS_FILES].bytes : root)) ||
-        !is_behind(&gate->base, question->base_root)) {
-        tally_diag_set(
-            diag, "files need a directory and a manifest, whose root must be in the question");
-        return TALLY_E_INVALID;
-    }
-    if (question->weights_count > TALLY_QUESTION_WEIGHTS_MAX) {
-        tally_diag_set(diag, "a question may have at most %d weight digests",
-                       TALLY_QUESTION_WEIGHTS_MAX);
-        return TALLY_E_INVALID;
-    }
+        !is_behind(&gate->base, question->base_root))
+        return fail(
+            diag, TALLY_E_INVALID,
+            "files need a directory and a manifest, whose root must be in the question");
+    if (question->weights_count > TALLY_QUESTION_WEIGHTS_MAX)
+        return fail(diag, TALLY_E_INVALID, "a question may have at most %d weight digests",
+                    TALLY_QUESTION_WEIGHTS_MAX);
     for (size_t i = 0; i < question->weights_count; i++)
         checking.weights[i] = question->weights[i];
     checking.question.weights = checking.weights;

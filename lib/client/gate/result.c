@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/text/inert.h"
 #include "formats/event/level.h"
@@ -167,11 +168,9 @@ static enum tally_err verify(struct gate_result *to, const struct tally_answer *
     if (err == TALLY_OK)
         err = status_verify_members(memo, trust, proof, &question, now_ms, &to->status, diag);
     if (err != TALLY_OK) return err;
-    if (to->status->feature_level >= LEVEL_ENDPOINTS) {
-        tally_diag_set(diag,
-                       "the status proof does not match the node's lookups of the endpoint");
-        return TALLY_E_MISMATCH;
-    }
+    if (to->status->feature_level >= LEVEL_ENDPOINTS)
+        return fail(diag, TALLY_E_MISMATCH,
+                    "the status proof does not match the node's lookups of the endpoint");
     gate_result_doubt(to, TALLY_E_LEVEL,
                       "below feature level 5, a status proof does not cover the environment "
                       "and the model of an endpoint; run 'tally cluster upgrade', or name the "

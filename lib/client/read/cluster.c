@@ -2,6 +2,8 @@
 
 #include <tally/event.h>
 
+#include "base/fail.h"
+
 /* One attempt gets a quarter of this, which covers a node's search for effects. */
 enum { STOP_DRY_RUN_MS = 10000 };
 
@@ -9,9 +11,9 @@ enum { STOP_DRY_RUN_MS = 10000 };
 static enum tally_err unheard(enum tally_err err, struct tally_diag *diag)
 {
     if (err != TALLY_E_MALFORMED) return err;
-    tally_diag_set(diag, "the node runs an older tallyd that does not support this query; "
-                         "upgrade the node, or use the tally of the same release");
-    return TALLY_E_LEVEL;
+    return fail(diag, TALLY_E_LEVEL,
+                "the node runs an older tallyd that does not support this query; "
+                "upgrade the node, or use the tally of the same release");
 }
 
 static enum tally_err check(struct tally_client *client, const struct tally_check_query *query,

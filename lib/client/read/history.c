@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/fail.h"
 #include "crypto/hash.h"
 #include "formats/event/json/event_describe.h"
 #include "formats/event/json/event_json.h"
@@ -52,11 +53,9 @@ static enum tally_err decode(const struct tally_bytes *leaf, struct arena *arena
     if (bytes.data == NULL || record == NULL) return TALLY_E_NO_MEMORY;
     enum tally_err err = record_decode(bytes, arena, record, diag);
     if (err != TALLY_OK) return err;
-    if (record->kind != RECORD_EVENT || !record->event.decision.allowed) {
-        tally_diag_set(diag, "record %llu is not an allowed event",
-                       (unsigned long long)record->index);
-        return TALLY_E_NOT_FOUND;
-    }
+    if (record->kind != RECORD_EVENT || !record->event.decision.allowed)
+        return fail(diag, TALLY_E_NOT_FOUND, "record %llu is not an allowed event",
+                    (unsigned long long)record->index);
     ret_event->index = record->index;
     ret_event->time_ms = record->time_ms;
     return record_event(record, arena, &ret_event->event, diag);
@@ -472,9 +471,9 @@ static enum tally_err join_history(struct cluster cluster, struct tally_log_curs
         shared = survey.first < cursor->first_recovery ? survey.first : cursor->first_recovery;
     } else {
         cluster_next_node(cluster);
-        tally_diag_set(diag, "the node lacks a recovery that this follower has seen, so it is "
-                             "a former member; use the nodes of the recovered ledger");
-        return TALLY_E_STALE;
+        return fail(diag, TALLY_E_STALE,
+                    "the node lacks a recovery that this follower has seen, so it is "
+                    "a former member; use the nodes of the recovered ledger");
     }
     cursor->recovered_ms = survey.newest_ms;
     cursor->first_recovery = survey.first;

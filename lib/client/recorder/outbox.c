@@ -21,6 +21,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "base/fail.h"
 #include "base/limits.h"
 #include "base/os/file.h"
 #include "base/os/own_file.h"
@@ -52,8 +53,7 @@ struct outbox {
 static enum tally_err refuse(const char *path, const char *why, enum tally_err err,
                              struct tally_diag *diag)
 {
-    tally_diag_set(diag, "%s: %s", path, why);
-    return err;
+    return fail(diag, err, "%s: %s", path, why);
 }
 
 static void check_of(const void *data, size_t size, uint8_t ret_check[CHECK_SIZE])
@@ -142,13 +142,11 @@ static enum tally_err read_frames(int fd, const char *path, const struct head *h
             check_of(frame, FRAME_BEGIN + size, check);
             good = memcmp(check, frame + FRAME_BEGIN + size, CHECK_SIZE) == 0;
         }
-        if (!good && at < head->sure && is_still(fd, head)) {
-            tally_diag_set(diag,
-                           "outbox '%.120s' is damaged at byte %llu; rename the file to start "
-                           "a new outbox, and keep the damaged one",
-                           path, (unsigned long long)at);
-            err = TALLY_E_CORRUPT;
-        }
+        if (!good && at < head->sure && is_still(fd, head))
+            err = fail(diag, TALLY_E_CORRUPT,
+                       "outbox '%.120s' is damaged at byte %llu; rename the file to start "
+                       "a new outbox, and keep the damaged one",
+                       path, (unsigned long long)at);
         if (!good) break; /* truncated by a crash, and never acknowledged */
         struct bytes_reader reader = bytes_reader(frame + 4, FRAME_BEGIN - 4);
         const struct outbox_batch batch = {.bytes = bytes_of(frame + FRAME_BEGIN, size),
@@ -358,10 +356,9 @@ static enum tally_err make_space(struct outbox *outbox, uint64_t size, struct ta
     if (outbox_waiting(outbox) == 0 || outbox->end + size <= outbox->size_max) return TALLY_OK;
     if (done >= outbox_waiting(outbox) && outbox->end + size - done <= outbox->size_max)
         return write_again(outbox, diag);
-    tally_diag_set(diag,
-                   "outbox '%.140s' is full: %llu bytes of events are waiting to be recorded",
-                   outbox->path, (unsigned long long)outbox_waiting(outbox));
-    return TALLY_E_BUSY;
+    return fail(diag, TALLY_E_BUSY,
+                "outbox '%.140s' is full: %llu bytes of events are waiting to be recorded",
+                outbox->path, (unsigned long long)outbox_waiting(outbox));
 }
 
 enum tally_err outbox_add(struct outbox *outbox, const struct outbox_batch *batch,

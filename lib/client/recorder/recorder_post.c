@@ -3,6 +3,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/fail.h"
 #include "base/os/clock.h"
 #include "client/recorder/recorder_internal.h"
 #include "client/recorder/recorder_post.h"
@@ -16,9 +17,9 @@ static enum tally_err check_process(const struct tally_service *service,
                                     struct tally_diag *diag)
 {
     if (service->pid == getpid()) return TALLY_OK;
-    tally_diag_set(diag, "cannot use a service that was opened before this process was forked; "
-                         "open the service after the fork");
-    return TALLY_E_INVALID;
+    return fail(diag, TALLY_E_INVALID,
+                "cannot use a service that was opened before this process was forked; "
+                "open the service after the fork");
 }
 
 /* Checks that `count` more events can be accepted. The caller holds the lock. */
@@ -29,17 +30,14 @@ static enum tally_err check_capacity(const struct tally_service *service, uint32
         tally_diag_set(diag, "%s", service->trouble);
         return service->refused;
     }
-    if (service->closing) {
-        tally_diag_set(diag, "the service is being closed");
-        return TALLY_E_INVALID;
-    }
+    if (service->closing) return fail(diag, TALLY_E_INVALID, "the service is being closed");
     if (service->outbox != NULL || service->queued_events_count == 0 ||
         service->queued_events_count + count <= service->queued_events_max)
         return TALLY_OK;
-    tally_diag_set(diag, "the queue is full: %u events are waiting to be recorded%s%.150s",
-                   service->queued_events_count, service->trouble[0] == '\0' ? "" : ": ",
-                   service->trouble);
-    return TALLY_E_BUSY;
+    return fail(diag, TALLY_E_BUSY,
+                "the queue is full: %u events are waiting to be recorded%s%.150s",
+                service->queued_events_count, service->trouble[0] == '\0' ? "" : ": ",
+                service->trouble);
 }
 
 static tally_done recording_done;
@@ -111,10 +109,9 @@ enum tally_err recorder_post_event(struct tally_service *service, const struct e
         sign_batch_fits(event, service->signers, service->signers_count, diag);
 
     if (err != TALLY_OK) return err;
-    if (!hash_equal(&event->ledger_id, &service->ledger_id)) {
-        tally_diag_set(diag, "the event's ledger_id does not match the trust file");
-        return TALLY_E_WRONG_LEDGER;
-    }
+    if (!hash_equal(&event->ledger_id, &service->ledger_id))
+        return fail(diag, TALLY_E_WRONG_LEDGER,
+                    "the event's ledger_id does not match the trust file");
     struct queued_event *queued = queued_event_new(event, true, done, context);
     struct outgoing_batch *outgoing = queued == NULL ? NULL : calloc(1, sizeof *outgoing);
 

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "base/fail.h"
 #include "base/os/clock.h"
 #include "client/perform.h"
 #include "client/recorder/recorder_internal.h"
@@ -138,10 +139,8 @@ static void end_awaited(struct tally_service *service, enum tally_err err,
             service->stop || service->awaited_count > (service->queued_events_max + 1) / 2;
         const bool is_event = awaited->queued != NULL;
 
-        if (service->stop && err == TALLY_OK) {
-            tally_diag_set(why, "the service was closed");
-            err = TALLY_E_QUORUM;
-        }
+        if (service->stop && err == TALLY_OK)
+            err = fail(why, TALLY_E_QUORUM, "the service was closed");
         pthread_mutex_unlock(&service->lock);
         if (!is_event) leave_outbox(service, awaited->kept, &awaited->seen);
         const bool over = !is_event || end_event(service, awaited, hurry, &err, why);
@@ -345,8 +344,8 @@ static enum tally_err append(struct tally_service *service, const struct part *p
         queued->index = result->outcomes[i].index;
     tally_client_result_free(result);
     if (fits) return TALLY_OK;
-    tally_diag_set(diag, "a node returned the wrong number of outcomes for the batch");
-    return TALLY_E_TIMEOUT;
+    return fail(diag, TALLY_E_TIMEOUT,
+                "a node returned the wrong number of outcomes for the batch");
 }
 
 /* Appends a part, sending the same batch again while its outcome is unknown, and stores the
@@ -489,14 +488,12 @@ static enum tally_err check_growth(struct tally_service *service,
          (service->plain ||
           tally_verify_consistency(seen->size, &seen->root, receipt->size, &root,
                                    result->growth, result->growth_count) == TALLY_OK));
-    if (!grew) {
-        tally_diag_set(
-            diag,
+    if (!grew)
+        return fail(
+            diag, TALLY_E_SPLIT_VIEW,
             "the ledger's tree of %llu records does not extend the tree of %llu records that "
             "was verified earlier; keep your receipts and trust file as evidence",
             (unsigned long long)receipt->size, (unsigned long long)seen->size);
-        return TALLY_E_SPLIT_VIEW;
-    }
     pthread_mutex_lock(&service->lock);
     *seen = (struct outbox_seen){receipt->size, root};
     pthread_mutex_unlock(&service->lock);
@@ -522,10 +519,8 @@ static enum tally_err take_receipt(struct tally_service *service,
     }
     if (err != TALLY_OK) return err;
     if (receipt->index != queued->index ||
-        memcmp(receipt->event_hash, queued->hash.bytes, TALLY_HASH_BYTES) != 0) {
-        tally_diag_set(diag, "a node sent the receipt of a different event");
-        err = TALLY_E_MISMATCH;
-    }
+        memcmp(receipt->event_hash, queued->hash.bytes, TALLY_HASH_BYTES) != 0)
+        err = fail(diag, TALLY_E_MISMATCH, "a node sent the receipt of a different event");
     if (err == TALLY_OK) err = check_growth(service, receipt, result, diag);
     if (err != TALLY_OK) {
         tally_receipt_free(receipt);
@@ -548,11 +543,10 @@ static enum tally_err check_size(struct tally_service *service, struct tally_dia
     const uint64_t records = status->records;
     tally_client_result_free(status);
     if (records >= service->seen.size) return TALLY_OK;
-    tally_diag_set(diag,
-                   "the ledger has lost records: it has %llu, but an earlier checkpoint had "
-                   "%llu; keep your receipts and trust file as evidence",
-                   (unsigned long long)records, (unsigned long long)service->seen.size);
-    return TALLY_E_SPLIT_VIEW;
+    return fail(diag, TALLY_E_SPLIT_VIEW,
+                "the ledger has lost records: it has %llu, but an earlier checkpoint had "
+                "%llu; keep your receipts and trust file as evidence",
+                (unsigned long long)records, (unsigned long long)service->seen.size);
 }
 
 /* Fetches the receipts of the batch's first events, as many as one response contains. */
@@ -590,13 +584,11 @@ static enum tally_err get_receipts(struct tally_service *service,
         const enum tally_err worse = check_size(service, diag);
         return worse == TALLY_OK ? err : worse;
     }
-    if (err == TALLY_E_NOT_FOUND && !service->plain && ++service->missing > MISSING_MAX) {
-        tally_diag_set(diag,
-                       "the ledger has lost record %llu, which it had acknowledged; keep your "
-                       "receipts and trust file as evidence",
-                       (unsigned long long)query.index);
-        return TALLY_E_SPLIT_VIEW;
-    }
+    if (err == TALLY_E_NOT_FOUND && !service->plain && ++service->missing > MISSING_MAX)
+        return fail(diag, TALLY_E_SPLIT_VIEW,
+                    "the ledger has lost record %llu, which it had acknowledged; keep your "
+                    "receipts and trust file as evidence",
+                    (unsigned long long)query.index);
     if (err != TALLY_OK) return err;
     service->missing = 0;
     service->together = 2 * service->together < OUTGOING_EVENTS_MAX ? 2 * service->together

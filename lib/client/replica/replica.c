@@ -13,6 +13,7 @@
 
 #include "base/arena.h"
 #include "base/bytes.h"
+#include "base/fail.h"
 #include "base/limits.h"
 #include "base/os/clock.h"
 #include "crypto/hash.h"
@@ -42,8 +43,8 @@ static enum tally_err replica_endpoint(const char *text,
     const int size = snprintf(ret_subject, LIMIT_SUBJECT_SIZE + 1, "%s%s", prefix, name);
     if (size <= LIMIT_SUBJECT_SIZE && event_subject_kind(ret_subject, NULL) == SUBJECT_ENDPOINT)
         return TALLY_OK;
-    tally_diag_set(diag, "invalid endpoint '%.80s': give its name, or endpoint/<name>", name);
-    return TALLY_E_INVALID;
+    return fail(diag, TALLY_E_INVALID,
+                "invalid endpoint '%.80s': give its name, or endpoint/<name>", name);
 }
 
 /* The host name in lower case. The end of a long one is replaced by a hash of the whole. */
@@ -60,13 +61,11 @@ static enum tally_err host_name(char ret_host[LIMIT_NAME_SIZE + 1], struct tally
         bytes_hex(hash.bytes, HOST_HASH_BYTES, &host[HOST_SIZE_MAX - 2 * HOST_HASH_BYTES]);
     }
     if (!event_segment_valid(host) || strcmp(host, "localhost") == 0 ||
-        strncmp(host, "localhost.", strlen("localhost.")) == 0) {
-        tally_diag_set(diag,
-                       "the host name '%s' does not identify this host; give the replica a "
-                       "name that is unique at its endpoint",
-                       host);
-        return TALLY_E_INVALID;
-    }
+        strncmp(host, "localhost.", strlen("localhost.")) == 0)
+        return fail(diag, TALLY_E_INVALID,
+                    "the host name '%s' does not identify this host; give the replica a "
+                    "name that is unique at its endpoint",
+                    host);
     memcpy(ret_host, host, strlen(host) + 1);
     return TALLY_OK;
 }
@@ -328,10 +327,10 @@ static enum tally_err find_denial(const struct plan *plan,
         if (outcome->allowed) continue;
         const struct tally_rule rule =
             tally_rule(outcome->failed_rules_count == 0 ? 0 : outcome->failed_rules[0]);
-        tally_diag_set(diag, "the observation of %s was denied in record %llu (%s): %s%s%s",
-                       plan->endpoint, (unsigned long long)outcome->index, rule.name, rule.text,
-                       rule.remedy[0] == '\0' ? "" : "; ", rule.remedy);
-        return TALLY_E_DENIED;
+        return fail(diag, TALLY_E_DENIED,
+                    "the observation of %s was denied in record %llu (%s): %s%s%s",
+                    plan->endpoint, (unsigned long long)outcome->index, rule.name, rule.text,
+                    rule.remedy[0] == '\0' ? "" : "; ", rule.remedy);
     }
     return TALLY_OK;
 }

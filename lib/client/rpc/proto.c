@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/fail.h"
 #include "base/limits.h"
 
 enum { DEPTH_MAX = 8 }; /* the deepest nesting of messages; our schemas need 3 */
@@ -126,26 +127,21 @@ enum tally_err proto_decode(const void *descriptor, struct bytes bytes, size_t s
     struct capped capped = {.arena = arena};
     ProtobufCAllocator allocator = {capped_alloc, capped_free, &capped};
 
-    if (bytes.size > size_max) {
-        tally_diag_set(diag, "the message has %zu bytes, but the limit is %zu", bytes.size,
-                       size_max);
-        return TALLY_E_TOO_LARGE;
-    }
+    if (bytes.size > size_max)
+        return fail(diag, TALLY_E_TOO_LARGE, "the message has %zu bytes, but the limit is %zu",
+                    bytes.size, size_max);
     capped.left = LIMIT_ARENA_FLAT + LIMIT_ARENA_FACTOR * bytes.size;
     ProtobufCMessage *message = protobuf_c_message_unpack(
         descriptor, &allocator, bytes.size, bytes.data != NULL ? bytes.data : (uint8_t[1]){0});
     if (message == NULL && capped.exhausted) return TALLY_E_NO_MEMORY;
-    if (message == NULL || !tree_valid(message, reading == PROTO_STRICT)) {
-        tally_diag_set(diag, "the data is not a valid protobuf message of the expected type");
-        return TALLY_E_MALFORMED;
-    }
+    if (message == NULL || !tree_valid(message, reading == PROTO_STRICT))
+        return fail(diag, TALLY_E_MALFORMED,
+                    "the data is not a valid protobuf message of the expected type");
     /* The size differs if the parser dropped anything (a repeated value, the rest of a string
      * after a NUL, an overwritten oneof member), and if the input had explicit defaults or
      * overlong varints. */
-    if (reading == PROTO_STRICT && protobuf_c_message_get_packed_size(message) != bytes.size) {
-        tally_diag_set(diag, "the protobuf message is not canonically encoded");
-        return TALLY_E_MALFORMED;
-    }
+    if (reading == PROTO_STRICT && protobuf_c_message_get_packed_size(message) != bytes.size)
+        return fail(diag, TALLY_E_MALFORMED, "the protobuf message is not canonically encoded");
     *ret_message = message;
     return TALLY_OK;
 }
@@ -155,11 +151,9 @@ enum tally_err proto_encode(const void *message, size_t size_max, struct buffer 
 {
     const size_t size = protobuf_c_message_get_packed_size(message);
 
-    if (size > size_max) {
-        tally_diag_set(diag, "cannot send a message of %zu bytes: the limit is %zu", size,
-                       size_max);
-        return TALLY_E_TOO_LARGE;
-    }
+    if (size > size_max)
+        return fail(diag, TALLY_E_TOO_LARGE,
+                    "cannot send a message of %zu bytes: the limit is %zu", size, size_max);
     struct buffer *buffer = buffer_new(size);
     if (buffer == NULL) return TALLY_E_NO_MEMORY;
     const size_t packed = protobuf_c_message_pack(message, buffer->data);

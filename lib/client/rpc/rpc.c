@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/fail.h"
 #include "base/limits.h"
 #include "client/rpc/proto.h"
 #include "rpc.pb-c.h"
@@ -55,8 +56,7 @@ enum rpc_kind rpc_request_kind_claimed(struct bytes bytes)
 
 static enum tally_err refuse(struct tally_diag *diag, const char *what)
 {
-    tally_diag_set(diag, "%s", what);
-    return TALLY_E_INVALID;
+    return fail(diag, TALLY_E_INVALID, "%s", what);
 }
 
 static bool is_there(const char *text)
@@ -108,11 +108,9 @@ enum tally_err rpc_request_check(const struct rpc_request *request, struct tally
         return refuse(diag, "the request has no body");
     case RPC_APPEND:
         if (request->append.batch.size == 0) return refuse(diag, "the batch is empty");
-        if (request->append.batch.size > LIMIT_REQUEST_SIZE) {
-            tally_diag_set(diag, "the batch has %zu bytes, but the limit is %d",
-                           request->append.batch.size, LIMIT_REQUEST_SIZE);
-            return TALLY_E_TOO_LARGE;
-        }
+        if (request->append.batch.size > LIMIT_REQUEST_SIZE)
+            return fail(diag, TALLY_E_TOO_LARGE, "the batch has %zu bytes, but the limit is %d",
+                        request->append.batch.size, LIMIT_REQUEST_SIZE);
         if (request->append.ack != TALLY_ACK_COMMITTED &&
             request->append.ack != TALLY_ACK_PROOF)
             return refuse(diag, "ack must be either committed or proof");
@@ -165,9 +163,8 @@ enum tally_err rpc_request_check(const struct rpc_request *request, struct tally
     case RPC_EFFECTS:
         if (request->event.size == 0) return refuse(diag, "the event is empty");
         if (request->event.size <= LIMIT_EVENT_SIZE) return TALLY_OK;
-        tally_diag_set(diag, "the event has %zu bytes, but the limit is %d",
-                       request->event.size, LIMIT_EVENT_SIZE);
-        return TALLY_E_TOO_LARGE;
+        return fail(diag, TALLY_E_TOO_LARGE, "the event has %zu bytes, but the limit is %d",
+                    request->event.size, LIMIT_EVENT_SIZE);
     }
     return refuse(diag, "the request type is unknown");
 }

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "base/fail.h"
 #include "crypto/hash.h"
 #include "rpc.pb-c.h"
 
@@ -121,10 +122,8 @@ enum tally_err rpc_inputs_take(struct arena *arena, const Tally__ApprovalsRespon
         licences[i] = (struct tally_input_licence){
             from->licences[i]->input, from->licences[i]->licence, from->licences[i]->stated_by};
     for (size_t i = 0; i < from->n_training; i++) {
-        if (from->training[i]->hash.len != sizeof training[i].hash) {
-            tally_diag_set(diag, "a hash must be 32 bytes long");
-            return TALLY_E_MALFORMED;
-        }
+        if (from->training[i]->hash.len != sizeof training[i].hash)
+            return fail(diag, TALLY_E_MALFORMED, "a hash must be 32 bytes long");
         training[i].data_set = from->training[i]->data_set;
         memcpy(training[i].hash, from->training[i]->hash.data, sizeof training[i].hash);
     }
@@ -379,10 +378,8 @@ void *rpc_effects_message(const struct tally_effects *effects, struct arena *are
 static enum tally_err take_root(ProtobufCBinaryData from, uint8_t to[32],
                                 struct tally_diag *diag)
 {
-    if (from.len != 32) {
-        tally_diag_set(diag, "a manifest root must be 32 bytes long");
-        return TALLY_E_MALFORMED;
-    }
+    if (from.len != 32)
+        return fail(diag, TALLY_E_MALFORMED, "a manifest root must be 32 bytes long");
     memcpy(to, from.data, 32);
     return TALLY_OK;
 }
@@ -390,10 +387,8 @@ static enum tally_err take_root(ProtobufCBinaryData from, uint8_t to[32],
 static enum tally_err take_check(const Tally__CheckResponse *from,
                                  struct tally_check_result *to, struct tally_diag *diag)
 {
-    if (from->answer > CODE_MAX) {
-        tally_diag_set(diag, "the response has an answer code above 255");
-        return TALLY_E_MALFORMED;
-    }
+    if (from->answer > CODE_MAX)
+        return fail(diag, TALLY_E_MALFORMED, "the response has an answer code above 255");
     *to = (struct tally_check_result){.answer = (enum tally_err)from->answer,
                                       .why = from->why,
                                       .warning = from->warning,
@@ -421,8 +416,7 @@ static enum tally_err take_contents(ProtobufCBinaryData from, struct tally_conte
 {
     *to = (struct tally_contents){(const void *)from.data, from.len / sizeof *to->keys};
     if (from.len % sizeof *to->keys == 0) return TALLY_OK;
-    tally_diag_set(diag, "a content key must be 32 bytes long");
-    return TALLY_E_MALFORMED;
+    return fail(diag, TALLY_E_MALFORMED, "a content key must be 32 bytes long");
 }
 
 static enum tally_err take_behaviour(ProtobufCBinaryData from, struct tally_hash *to,
@@ -430,8 +424,7 @@ static enum tally_err take_behaviour(ProtobufCBinaryData from, struct tally_hash
 {
     if (from.len == sizeof to->bytes) memcpy(to->bytes, from.data, from.len);
     if (from.len == sizeof to->bytes || from.len == 0) return TALLY_OK;
-    tally_diag_set(diag, "a behaviour key must be 32 bytes long");
-    return TALLY_E_MALFORMED;
+    return fail(diag, TALLY_E_MALFORMED, "a behaviour key must be 32 bytes long");
 }
 
 enum tally_err rpc_answer_of_check(const struct tally_check_result *check, struct arena *arena,
@@ -556,10 +549,9 @@ enum tally_err rpc_effects_read(const void *message, struct arena *arena,
 
     if (to == NULL || items == NULL) return TALLY_E_NO_MEMORY;
     for (size_t i = 0; i < from->n_items && err == TALLY_OK; i++) {
-        if (!has_its_answers(from->items[i]) || from->total <= i) {
-            tally_diag_set(diag, "an effect in the response lacks an answer or is not counted");
-            return TALLY_E_MALFORMED;
-        }
+        if (!has_its_answers(from->items[i]) || from->total <= i)
+            return fail(diag, TALLY_E_MALFORMED,
+                        "an effect in the response lacks an answer or is not counted");
         items[i].kind = (enum tally_effect_kind)from->items[i]->kind;
         items[i].from_ms = from->items[i]->from_ms;
         err = take_item(from->items[i]->item, arena, &items[i].item, diag);

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/fail.h"
 #include "base/limits.h"
 #include "client/rpc/proto.h"
 #include "client/rpc/rpc.h"
@@ -18,8 +19,7 @@ enum { CODE_MAX = 255 }; /* an exit status */
 
 static enum tally_err refuse(struct tally_diag *diag, const char *what)
 {
-    tally_diag_set(diag, "%s", what);
-    return TALLY_E_MALFORMED;
+    return fail(diag, TALLY_E_MALFORMED, "%s", what);
 }
 
 static bool take_hash(ProtobufCBinaryData from, uint8_t *to)

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "base/fail.h"
 #include "crypto/hash.h"
 #include "formats/receipt/receipt.h"
 
@@ -143,12 +144,10 @@ enum tally_err lease_check(const struct lease *lease, uint64_t now_ms, uint64_t 
     const uint64_t end_ms =
         valid_until_ms == 0 ? UINT64_MAX : sum_u64(valid_until_ms, LEASE_GRACE_MS);
 
-    if (wall_ms >= end_ms) {
-        tally_diag_set(diag,
-                       "the yes has expired by this machine's clock, and no node has "
-                       "confirmed a renewal; check the approval, the clock and the nodes");
-        return TALLY_E_STALE;
-    }
+    if (wall_ms >= end_ms)
+        return fail(diag, TALLY_E_STALE,
+                    "the yes has expired by this machine's clock, and no node has "
+                    "confirmed a renewal; check the approval, the clock and the nodes");
     if (now_ms >= lease->until_ms) {
         const bool failed = lease->failure != TALLY_OK;
 

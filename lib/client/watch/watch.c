@@ -10,6 +10,7 @@
 #include <tally/client.h>
 #include <tally/watch.h>
 
+#include "base/fail.h"
 #include "base/limits.h"
 #include "base/os/clock.h"
 #include "base/os/file.h"
@@ -672,9 +673,8 @@ static enum tally_err start_workers(struct tally_watch *watch,
         if (pthread_create(&worker->thread, NULL, watch_worker_main, worker) == 0) {
             watch->running = ++watch->started;
         } else {
-            tally_diag_set(diag,
-                           "cannot start the thread of a watch; check the process limits");
-            err = TALLY_E_NO_MEMORY;
+            err = fail(diag, TALLY_E_NO_MEMORY,
+                       "cannot start the thread of a watch; check the process limits");
         }
     }
     pthread_mutex_unlock(&watch->lock);
@@ -689,10 +689,8 @@ enum tally_err tally_watch_open(const struct tally_watch_options *options,
     enum tally_err err = forks_check(diag);
 
     if (err != TALLY_OK) return err;
-    if (yes->answer->check.answer != TALLY_OK) {
-        tally_diag_set(diag, "cannot watch an answer that is not a yes");
-        return TALLY_E_INVALID;
-    }
+    if (yes->answer->check.answer != TALLY_OK)
+        return fail(diag, TALLY_E_INVALID, "cannot watch an answer that is not a yes");
     const uint64_t max_age_ms = options->gate.max_age_ms;
     const struct lease_yes first = lease_yes_of(yes);
     struct tally_watch *watch = calloc(1, sizeof *watch);

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/text/decimal.h"
 #include "base/text/inert.h"
@@ -57,12 +58,11 @@ static enum tally_err find_passphrase(const char *path, struct passphrase *ret_p
     prompt[inert_copy(bytes_of(prompt, strlen(prompt)), false, prompt)] = '\0';
     if (prompts.allowed) err = passphrase_ask(prompt, ret_passphrase, diag);
     if (err != TALLY_E_NOT_FOUND) return err;
-    tally_diag_set(diag,
-                   "%.*s: the key needs a passphrase; %s, or set TALLY_PASSPHRASE_FILE to a "
-                   "file that contains it",
-                   PATH_SHOWN_MAX, path,
-                   prompts.allowed ? "run the command in a terminal" : "pass it with the key");
-    return TALLY_E_INVALID;
+    return fail(diag, TALLY_E_INVALID,
+                "%.*s: the key needs a passphrase; %s, or set TALLY_PASSPHRASE_FILE to a "
+                "file that contains it",
+                PATH_SHOWN_MAX, path,
+                prompts.allowed ? "run the command in a terminal" : "pass it with the key");
 }
 
 static enum tally_err decrypt(struct key_spec *spec, const char *path, struct bytes given,

@@ -9,6 +9,7 @@
 
 #include "base/assert.h"
 #include "base/bytes.h"
+#include "base/fail.h"
 #include "base/os/file.h"
 #include "base/text/decimal.h"
 #include "base/text/lines.h"
@@ -109,17 +110,13 @@ enum tally_err key_text_read(const char *path, bool secret, struct key_text *ret
                                 : file_read_input(path, KEY_TEXT_SIZE_MAX, &data, &size, diag);
 
     if (secret && end != NULL && strcmp(end, ".pub") == 0 &&
-        (err == TALLY_OK || err == TALLY_E_INVALID)) {
-        tally_diag_set(diag,
-                       "%s: this is a public key; the secret key is in the file of the same "
-                       "name without .pub",
-                       path);
-        err = TALLY_E_INVALID;
-    }
-    if (err == TALLY_E_TOO_LARGE) {
-        tally_diag_set(diag, "%s: the file is too large to be a key file", path);
-        err = TALLY_E_MALFORMED;
-    }
+        (err == TALLY_OK || err == TALLY_E_INVALID))
+        err = fail(diag, TALLY_E_INVALID,
+                   "%s: this is a public key; the secret key is in the file of the same "
+                   "name without .pub",
+                   path);
+    if (err == TALLY_E_TOO_LARGE)
+        err = fail(diag, TALLY_E_MALFORMED, "%s: the file is too large to be a key file", path);
     *ret_text = (struct key_text){.size = size};
     if (data == NULL) return err;
     memcpy(ret_text->data, data, size);
@@ -139,10 +136,8 @@ enum tally_err key_text_create_pair(const char *path, const struct key_text *sec
     struct stat status;
     enum tally_err err;
 
-    if (size < 0 || (size_t)size >= sizeof public_path) {
-        tally_diag_set(diag, "the path of the key file is too long");
-        return TALLY_E_INVALID;
-    }
+    if (size < 0 || (size_t)size >= sizeof public_path)
+        return fail(diag, TALLY_E_INVALID, "the path of the key file is too long");
     err = file_create(path, bytes_of(secret->data, secret->size), 0600, diag);
     if (err == TALLY_E_CONFLICT) return err;
     if (err == TALLY_OK && stat(path, &status) == 0 && (status.st_mode & 077) != 0) {

@@ -1,6 +1,7 @@
 #include "crypto/keys/keyfile.h"
 
 #include "base/assert.h"
+#include "base/fail.h"
 #include "crypto/keys/key_source.h"
 #include "crypto/secret.h"
 #include <sodium.h>
@@ -27,17 +28,15 @@ bool keyfile_name_valid(const char *name)
 enum tally_err keyfile_name_check(const char *name, struct tally_diag *diag)
 {
     if (keyfile_name_valid(name)) return TALLY_OK;
-    tally_diag_set(diag,
-                   "'%.80s' is not a valid name; use 1 to %d characters from a-z 0-9 . _ -, "
-                   "and do not start with a dot or a dash",
-                   name, LIMIT_NAME_SIZE);
-    return TALLY_E_INVALID;
+    return fail(diag, TALLY_E_INVALID,
+                "'%.80s' is not a valid name; use 1 to %d characters from a-z 0-9 . _ -, "
+                "and do not start with a dot or a dash",
+                name, LIMIT_NAME_SIZE);
 }
 
 static enum tally_err bad_text(const char *path, const char *kind, struct tally_diag *diag)
 {
-    tally_diag_set(diag, "%s: this is not a %s", path, kind);
-    return TALLY_E_MALFORMED;
+    return fail(diag, TALLY_E_MALFORMED, "%s: this is not a %s", path, kind);
 }
 
 enum tally_err keyfile_user_create(const char *path, const char *name, struct tally_diag *diag)

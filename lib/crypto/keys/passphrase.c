@@ -6,6 +6,7 @@
 #include <termios.h>
 #include <unistd.h>
 
+#include "base/fail.h"
 #include "base/os/file.h"
 #include "crypto/secret.h"
 
@@ -44,9 +45,8 @@ enum tally_err passphrase_read(const char *path, struct passphrase *ret_secret,
     secret_wipe(text, size);
     free(text);
     if (good) return TALLY_OK;
-    tally_diag_set(diag, "%s: the first line must have 1 to %d bytes", path,
-                   PASSPHRASE_SIZE_MAX);
-    return TALLY_E_INVALID;
+    return fail(diag, TALLY_E_INVALID, "%s: the first line must have 1 to %d bytes", path,
+                PASSPHRASE_SIZE_MAX);
 }
 
 static void restore(void)
@@ -95,6 +95,6 @@ enum tally_err passphrase_ask(const char *prompt, struct passphrase *ret_secret,
     const bool good = got > 0 && take_line(line, (size_t)got, ret_secret);
     secret_wipe(line, sizeof line);
     if (good) return TALLY_OK;
-    tally_diag_set(diag, "the input was empty or longer than %d bytes", PASSPHRASE_SIZE_MAX);
-    return TALLY_E_INVALID;
+    return fail(diag, TALLY_E_INVALID, "the input was empty or longer than %d bytes",
+                PASSPHRASE_SIZE_MAX);
 }

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/fail.h"
 #include "base/os/file.h"
 #include "base/text/lines.h"
 #include "crypto/hash.h"
@@ -101,12 +102,10 @@ static enum tally_err parse_trial(struct bytes text, struct public_file *file,
         take_hex(&text, "authenticator-data ", authenticator, sizeof authenticator);
     assertion.client_data.size = take_hex(&text, "client-data ", client, sizeof client);
     if (take_hex(&text, "signature ", signature, sizeof signature) != signature_size ||
-        ledger != TALLY_HASH_BYTES || file->credential_size == 0 || text.size > 0) {
-        tally_diag_set(diag,
-                       "the passkey's file is incomplete or damaged; ask its owner to send "
-                       "it again as an attachment");
-        return TALLY_E_MALFORMED;
-    }
+        ledger != TALLY_HASH_BYTES || file->credential_size == 0 || text.size > 0)
+        return fail(diag, TALLY_E_MALFORMED,
+                    "the passkey's file is incomplete or damaged; ask its owner to send "
+                    "it again as an attachment");
     if (signature_size == RS256_BYTES) assertion.rs256_signature.size = RS256_BYTES;
     public_file_challenge(file, &challenge);
     const enum tally_err err = pubkey_verify_assertion(pubkey_bytes(&file->key), &challenge,
@@ -117,11 +116,10 @@ static enum tally_err parse_trial(struct bytes text, struct public_file *file,
         file->json_fault = webauthn_form_fault(&assertion, true);
     }
     if (err != TALLY_E_SIGNATURE) return err;
-    tally_diag_set(diag,
-                   "the passkey's trial signature is invalid (%.100s); ask its owner for an "
-                   "unchanged copy",
-                   detail.text);
-    return TALLY_E_MALFORMED;
+    return fail(diag, TALLY_E_MALFORMED,
+                "the passkey's trial signature is invalid (%.100s); ask its owner for an "
+                "unchanged copy",
+                detail.text);
 }
 
 /* `text` follows the first line. */
@@ -133,11 +131,10 @@ static enum tally_err parse_typed(struct bytes text, struct public_file *file,
                        name.size <= LIMIT_NAME_SIZE;
 
     if (lines) memcpy(file->name, name.data, name.size);
-    if (!lines || strlen(file->name) != name.size || !keyfile_name_valid(file->name)) {
-        tally_diag_set(diag, "a public key file must continue with the lines 'name NAME' and "
-                             "'key HEX'; ask the key's owner for a new copy");
-        return TALLY_E_MALFORMED;
-    }
+    if (!lines || strlen(file->name) != name.size || !keyfile_name_valid(file->name))
+        return fail(diag, TALLY_E_MALFORMED,
+                    "a public key file must continue with the lines 'name NAME' and "
+                    "'key HEX'; ask the key's owner for a new copy");
     enum tally_err err = TALLY_E_INVALID;
 
     if (hex.size <= 2 * sizeof file->key.data &&
@@ -147,14 +144,14 @@ static enum tally_err parse_typed(struct bytes text, struct public_file *file,
     }
     if (err == TALLY_OK && text.size > 0) {
         if (pubkey_is_passkey(pubkey_bytes(&file->key))) return parse_trial(text, file, diag);
-        tally_diag_set(diag, "the file must end after its line 'key HEX'; ask the key's owner "
-                             "for a new copy");
-        return TALLY_E_MALFORMED;
+        return fail(diag, TALLY_E_MALFORMED,
+                    "the file must end after its line 'key HEX'; ask the key's owner "
+                    "for a new copy");
     }
     if (err != TALLY_E_INVALID) return err;
-    tally_diag_set(diag, "the key is damaged, or of a type that this version does not support; "
-                         "ask the key's owner for a new copy");
-    return TALLY_E_MALFORMED;
+    return fail(diag, TALLY_E_MALFORMED,
+                "the key is damaged, or of a type that this version does not support; "
+                "ask the key's owner for a new copy");
 }
 
 static enum tally_err parse_vkey(struct bytes text, struct public_file *file,
@@ -162,10 +159,8 @@ static enum tally_err parse_vkey(struct bytes text, struct public_file *file,
 {
     struct vkey vkey;
 
-    if (text.size == 0 || text.data[text.size - 1] != '\n') {
-        tally_diag_set(diag, "this is not a user's public key file");
-        return TALLY_E_MALFORMED;
-    }
+    if (text.size == 0 || text.data[text.size - 1] != '\n')
+        return fail(diag, TALLY_E_MALFORMED, "this is not a user's public key file");
     const enum tally_err err = vkey_parse((const char *)text.data, text.size - 1, &vkey, diag);
     if (err != TALLY_OK) return err;
     memcpy(file->name, vkey.name, sizeof file->name);
@@ -196,10 +191,9 @@ enum tally_err public_file_load(const char *path, struct public_file *ret_file,
     size_t size = 0;
     enum tally_err err = file_read_input(path, PUBLIC_FILE_SIZE_MAX, &data, &size, diag);
 
-    if (err == TALLY_E_TOO_LARGE) {
-        tally_diag_set(diag, "%s: the file is too large to be a key file", path);
-        return TALLY_E_MALFORMED;
-    }
+    if (err == TALLY_E_TOO_LARGE)
+        return fail(diag, TALLY_E_MALFORMED, "%s: the file is too large to be a key file",
+                    path);
     if (err != TALLY_OK) return err;
     memcpy(text, data, size);
     secret_wipe(data, size); /* the user may have named a secret key file */

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <sys/wait.h>
 
+#include "base/fail.h"
 #include "base/os/child.h"
 #include "base/text/inert.h"
 #include "crypto/pubkey.h"
@@ -29,25 +30,21 @@ enum tally_err signer_program_make(struct bytes name, struct bytes uri,
 {
     memset(ret_program, 0, sizeof *ret_program);
     if (name.size <= SIGNER_NAME_SIZE_MAX) memcpy(ret_program->name, name.data, name.size);
-    if (!name_valid(ret_program->name, name.size)) {
-        tally_diag_set(diag,
-                       "a signer's name must be 1 to %d characters from a-z 0-9 -, and not a "
-                       "path; the program tally-signer-NAME is found through PATH",
-                       SIGNER_NAME_SIZE_MAX);
-        return TALLY_E_INVALID;
-    }
-    if (!uri_valid(uri)) {
-        tally_diag_set(diag,
-                       "a signer's URI must be 1 to %d printable ASCII characters, without "
-                       "spaces or a leading dash",
-                       SIGNER_URI_SIZE_MAX);
-        return TALLY_E_INVALID;
-    }
+    if (!name_valid(ret_program->name, name.size))
+        return fail(diag, TALLY_E_INVALID,
+                    "a signer's name must be 1 to %d characters from a-z 0-9 -, and not a "
+                    "path; the program tally-signer-NAME is found through PATH",
+                    SIGNER_NAME_SIZE_MAX);
+    if (!uri_valid(uri))
+        return fail(diag, TALLY_E_INVALID,
+                    "a signer's URI must be 1 to %d printable ASCII characters, without "
+                    "spaces or a leading dash",
+                    SIGNER_URI_SIZE_MAX);
     memcpy(ret_program->uri, uri.data, uri.size);
     if (strcasestr(ret_program->uri, "pin-value") == NULL) return TALLY_OK;
-    tally_diag_set(diag, "a signer's URI must not contain pin-value, because other users can "
-                         "see a program's arguments; set TALLY_PKCS11_PIN_FILE instead");
-    return TALLY_E_INVALID;
+    return fail(diag, TALLY_E_INVALID,
+                "a signer's URI must not contain pin-value, because other users can "
+                "see a program's arguments; set TALLY_PKCS11_PIN_FILE instead");
 }
 
 /* Replaces each run of white space with one space. Returns the new size. */
@@ -74,8 +71,8 @@ static size_t character_start(const char *text, size_t at)
 }
 
 /* A long text keeps its start and its end, because tools state the cause in either place. */
-static enum tally_err fail(const struct signer_program *program, const char *cause,
-                           const struct child_output *errors, struct tally_diag *diag)
+static enum tally_err fail_program(const struct signer_program *program, const char *cause,
+                                   const struct child_output *errors, struct tally_diag *diag)
 {
     char text[CHILD_OUTPUT_MAX + 1], line[CHILD_OUTPUT_MAX + 2 * CAUSE_SIZE];
 
@@ -100,13 +97,11 @@ static enum tally_err run(const struct signer_program *program, const char *type
     char file[sizeof "tally-signer-" + SIGNER_NAME_SIZE_MAX], path[PATH_MAX], cause[CAUSE_SIZE];
 
     (void)snprintf(file, sizeof file, "tally-signer-%s", program->name);
-    if (!child_find(file, path)) {
-        tally_diag_set(diag,
-                       "the key needs the program %s, which is not in PATH; install it, or add "
-                       "its folder to PATH as an absolute path",
-                       file);
-        return TALLY_E_IO;
-    }
+    if (!child_find(file, path))
+        return fail(diag, TALLY_E_IO,
+                    "the key needs the program %s, which is not in PATH; install it, or add "
+                    "its folder to PATH as an absolute path",
+                    file);
     const char *const argv[] = {path, type == NULL ? "public" : "sign", program->uri, type,
                                 NULL};
     const enum tally_err err = child_run(argv, input, deadline_ms, result);
@@ -122,7 +117,7 @@ static enum tally_err run(const struct signer_program *program, const char *type
         (void)snprintf(cause, sizeof cause, "was ended by signal %d", WTERMSIG(result->status));
     else
         (void)snprintf(cause, sizeof cause, "exited with %d", WEXITSTATUS(result->status));
-    return fail(program, cause, &result->err, diag);
+    return fail_program(program, cause, &result->err, diag);
 }
 
 enum tally_err signer_program_public(const struct signer_program *program, uint64_t deadline_ms,
@@ -154,7 +149,7 @@ enum tally_err signer_program_sign(const struct signer_program *program, struct 
         bytes_begin_with(out, bytes_of(SIGNER_DO_NOT_RETRY, strlen(SIGNER_DO_NOT_RETRY)));
     if (err != TALLY_OK) return err;
     if (pubkey_signature_import(key, out, ret_signature) == TALLY_OK) return TALLY_OK;
-    return fail(program, "returned no signature", &result.err, diag);
+    return fail_program(program, "returned no signature", &result.err, diag);
 }
 
 /* ---- signer ---------------------------------------------------------------------------- */

@@ -8,6 +8,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/text/base64.h"
 
@@ -69,17 +70,15 @@ enum tally_err ssh_agent_parse_key(struct bytes text, struct pubkey *ret_key,
     uint8_t blob[BLOB_SIZE_MAX], again[BLOB_SIZE_MAX];
     size_t length = 0;
 
-    if (bytes_begin_with(text, bytes_of("sk-", 3))) {
-        tally_diag_set(diag, "a FIDO key (sk-) signs its own data instead of the message; use "
-                             "an ssh-ed25519 or ecdsa-sha2-nistp256 key");
-        return TALLY_E_INVALID;
-    }
+    if (bytes_begin_with(text, bytes_of("sk-", 3)))
+        return fail(diag, TALLY_E_INVALID,
+                    "a FIDO key (sk-) signs its own data instead of the message; use "
+                    "an ssh-ed25519 or ecdsa-sha2-nistp256 key");
     const bool ed25519 = take_word(&text, ed25519_name);
-    if (!ed25519 && !take_word(&text, p256_name)) {
-        tally_diag_set(diag, "this is not an OpenSSH public key of the type ssh-ed25519 or "
-                             "ecdsa-sha2-nistp256; 'ssh-add -L' lists the agent's keys");
-        return TALLY_E_INVALID;
-    }
+    if (!ed25519 && !take_word(&text, p256_name))
+        return fail(diag, TALLY_E_INVALID,
+                    "this is not an OpenSSH public key of the type ssh-ed25519 or "
+                    "ecdsa-sha2-nistp256; 'ssh-add -L' lists the agent's keys");
     while (length < text.size && text.data[length] > ' ') length++;
     const size_t size = base64_decoded_size((const char *)text.data, length);
     const size_t key_size = ed25519 ? SIGN_PUBLIC_BYTES : P256_POINT_BYTES;
@@ -93,8 +92,7 @@ enum tally_err ssh_agent_parse_key(struct bytes text, struct pubkey *ret_key,
             bytes_equal(blob_of(pubkey_bytes(ret_key), again), bytes_of(blob, size)))
             return TALLY_OK;
     }
-    tally_diag_set(diag, "the OpenSSH public key is damaged");
-    return TALLY_E_MALFORMED;
+    return fail(diag, TALLY_E_MALFORMED, "the OpenSSH public key is damaged");
 }
 
 /* Reads a non-negative mpint into a fixed-size big-endian number. */
@@ -191,11 +189,10 @@ static enum tally_err ask(struct bytes_writer *packet, uint64_t deadline_ms,
 {
     const char *path = secure_getenv("SSH_AUTH_SOCK");
 
-    if (path == NULL || path[0] == '\0') {
-        tally_diag_set(diag, "the key is held by ssh-agent, but SSH_AUTH_SOCK is not set; "
-                             "start an agent and add the key with ssh-add");
-        return TALLY_E_IO;
-    }
+    if (path == NULL || path[0] == '\0')
+        return fail(diag, TALLY_E_IO,
+                    "the key is held by ssh-agent, but SSH_AUTH_SOCK is not set; "
+                    "start an agent and add the key with ssh-add");
     const int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
     const bool done =
         fd >= 0 && reach(fd, path, deadline_ms) && exchange(fd, packet, deadline_ms);
@@ -225,12 +222,10 @@ enum tally_err ssh_agent_sign(struct bytes key, struct bytes message, uint64_t d
     if (err != TALLY_OK) return err;
 
     struct bytes_reader reader = bytes_reader(data, packet.at);
-    if (bytes_get_u8(&reader) != AGENT_SIGN_RESPONSE) {
-        tally_diag_set(diag, "ssh-agent refused to sign; add the key with ssh-add, unlock the "
-                             "agent, or confirm the use of the key");
-        return TALLY_E_IO;
-    }
+    if (bytes_get_u8(&reader) != AGENT_SIGN_RESPONSE)
+        return fail(diag, TALLY_E_IO,
+                    "ssh-agent refused to sign; add the key with ssh-add, unlock the "
+                    "agent, or confirm the use of the key");
     if (get_signature(key, get_string(&reader), ret_signature)) return TALLY_OK;
-    tally_diag_set(diag, "ssh-agent returned a malformed signature");
-    return TALLY_E_IO;
+    return fail(diag, TALLY_E_IO, "ssh-agent returned a malformed signature");
 }

@@ -10,6 +10,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "base/fail.h"
 #include "base/os/file.h"
 #include "base/text/lines.h"
 #include "crypto/hash.h"
@@ -66,10 +67,9 @@ static enum tally_err make_key(EVP_PKEY *key, struct pem_key **ret_key, struct t
     ERR_clear_error();
     if (kind == NULL) {
         EVP_PKEY_free(key);
-        tally_diag_set(
-            diag,
+        return fail(
+            diag, TALLY_E_INVALID,
             "the key type is not supported; use ECDSA (P-256, P-384 or P-521) or Ed25519");
-        return TALLY_E_INVALID;
     }
     made = malloc(sizeof *made);
     if (made == NULL) {
@@ -217,17 +217,14 @@ enum tally_err pem_certificates(struct bytes pem, struct arena *arena,
 
     if (err != TALLY_OK) return err;
     BIO *text = open_text(pem);
-    if (text == NULL) {
-        tally_diag_set(diag, "the PEM text is larger than 64 KiB");
-        return TALLY_E_MALFORMED;
-    }
+    if (text == NULL)
+        return fail(diag, TALLY_E_MALFORMED, "the PEM text is larger than 64 KiB");
     ERR_clear_error();
     while (err == TALLY_OK && PEM_read_bio(text, &label, &header, &data, &size) == 1) {
         const bool is_certificate = strcmp(label, PEM_STRING_X509) == 0; /* else a key */
 
         if (is_certificate && *count == PEM_CHAIN_MAX) {
-            tally_diag_set(diag, "there are more than 16 certificates");
-            err = TALLY_E_MALFORMED;
+            err = fail(diag, TALLY_E_MALFORMED, "there are more than 16 certificates");
         } else if (is_certificate) {
             certificates[*count] = arena_copy(arena, bytes_of(data, (size_t)size));
             if (certificates[(*count)++].data == NULL) err = TALLY_E_NO_MEMORY;
@@ -236,10 +233,8 @@ enum tally_err pem_certificates(struct bytes pem, struct arena *arena,
         OPENSSL_free(header);
         OPENSSL_free(data);
     }
-    if (err == TALLY_OK && ERR_GET_REASON(ERR_peek_last_error()) != PEM_R_NO_START_LINE) {
-        tally_diag_set(diag, "a PEM block cannot be decoded");
-        err = TALLY_E_MALFORMED;
-    }
+    if (err == TALLY_OK && ERR_GET_REASON(ERR_peek_last_error()) != PEM_R_NO_START_LINE)
+        err = fail(diag, TALLY_E_MALFORMED, "a PEM block cannot be decoded");
     ERR_clear_error();
     BIO_free(text);
     return err;
@@ -266,10 +261,8 @@ static enum tally_err push_all(const struct bytes *certificates, size_t count,
     for (size_t i = 0; i < count; i++) {
         X509 *decoded = decode(certificates[i]);
 
-        if (decoded == NULL) {
-            tally_diag_set(diag, "a certificate cannot be decoded");
-            return TALLY_E_MALFORMED;
-        }
+        if (decoded == NULL)
+            return fail(diag, TALLY_E_MALFORMED, "a certificate cannot be decoded");
         if (sk_X509_push(to, decoded) > 0) continue;
         X509_free(decoded);
         return TALLY_E_NO_MEMORY;
@@ -301,11 +294,10 @@ static enum tally_err choose_root(struct pem_root *root, struct tally_diag *diag
         found++;
     }
     ERR_clear_error();
-    if (found != 1) {
-        tally_diag_set(diag, "the certificates do not chain to a single root; supply only the "
-                             "certificate that you trust");
-        return TALLY_E_MALFORMED;
-    }
+    if (found != 1)
+        return fail(diag, TALLY_E_MALFORMED,
+                    "the certificates do not chain to a single root; supply only the "
+                    "certificate that you trust");
     root->certificate = sk_X509_delete(root->others, position);
     return TALLY_OK;
 }
@@ -366,10 +358,7 @@ enum tally_err pem_file_end(const char *path, uint64_t *ret_end_s, struct tally_
     BIO_free(text);
     ERR_clear_error();
     free(data);
-    if (end_s == UINT64_MAX) {
-        tally_diag_set(diag, "%s: %s", path, fault.text);
-        return TALLY_E_MALFORMED;
-    }
+    if (end_s == UINT64_MAX) return fail(diag, TALLY_E_MALFORMED, "%s: %s", path, fault.text);
     *ret_end_s = end_s;
     return TALLY_OK;
 }
@@ -397,8 +386,7 @@ static enum tally_err key_of(const X509 *certificate, struct pem_key **ret_key,
 
     if (key == NULL || EVP_PKEY_up_ref(key) != 1) {
         ERR_clear_error();
-        tally_diag_set(diag, "the certificate's public key cannot be decoded");
-        return TALLY_E_MALFORMED;
+        return fail(diag, TALLY_E_MALFORMED, "the certificate's public key cannot be decoded");
     }
     return make_key(key, ret_key, diag);
 }
@@ -410,10 +398,8 @@ enum tally_err pem_certificate_key(struct bytes certificate, uint64_t now_s,
     X509 *decoded = decode(certificate);
     enum tally_err err = TALLY_OK;
 
-    if (decoded == NULL) {
-        tally_diag_set(diag, "a certificate cannot be decoded");
-        return TALLY_E_MALFORMED;
-    }
+    if (decoded == NULL)
+        return fail(diag, TALLY_E_MALFORMED, "a certificate cannot be decoded");
     *ret_valid = valid_at(decoded, now_s);
     err = key_of(decoded, ret_key, diag);
     X509_free(decoded);
@@ -468,15 +454,13 @@ static enum tally_err check_chain(const struct pem_root *root, X509 *leaf,
     *ret_valid = code == X509_V_OK;
     if (code != X509_V_OK) code = try_chain(root, leaf, others, now_s, false);
     if (code == X509_V_ERR_OUT_OF_MEM) return TALLY_E_NO_MEMORY;
-    if (code != X509_V_OK) {
-        tally_diag_set(diag,
-                       "the signer's certificate does not chain to the root certificate: %s",
-                       X509_verify_cert_error_string(code));
-        return TALLY_E_SIGNATURE;
-    }
+    if (code != X509_V_OK)
+        return fail(diag, TALLY_E_SIGNATURE,
+                    "the signer's certificate does not chain to the root certificate: %s",
+                    X509_verify_cert_error_string(code));
     if (may_sign(leaf)) return TALLY_OK;
-    tally_diag_set(diag, "the signer's certificate is not valid for code signing");
-    return TALLY_E_SIGNATURE;
+    return fail(diag, TALLY_E_SIGNATURE,
+                "the signer's certificate is not valid for code signing");
 }
 
 enum tally_err pem_chain_key(const struct pem_root *root, const struct bytes *certificates,

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/fail.h"
 #include "base/text/lines.h"
 #include "crypto/pubkey.h"
 #include "crypto/secret.h"
@@ -20,11 +21,9 @@ enum tally_err draft_parse(struct bytes text, struct json_t **ret_draft,
     if (lines_utf8(&text, diag) != TALLY_OK) return TALLY_E_MALFORMED;
     json_t *draft =
         json_loadb((const char *)text.data, text.size, JSON_REJECT_DUPLICATES, &fault);
-    if (draft == NULL) {
-        tally_diag_set(diag, "invalid JSON at line %d, column %d: %s", fault.line, fault.column,
-                       fault.text);
-        return TALLY_E_MALFORMED;
-    }
+    if (draft == NULL)
+        return fail(diag, TALLY_E_MALFORMED, "invalid JSON at line %d, column %d: %s",
+                    fault.line, fault.column, fault.text);
     if (!json_is_object(draft)) {
         tally_diag_set(diag, "the event must be a JSON object");
         json_decref(draft);
@@ -153,18 +152,14 @@ static enum tally_err fill_envelope(json_t *draft, const struct draft_fill *fill
     char actor[LIMIT_NAME_SIZE + 16];
     int status = 0;
 
-    if (absent(draft, "ledger_id") && fill->ledger_id == NULL) {
-        tally_diag_set(diag,
-                       "the event has no ledger_id, and no trust file was given to supply it");
-        return TALLY_E_INVALID;
-    }
+    if (absent(draft, "ledger_id") && fill->ledger_id == NULL)
+        return fail(diag, TALLY_E_INVALID,
+                    "the event has no ledger_id, and no trust file was given to supply it");
     if (fill->signers_count == 0 &&
-        (absent(draft, "actor") || absent(draft, "required_signers"))) {
-        tally_diag_set(
-            diag,
+        (absent(draft, "actor") || absent(draft, "required_signers")))
+        return fail(
+            diag, TALLY_E_INVALID,
             "the event has no actor or required_signers, and no key was given to supply them");
-        return TALLY_E_INVALID;
-    }
     if (absent(draft, "schema"))
         status |= json_object_set_new(draft, "schema", json_integer(1));
     if (absent(draft, "ledger_id"))
@@ -186,12 +181,11 @@ enum tally_err draft_encode(struct json_t *draft, const struct draft_fill *fill,
 {
     const struct event_type_info *type = draft_type(draft);
 
-    if (type == NULL) {
-        tally_diag_set(
-            diag, "the event has no payload of a known type, such as \"model_created\"; 'tally "
-                  "events' lists them");
-        return TALLY_E_MALFORMED;
-    }
+    if (type == NULL)
+        return fail(
+            diag, TALLY_E_MALFORMED,
+            "the event has no payload of a known type, such as \"model_created\"; 'tally "
+            "events' lists them");
     enum tally_err err = fill_envelope(draft, fill, type, diag);
     if (err != TALLY_OK) return err;
     char *text = json_dumps(draft, JSON_COMPACT);

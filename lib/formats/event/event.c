@@ -5,6 +5,7 @@
 #include <string.h>
 #include <tally/event.h>
 
+#include "base/fail.h"
 #include "base/limits.h"
 #include "crypto/hash.h"
 #include "event.pb-c.h"
@@ -349,11 +350,9 @@ enum tally_err event_decode_known(struct bytes bytes, const struct tally_hash *h
     struct event event = {.bytes = bytes, .hash = *hash};
     enum tally_err err;
 
-    if (bytes.size > LIMIT_EVENT_SIZE) {
-        tally_diag_set(diag, "the event has %zu bytes, over the limit of %d", bytes.size,
-                       (int)LIMIT_EVENT_SIZE);
-        return TALLY_E_TOO_LARGE;
-    }
+    if (bytes.size > LIMIT_EVENT_SIZE)
+        return fail(diag, TALLY_E_TOO_LARGE, "the event has %zu bytes, over the limit of %d",
+                    bytes.size, (int)LIMIT_EVENT_SIZE);
     err = canon_unpack(&tally__event__descriptor, bytes, arena, &message, diag);
     if (err != TALLY_OK) return err;
     from = (const Tally__Event *)message;

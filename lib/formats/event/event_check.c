@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "base/fail.h"
 #include "base/limits.h"
 #include "event.pb-c.h"
 #include "formats/event/canon.h"
@@ -111,9 +112,8 @@ static enum tally_err check_lists(const Tally__Event *event, struct tally_diag *
                                  diag);
         for (size_t k = 0; k < i && err == TALLY_OK; k++) {
             if (strcmp(event->artifacts[k]->role, event->artifacts[i]->role) != 0) continue;
-            tally_diag_set(
-                diag, "artifacts.role has a duplicate value; give each artifact its own role");
-            err = TALLY_E_MALFORMED;
+            err = fail(diag, TALLY_E_MALFORMED,
+                       "artifacts.role has a duplicate value; give each artifact its own role");
         }
     }
     for (size_t i = 0; i < event->n_refs && err == TALLY_OK; i++) {
@@ -140,16 +140,13 @@ static enum tally_err check_refs(const Tally__Event *event, const struct event_t
         for (size_t k = 0; k < event->n_refs; k++) {
             if (event->refs[k]->rel == (Tally__Rel)rules[i].rel) count++;
         }
-        if (count == 0 && (rules[i].flags & REF_REQUIRED) != 0) {
-            tally_diag_set(diag, "refs must contain a %s reference to %s", rel->name,
-                           rules[i].text);
-            return TALLY_E_MALFORMED;
-        }
-        if (count > 1 && (rules[i].flags & REF_ONCE) != 0) {
-            tally_diag_set(diag, "refs must contain only one %s reference, which names %s",
-                           rel->name, rules[i].text);
-            return TALLY_E_MALFORMED;
-        }
+        if (count == 0 && (rules[i].flags & REF_REQUIRED) != 0)
+            return fail(diag, TALLY_E_MALFORMED, "refs must contain a %s reference to %s",
+                        rel->name, rules[i].text);
+        if (count > 1 && (rules[i].flags & REF_ONCE) != 0)
+            return fail(diag, TALLY_E_MALFORMED,
+                        "refs must contain only one %s reference, which names %s", rel->name,
+                        rules[i].text);
     }
     return TALLY_OK;
 }
@@ -164,19 +161,14 @@ static enum tally_err check_type(const Tally__Event *event, const struct event_t
     if (text == NULL && info->head == HEAD_CLAIMED && event->expected_head.len == 0)
         text = "expected_head is missing; give the hash of the subject's latest change, so "
                "that a concurrent change is not overwritten";
-    if (text != NULL) {
-        tally_diag_set(diag, "%s", text);
-        return TALLY_E_MALFORMED;
-    }
+    if (text != NULL) return fail(diag, TALLY_E_MALFORMED, "%s", text);
     for (size_t i = 0; i < event->n_artifacts; i++) {
         if (!has_bytes && strcmp(event->artifacts[i]->role, info->artifact) == 0)
             has_bytes = true;
     }
-    if (!has_bytes) {
-        tally_diag_set(diag, "artifacts must contain an artifact with the role %s",
-                       info->artifact);
-        return TALLY_E_MALFORMED;
-    }
+    if (!has_bytes)
+        return fail(diag, TALLY_E_MALFORMED,
+                    "artifacts must contain an artifact with the role %s", info->artifact);
     return check_refs(event, info, diag);
 }
 
@@ -189,18 +181,15 @@ static enum tally_err check_payload(const Tally__Event *event, enum event_subjec
     const ProtobufCMessage *payload;
     enum tally_err err;
 
-    if (info == NULL || field == NULL) {
-        tally_diag_set(diag, "the payload is missing or has an unknown type");
-        return TALLY_E_MALFORMED;
-    }
+    if (info == NULL || field == NULL)
+        return fail(diag, TALLY_E_MALFORMED, "the payload is missing or has an unknown type");
     payload = *(ProtobufCMessage *const *)((const uint8_t *)event + field->offset);
     err = event_check_fields(payload, event_payload(info->type), field->name, diag);
     if (err != TALLY_OK) return err;
-    if (!event_subject_fits(info->subject, subject)) {
-        tally_diag_set(diag, "subject must have the form %s in events of type %s",
-                       event_subject_form(info->subject), info->name);
-        return TALLY_E_MALFORMED;
-    }
+    if (!event_subject_fits(info->subject, subject))
+        return fail(diag, TALLY_E_MALFORMED,
+                    "subject must have the form %s in events of type %s",
+                    event_subject_form(info->subject), info->name);
     return check_type(event, info, diag);
 }
 
@@ -216,10 +205,8 @@ enum tally_err event_check(const struct Tally__Event *event, bool cut, struct ta
          event->n_commitments > 0)) {
         found = fault("payload", "must be absent from a truncated event");
     }
-    if (found.field != NULL) {
-        tally_diag_set(diag, "%s %s", found.field, found.text);
-        return TALLY_E_MALFORMED;
-    }
+    if (found.field != NULL)
+        return fail(diag, TALLY_E_MALFORMED, "%s %s", found.field, found.text);
     if (cut) return TALLY_OK;
     err = check_lists(event, diag);
     return err == TALLY_OK ? check_payload(event, subject, diag) : err;

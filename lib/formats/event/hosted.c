@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/fail.h"
 #include "crypto/hash.h"
 
 /* ---- forms ----------------------------------------------------------------------------- */
@@ -544,12 +545,10 @@ enum tally_err hosted_parse(const char *text, struct hosted *ret_hosted,
     const char *why = trim(text, trimmed);
 
     if (why == NULL) why = spell(trimmed, &form, &hosted);
-    if (why != NULL) {
-        tally_diag_set(diag, "the hosted model%s%.60s%s is not valid: %s",
-                       trimmed[0] == '\0' ? "" : " '", trimmed,
-                       trimmed[0] == '\0' ? "'s identifier" : "'", why);
-        return TALLY_E_INVALID;
-    }
+    if (why != NULL)
+        return fail(diag, TALLY_E_INVALID, "the hosted model%s%.60s%s is not valid: %s",
+                    trimmed[0] == '\0' ? "" : " '", trimmed,
+                    trimmed[0] == '\0' ? "'s identifier" : "'", why);
     weights_of(form.provider, form.model[0] != '\0' ? form.model : form.id, &hosted.weights);
     if (form.wider[0] != '\0') weights_of(form.provider, form.wider, &hosted.wider);
     hosted.movable = form.movable;

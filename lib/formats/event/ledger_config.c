@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "base/fail.h"
 #include "crypto/hash.h"
 #include "event.pb-c.h"
 #include "formats/event/canon.h"
@@ -9,8 +10,7 @@
 
 static enum tally_err malformed(struct tally_diag *diag, const char *what)
 {
-    tally_diag_set(diag, "the membership configuration is invalid: %s", what);
-    return TALLY_E_MALFORMED;
+    return fail(diag, TALLY_E_MALFORMED, "the membership configuration is invalid: %s", what);
 }
 
 /* Are all keys distinct? Each key must belong to one member and have one purpose. */
@@ -247,8 +247,7 @@ uint32_t ledger_config_voters(const struct ledger_config *config)
 
 static enum tally_err invalid(struct tally_diag *diag, const char *what)
 {
-    tally_diag_set(diag, "%s", what);
-    return TALLY_E_INVALID;
+    return fail(diag, TALLY_E_INVALID, "%s", what);
 }
 
 /* Is it the same member, apart from its role? */

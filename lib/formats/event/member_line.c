@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/fail.h"
 #include "base/text/base64.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
@@ -62,11 +63,10 @@ void member_line_put(const struct ledger_member *member, char ret_line[MEMBER_LI
 
 static enum tally_err malformed(const char *line, struct tally_diag *diag)
 {
-    tally_diag_set(
-        diag,
+    return fail(
+        diag, TALLY_E_MALFORMED,
         "'%.40s%s' is not a complete member line from `tallyd setup`; copy the line again",
         line, strlen(line) > 40 ? "..." : "");
-    return TALLY_E_MALFORMED;
 }
 
 enum tally_err member_line_take(const char *line, struct ledger_member *ret_member,

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/fail.h"
 
 /* ---- layout ---------------------------------------------------------------------------- */
 
@@ -57,14 +58,13 @@ enum tally_err tiles_bundle_split(struct bytes bundle, uint32_t width, struct by
 
         ret_leaves[i] = bytes_of(bytes_get(&reader, size), size);
         if (!reader.bad && size > 0) continue;
-        tally_diag_set(diag, "entry %u of %u in the bundle is truncated or empty", (unsigned)i,
-                       (unsigned)width);
-        return TALLY_E_MALFORMED;
+        return fail(diag, TALLY_E_MALFORMED,
+                    "entry %u of %u in the bundle is truncated or empty", (unsigned)i,
+                    (unsigned)width);
     }
     if (bytes_reader_done(&reader)) return TALLY_OK;
-    tally_diag_set(diag, "the bundle has %zu extra bytes after its %u entries",
-                   bundle.size - reader.at, (unsigned)width);
-    return TALLY_E_MALFORMED;
+    return fail(diag, TALLY_E_MALFORMED, "the bundle has %zu extra bytes after its %u entries",
+                bundle.size - reader.at, (unsigned)width);
 }
 
 size_t tiles_leaf_size(size_t leaf_size)

@@ -1,6 +1,7 @@
 #include "formats/note/add_checkpoint.h"
 
 #include "base/assert.h"
+#include "base/fail.h"
 #include "base/text/base64.h"
 #include "base/text/lines.h"
 #include "formats/merkle/merkle.h"
@@ -11,14 +12,14 @@ static const char old_word[] = "old ";
 
 static enum tally_err malformed(uint32_t line, const char *text, struct tally_diag *diag)
 {
-    tally_diag_set(diag, "add-checkpoint request: line %u: %s", (unsigned)line, text);
-    return TALLY_E_MALFORMED;
+    return fail(diag, TALLY_E_MALFORMED, "add-checkpoint request: line %u: %s", (unsigned)line,
+                text);
 }
 
 static enum tally_err too_large(int limit, const char *unit, struct tally_diag *diag)
 {
-    tally_diag_set(diag, "the add-checkpoint request has more than %d %s", limit, unit);
-    return TALLY_E_TOO_LARGE;
+    return fail(diag, TALLY_E_TOO_LARGE, "the add-checkpoint request has more than %d %s",
+                limit, unit);
 }
 
 enum tally_err add_checkpoint_parse(struct bytes body, struct add_checkpoint *ret_request,

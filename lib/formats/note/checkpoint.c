@@ -1,6 +1,7 @@
 #include "formats/note/checkpoint.h"
 
 #include "base/assert.h"
+#include "base/fail.h"
 #include "base/text/base64.h"
 #include "base/text/decimal.h"
 #include "base/text/lines.h"
@@ -20,28 +21,21 @@ enum tally_err checkpoint_parse(struct bytes text, struct checkpoint *ret_checkp
     struct bytes size = {0};
     struct bytes root = {0};
 
-    if (!lines_take(&text, &origin) || !lines_take(&text, &size) || !lines_take(&text, &root)) {
-        tally_diag_set(diag, "the checkpoint has fewer than three lines");
-        return TALLY_E_MALFORMED;
-    }
-    if (text.size != 0) {
-        tally_diag_set(diag, "the checkpoint has extension lines, which are not supported");
-        return TALLY_E_MALFORMED;
-    }
-    if (!vkey_name_valid((const char *)origin.data, origin.size)) {
-        tally_diag_set(diag, "the checkpoint's origin is not a valid key name");
-        return TALLY_E_MALFORMED;
-    }
-    if (!decimal_parse((const char *)size.data, size.size, MERKLE_SIZE_MAX - 1, &found.size)) {
-        tally_diag_set(diag, "the checkpoint's size is not a decimal number below 2^63");
-        return TALLY_E_MALFORMED;
-    }
+    if (!lines_take(&text, &origin) || !lines_take(&text, &size) || !lines_take(&text, &root))
+        return fail(diag, TALLY_E_MALFORMED, "the checkpoint has fewer than three lines");
+    if (text.size != 0)
+        return fail(diag, TALLY_E_MALFORMED,
+                    "the checkpoint has extension lines, which are not supported");
+    if (!vkey_name_valid((const char *)origin.data, origin.size))
+        return fail(diag, TALLY_E_MALFORMED, "the checkpoint's origin is not a valid key name");
+    if (!decimal_parse((const char *)size.data, size.size, MERKLE_SIZE_MAX - 1, &found.size))
+        return fail(diag, TALLY_E_MALFORMED,
+                    "the checkpoint's size is not a decimal number below 2^63");
     if (root.size != ROOT_TEXT_SIZE ||
         base64_decoded_size((const char *)root.data, root.size) != TALLY_HASH_BYTES ||
-        !base64_decode((const char *)root.data, root.size, found.root.bytes)) {
-        tally_diag_set(diag, "the checkpoint's root is not the base64 encoding of 32 bytes");
-        return TALLY_E_MALFORMED;
-    }
+        !base64_decode((const char *)root.data, root.size, found.root.bytes))
+        return fail(diag, TALLY_E_MALFORMED,
+                    "the checkpoint's root is not the base64 encoding of 32 bytes");
     found.origin = origin;
     *ret_checkpoint = found;
     return TALLY_OK;

@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "base/fail.h"
 #include "base/limits.h"
 #include "base/os/disk.h"
 #include "formats/note/note.h"
@@ -15,10 +16,7 @@ enum tally_err export_checkpoint_parse(struct bytes note,
     enum tally_err err = note_parse(note.data, note.size, &parsed, &why);
 
     if (err == TALLY_OK) err = checkpoint_parse(parsed.text, &ret_checkpoint->checkpoint, &why);
-    if (err != TALLY_OK) {
-        tally_diag_set(diag, "checkpoint: %s", why.text);
-        return err;
-    }
+    if (err != TALLY_OK) return fail(diag, err, "checkpoint: %s", why.text);
     ret_checkpoint->note = note;
     return TALLY_OK;
 }
@@ -31,10 +29,9 @@ enum tally_err export_checkpoint_read(const char *directory, struct arena *arena
     struct bytes note = {0};
     const int size = snprintf(path, sizeof path, "%s/checkpoint", directory);
 
-    if (size < 0 || (size_t)size >= sizeof path) {
-        tally_diag_set(diag, "the directory path is longer than %d characters", DISK_PATH_MAX);
-        return TALLY_E_IO;
-    }
+    if (size < 0 || (size_t)size >= sizeof path)
+        return fail(diag, TALLY_E_IO, "the directory path is longer than %d characters",
+                    DISK_PATH_MAX);
     const enum tally_err err = disk_read_note(path, LIMIT_NOTE_SIZE, arena, &note, diag);
     return err != TALLY_OK ? err : export_checkpoint_parse(note, ret_checkpoint, diag);
 }

@@ -1,6 +1,7 @@
 #include "formats/note/note.h"
 
 #include "base/assert.h"
+#include "base/fail.h"
 #include "base/text/base64.h"
 #include "formats/note/cosignature.h"
 #include <string.h>
@@ -13,8 +14,7 @@ static const char dash[] = "\xE2\x80\x94 "; /* U+2014 and a space begin a signat
 
 static enum tally_err malformed(struct tally_diag *diag, const char *text)
 {
-    tally_diag_set(diag, "the signed note %s", text);
-    return TALLY_E_MALFORMED;
+    return fail(diag, TALLY_E_MALFORMED, "the signed note %s", text);
 }
 
 static enum tally_err check_characters(struct bytes all, struct tally_diag *diag)
@@ -72,10 +72,9 @@ enum tally_err note_parse(const void *data, size_t size, struct note *ret_note,
 {
     const struct bytes all = bytes_of(data, size);
 
-    if (size > LIMIT_NOTE_SIZE) {
-        tally_diag_set(diag, "the signed note is larger than %d bytes", LIMIT_NOTE_SIZE);
-        return TALLY_E_TOO_LARGE;
-    }
+    if (size > LIMIT_NOTE_SIZE)
+        return fail(diag, TALLY_E_TOO_LARGE, "the signed note is larger than %d bytes",
+                    LIMIT_NOTE_SIZE);
     const enum tally_err err = check_characters(all, diag);
     if (err != TALLY_OK) return err;
     const size_t split = find_split(all);
@@ -88,19 +87,16 @@ enum tally_err note_parse(const void *data, size_t size, struct note *ret_note,
         const uint8_t *end = memchr(all.data + at, '\n', size - at);
         const size_t line_size = (size_t)(end - (all.data + at));
 
-        if (ret_note->lines_count == LIMIT_NOTE_SIGNATURES) {
-            tally_diag_set(diag, "the signed note has more than %d signature lines",
-                           LIMIT_NOTE_SIGNATURES);
-            return TALLY_E_TOO_LARGE;
-        }
+        if (ret_note->lines_count == LIMIT_NOTE_SIGNATURES)
+            return fail(diag, TALLY_E_TOO_LARGE,
+                        "the signed note has more than %d signature lines",
+                        LIMIT_NOTE_SIGNATURES);
         if (!note_line_parse(bytes_of(all.data + at, line_size),
-                             &ret_note->lines[ret_note->lines_count])) {
-            tally_diag_set(diag,
-                           "signature line %u of the signed note is not of the form `<dash> "
-                           "<name> <base64>`",
-                           (unsigned)ret_note->lines_count + 1);
-            return TALLY_E_MALFORMED;
-        }
+                             &ret_note->lines[ret_note->lines_count]))
+            return fail(diag, TALLY_E_MALFORMED,
+                        "signature line %u of the signed note is not of the form `<dash> "
+                        "<name> <base64>`",
+                        (unsigned)ret_note->lines_count + 1);
         ret_note->lines_count++;
         at += line_size + 1;
     }

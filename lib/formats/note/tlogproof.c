@@ -1,6 +1,7 @@
 #include "formats/note/tlogproof.h"
 
 #include "base/assert.h"
+#include "base/fail.h"
 #include "base/limits.h"
 #include "base/text/base64.h"
 #include "base/text/decimal.h"
@@ -37,8 +38,8 @@ static bool starts_with(struct bytes line, const char *word)
 static enum tally_err malformed(const struct lines *lines, const char *text,
                                 struct tally_diag *diag)
 {
-    tally_diag_set(diag, "proof file: line %u: %s", (unsigned)lines->number, text);
-    return TALLY_E_MALFORMED;
+    return fail(diag, TALLY_E_MALFORMED, "proof file: line %u: %s", (unsigned)lines->number,
+                text);
 }
 
 /* The lines from the magic to the index. */
@@ -74,11 +75,10 @@ static enum tally_err parse_hashes(struct lines *lines, struct tlogproof *proof,
 
         if (!take(lines, &line)) return malformed(lines, "the file ends too early", diag);
         if (line.size == 0) return TALLY_OK;
-        if (proof->hashes_count == TALLY_PROOF_HASHES_MAX) {
-            tally_diag_set(diag, "proof file: the inclusion path has more than %u hashes",
-                           TALLY_PROOF_HASHES_MAX);
-            return TALLY_E_TOO_LARGE;
-        }
+        if (proof->hashes_count == TALLY_PROOF_HASHES_MAX)
+            return fail(diag, TALLY_E_TOO_LARGE,
+                        "proof file: the inclusion path has more than %u hashes",
+                        TALLY_PROOF_HASHES_MAX);
         const char *text = (const char *)line.data;
         if (base64_decoded_size(text, line.size) != TALLY_HASH_BYTES ||
             !base64_decode(text, line.size, proof->hashes[proof->hashes_count].bytes))
@@ -93,11 +93,9 @@ enum tally_err tlogproof_parse(const void *data, size_t size, struct tlogproof *
     struct lines lines = {.rest = bytes_of(data, size)};
     struct tlogproof proof = {.index = 0};
 
-    if (size > LIMIT_PROOF_FILE_SIZE) {
-        tally_diag_set(diag, "proof file: the file is larger than %d bytes",
-                       LIMIT_PROOF_FILE_SIZE);
-        return TALLY_E_TOO_LARGE;
-    }
+    if (size > LIMIT_PROOF_FILE_SIZE)
+        return fail(diag, TALLY_E_TOO_LARGE, "proof file: the file is larger than %d bytes",
+                    LIMIT_PROOF_FILE_SIZE);
     enum tally_err err = parse_head(&lines, &proof, diag);
     if (err != TALLY_OK) return err;
     err = parse_hashes(&lines, &proof, diag);

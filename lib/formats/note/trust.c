@@ -7,6 +7,7 @@
 #include <strings.h>
 
 #include "base/assert.h"
+#include "base/fail.h"
 #include "base/text/base64.h"
 #include "base/text/decimal.h"
 #include "base/text/lines.h"
@@ -197,11 +198,9 @@ static enum tally_err check_logs(const struct trust *trust, const struct note *n
         const enum tally_err err = note_verify(note, key);
 
         if (err == TALLY_E_NOT_FOUND) continue;
-        if (err != TALLY_OK) {
-            tally_diag_set(diag, "the checkpoint's signature by log key %08x is invalid",
-                           (unsigned)key->id);
-            return err;
-        }
+        if (err != TALLY_OK)
+            return fail(diag, err, "the checkpoint's signature by log key %08x is invalid",
+                        (unsigned)key->id);
         if (found->log == TRUST_LOGS_MAX) found->log = i;
     }
     return TALLY_OK;
@@ -216,11 +215,9 @@ static enum tally_err check_witnesses(const struct trust *trust, const struct no
         if (witness->key.type != VKEY_COSIGNATURE) continue;
         const enum tally_err err = cosignature_find(note, &witness->key, &found->times_s[i]);
         if (err == TALLY_E_NOT_FOUND) continue;
-        if (err != TALLY_OK) {
-            tally_diag_set(diag, "the checkpoint's cosignature by witness %s is invalid",
-                           witness->name);
-            return err;
-        }
+        if (err != TALLY_OK)
+            return fail(diag, err, "the checkpoint's cosignature by witness %s is invalid",
+                        witness->name);
         found->witnesses |= UINT32_C(1) << i;
     }
     return TALLY_OK;
@@ -247,10 +244,9 @@ static enum tally_err read_checkpoint(const struct trust *trust, const void *not
     if (note_parse(note, note_size, ret_note, diag) != TALLY_OK)
         return TALLY_E_MALFORMED; /* too large is malformed here, too */
     found->text = ret_note->text;
-    if (of_another_log(found->text, bytes_of(origin, strlen(origin)))) {
-        tally_diag_set(diag, "the checkpoint belongs to a log other than %s", origin);
-        return TALLY_E_WRONG_LEDGER;
-    }
+    if (of_another_log(found->text, bytes_of(origin, strlen(origin))))
+        return fail(diag, TALLY_E_WRONG_LEDGER, "the checkpoint belongs to a log other than %s",
+                    origin);
     return checkpoint_parse(found->text, &found->checkpoint, diag);
 }
 
@@ -311,10 +307,9 @@ static enum tally_err check(const struct trust *trust, const void *note, size_t 
 
     if (err == TALLY_OK) err = check_logs(trust, &parsed, &found, diag);
     if (err != TALLY_OK) return err;
-    if (found.log == TRUST_LOGS_MAX && !any_log) {
-        tally_diag_set(diag, "no log key in the trust file signed the checkpoint; %s", too_old);
-        return TALLY_E_SIGNATURE;
-    }
+    if (found.log == TRUST_LOGS_MAX && !any_log)
+        return fail(diag, TALLY_E_SIGNATURE,
+                    "no log key in the trust file signed the checkpoint; %s", too_old);
     err = check_witnesses(trust, &parsed, &found, diag);
     if (err != TALLY_OK) return err;
     *ret_found = found;
@@ -902,11 +897,9 @@ enum tally_err trust_parse(const void *data, size_t size, struct trust *ret_trus
     struct bytes line = {0};
     struct parser parser = {.trust = ret_trust};
 
-    if (size > LIMIT_TRUST_FILE_SIZE) {
-        tally_diag_set(diag, "trust file: the file is larger than %d bytes",
-                       LIMIT_TRUST_FILE_SIZE);
-        return TALLY_E_TOO_LARGE;
-    }
+    if (size > LIMIT_TRUST_FILE_SIZE)
+        return fail(diag, TALLY_E_TOO_LARGE, "trust file: the file is larger than %d bytes",
+                    LIMIT_TRUST_FILE_SIZE);
     if (redact_refuses(data, size, "trust file", diag)) return TALLY_E_MALFORMED;
     *ret_trust = (struct trust){.quorum = TRUST_NOBODY};
     for (parser.line = 1; lines_take(&rest, &line); parser.line++) parse_line(&parser, line);
@@ -917,10 +910,8 @@ enum tally_err trust_parse(const void *data, size_t size, struct trust *ret_trus
         parse_line(&parser, rest);
     if (!parser.has_quorum) fault(&parser, "the file has no `quorum` line");
     if (ret_trust->logs_count == 0) fault(&parser, "the file has no valid `log` line");
-    if (parser.faults_count > 0) {
-        tally_diag_set(diag, "trust file: %s", parser.faults.text);
-        return TALLY_E_MALFORMED;
-    }
+    if (parser.faults_count > 0)
+        return fail(diag, TALLY_E_MALFORMED, "trust file: %s", parser.faults.text);
     ASSERT(trust_valid(ret_trust));
     return TALLY_OK;
 }

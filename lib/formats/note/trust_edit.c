@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/fail.h"
 #include "base/text/lines.h"
 #include "formats/note/trust_history.h"
 
@@ -242,13 +243,11 @@ enum tally_err trust_documents_url(struct bytes text, char ret_url[TRUST_URL_MAX
         const struct bytes url = take_word(&line), rest = take_word(&line);
 
         if (ret_url[0] != '\0' || url.size == 0 || url.size > TRUST_URL_MAX ||
-            (rest.size > 0 && rest.data[0] != '#')) {
-            tally_diag_set(diag,
-                           "line %u: expected one line `# " TRUST_DOCUMENTS_WORD
-                           " <url>`; set it with 'tally trust documents'",
-                           number);
-            return TALLY_E_MALFORMED;
-        }
+            (rest.size > 0 && rest.data[0] != '#'))
+            return fail(diag, TALLY_E_MALFORMED,
+                        "line %u: expected one line `# " TRUST_DOCUMENTS_WORD
+                        " <url>`; set it with 'tally trust documents'",
+                        number);
         memcpy(ret_url, url.data, url.size);
         ret_url[url.size] = '\0';
     }
@@ -335,25 +334,22 @@ static enum tally_err choose_outsiders(struct editing *editing, struct tally_dia
         else
             editing->outsiders[editing->outsiders_count++] = witness;
     }
-    if (edit->remove != NULL && !removed) {
-        tally_diag_set(diag, "the trust file has no outside witness named '%.80s'",
-                       edit->remove);
-        return TALLY_E_NOT_FOUND;
-    }
+    if (edit->remove != NULL && !removed)
+        return fail(diag, TALLY_E_NOT_FOUND,
+                    "the trust file has no outside witness named '%.80s'", edit->remove);
     if (edit->add == NULL) return TALLY_OK;
-    if (trust_is_member(old, &edit->add->key)) {
-        tally_diag_set(diag, "the key's name begins with the log's origin, which marks a "
-                             "member; an outside witness needs a name of its own");
-        return TALLY_E_INVALID;
-    }
+    if (trust_is_member(old, &edit->add->key))
+        return fail(diag, TALLY_E_INVALID,
+                    "the key's name begins with the log's origin, which marks a "
+                    "member; an outside witness needs a name of its own");
     editing->outsiders[editing->outsiders_count++] = edit->add;
     for (uint32_t i = 0; i < editing->outsiders_count; i++)
         urls += editing->outsiders[i]->url[0] != '\0' ? 1 : 0;
     if (urls <= TRUST_SUBMITTED_MAX) return TALLY_OK;
-    tally_diag_set(
-        diag, "a trust file may have at most %d outside witnesses with a URL; remove one first",
+    return fail(
+        diag, TALLY_E_INVALID,
+        "a trust file may have at most %d outside witnesses with a URL; remove one first",
         TRUST_SUBMITTED_MAX);
-    return TALLY_E_INVALID;
 }
 
 static enum tally_err choose_need(struct editing *editing, struct tally_diag *diag)
@@ -367,11 +363,10 @@ static enum tally_err choose_need(struct editing *editing, struct tally_diag *di
     else if (now > 0)
         editing->need = before == 0 || needed == before / 2 + 1 ? now / 2 + 1 : needed;
     if (editing->need <= now) return TALLY_OK;
-    tally_diag_set(diag,
-                   "the quorum would need %u outside witnesses, but the file would have %u; "
-                   "choose a number with --need",
-                   (unsigned)editing->need, (unsigned)now);
-    return TALLY_E_INVALID;
+    return fail(diag, TALLY_E_INVALID,
+                "the quorum would need %u outside witnesses, but the file would have %u; "
+                "choose a number with --need",
+                (unsigned)editing->need, (unsigned)now);
 }
 
 /* ---- writing ---- */
@@ -488,9 +483,9 @@ static enum tally_err plan(struct editing *editing, struct tally_diag *diag)
 
     if (err != TALLY_OK) return err;
     if (split_quorum(editing)) return choose_need(editing, diag);
-    tally_diag_set(diag, "the trust file's quorum has a custom form, which this command would "
-                         "change; edit its `witness`, `group` and `quorum` lines by hand");
-    return TALLY_E_INVALID;
+    return fail(diag, TALLY_E_INVALID,
+                "the trust file's quorum has a custom form, which this command would "
+                "change; edit its `witness`, `group` and `quorum` lines by hand");
 }
 
 enum tally_err trust_edit(struct bytes text, const struct trust *old,
@@ -523,6 +518,5 @@ enum tally_err trust_edit(struct bytes text, const struct trust *old,
     }
     if (editing.regroups) put_quorum(&editing, writer);
     if (!writer->bad) return TALLY_OK;
-    tally_diag_set(diag, "the changed trust file would be too large");
-    return TALLY_E_TOO_LARGE;
+    return fail(diag, TALLY_E_TOO_LARGE, "the changed trust file would be too large");
 }

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/fail.h"
 #include "base/text/decimal.h"
 #include "base/text/lines.h"
 
@@ -96,11 +97,9 @@ enum tally_err trust_history_read(struct bytes text, struct bytes_writer *writer
             valid = !take_prefix(&rest, "until ") || parse_end(rest, &end);
         else
             continue;
-        if (!valid) {
-            tally_diag_set(diag, "trust file: line %u: expected `until <records> <time>`",
-                           number);
-            return TALLY_E_MALFORMED;
-        }
+        if (!valid)
+            return fail(diag, TALLY_E_MALFORMED,
+                        "trust file: line %u: expected `until <records> <time>`", number);
         put_line(writer, "", line);
     }
     return TALLY_OK;

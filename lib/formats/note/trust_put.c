@@ -1,4 +1,5 @@
 #include "base/assert.h"
+#include "base/fail.h"
 #include "base/text/base64.h"
 #include "base/text/decimal.h"
 #include "base/text/lines.h"
@@ -170,10 +171,9 @@ enum tally_err trust_put_members(struct bytes_writer *writer, const char *origin
     }
     bytes_put_text(writer, policy);
     if (err == TALLY_OK && !writer->bad && policy_valid(policy)) return TALLY_OK;
-    tally_diag_set(
-        diag,
+    return fail(
+        diag, TALLY_E_MALFORMED,
         "the publication policy is too long, or has lines other than `group` and `quorum`");
-    return TALLY_E_MALFORMED;
 }
 
 /* ---- updating an existing file for the current members --------------------------------- */
@@ -297,13 +297,11 @@ static enum tally_err put_voters_group(const struct updating *updating,
     const uint32_t count = updating->now->witnesses_count;
     const int threshold = threshold_now(updating, group->threshold, group->members_count);
 
-    if (threshold > (int)count) {
-        tally_diag_set(updating->diag,
-                       "line %u: %u members cannot tolerate as many compromised keys as the "
-                       "group %s did; choose a number with `--stolen-keys`",
-                       (unsigned)group->line, (unsigned)count, group->name);
-        return TALLY_E_INVALID;
-    }
+    if (threshold > (int)count)
+        return fail(updating->diag, TALLY_E_INVALID,
+                    "line %u: %u members cannot tolerate as many compromised keys as the "
+                    "group %s did; choose a number with `--stolen-keys`",
+                    (unsigned)group->line, (unsigned)count, group->name);
     put_group_head(updating->writer, group, (uint32_t)threshold);
     for (uint32_t i = 0; i < count; i++) {
         bytes_put_text(updating->writer, " ");
@@ -317,13 +315,11 @@ static enum tally_err put_voters_group(const struct updating *updating,
 static enum tally_err put_own_group(const struct updating *updating,
                                     const struct trust_group *group, uint32_t left)
 {
-    if (group->threshold + left > group->members_count) {
-        tally_diag_set(updating->diag,
-                       "line %u: the group %s needs members that have left the ledger; edit "
-                       "the file to replace them",
-                       (unsigned)group->line, group->name);
-        return TALLY_E_INVALID;
-    }
+    if (group->threshold + left > group->members_count)
+        return fail(updating->diag, TALLY_E_INVALID,
+                    "line %u: the group %s needs members that have left the ledger; edit "
+                    "the file to replace them",
+                    (unsigned)group->line, group->name);
     put_group_head(updating->writer, group, group->threshold);
     for (uint32_t i = 0; i < group->members_count; i++) {
         if (group->members[i] < TRUST_GROUP && has_left(updating, group->members[i])) continue;
@@ -456,13 +452,11 @@ enum tally_err trust_update(const struct trust_update *update, struct bytes_writ
     enum tally_err err = TALLY_OK;
     bool comments_written = false;
 
-    if (quorum < TRUST_GROUP && has_left(&updating, quorum)) {
-        tally_diag_set(diag,
-                       "the quorum is the member %s, which has left the ledger; edit the file "
-                       "to name another quorum",
-                       update->old->witnesses[quorum].name);
-        return TALLY_E_INVALID;
-    }
+    if (quorum < TRUST_GROUP && has_left(&updating, quorum))
+        return fail(diag, TALLY_E_INVALID,
+                    "the quorum is the member %s, which has left the ledger; edit the file "
+                    "to name another quorum",
+                    update->old->witnesses[quorum].name);
     for (uint32_t number = 1; err == TALLY_OK && rest.size > 0; number++) {
         if (!lines_take(&rest, &line)) { /* the last line lacks its newline */
             line = rest;
@@ -479,9 +473,7 @@ enum tally_err trust_update(const struct trust_update *update, struct bytes_writ
         if (number == last.log) put_new_logs(&updating);
         if (number == last.voter) put_new_voters(&updating);
     }
-    if (err == TALLY_OK && writer->bad) {
-        tally_diag_set(diag, "the updated trust file would be too large");
-        return TALLY_E_TOO_LARGE;
-    }
+    if (err == TALLY_OK && writer->bad)
+        return fail(diag, TALLY_E_TOO_LARGE, "the updated trust file would be too large");
     return err;
 }

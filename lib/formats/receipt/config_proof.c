@@ -1,5 +1,6 @@
 #include "formats/receipt/config_proof.h"
 
+#include "base/fail.h"
 #include "crypto/hash.h"
 #include "formats/note/note.h"
 #include "formats/note/tlogproof.h"
@@ -38,10 +39,9 @@ enum tally_err config_proof_read(struct bytes proof, struct arena *arena,
     if (err == TALLY_OK) err = checkpoint_parse(note.text, &checkpoint, diag);
     if (err == TALLY_OK) err = take_record(parsed, &checkpoint, arena, &record, diag);
     if (err != TALLY_OK) return err;
-    if (record.kind != RECORD_CONFIG) {
-        tally_diag_set(diag, "the proof's record is not a membership configuration");
-        return TALLY_E_MALFORMED;
-    }
+    if (record.kind != RECORD_CONFIG)
+        return fail(diag, TALLY_E_MALFORMED,
+                    "the proof's record is not a membership configuration");
     ret_content->index = parsed->index;
     ret_content->time_ms = record.time_ms;
     ret_content->encoded = record.config;

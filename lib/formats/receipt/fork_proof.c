@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/fail.h"
 #include "base/limits.h"
 #include "base/text/base64.h"
 #include "base/text/decimal.h"
@@ -146,18 +147,16 @@ enum tally_err fork_file_parse(struct bytes data, struct arena *arena,
 {
     struct parser parser = {.rest = data, .number = 1, .arena = arena};
 
-    if (data.size > LIMIT_PROOF_FILE_SIZE) {
-        tally_diag_set(diag, "fork proof: the file is larger than %d bytes",
-                       LIMIT_PROOF_FILE_SIZE);
-        return TALLY_E_MALFORMED;
-    }
+    if (data.size > LIMIT_PROOF_FILE_SIZE)
+        return fail(diag, TALLY_E_MALFORMED, "fork proof: the file is larger than %d bytes",
+                    LIMIT_PROOF_FILE_SIZE);
     *ret_file = (struct fork_file){.divergence = 0};
     const char *expected = take_file(&parser, ret_file);
 
     if (parser.no_memory) return TALLY_E_NO_MEMORY;
     if (expected == NULL) return TALLY_OK;
-    tally_diag_set(diag, "fork proof: line %u: expected %s", (unsigned)parser.number, expected);
-    return TALLY_E_MALFORMED;
+    return fail(diag, TALLY_E_MALFORMED, "fork proof: line %u: expected %s",
+                (unsigned)parser.number, expected);
 }
 
 /* ---- writing ---- */
@@ -212,8 +211,7 @@ enum tally_err fork_file_format(const struct fork_file *file, struct arena *aren
 
 static enum tally_err unproven(struct tally_diag *diag, const char *why)
 {
-    tally_diag_set(diag, "no fork is proven: %s", why);
-    return TALLY_E_PROOF;
+    return fail(diag, TALLY_E_PROOF, "no fork is proven: %s", why);
 }
 
 /* ---- signers ---- */
@@ -238,9 +236,8 @@ static enum tally_err fork_signers(struct bytes trust, const struct fork_side *s
         ret_signed->witnesses = by.found->witnesses;
         ret_signed->checkpoint = by.found->checkpoint;
     } else if (err != TALLY_E_NO_MEMORY) {
-        tally_diag_set(diag, "no fork is proven: a note lacks the members' signatures: %.180s",
-                       why.text);
-        err = TALLY_E_PROOF;
+        err = fail(diag, TALLY_E_PROOF,
+                   "no fork is proven: a note lacks the members' signatures: %.180s", why.text);
     }
     trust_chain_close(chain);
     return err;
@@ -461,9 +458,9 @@ struct maker {
 
 static enum tally_err missing_tiles(const struct maker *maker, int side)
 {
-    tally_diag_set(maker->diag, "no fork is proven: the tree of %llu records is not available",
-                   (unsigned long long)maker->sides[side].checkpoint.size);
-    return TALLY_E_NOT_FOUND;
+    return fail(maker->diag, TALLY_E_NOT_FOUND,
+                "no fork is proven: the tree of %llu records is not available",
+                (unsigned long long)maker->sides[side].checkpoint.size);
 }
 
 /* A consistency proof is the last perfect subtree of the old tree, followed by its path. */
@@ -594,10 +591,8 @@ static enum tally_err make(struct bytes trust, const struct fork_history *one,
     const struct fork_signed *first = &maker->sides[FORK_FIRST];
     const uint64_t second_ms = maker->sides[FORK_SECOND].recovered_ms;
 
-    if (hash_equal(&maker->file.prefix, &first->checkpoint.root)) {
-        tally_diag_set(diag, "no fork is proven: one tree contains the other");
-        return TALLY_E_PROOF;
-    }
+    if (hash_equal(&maker->file.prefix, &first->checkpoint.root))
+        return fail(diag, TALLY_E_PROOF, "no fork is proven: one tree contains the other");
     if (first->recovered_ms != second_ms)
         err = prove_divergence(
             maker,

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/fail.h"
 #include "base/text/lines.h"
 #include "crypto/hash.h"
 #include "crypto/sign.h"
@@ -43,11 +44,10 @@ enum tally_err receipt_read_extra(const struct tlogproof *proof, struct arena *a
 {
     const size_t size = tlogproof_extra_size(proof);
 
-    if (size == 0 || size > PROOF_EXTRA_SIZE_MAX + PROOF_EXTRA_CHAIN_SIZE_MAX) {
-        tally_diag_set(diag, size == 0 ? "proof file: the record (`extra`) is missing"
-                                       : "proof file: its extra data is too large");
-        return TALLY_E_MALFORMED;
-    }
+    if (size == 0 || size > PROOF_EXTRA_SIZE_MAX + PROOF_EXTRA_CHAIN_SIZE_MAX)
+        return fail(diag, TALLY_E_MALFORMED,
+                    size == 0 ? "proof file: the record (`extra`) is missing"
+                              : "proof file: its extra data is too large");
     uint8_t *extra = arena_alloc(arena, size);
     if (extra == NULL) return TALLY_E_NO_MEMORY;
     tlogproof_extra(proof, extra);
@@ -124,10 +124,8 @@ static enum tally_err read_proof(struct checked *checked, struct bytes proof,
         if (copy == NULL) return TALLY_E_NO_MEMORY;
         if (proof.size > 0) memcpy(copy, proof.data, proof.size);
         proof.data = copy;
-        if (lines_tidy(copy, &proof.size, true, &detail) != TALLY_OK) {
-            tally_diag_set(diag, "proof file: %s", detail.text);
-            return TALLY_E_MALFORMED;
-        }
+        if (lines_tidy(copy, &proof.size, true, &detail) != TALLY_OK)
+            return fail(diag, TALLY_E_MALFORMED, "proof file: %s", detail.text);
     }
     return unreadable(tlogproof_parse(proof.data, proof.size, &checked->proof, diag));
 }
@@ -185,19 +183,15 @@ static enum tally_err check_inclusion(struct checked *checked, struct tally_diag
     hash_leaf(checked->extra.record.data, checked->extra.record.size, &checked->leaf);
     err = tally_verify_inclusion(&checked->leaf, proof->index, checkpoint->size, proof->hashes,
                                  proof->hashes_count, &checkpoint->root);
-    if (err != TALLY_OK) {
-        tally_diag_set(diag, "the inclusion proof fails for record %llu of %llu",
-                       (unsigned long long)proof->index, (unsigned long long)checkpoint->size);
-        return TALLY_E_PROOF;
-    }
+    if (err != TALLY_OK)
+        return fail(diag, TALLY_E_PROOF, "the inclusion proof fails for record %llu of %llu",
+                    (unsigned long long)proof->index, (unsigned long long)checkpoint->size);
     err = record_decode(checked->extra.record, checked->arena, &checked->record, diag);
     if (err != TALLY_OK) return unreadable(err);
-    if (checked->record.index != proof->index) {
-        tally_diag_set(diag, "the record has index %llu, but the proof has %llu",
-                       (unsigned long long)checked->record.index,
-                       (unsigned long long)proof->index);
-        return TALLY_E_PROOF;
-    }
+    if (checked->record.index != proof->index)
+        return fail(diag, TALLY_E_PROOF, "the record has index %llu, but the proof has %llu",
+                    (unsigned long long)checked->record.index,
+                    (unsigned long long)proof->index);
     return trust_chain_covers(checked->judge->chain, proof->index, checked->record.time_ms,
                               diag);
 }
@@ -216,14 +210,12 @@ static enum tally_err check_ledger(struct checked *checked, struct tally_diag *d
 
     if (hash_equal(found, &receipt_judge_trust(checked->judge)->ledger_id)) return TALLY_OK;
     bytes_hex(found->bytes, TALLY_HASH_BYTES, hex);
-    tally_diag_set(diag, "the event was made for the ledger %s", hex);
-    return TALLY_E_WRONG_LEDGER;
+    return fail(diag, TALLY_E_WRONG_LEDGER, "the event was made for the ledger %s", hex);
 }
 
 static enum tally_err bad_signature(struct tally_diag *diag, uint32_t number, const char *text)
 {
-    tally_diag_set(diag, "signature %u of the event: %s", number + 1, text);
-    return TALLY_E_SIGNATURE;
+    return fail(diag, TALLY_E_SIGNATURE, "signature %u of the event: %s", number + 1, text);
 }
 
 /* Verify a signature unless it is the `last` one that was valid: the events of one batch have
@@ -304,11 +296,10 @@ static enum tally_err check_signers(struct checked *checked, struct tally_diag *
     const uint32_t count = checked->record.event.signers_count;
 
     if (count == 0 || count != checked->extra.public_keys_count ||
-        count != checked->event.signers_count) {
-        tally_diag_set(diag, "the event has %u signatures, %u public keys, and requires %u",
-                       count, checked->extra.public_keys_count, checked->event.signers_count);
-        return TALLY_E_SIGNATURE;
-    }
+        count != checked->event.signers_count)
+        return fail(diag, TALLY_E_SIGNATURE,
+                    "the event has %u signatures, %u public keys, and requires %u", count,
+                    checked->extra.public_keys_count, checked->event.signers_count);
     for (uint32_t i = 0; i < count; i++) {
         const enum tally_err err = check_signer(checked, i, diag);
 
@@ -408,16 +399,13 @@ static enum tally_err compare_bytes(const struct tally_receipt *receipt,
     char recorded[65], found[65];
 
     if (manifest_root == NULL) return TALLY_OK;
-    if (!receipt->has_manifest_root) {
-        tally_diag_set(diag, "the record does not refer to an artifact");
-        return TALLY_E_MISMATCH;
-    }
+    if (!receipt->has_manifest_root)
+        return fail(diag, TALLY_E_MISMATCH, "the record does not refer to an artifact");
     if (memcmp(receipt->manifest_root, manifest_root, TALLY_HASH_BYTES) == 0) return TALLY_OK;
     bytes_hex(receipt->manifest_root, TALLY_HASH_BYTES, recorded);
     bytes_hex(manifest_root, TALLY_HASH_BYTES, found);
-    tally_diag_set(diag, "the recorded manifest root is %s, but the files have %s", recorded,
-                   found);
-    return TALLY_E_MISMATCH;
+    return fail(diag, TALLY_E_MISMATCH,
+                "the recorded manifest root is %s, but the files have %s", recorded, found);
 }
 
 static enum tally_err open_judge(struct trust_memo *memo, struct bytes trust,

@@ -1,4 +1,5 @@
 #include "formats/receipt/recovery_proof.h"
+#include "base/fail.h"
 #include "formats/merkle/merkle.h"
 
 #include <string.h>
@@ -89,23 +90,20 @@ static enum tally_err check_signed(const struct signed_event *item, const struct
                           item->extra.public_keys_count == event->signers_count;
     uint32_t count = 0;
 
-    if (!hash_equal(&event->ledger_id, ledger_id)) {
-        tally_diag_set(diag, "the %s event was made for another ledger", type);
-        return TALLY_E_WRONG_LEDGER;
-    }
+    if (!hash_equal(&event->ledger_id, ledger_id))
+        return fail(diag, TALLY_E_WRONG_LEDGER, "the %s event was made for another ledger",
+                    type);
     for (uint32_t i = 0; i < event->signers_count; i++) {
-        if (!complete || !signature_valid(item, i)) {
-            tally_diag_set(diag, "signature %u of the %s event does not verify", i + 1, type);
-            return TALLY_E_SIGNATURE;
-        }
+        if (!complete || !signature_valid(item, i))
+            return fail(diag, TALLY_E_SIGNATURE, "signature %u of the %s event does not verify",
+                        i + 1, type);
         if (has(roots, &event->signers[i].key_id)) count++;
     }
     if (count >= roots->threshold && event->actor[0] == '\0') return TALLY_OK;
-    tally_diag_set(diag,
-                   "the %s event must have no actor and be signed by %u of the trusted root "
-                   "keys, but %u signed it",
-                   type, roots->threshold, count);
-    return TALLY_E_SIGNERS;
+    return fail(diag, TALLY_E_SIGNERS,
+                "the %s event must have no actor and be signed by %u of the trusted root "
+                "keys, but %u signed it",
+                type, roots->threshold, count);
 }
 
 /* Replace `roots` with the keys that they were rotated to. Following starts at the event that
@@ -127,10 +125,9 @@ static enum tally_err follow_rotations(const struct proof_extra *extra,
         if (err != TALLY_OK) return err;
         const bool genesis = i == 0 && event->type == EVENT_LEDGER_GENESIS;
         if (!genesis && (event->type != EVENT_ROOT_ROTATED ||
-                         (i > 0 && !hash_equal(&event->root_rotated.previous, &set_by)))) {
-            tally_diag_set(diag, "the recovery proof has a broken chain of root keys");
-            return TALLY_E_MALFORMED;
-        }
+                         (i > 0 && !hash_equal(&event->root_rotated.previous, &set_by))))
+            return fail(diag, TALLY_E_MALFORMED,
+                        "the recovery proof has a broken chain of root keys");
         if (following) err = check_signed(item, roots, ledger_id, diag);
         if (err != TALLY_OK) return err;
         const struct roots next =
@@ -169,15 +166,12 @@ enum tally_err recovery_proof_check(const struct trust *known, struct bytes proo
     enum tally_err err = item == NULL ? TALLY_E_NO_MEMORY : parse(proof, arena, item, diag);
 
     if (err != TALLY_OK) return err;
-    if (item->event.type != EVENT_LEDGER_RECOVERED) {
-        tally_diag_set(diag, "the proof's record is not a recovery");
-        return TALLY_E_NOT_FOUND;
-    }
-    if (!known->has_ledger || roots.threshold == 0) {
-        tally_diag_set(diag, "the ledger was recovered, but the trust file names no root keys "
-                             "to verify that; ask the ledger's operator for a new copy");
-        return TALLY_E_SIGNERS;
-    }
+    if (item->event.type != EVENT_LEDGER_RECOVERED)
+        return fail(diag, TALLY_E_NOT_FOUND, "the proof's record is not a recovery");
+    if (!known->has_ledger || roots.threshold == 0)
+        return fail(diag, TALLY_E_SIGNERS,
+                    "the ledger was recovered, but the trust file names no root keys "
+                    "to verify that; ask the ledger's operator for a new copy");
     memcpy(roots.ids, known->roots, sizeof roots.ids);
     err = follow_rotations(&item->extra, &known->ledger_id, arena, &roots, diag);
     if (err == TALLY_OK) err = check_signed(item, &roots, &known->ledger_id, diag);

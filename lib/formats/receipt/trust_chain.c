@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "base/buffer.h"
+#include "base/fail.h"
 #include "base/text/lines.h"
 #include "crypto/hash.h"
 #include "formats/note/trust_history.h"
@@ -43,18 +44,15 @@ static enum tally_err check_ledger(const struct trust *trust, struct tally_diag 
     const char *origin = trust_origin(trust);
     const char *slash = strrchr(origin, '/');
 
-    if (!trust->has_ledger) {
-        tally_diag_set(diag, "the trust file has no line '# tally ledger <id>'; ask the "
-                             "ledger's operator for a new copy");
-        return TALLY_E_MALFORMED;
-    }
+    if (!trust->has_ledger)
+        return fail(diag, TALLY_E_MALFORMED,
+                    "the trust file has no line '# tally ledger <id>'; ask the "
+                    "ledger's operator for a new copy");
     bytes_hex(trust->ledger_id.bytes, TALLY_HASH_BYTES, hex);
-    if (slash == NULL || strlen(slash + 1) != 32 || strncmp(slash + 1, hex, 32) != 0) {
-        tally_diag_set(diag,
-                       "the trust file's origin %.120s does not match its ledger id %.32s...",
-                       origin, hex);
-        return TALLY_E_WRONG_LEDGER;
-    }
+    if (slash == NULL || strlen(slash + 1) != 32 || strncmp(slash + 1, hex, 32) != 0)
+        return fail(diag, TALLY_E_WRONG_LEDGER,
+                    "the trust file's origin %.120s does not match its ledger id %.32s...",
+                    origin, hex);
     return TALLY_OK;
 }
 
@@ -328,10 +326,9 @@ static enum tally_err check_saved(const struct trust_chain *chain, struct tally_
     if (lost || !trust->has_checkpoint || trust->checkpoint_size != checkpoint->size ||
         hash_equal(&trust->checkpoint_root, &checkpoint->root))
         return TALLY_OK;
-    tally_diag_set(
-        diag, "two different trees of %llu records were signed; keep both files as evidence",
-        (unsigned long long)checkpoint->size);
-    return TALLY_E_SPLIT_VIEW;
+    return fail(diag, TALLY_E_SPLIT_VIEW,
+                "two different trees of %llu records were signed; keep both files as evidence",
+                (unsigned long long)checkpoint->size);
 }
 
 enum tally_err trust_chain_check(struct trust_chain *chain, struct bytes note,
@@ -348,10 +345,8 @@ enum tally_err trust_chain_check(struct trust_chain *chain, struct bytes note,
         if (err == TALLY_OK) err = check_saved(chain, diag);
     }
     if (err == TALLY_OK && !chain->assume_outsiders &&
-        (chain->by_former ? chain->former.found.unwitnessed : chain->found.unwitnessed)) {
-        tally_diag_set(diag, TRUST_UNWITNESSED);
-        err = TALLY_E_QUORUM;
-    }
+        (chain->by_former ? chain->former.found.unwitnessed : chain->found.unwitnessed))
+        err = fail(diag, TALLY_E_QUORUM, TRUST_UNWITNESSED);
     if (err != TALLY_OK)
         forget_note(chain);
     else if (chain->by_former)
@@ -381,17 +376,15 @@ enum tally_err trust_chain_covers(const struct trust_chain *chain, uint64_t inde
     const struct trust_end *end = &chain->former.end;
 
     if (!chain->by_former || (index < end->records && time_ms <= end->time_ms)) return TALLY_OK;
-    if (chain->former.recovered && index >= end->records) {
-        tally_diag_set(
-            diag, "the proof is for record %llu, but the recovery kept only records 0 to %llu",
+    if (chain->former.recovered && index >= end->records)
+        return fail(
+            diag, TALLY_E_LOST,
+            "the proof is for record %llu, but the recovery kept only records 0 to %llu",
             (unsigned long long)index, (unsigned long long)end->records - 1);
-        return TALLY_E_LOST;
-    }
-    tally_diag_set(diag,
-                   "no quorum: the cosigners satisfy only a former membership, which had ended "
-                   "before record %llu was made",
-                   (unsigned long long)index);
-    return TALLY_E_QUORUM;
+    return fail(diag, TALLY_E_QUORUM,
+                "no quorum: the cosigners satisfy only a former membership, which had ended "
+                "before record %llu was made",
+                (unsigned long long)index);
 }
 
 uint32_t trust_chain_cosigners(const struct trust_chain *chain)

@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "base/bytes.h"
+#include "base/fail.h"
 #include "crypto/vkey.h"
 #include "formats/record/genesis.h"
 
@@ -17,12 +18,10 @@ enum tally_err trust_file_policy(const struct ledger_config *config, uint32_t st
     struct bytes_writer writer = bytes_writer(ret_policy, LEDGER_PUBLICATION_SIZE - 1);
     char text[64];
 
-    if (stolen_keys >= voters) {
-        tally_diag_set(diag,
-                       "cannot tolerate %u compromised keys with %u voters; the maximum is %u",
-                       stolen_keys, voters, voters - 1);
-        return TALLY_E_INVALID;
-    }
+    if (stolen_keys >= voters)
+        return fail(diag, TALLY_E_INVALID,
+                    "cannot tolerate %u compromised keys with %u voters; the maximum is %u",
+                    stolen_keys, voters, voters - 1);
     (void)snprintf(text, sizeof text, "group members %u", (voters + stolen_keys) / 2 + 1);
     bytes_put(&writer, text, strlen(text));
     for (uint32_t i = 0; i < config->members_count; i++) {
@@ -59,10 +58,9 @@ enum tally_err trust_file_make(const char *name, const struct tally_hash *ledger
                             sign_key_given(config->log_key) ? config->log_key : NULL, members,
                             config->members_count, policy, diag);
     /* The ledger's rules call this function, and they refuse a policy without the newline. */
-    if (err == TALLY_OK && text[writer.at - 1] != '\n') {
-        tally_diag_set(diag, "the publication policy does not end with a newline; add one");
-        err = TALLY_E_MALFORMED;
-    }
+    if (err == TALLY_OK && text[writer.at - 1] != '\n')
+        err = fail(diag, TALLY_E_MALFORMED,
+                   "the publication policy does not end with a newline; add one");
     if (err == TALLY_OK) err = trust_parse(text, writer.at, ret_trust, diag);
     free(text);
     if (err != TALLY_OK) return TALLY_E_MALFORMED;

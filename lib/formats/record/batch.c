@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/fail.h"
 #include "base/limits.h"
 #include "crypto/hash.h"
 #include "formats/event/canon.h"
@@ -37,10 +38,8 @@ enum tally_err batch_signer_verify(const struct batch_signer *signer,
         return pubkey_verify(signer->public_key, bytes_of(message, BATCH_MESSAGE_BYTES),
                              signer->signature);
     /* One prompt must not be able to authorise more than one event. */
-    if (bytes_get_u64(&count) != 1) {
-        tally_diag_set(diag, "a passkey can sign only a batch of one event");
-        return TALLY_E_SIGNATURE;
-    }
+    if (bytes_get_u64(&count) != 1)
+        return fail(diag, TALLY_E_SIGNATURE, "a passkey can sign only a batch of one event");
     hash_sha256(message, BATCH_MESSAGE_BYTES, &challenge);
     return pubkey_verify_assertion(signer->public_key, &challenge, signer->assertion,
                                    signer->signature, diag);
@@ -114,14 +113,12 @@ static enum tally_err take_signers(const Tally__Batch *from, struct arena *arena
 
         if (pubkey_type(canon_bytes(signer->public_key)) == PUBKEY_UNKNOWN ||
             signer->signature.len != pubkey_signature_size(canon_bytes(signer->public_key)) ||
-            signer->meaning == TALLY__MEANING__MEANING_UNSPECIFIED) {
-            tally_diag_set(
-                diag,
+            signer->meaning == TALLY__MEANING__MEANING_UNSPECIFIED)
+            return fail(
+                diag, TALLY_E_MALFORMED,
                 "signer %zu needs an Ed25519 key, a P-256 key or a passkey, a meaning and a "
                 "64-byte signature (256 bytes for RS256)",
                 i);
-            return TALLY_E_MALFORMED;
-        }
         signers[i].public_key = canon_bytes(signer->public_key);
         const enum tally_err err = take_signature(signer, i, arena, &signers[i], diag);
         if (err != TALLY_OK) return err;
@@ -144,11 +141,10 @@ enum tally_err batch_split(struct bytes bytes, struct arena *arena,
     enum tally_err err;
 
     /* A batch is never split, so it must fit one block together with its framing. */
-    if (block_batch_size(bytes.size) > LIMIT_BLOCK_SIZE) {
-        tally_diag_set(diag, "the batch has %zu bytes and does not fit in a block of %d bytes",
-                       bytes.size, (int)LIMIT_BLOCK_SIZE);
-        return TALLY_E_TOO_LARGE;
-    }
+    if (block_batch_size(bytes.size) > LIMIT_BLOCK_SIZE)
+        return fail(diag, TALLY_E_TOO_LARGE,
+                    "the batch has %zu bytes and does not fit in a block of %d bytes",
+                    bytes.size, (int)LIMIT_BLOCK_SIZE);
     err = canon_unpack(&tally__batch__descriptor, bytes, arena, &message, diag);
     if (err != TALLY_OK) return err;
     from = (const Tally__Batch *)message;
@@ -157,11 +153,9 @@ enum tally_err batch_split(struct bytes bytes, struct arena *arena,
                        (int)LIMIT_BLOCK_EVENTS);
         return from->n_events == 0 ? TALLY_E_MALFORMED : TALLY_E_TOO_LARGE;
     }
-    if (from->n_signers == 0 || from->n_signers > LIMIT_GENESIS_SIGNERS) {
-        tally_diag_set(diag, "the batch has %zu signers, but must have 1 to %d",
-                       from->n_signers, (int)LIMIT_GENESIS_SIGNERS);
-        return TALLY_E_MALFORMED;
-    }
+    if (from->n_signers == 0 || from->n_signers > LIMIT_GENESIS_SIGNERS)
+        return fail(diag, TALLY_E_MALFORMED, "the batch has %zu signers, but must have 1 to %d",
+                    from->n_signers, (int)LIMIT_GENESIS_SIGNERS);
     events = arena_zalloc(arena, from->n_events, sizeof *events);
     if (events == NULL) return TALLY_E_NO_MEMORY;
     for (size_t i = 0; i < from->n_events; i++) events[i] = canon_bytes(from->events[i]);
@@ -189,14 +183,13 @@ enum tally_err batch_check_event(const struct batch *batch, const struct event *
                                  uint32_t number, const struct tally_hash *ledger_id,
                                  struct tally_diag *diag)
 {
-    if (!hash_equal(&event->ledger_id, ledger_id)) {
-        tally_diag_set(diag, "event %u was made for another ledger", (unsigned)number);
-        return TALLY_E_WRONG_LEDGER;
-    }
+    if (!hash_equal(&event->ledger_id, ledger_id))
+        return fail(diag, TALLY_E_WRONG_LEDGER, "event %u was made for another ledger",
+                    (unsigned)number);
     if (signers_match(event, batch)) return TALLY_OK;
-    tally_diag_set(diag, "the batch's signers are not the required signers of event %u",
-                   (unsigned)number);
-    return TALLY_E_SIGNERS;
+    return fail(diag, TALLY_E_SIGNERS,
+                "the batch's signers are not the required signers of event %u",
+                (unsigned)number);
 }
 
 enum tally_err batch_decode_events(struct batch *batch, const struct bytes *encoded,
@@ -264,9 +257,8 @@ enum tally_err batch_verify(const struct batch *batch, const struct tally_hash *
             char key_id[65];
 
             bytes_hex(signer->key_id.bytes, 32, key_id);
-            tally_diag_set(diag, "the signature by key %s does not verify%s%s", key_id,
-                           reason.text[0] == '\0' ? "" : ": ", reason.text);
-            return TALLY_E_SIGNATURE;
+            return fail(diag, TALLY_E_SIGNATURE, "the signature by key %s does not verify%s%s",
+                        key_id, reason.text[0] == '\0' ? "" : ": ", reason.text);
         }
     }
     return TALLY_OK;

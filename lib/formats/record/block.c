@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/fail.h"
 #include "base/limits.h"
 #include "crypto/hash.h"
 
@@ -39,8 +40,7 @@ void block_header_encode(const struct block_header *header,
 
 static enum tally_err malformed(struct tally_diag *diag, const char *what)
 {
-    tally_diag_set(diag, "the block's %s", what);
-    return TALLY_E_MALFORMED;
+    return fail(diag, TALLY_E_MALFORMED, "the block's %s", what);
 }
 
 enum tally_err block_header_decode(struct bytes block, struct block_header *ret_header,
@@ -122,18 +122,15 @@ enum tally_err block_verify(struct bytes block, const struct block_header *heade
     struct tally_hash hash;
 
     hash_sha256(body.data, body.size, &hash);
-    if (!hash_equal(&hash, &header->body_hash)) {
-        tally_diag_set(diag, "the body of block %llu does not match the hash in its header",
-                       (unsigned long long)header->index);
-        return TALLY_E_CORRUPT;
-    }
+    if (!hash_equal(&hash, &header->body_hash))
+        return fail(diag, TALLY_E_CORRUPT,
+                    "the body of block %llu does not match the hash in its header",
+                    (unsigned long long)header->index);
     sign_message(header, message);
     if (sign_verify(peer_key, message, sizeof message, header->signature,
-                    sizeof header->signature) != TALLY_OK) {
-        tally_diag_set(diag, "block %llu is not signed by member %u",
-                       (unsigned long long)header->index, (unsigned)header->leader);
-        return TALLY_E_SIGNATURE;
-    }
+                    sizeof header->signature) != TALLY_OK)
+        return fail(diag, TALLY_E_SIGNATURE, "block %llu is not signed by member %u",
+                    (unsigned long long)header->index, (unsigned)header->leader);
     return TALLY_OK;
 }
 

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/fail.h"
 #include "crypto/hash.h"
 #include "crypto/seal.h"
 #include "crypto/secret.h"
@@ -195,11 +196,9 @@ enum tally_err genesis_new(const struct genesis_spec *spec, struct arena *arena,
     if (config_bytes.data == NULL) return TALLY_E_NO_MEMORY;
     err = canon_unpack(&tally__config__descriptor, config_bytes, arena, &config, diag);
     if (err != TALLY_OK) return err;
-    if (spec->root_keys_count == 0 || spec->root_keys_count > LIMIT_GENESIS_SIGNERS) {
-        tally_diag_set(diag, "a ledger must have 1 to %d root keys",
-                       (int)LIMIT_GENESIS_SIGNERS);
-        return TALLY_E_INVALID;
-    }
+    if (spec->root_keys_count == 0 || spec->root_keys_count > LIMIT_GENESIS_SIGNERS)
+        return fail(diag, TALLY_E_INVALID, "a ledger must have 1 to %d root keys",
+                    (int)LIMIT_GENESIS_SIGNERS);
     snprintf(subject, sizeof subject, "ledger/%s", spec->name);
     payload.name = (char *)spec->name;
     payload.feature_level = spec->feature_level;
@@ -240,10 +239,9 @@ enum tally_err genesis_new(const struct genesis_spec *spec, struct arena *arena,
 static enum tally_err check_keys(const struct event_genesis *facts, struct tally_diag *diag)
 {
     for (uint32_t i = 1; i < facts->root_keys_count; i++) {
-        if (memcmp(facts->root_keys[i - 1], facts->root_keys[i], SIGN_PUBLIC_BYTES) >= 0) {
-            tally_diag_set(diag, "the root keys must be sorted, without duplicates");
-            return TALLY_E_MALFORMED;
-        }
+        if (memcmp(facts->root_keys[i - 1], facts->root_keys[i], SIGN_PUBLIC_BYTES) >= 0)
+            return fail(diag, TALLY_E_MALFORMED,
+                        "the root keys must be sorted, without duplicates");
     }
     for (uint32_t p = 0; p < facts->principals_count; p++) {
         for (uint32_t k = 0; k < facts->principals[p].keys_count; k++) {
@@ -251,11 +249,9 @@ static enum tally_err check_keys(const struct event_genesis *facts, struct tally
                 for (uint32_t l = 0; l < facts->principals[q].keys_count; l++) {
                     if (q == p && l >= k) break;
                     if (memcmp(facts->principals[p].public_keys[k],
-                               facts->principals[q].public_keys[l], SIGN_PUBLIC_BYTES) == 0) {
-                        tally_diag_set(diag, "principals %s and %s share a key",
-                                       facts->principals[q].id, facts->principals[p].id);
-                        return TALLY_E_MALFORMED;
-                    }
+                               facts->principals[q].public_keys[l], SIGN_PUBLIC_BYTES) == 0)
+                        return fail(diag, TALLY_E_MALFORMED, "principals %s and %s share a key",
+                                    facts->principals[q].id, facts->principals[p].id);
                 }
             }
         }
@@ -276,11 +272,9 @@ static enum tally_err check_required(const struct event *event, struct tally_dia
             required = event->signers[k].meaning == MEANING_AUTHOR &&
                        hash_equal(&event->signers[k].key_id, &key_id);
         }
-        if (!required) {
-            tally_diag_set(diag, "root key %u is not a required signer of the event",
-                           (unsigned)i);
-            return TALLY_E_MALFORMED;
-        }
+        if (!required)
+            return fail(diag, TALLY_E_MALFORMED,
+                        "root key %u is not a required signer of the event", (unsigned)i);
     }
     return TALLY_OK;
 }
@@ -293,22 +287,16 @@ static enum tally_err check_envelope(const struct genesis *genesis, struct tally
 
     if (event->type != EVENT_LEDGER_GENESIS || !hash_equal(&event->ledger_id, &no_ledger) ||
         event->actor[0] != '\0' || event->on_behalf_of[0] != '\0' ||
-        event->signers_count != event->genesis.root_keys_count) {
-        tally_diag_set(
-            diag,
+        event->signers_count != event->genesis.root_keys_count)
+        return fail(
+            diag, TALLY_E_MALFORMED,
             "the event is not a ledger.genesis that requires the signature of every root key");
-        return TALLY_E_MALFORMED;
-    }
-    if (strcmp(strchr(event->subject, '/') + 1, event->genesis.name) != 0) {
-        tally_diag_set(diag, "the subject %s does not name the ledger %s", event->subject,
-                       event->genesis.name);
-        return TALLY_E_MALFORMED;
-    }
-    if (event->claimed_time_ms != genesis->time_ms) {
-        tally_diag_set(diag,
-                       "the genesis file's time differs from the time in its signed event");
-        return TALLY_E_MALFORMED;
-    }
+    if (strcmp(strchr(event->subject, '/') + 1, event->genesis.name) != 0)
+        return fail(diag, TALLY_E_MALFORMED, "the subject %s does not name the ledger %s",
+                    event->subject, event->genesis.name);
+    if (event->claimed_time_ms != genesis->time_ms)
+        return fail(diag, TALLY_E_MALFORMED,
+                    "the genesis file's time differs from the time in its signed event");
     return check_required(event, diag);
 }
 
@@ -325,32 +313,26 @@ static enum tally_err check_signers(const Tally__GenesisFile *file, struct genes
 
         if (from->public_key.len != SIGN_PUBLIC_BYTES ||
             from->signature.len != SIGN_SIGNATURE_BYTES || from->authenticator_data.len > 0 ||
-            from->client_data.len > 0 || from->meaning != TALLY__MEANING__MEANING_AUTHOR) {
-            tally_diag_set(diag, "signer %u is malformed", (unsigned)i);
-            return TALLY_E_MALFORMED;
-        }
+            from->client_data.len > 0 || from->meaning != TALLY__MEANING__MEANING_AUTHOR)
+            return fail(diag, TALLY_E_MALFORMED, "signer %u is malformed", (unsigned)i);
         to->public_key = canon_bytes(from->public_key);
         memcpy(to->signature, from->signature.data, SIGN_SIGNATURE_BYTES);
         to->meaning = MEANING_AUTHOR;
         pubkey_id(to->public_key, &to->key_id);
-        if (i > 0 && memcmp(genesis->signers[i - 1].key_id.bytes, to->key_id.bytes, 32) >= 0) {
-            tally_diag_set(diag, "the signers are not sorted by key id");
-            return TALLY_E_MALFORMED;
-        }
+        if (i > 0 && memcmp(genesis->signers[i - 1].key_id.bytes, to->key_id.bytes, 32) >= 0)
+            return fail(diag, TALLY_E_MALFORMED, "the signers are not sorted by key id");
         for (uint32_t k = 0; k < genesis->event.genesis.root_keys_count; k++) {
             if (memcmp(genesis->event.genesis.root_keys[k], to->public_key.data,
                        SIGN_PUBLIC_BYTES) == 0) {
                 root = true;
             }
         }
-        if (!root) {
-            tally_diag_set(diag, "the genesis file is signed by a key that is not a root key");
-            return TALLY_E_SIGNERS;
-        }
-        if (batch_signer_verify(to, message, NULL) != TALLY_OK) {
-            tally_diag_set(diag, "the signature of root key %u does not verify", (unsigned)i);
-            return TALLY_E_SIGNATURE;
-        }
+        if (!root)
+            return fail(diag, TALLY_E_SIGNERS,
+                        "the genesis file is signed by a key that is not a root key");
+        if (batch_signer_verify(to, message, NULL) != TALLY_OK)
+            return fail(diag, TALLY_E_SIGNATURE, "the signature of root key %u does not verify",
+                        (unsigned)i);
         genesis->signers_count = i + 1;
     }
     return TALLY_OK;
@@ -374,21 +356,18 @@ enum tally_err genesis_decode(struct bytes file, struct arena *arena,
     const Tally__GenesisFile *from;
     enum tally_err err;
 
-    if (file.size > LIMIT_GENESIS_SIZE) {
-        tally_diag_set(diag, "the genesis file is larger than %d bytes",
-                       (int)LIMIT_GENESIS_SIZE);
-        return TALLY_E_TOO_LARGE;
-    }
+    if (file.size > LIMIT_GENESIS_SIZE)
+        return fail(diag, TALLY_E_TOO_LARGE, "the genesis file is larger than %d bytes",
+                    (int)LIMIT_GENESIS_SIZE);
     if (genesis == NULL) return TALLY_E_NO_MEMORY;
     err = canon_unpack(&tally__genesis_file__descriptor, file, arena, &message, diag);
     if (err != TALLY_OK) return err;
     from = (const Tally__GenesisFile *)message;
     if (from->n_signers > LIMIT_GENESIS_SIGNERS || from->time_ms == 0 ||
-        from->time_ms > INT64_MAX) {
-        tally_diag_set(diag, "a genesis file must have a valid time and at most %d signers",
-                       (int)LIMIT_GENESIS_SIGNERS);
-        return TALLY_E_MALFORMED;
-    }
+        from->time_ms > INT64_MAX)
+        return fail(diag, TALLY_E_MALFORMED,
+                    "a genesis file must have a valid time and at most %d signers",
+                    (int)LIMIT_GENESIS_SIGNERS);
     genesis->time_ms = from->time_ms;
     genesis->event_bytes = canon_bytes(from->event);
     err = event_decode(genesis->event_bytes, arena, &genesis->event, diag);
@@ -401,12 +380,10 @@ enum tally_err genesis_decode(struct bytes file, struct arena *arena,
             ledger_config_decode(genesis->event.genesis.config, arena, &genesis->config, diag);
     }
     if (err == TALLY_OK &&
-        (genesis->config.version != 1 || genesis->config.authorising_index != 0)) {
-        tally_diag_set(
-            diag,
+        (genesis->config.version != 1 || genesis->config.authorising_index != 0))
+        err = fail(
+            diag, TALLY_E_MALFORMED,
             "the first membership configuration must have version 1 and no authorising record");
-        err = TALLY_E_MALFORMED;
-    }
     if (err == TALLY_OK) err = check_signers(from, genesis, diag);
     if (err == TALLY_OK) *ret_genesis = *genesis;
     return err;
@@ -426,20 +403,15 @@ enum tally_err genesis_sign(const struct genesis *genesis, const struct tally_si
             root = true;
         }
     }
-    if (!root) {
-        tally_diag_set(diag, "this key is not one of the root keys");
-        return TALLY_E_SIGNERS;
-    }
+    if (!root) return fail(diag, TALLY_E_SIGNERS, "this key is not one of the root keys");
     const enum tally_err err = batch_sign_by(&genesis->event_bytes, 1, &no_ledger,
                                              MEANING_AUTHOR, root_key, &own, diag);
     if (err != TALLY_OK) return err;
     for (uint32_t i = 0; i < genesis->signers_count; i++) {
         const int order = memcmp(own.key_id.bytes, genesis->signers[i].key_id.bytes, 32);
 
-        if (order == 0) {
-            tally_diag_set(diag, "this key has already signed the genesis file");
-            return TALLY_E_CONFLICT;
-        }
+        if (order == 0)
+            return fail(diag, TALLY_E_CONFLICT, "this key has already signed the genesis file");
         if (order < 0 && !placed) {
             signers[count++] = own;
             placed = true;
@@ -512,11 +484,10 @@ static enum tally_err check_log_ids(const struct genesis *genesis,
         if (err != TALLY_OK) return err;
         for (uint32_t k = 0; k < i; k++) {
             if (keys[k].id != keys[i].id) continue;
-            tally_diag_set(diag,
-                           "the log keys of %s and %s have the same key id; generate a new key "
-                           "for one of them",
-                           genesis->config.members[k].name, member->name);
-            return TALLY_E_CONFLICT;
+            return fail(diag, TALLY_E_CONFLICT,
+                        "the log keys of %s and %s have the same key id; generate a new key "
+                        "for one of them",
+                        genesis->config.members[k].name, member->name);
         }
     }
     return TALLY_OK;
@@ -551,11 +522,9 @@ enum tally_err genesis_seal(const struct genesis *genesis, struct arena *arena,
     struct bytes bytes, block;
     enum tally_err err;
 
-    if (missing_count > 0) {
-        tally_diag_set(diag, "%u of %u root signatures are missing", (unsigned)missing_count,
-                       (unsigned)genesis->event.genesis.root_keys_count);
-        return TALLY_E_SIGNERS;
-    }
+    if (missing_count > 0)
+        return fail(diag, TALLY_E_SIGNERS, "%u of %u root signatures are missing",
+                    (unsigned)missing_count, (unsigned)genesis->event.genesis.root_keys_count);
     record.event.event = genesis->event_bytes;
     record.event.decision.allowed = true;
     record.event.signers_count = genesis->signers_count;

@@ -4,17 +4,16 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/fail.h"
 #include "formats/event/canon.h"
 #include "ledger.pb-c.h"
 
 static enum tally_err too_large(struct tally_diag *diag)
 {
-    tally_diag_set(
-        diag,
-        "the proof's extra data exceeds its limit of %d bytes, or of %d bytes and %d "
-        "links for its chain",
-        PROOF_EXTRA_SIZE_MAX, PROOF_EXTRA_CHAIN_SIZE_MAX, PROOF_EXTRA_CHAIN_MAX);
-    return TALLY_E_TOO_LARGE;
+    return fail(diag, TALLY_E_TOO_LARGE,
+                "the proof's extra data exceeds its limit of %d bytes, or of %d bytes and %d "
+                "links for its chain",
+                PROOF_EXTRA_SIZE_MAX, PROOF_EXTRA_CHAIN_SIZE_MAX, PROOF_EXTRA_CHAIN_MAX);
 }
 
 /* ---- entries ---- */
@@ -200,10 +199,9 @@ static enum tally_err take_shown(const Tally__ProofExtra *message, struct arena 
 
         shown[i].key = canon_bytes(from->key);
         if (from->key.len == 0 ||
-            (from->same && (i == 0 || shown[i - 1].key.size <= NAME_SIZE))) {
-            tally_diag_set(diag, "the proof's extra data has a state entry without a key");
-            return TALLY_E_MALFORMED;
-        }
+            (from->same && (i == 0 || shown[i - 1].key.size <= NAME_SIZE)))
+            return fail(diag, TALLY_E_MALFORMED,
+                        "the proof's extra data has a state entry without a key");
         if (from->same)
             shown[i].key = key_with(shown[i].key,
                                     bytes_of(shown[i - 1].key.data + 1, NAME_SIZE), 0, arena);
@@ -227,9 +225,8 @@ static enum tally_err check_form(const struct proof_extra *extra, struct bytes b
     again = proof_extra_encode(extra, arena);
     if (again.data == NULL) return TALLY_E_NO_MEMORY;
     if (bytes_equal(again, bytes)) return TALLY_OK;
-    tally_diag_set(diag,
-                   "the state entries in the proof's extra data are not in canonical form");
-    return TALLY_E_MALFORMED;
+    return fail(diag, TALLY_E_MALFORMED,
+                "the state entries in the proof's extra data are not in canonical form");
 }
 
 enum tally_err proof_extra_decode(struct bytes bytes, struct arena *arena,
@@ -247,20 +244,18 @@ enum tally_err proof_extra_decode(struct bytes bytes, struct arena *arena,
     if (message->record.len == 0 || message->record.len > LIMIT_RECORD_SIZE ||
         message->n_public_keys > LIMIT_GENESIS_SIGNERS ||
         message->n_batch_path > PROOF_EXTRA_PATH_MAX ||
-        message->n_shown > PROOF_EXTRA_SHOWN_MAX) {
-        tally_diag_set(
-            diag, "the proof's extra data has no record, or one of its fields exceeds a limit");
-        return TALLY_E_MALFORMED;
-    }
+        message->n_shown > PROOF_EXTRA_SHOWN_MAX)
+        return fail(
+            diag, TALLY_E_MALFORMED,
+            "the proof's extra data has no record, or one of its fields exceeds a limit");
     const struct bytes *keys =
         take_strings(message->public_keys, message->n_public_keys, arena);
 
     if (!keys_known(message) ||
-        !take_list(message->batch_path, message->n_batch_path, arena, &path)) {
-        tally_diag_set(diag, "the proof's extra data has a key of an unknown type, or a hash "
-                             "that is not 32 bytes long");
-        return TALLY_E_MALFORMED;
-    }
+        !take_list(message->batch_path, message->n_batch_path, arena, &path))
+        return fail(diag, TALLY_E_MALFORMED,
+                    "the proof's extra data has a key of an unknown type, or a hash "
+                    "that is not 32 bytes long");
     if (keys == NULL || path == NULL) return TALLY_E_NO_MEMORY;
     struct shown_entry *shown = NULL;
     const enum tally_err bad = take_shown(message, arena, &shown, diag);

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/fail.h"
 #include "formats/event/canon.h"
 #include "ledger.pb-c.h"
 
@@ -279,8 +280,7 @@ struct bytes record_encode(const struct record *record, struct arena *arena)
 
 static enum tally_err malformed(struct tally_diag *diag, const char *what)
 {
-    tally_diag_set(diag, "the record's %s", what);
-    return TALLY_E_MALFORMED;
+    return fail(diag, TALLY_E_MALFORMED, "the record's %s", what);
 }
 
 static enum tally_err decode_decision(const Tally__Decision *from, struct arena *arena,
@@ -375,11 +375,9 @@ enum tally_err record_decode(struct bytes bytes, struct arena *arena, struct rec
     const Tally__Record *from;
     enum tally_err err;
 
-    if (bytes.size > LIMIT_RECORD_SIZE) {
-        tally_diag_set(diag, "the record has %zu bytes, over the limit of %d", bytes.size,
-                       (int)LIMIT_RECORD_SIZE);
-        return TALLY_E_TOO_LARGE;
-    }
+    if (bytes.size > LIMIT_RECORD_SIZE)
+        return fail(diag, TALLY_E_TOO_LARGE, "the record has %zu bytes, over the limit of %d",
+                    bytes.size, (int)LIMIT_RECORD_SIZE);
     err = canon_unpack(&tally__record__descriptor, bytes, arena, &message, diag);
     if (err != TALLY_OK) return err;
     from = (const Tally__Record *)message;
@@ -430,11 +428,9 @@ enum tally_err record_decode(struct bytes bytes, struct arena *arena, struct rec
 enum tally_err record_event(const struct record *record, struct arena *arena,
                             struct event *ret_event, struct tally_diag *diag)
 {
-    if (record->kind != RECORD_EVENT) {
-        tally_diag_set(diag, "record %llu is not an event; its kind is %s",
-                       (unsigned long long)record->index, record_kind_name(record->kind));
-        return TALLY_E_INVALID;
-    }
+    if (record->kind != RECORD_EVENT)
+        return fail(diag, TALLY_E_INVALID, "record %llu is not an event; its kind is %s",
+                    (unsigned long long)record->index, record_kind_name(record->kind));
     return event_decode_known(record->event.event, &record->event.event_hash, record->event.cut,
                               arena, ret_event, diag);
 }

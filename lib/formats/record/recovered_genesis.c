@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "base/fail.h"
 #include "base/limits.h"
 #include "base/os/disk.h"
 #include "base/os/file.h"
@@ -114,8 +115,7 @@ struct recovered_writer {
 
 static enum tally_err cannot(const char *action, const char *path, struct tally_diag *diag)
 {
-    tally_diag_set(diag, "cannot %s '%.160s': %s", action, path, strerror(errno));
-    return TALLY_E_IO;
+    return fail(diag, TALLY_E_IO, "cannot %s '%.160s': %s", action, path, strerror(errno));
 }
 
 static enum tally_err put(struct recovered_writer *writer, struct bytes data,
@@ -299,13 +299,11 @@ enum tally_err recovered_read(const char *path, recovered_visit *visit, void *co
             read_item(file, space, &item) && (item.version > 0 || continues(item.data, &last));
         if (intact) err = visit(context, &item, diag);
     }
-    if (err == TALLY_OK && !intact) {
-        tally_diag_set(diag,
-                       "the recovered genesis file '%.120s' is damaged or incomplete; copy the "
-                       "file that 'tally cluster recover' wrote again",
-                       path);
-        err = TALLY_E_MALFORMED;
-    }
+    if (err == TALLY_OK && !intact)
+        err = fail(diag, TALLY_E_MALFORMED,
+                   "the recovered genesis file '%.120s' is damaged or incomplete; copy the "
+                   "file that 'tally cluster recover' wrote again",
+                   path);
     free(space);
     (void)fclose(file);
     return err;

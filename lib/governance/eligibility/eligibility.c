@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "base/fail.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
 #include "formats/event/hosted.h"
@@ -150,9 +151,8 @@ enum tally_err eligibility_environment(const struct entries *entries, struct byt
     const enum tally_err err = setting_of_environment(entries, environment, &setting);
 
     if (err != TALLY_OK || setting.grade != 0) return err;
-    tally_diag_set(entries->diag, "the environment '%.*s' is not registered",
-                   (int)environment.size, (const char *)environment.data);
-    return TALLY_E_NOT_FOUND;
+    return fail(entries->diag, TALLY_E_NOT_FOUND, "the environment '%.*s' is not registered",
+                (int)environment.size, (const char *)environment.data);
 }
 
 enum tally_err eligibility_review(const struct entries *entries, const char *version,
@@ -540,11 +540,10 @@ static enum tally_err prove_legacy(struct inquiry *inquiry,
     if (question->weights_count == 0)
         return hashes_add(inquiry->entries->arena, &candidate->verdict.registration.keys,
                           &weights);
-    tally_diag_set(inquiry->entries->diag,
-                   "a status proof for weight digests that the registration does not list "
-                   "requires feature level %d; upgrade the ledger",
-                   LEVEL_ELIGIBILITY);
-    return TALLY_E_LEVEL;
+    return fail(inquiry->entries->diag, TALLY_E_LEVEL,
+                "a status proof for weight digests that the registration does not list "
+                "requires feature level %d; upgrade the ledger",
+                LEVEL_ELIGIBILITY);
 }
 
 static enum tally_err choose_legacy(struct inquiry *inquiry,
@@ -555,14 +554,12 @@ static enum tally_err choose_legacy(struct inquiry *inquiry,
     struct bridge_answer old;
     enum tally_err err;
 
-    if (question->provable && (question->base_root != NULL || question->strict)) {
-        tally_diag_set(
-            inquiry->entries->diag,
+    if (question->provable && (question->base_root != NULL || question->strict))
+        return fail(
+            inquiry->entries->diag, TALLY_E_LEVEL,
             "a status proof for a strict check or a given base requires feature level %d; "
             "upgrade the ledger, or query a node without requesting a proof",
             LEVEL_ELIGIBILITY);
-        return TALLY_E_LEVEL;
-    }
     err = bridge_answer(inquiry->entries, question, &old);
     if (err != TALLY_OK) return err;
     *ret_check = old.check;

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "base/fail.h"
 #include "crypto/hash.h"
 #include "event.pb-c.h"
 #include "formats/event/canon.h"
@@ -715,11 +716,9 @@ enum tally_err policy_decode(struct bytes bytes, struct arena *arena, struct pol
     struct work work = {.arena = arena, .policy = &policy, .diag = diag};
     ProtobufCMessage *message = NULL;
 
-    if (bytes.size > POLICY_SIZE_MAX) {
-        tally_diag_set(diag, "the policy has %zu bytes, but the limit is %d", bytes.size,
-                       POLICY_SIZE_MAX);
-        return TALLY_E_TOO_LARGE;
-    }
+    if (bytes.size > POLICY_SIZE_MAX)
+        return fail(diag, TALLY_E_TOO_LARGE, "the policy has %zu bytes, but the limit is %d",
+                    bytes.size, POLICY_SIZE_MAX);
     enum tally_err err = canon_unpack(&tally__policy__descriptor, bytes, arena, &message, diag);
     if (err != TALLY_OK) return err;
     const Tally__Policy *from = (const Tally__Policy *)message;
@@ -751,12 +750,10 @@ enum tally_err policy_decode_at(struct bytes bytes, uint32_t level, struct arena
     const enum tally_err err = policy_decode(bytes, arena, &policy, diag);
 
     if (err != TALLY_OK) return err;
-    if (policy_level(&policy) > level) {
-        tally_diag_set(
-            diag, "the policy %s needs feature level %u, but the ledger begins at level %u",
-            policy.name, policy_level(&policy), level);
-        return TALLY_E_MALFORMED;
-    }
+    if (policy_level(&policy) > level)
+        return fail(diag, TALLY_E_MALFORMED,
+                    "the policy %s needs feature level %u, but the ledger begins at level %u",
+                    policy.name, policy_level(&policy), level);
     *ret_policy = policy;
     return TALLY_OK;
 }

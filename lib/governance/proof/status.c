@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "base/fail.h"
 #include "formats/event/level.h"
 #include "governance/authority/in_force.h"
 #include "governance/state/governance.h"
@@ -49,14 +50,11 @@ enum tally_err status_resolve(const struct entries *entries,
     err = governance_get(entries, &governance);
     if (err != TALLY_OK) return err;
     /* The tree of a lower level would prove that every endpoint is absent. */
-    if (governance.level < LEVEL_ENDPOINTS) {
-        tally_diag_set(
-            entries->diag,
-            "a status proof covers an endpoint only from feature level %d on, and this "
-            "one is of level %u; give the environment, or run 'tally cluster upgrade'",
-            LEVEL_ENDPOINTS, (unsigned)governance.level);
-        return TALLY_E_LEVEL;
-    }
+    if (governance.level < LEVEL_ENDPOINTS)
+        return fail(entries->diag, TALLY_E_LEVEL,
+                    "a status proof covers an endpoint only from feature level %d on, and this "
+                    "one is of level %u; give the environment, or run 'tally cluster upgrade'",
+                    LEVEL_ENDPOINTS, (unsigned)governance.level);
     err = endpoint_index_environment(entries, endpoint, &environment);
     if (err != TALLY_OK) return err;
     question->environment = text_bytes(environment);
@@ -107,26 +105,21 @@ static enum tally_err note(struct status_notes *notes, const struct entry_key *k
     struct bytes value = {0};
     enum tally_err err;
 
-    if (notes->from == NULL) {
-        tally_diag_set(diag, "the status proof lacks a state entry that the answer depends on");
-        return TALLY_E_PROOF;
-    }
-    if (notes->count == PROOF_EXTRA_SHOWN_MAX) {
-        tally_diag_set(diag,
-                       "the answer depends on more than %d state entries, which is the limit "
-                       "for a status proof",
-                       PROOF_EXTRA_SHOWN_MAX);
-        return TALLY_E_TOO_LARGE;
-    }
+    if (notes->from == NULL)
+        return fail(diag, TALLY_E_PROOF,
+                    "the status proof lacks a state entry that the answer depends on");
+    if (notes->count == PROOF_EXTRA_SHOWN_MAX)
+        return fail(diag, TALLY_E_TOO_LARGE,
+                    "the answer depends on more than %d state entries, which is the limit "
+                    "for a status proof",
+                    PROOF_EXTRA_SHOWN_MAX);
     entry->key = arena_copy(arena, bytes_of(key->data, key->size));
     if (entry->key.data == NULL) return TALLY_E_NO_MEMORY;
-    if (key->family != ENTRY_STATE || !shown(entry->key)) {
-        tally_diag_set(diag,
-                       "the answer depends on a state entry of type '%c', which a status proof "
-                       "cannot contain",
-                       key->data[0]);
-        return TALLY_E_INVALID;
-    }
+    if (key->family != ENTRY_STATE || !shown(entry->key))
+        return fail(diag, TALLY_E_INVALID,
+                    "the answer depends on a state entry of type '%c', which a status proof "
+                    "cannot contain",
+                    key->data[0]);
     err = notes->from->get(notes->from->context, key, arena, &value, diag);
     if (err != TALLY_OK) return err;
     entry->part = shown_part(entry->key, value);

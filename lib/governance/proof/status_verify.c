@@ -1,6 +1,7 @@
 #include <stdlib.h>
 #include <tally/status.h>
 
+#include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/text/duration.h"
 #include "crypto/hash.h"
@@ -74,10 +75,8 @@ enum tally_err tally_status_check_age(const struct tally_status *status, uint64_
 {
     char age[DURATION_TEXT_SIZE], limit[DURATION_TEXT_SIZE];
 
-    if (status->receipt->expires_s != 0 && now_ms / 1000 >= status->receipt->expires_s) {
-        tally_diag_set(diag, "the trust file has expired");
-        return TALLY_E_STALE;
-    }
+    if (status->receipt->expires_s != 0 && now_ms / 1000 >= status->receipt->expires_s)
+        return fail(diag, TALLY_E_STALE, "the trust file has expired");
     if (check_outsiders(status->receipt, now_ms, max_age_ms, diag) != TALLY_OK)
         return TALLY_E_STALE;
     if (is_ahead(status->time_ms, now_ms))
@@ -126,8 +125,8 @@ struct entries status_proven_entries(struct tally_status *status, struct tally_d
 static enum tally_err check_name(const char *name, size_t size_max, struct tally_diag *diag)
 {
     if (name == NULL || strlen(name) <= size_max) return TALLY_OK;
-    tally_diag_set(diag, "the name '%.32s...' is longer than %zu characters", name, size_max);
-    return TALLY_E_INVALID;
+    return fail(diag, TALLY_E_INVALID, "the name '%.32s...' is longer than %zu characters",
+                name, size_max);
 }
 
 static enum tally_err check_query(const struct tally_check_query *query,
@@ -137,12 +136,10 @@ static enum tally_err check_query(const struct tally_check_query *query,
 
     if (query->manifest_root == NULL ||
         (query->environment == NULL) == (query->endpoint == NULL) ||
-        (query->endpoint != NULL && query->endpoint[0] == '\0')) {
-        tally_diag_set(
-            diag,
+        (query->endpoint != NULL && query->endpoint[0] == '\0'))
+        return fail(
+            diag, TALLY_E_INVALID,
             "the query must give a manifest root, and either an environment or an endpoint");
-        return TALLY_E_INVALID;
-    }
     err = check_name(query->environment, LIMIT_NAME_SIZE, diag);
     if (err == TALLY_OK) err = check_name(query->endpoint, LIMIT_SUBJECT_SIZE, diag);
     if (err == TALLY_OK) err = check_name(query->model, LIMIT_SUBJECT_SIZE, diag);
@@ -162,18 +159,15 @@ static enum tally_err find_state_tree(const struct checked *checked,
     err = record_decode(bytes_of(receipt->record, receipt->record_size), checked->arena, record,
                         diag);
     if (err != TALLY_OK) return err;
-    if (record->kind != RECORD_STATE || receipt_extra(receipt)->shown_count == 0) {
-        tally_diag_set(diag, "the file is a receipt for a past event, not a status proof; "
-                             "create a status proof with 'tally check --out'");
-        return TALLY_E_PROOF;
-    }
-    if (receipt->index != receipt->size - 1) {
-        tally_diag_set(diag,
-                       "the status proof is based on record %llu, which is not the newest of "
-                       "the %llu records in its checkpoint",
-                       (unsigned long long)receipt->index, (unsigned long long)receipt->size);
-        return TALLY_E_PROOF;
-    }
+    if (record->kind != RECORD_STATE || receipt_extra(receipt)->shown_count == 0)
+        return fail(diag, TALLY_E_PROOF,
+                    "the file is a receipt for a past event, not a status proof; "
+                    "create a status proof with 'tally check --out'");
+    if (receipt->index != receipt->size - 1)
+        return fail(diag, TALLY_E_PROOF,
+                    "the status proof is based on record %llu, which is not the newest of "
+                    "the %llu records in its checkpoint",
+                    (unsigned long long)receipt->index, (unsigned long long)receipt->size);
     *ret_root = record->state.map_root;
     return TALLY_OK;
 }
@@ -189,22 +183,19 @@ static enum tally_err check_entries(struct checked *checked, const struct tally_
     for (uint32_t i = 0; i < extra->shown_count; i++) {
         const struct shown_entry *entry = &extra->shown[i];
 
-        if (!shown(entry->key)) {
-            tally_diag_set(
-                diag,
+        if (!shown(entry->key))
+            return fail(
+                diag, TALLY_E_MALFORMED,
                 "entry %u of the status proof has a key that the state tree cannot contain",
                 (unsigned)i);
-            return TALLY_E_MALFORMED;
-        }
         notes->items[notes->count++] = *entry;
     }
     leaves = status_leaves(notes, checked->arena);
     if (leaves == NULL) return TALLY_E_NO_MEMORY;
     if (state_tree_verify(root, leaves, notes->count, extra->map_proof)) return TALLY_OK;
-    tally_diag_set(
-        diag,
+    return fail(
+        diag, TALLY_E_PROOF,
         "the entries in the status proof do not match the root of the ledger's state tree");
-    return TALLY_E_PROOF;
 }
 
 /* The trust file lists the members. With the proof's chain it must include their latest change,
@@ -214,17 +205,14 @@ static enum tally_err check_members(const struct checked *checked, uint64_t vers
 {
     const struct trust *trust = receipt_trust(checked->receipt);
 
-    if (trust->expires_s != 0 && checked->receipt->time_ms / 1000 >= trust->expires_s) {
-        tally_diag_set(diag, "the trust file had expired when the proof was made");
-        return TALLY_E_STALE;
-    }
+    if (trust->expires_s != 0 && checked->receipt->time_ms / 1000 >= trust->expires_s)
+        return fail(diag, TALLY_E_STALE, "the trust file had expired when the proof was made");
     if (trust->config_version == 0 || trust->config_version >= version) return TALLY_OK;
-    tally_diag_set(
-        diag,
+    return fail(
+        diag, TALLY_E_STALE,
         "the trust file is out of date: the cluster's members changed in configuration %llu, "
         "but the file describes configuration %llu; run 'tally trust update'",
         (unsigned long long)version, (unsigned long long)trust->config_version);
-    return TALLY_E_STALE;
 }
 
 /* A proof's yes counts only while its own entries still give a yes. */
@@ -245,9 +233,9 @@ static enum tally_err check_not_ended(const struct entries *entries,
         if (err != TALLY_OK && err != TALLY_E_PROOF) return err;
         if (err == TALLY_OK && now.eligibility.answer.check.answer == TALLY_OK) return TALLY_OK;
     }
-    tally_diag_set(entries->diag, "the 'yes' in this status proof has expired; create a new "
-                                  "proof with 'tally check --out'");
-    return TALLY_E_STALE;
+    return fail(entries->diag, TALLY_E_STALE,
+                "the 'yes' in this status proof has expired; create a new "
+                "proof with 'tally check --out'");
 }
 
 /* Explain why the proof lacks an entry that the question needs. */
@@ -258,16 +246,14 @@ static enum tally_err not_covered(const struct entries *entries,
     const bool has_weights = question.weights_count > 0 && question.environment.size > 0;
 
     question.weights_count = 0;
-    if (has_weights && status_find(entries, &question, &found) == TALLY_OK) {
-        tally_diag_set(
-            entries->diag,
+    if (has_weights && status_find(entries, &question, &found) == TALLY_OK)
+        return fail(
+            entries->diag, TALLY_E_LEVEL,
             "the status proof does not cover the weight digests that the "
             "registration omits; create it from the files, on servers that are up to date");
-        return TALLY_E_LEVEL;
-    }
-    tally_diag_set(entries->diag, "the status proof was made for a different artifact, "
-                                  "environment, endpoint, model or version");
-    return TALLY_E_MISMATCH;
+    return fail(entries->diag, TALLY_E_MISMATCH,
+                "the status proof was made for a different artifact, "
+                "environment, endpoint, model or version");
 }
 
 /* The marker is only the prover's statement, so the entries must confirm it. */
@@ -437,10 +423,8 @@ static enum tally_err read_story(struct checked *checked, const char *subject,
     if (err == TALLY_OK) err = check_members(checked, governance.members, diag);
     if (err == TALLY_OK)
         err = subject_state_find(&entries, subject, strlen(subject), &found, &subject_state);
-    if (err == TALLY_E_PROOF) {
-        tally_diag_set(diag, "the proof was not made for %s", subject);
-        return TALLY_E_MISMATCH;
-    }
+    if (err == TALLY_E_PROOF)
+        return fail(diag, TALLY_E_MISMATCH, "the proof was not made for %s", subject);
     if (err != TALLY_OK) return err == TALLY_E_CORRUPT ? TALLY_E_MALFORMED : err;
     ret_story->records = subject_state.records;
     memcpy(ret_story->chain, subject_state.story.bytes, sizeof ret_story->chain);

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
+#include "base/fail.h"
 #include "crypto/hash.h"
 #include "formats/event/level.h"
 #include "formats/event/prompts.h"
@@ -27,19 +28,15 @@ static enum tally_err event_authentic(const struct entries *entries, const struc
         }
         if (strcmp(keys[i].principal, event->on_behalf_of) == 0) by_other++;
     }
-    if (by_actor != 1) {
-        tally_diag_set(entries->diag,
-                       "the actor %s must sign exactly once, with one of its own keys and the "
-                       "meaning '%s'",
-                       event->actor, event_meaning_name(meaning));
-        return TALLY_E_SIGNERS;
-    }
-    if (event->on_behalf_of[0] != '\0' && by_other == 0) {
-        tally_diag_set(entries->diag,
-                       "the event is on behalf of %s, but that principal has not signed it",
-                       event->on_behalf_of);
-        return TALLY_E_SIGNERS;
-    }
+    if (by_actor != 1)
+        return fail(entries->diag, TALLY_E_SIGNERS,
+                    "the actor %s must sign exactly once, with one of its own keys and the "
+                    "meaning '%s'",
+                    event->actor, event_meaning_name(meaning));
+    if (event->on_behalf_of[0] != '\0' && by_other == 0)
+        return fail(entries->diag, TALLY_E_SIGNERS,
+                    "the event is on behalf of %s, but that principal has not signed it",
+                    event->on_behalf_of);
     return TALLY_OK;
 }
 
@@ -49,12 +46,9 @@ static enum tally_err all_by_roots(const struct entries *entries, const struct b
     enum tally_err err = TALLY_OK;
 
     for (uint32_t i = 0; i < batch->events_count && err == TALLY_OK; i++) {
-        if (batch->events[i].actor[0] != '\0') {
-            tally_diag_set(
-                entries->diag,
-                "the batch mixes events that have an actor with events that have none");
-            return TALLY_E_SIGNERS;
-        }
+        if (batch->events[i].actor[0] != '\0')
+            return fail(entries->diag, TALLY_E_SIGNERS,
+                        "the batch mixes events that have an actor with events that have none");
         err = roots_authentic(entries, &batch->events[i], batch);
     }
     return err;
@@ -185,12 +179,10 @@ static enum tally_err types_known(const struct entries *entries, const struct ba
     for (uint32_t i = 0; i < batch->events_count; i++) {
         const uint32_t level = ingress_event_level(&batch->events[i]);
 
-        if (batch->events[i].type == EVENT_LEDGER_RECOVERED) {
-            tally_diag_set(entries->diag,
-                           "a ledger.recovered event cannot be appended to a running ledger; "
-                           "repeat 'tally cluster recover' to create the new cluster");
-            return TALLY_E_MALFORMED;
-        }
+        if (batch->events[i].type == EVENT_LEDGER_RECOVERED)
+            return fail(entries->diag, TALLY_E_MALFORMED,
+                        "a ledger.recovered event cannot be appended to a running ledger; "
+                        "repeat 'tally cluster recover' to create the new cluster");
         if (level > begins) begins = level;
         if (states_fairness(&batch->events[i])) what = "the cause 'fairness'";
         if (ingress_enrols_typed_key(&batch->events[i]) && level > keys_begin)
@@ -201,11 +193,10 @@ static enum tally_err types_known(const struct entries *entries, const struct ba
     if (err != TALLY_OK || level_knows(governance.level, begins)) return err;
     if (keys_begin == begins)
         what = begins == LEVEL_TYPED_KEYS ? "a P-256 key or a passkey" : "an RS256 passkey";
-    tally_diag_set(entries->diag,
-                   "%s requires feature level %u, but the ledger is at level %u; see "
-                   "'tally cluster upgrade'",
-                   what, (unsigned)begins, (unsigned)governance.level);
-    return TALLY_E_MALFORMED;
+    return fail(entries->diag, TALLY_E_MALFORMED,
+                "%s requires feature level %u, but the ledger is at level %u; see "
+                "'tally cluster upgrade'",
+                what, (unsigned)begins, (unsigned)governance.level);
 }
 
 enum tally_err ingress_client_data(const struct entries *entries, const struct batch *batch)
@@ -219,10 +210,9 @@ enum tally_err ingress_client_data(const struct entries *entries, const struct b
         const char *fault = webauthn_form_fault(batch->signers[i].assertion,
                                                 governance.level >= LEVEL_AUTHENTICATORS);
         if (fault == NULL) continue;
-        tally_diag_set(entries->diag,
-                       "the passkey's signature is invalid at feature level %u: %s",
-                       (unsigned)governance.level, fault);
-        return TALLY_E_SIGNATURE;
+        return fail(entries->diag, TALLY_E_SIGNATURE,
+                    "the passkey's signature is invalid at feature level %u: %s",
+                    (unsigned)governance.level, fault);
     }
     return TALLY_OK;
 }
@@ -245,8 +235,8 @@ enum tally_err ingress_authentic(const struct entries *entries, const struct bat
             char key_id[65];
 
             bytes_hex(batch->signers[i].key_id.bytes, 32, key_id);
-            tally_diag_set(entries->diag, "key %s is not enrolled in this ledger", key_id);
-            return TALLY_E_UNKNOWN_KEY;
+            return fail(entries->diag, TALLY_E_UNKNOWN_KEY,
+                        "key %s is not enrolled in this ledger", key_id);
         }
     }
     for (uint32_t i = 0; i < batch->events_count && err == TALLY_OK; i++) {

@@ -1,6 +1,7 @@
 #include "governance/state/entry.h"
 
 #include "base/assert.h"
+#include "base/fail.h"
 
 void entry_key_numbered(char tag, const void *data, size_t size, uint64_t number,
                         size_t number_size, struct entry_key *ret_key)
@@ -58,8 +59,8 @@ enum tally_err entry_put(const struct entries *entries, const struct entry_key *
 
 enum tally_err entry_damaged(const struct entries *entries, const char *what)
 {
-    tally_diag_set(entries->diag, "the stored %s is corrupt and cannot be decoded", what);
-    return TALLY_E_CORRUPT;
+    return fail(entries->diag, TALLY_E_CORRUPT,
+                "the stored %s is corrupt and cannot be decoded", what);
 }
 
 enum tally_err entry_read(const struct entries *entries, const struct entry_key *key,

@@ -1,5 +1,6 @@
 #include "governance/state/serving.h"
 
+#include "base/fail.h"
 #include "crypto/hash.h"
 #include "governance/state/subject.h"
 #include "governance/state/value.h"
@@ -230,8 +231,7 @@ enum tally_err endpoint_index_environment(const struct entries *entries, const c
     const enum tally_err err = get(entries, endpoint, NULL, ret_environment);
 
     if (err != TALLY_OK || (*ret_environment)[0] != '\0') return err;
-    tally_diag_set(entries->diag, "%s is not registered", endpoint);
-    return TALLY_E_NOT_FOUND;
+    return fail(entries->diag, TALLY_E_NOT_FOUND, "%s is not registered", endpoint);
 }
 
 enum tally_err endpoint_index_model(const struct entries *entries, const char *endpoint,

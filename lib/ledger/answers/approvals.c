@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <tally/client.h>
 
+#include "base/fail.h"
 #include "crypto/hash.h"
 #include "formats/event/level.h"
 #include "ledger/answers/approval_check.h"
@@ -279,15 +280,12 @@ static enum tally_err add_version(struct asking *asking, struct tally_approvals_
     if (path.data == NULL || environment.data == NULL) return TALLY_E_NO_MEMORY;
     err = subject_state_find(entries, version, path.size, &found, &subject.subject_state);
     if (err != TALLY_OK) return err;
-    if (!subject.subject_state.registered) {
-        tally_diag_set(entries->diag, "%s is not registered", version);
-        return TALLY_E_NOT_FOUND;
-    }
+    if (!subject.subject_state.registered)
+        return fail(entries->diag, TALLY_E_NOT_FOUND, "%s is not registered", version);
     if (environment.size > LIMIT_NAME_SIZE) { /* too long for a key */
-        tally_diag_set(entries->diag,
-                       "the environment name is longer than the limit of %d bytes",
-                       LIMIT_NAME_SIZE);
-        return TALLY_E_NOT_FOUND;
+        return fail(entries->diag, TALLY_E_NOT_FOUND,
+                    "the environment name is longer than the limit of %d bytes",
+                    LIMIT_NAME_SIZE);
     }
     struct registration registration;
 

@@ -1,6 +1,7 @@
 /* Evaluates a client's event against the rules as a dry run. */
 #include "ledger/answers/ask.h"
 
+#include "base/fail.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
 #include "governance/policy/policy_clauses.h"
@@ -187,8 +188,7 @@ enum tally_err ask_decode(struct store *store, struct bytes bytes, struct arena 
 
     if (err == TALLY_OK) err = ledger_read_identity(store, arena, &identity, diag);
     if (err != TALLY_OK || hash_equal(&event->ledger_id, &identity.ledger_id)) return err;
-    tally_diag_set(diag, "the event was created for a different ledger");
-    return TALLY_E_WRONG_LEDGER;
+    return fail(diag, TALLY_E_WRONG_LEDGER, "the event was created for a different ledger");
 }
 
 enum tally_err ledger_ask(struct store *store, struct bytes event, uint64_t time_ms,
@@ -212,7 +212,6 @@ enum tally_err ledger_ask(struct store *store, struct bytes event, uint64_t time
                       ret_precondition_failure, &stable, diag);
         if (stable) return err;
     }
-    tally_diag_set(diag,
-                   "the ledger kept changing while the event was being evaluated; try again");
-    return TALLY_E_BUSY;
+    return fail(diag, TALLY_E_BUSY,
+                "the ledger kept changing while the event was being evaluated; try again");
 }

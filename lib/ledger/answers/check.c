@@ -1,6 +1,7 @@
 /* Answers a client's question whether an artifact may run, with or without a status proof. */
 #include "ledger/answers/check.h"
 
+#include "base/fail.h"
 #include "formats/event/event_types.h"
 #include "formats/event/level.h"
 #include "governance/eligibility/mismatch.h"
@@ -33,13 +34,11 @@ enum tally_err ledger_prove_notes(struct state_tree *state_tree, uint64_t size,
     if (err == TALLY_E_NOT_FOUND || err == TALLY_E_MISMATCH) return TALLY_E_BUSY;
     for (uint32_t i = 0; i < notes->count; i++)
         entries_size += notes->items[i].key.size + notes->items[i].part.size + 8;
-    if (err == TALLY_E_TOO_LARGE || writer.at + entries_size > STATE_TREE_PROOF_MAX - 1024) {
-        tally_diag_set(
-            diag,
+    if (err == TALLY_E_TOO_LARGE || writer.at + entries_size > STATE_TREE_PROOF_MAX - 1024)
+        return fail(
+            diag, TALLY_E_TOO_LARGE,
             "the answer depends on %u state entries, which is too many for one status proof",
             (unsigned)notes->count);
-        return TALLY_E_TOO_LARGE;
-    }
     extra->shown = notes->items;
     extra->shown_count = notes->count;
     extra->map_proof = bytes_of(buffer, writer.at);
@@ -141,10 +140,9 @@ enum tally_err consistent_read(struct store *store, struct arena *arena,
         if (err == TALLY_OK && !changed) return result;
     }
     if (err != TALLY_OK) return err;
-    tally_diag_set(
-        diag,
+    return fail(
+        diag, TALLY_E_BUSY,
         "the state entries for this answer changed while they were being read; try again");
-    return TALLY_E_BUSY;
 }
 
 /* ---- the question ---- */
@@ -156,10 +154,8 @@ enum tally_err check_environment_of(const struct entries *entries, const char *e
     const enum tally_err err = about_get(entries, endpoint, strlen(endpoint), &about);
 
     if (err != TALLY_OK) return err;
-    if (about.environment.size == 0) {
-        tally_diag_set(entries->diag, "%s is not registered", endpoint);
-        return TALLY_E_NOT_FOUND;
-    }
+    if (about.environment.size == 0)
+        return fail(entries->diag, TALLY_E_NOT_FOUND, "%s is not registered", endpoint);
     *ret_environment = (const char *)arena_copy(entries->arena, about.environment).data;
     return *ret_environment == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
@@ -190,8 +186,7 @@ static enum tally_err find_root(const struct entries *entries,
                              &subject_state);
     *ret_root = subject_state.manifest_root;
     if (err != TALLY_OK || subject_state.registered) return err;
-    tally_diag_set(entries->diag, "%s is not registered", query->version);
-    return TALLY_E_NOT_FOUND;
+    return fail(entries->diag, TALLY_E_NOT_FOUND, "%s is not registered", query->version);
 }
 
 /* Do the work of status_resolve() below LEVEL_ENDPOINTS, where its entries do not exist. */
@@ -395,10 +390,8 @@ enum tally_err ledger_prove_check(struct store *store, struct state_tree *state_
     proving->checkpoint_ms = locator.time_ms;
     err = consistent_read(store, arena, read_proven, proving, diag);
     if (err != TALLY_OK) return err;
-    if (status_outdated(&proving->found, now_ms)) {
-        tally_diag_set(diag, "the answer may have changed since this checkpoint");
-        return TALLY_E_BUSY;
-    }
+    if (status_outdated(&proving->found, now_ms))
+        return fail(diag, TALLY_E_BUSY, "the answer may have changed since this checkpoint");
     *ret_answer = proving->found.eligibility.answer;
     ret_answer->check.size = size;
     return ledger_prove_notes(state_tree, size, &proving->notes, arena, ret_extra, diag);

@@ -12,6 +12,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/fail.h"
 #include "base/text/decimal.h"
 #include "governance/state/entry.h"
 #include "governance/state/serving.h"
@@ -291,12 +292,10 @@ static enum tally_err add_endpoints(struct listing *listing, const char *after)
     if (space == NULL)
         return only != NULL ? add_endpoint(listing, only)
                             : visit_keys(listing, 'd', "endpoint/", after, add_endpoint);
-    if (!decimal_parse(space + 1, strlen(space + 1), INT64_MAX, &last)) {
-        tally_diag_set(listing->target.diag,
-                       "invalid page position '%s': pass the `next` value of the previous page",
-                       after);
-        return TALLY_E_INVALID;
-    }
+    if (!decimal_parse(space + 1, strlen(space + 1), INT64_MAX, &last))
+        return fail(listing->target.diag, TALLY_E_INVALID,
+                    "invalid page position '%s': pass the `next` value of the previous page",
+                    after);
     (void)snprintf(name, sizeof name, "%.*s", (int)(space - after), after);
     err = add_endpoint_from(listing, only != NULL ? only : name, last + 1);
     if (err != TALLY_OK || only != NULL || listing->full) return err;

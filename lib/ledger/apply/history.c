@@ -2,6 +2,7 @@
  * itself. Every record is derived again and must equal the given one. The signatures of earlier
  * events are not verified here: `tally cluster recover` has audited them, and the root keys
  * have signed the Merkle root over all of them. */
+#include "base/fail.h"
 #include "ledger/apply/apply.h"
 
 #include <inttypes.h>
@@ -34,10 +35,9 @@ static enum tally_err find_signers(const struct entries *entries, const struct r
         const enum tally_err err = apply_find_key(entries, event, &from->key_id, &found, &key);
 
         if (err != TALLY_OK) return err;
-        if (!found) {
-            tally_diag_set(entries->diag, "an event is signed by a key that was not enrolled");
-            return TALLY_E_UNKNOWN_KEY;
-        }
+        if (!found)
+            return fail(entries->diag, TALLY_E_UNKNOWN_KEY,
+                        "an event is signed by a key that was not enrolled");
         ret_keys[i] = key.public_key;
         ret_signers[i] = batch_signer_of(from, pubkey_bytes(&ret_keys[i]));
     }
@@ -79,9 +79,9 @@ static enum tally_err check_position(const struct ledger *ledger, const struct b
         recovered->time_ms == ledger->applied.time_ms && recovered->level >= ledger->level &&
         hash_equal(&batch->events[0].ledger_id, &ledger->govern.ledger_id))
         return TALLY_OK;
-    tally_diag_set(diag, "the recovery does not continue from this ledger's preceding records: "
-                         "it names another size, root, time or feature level");
-    return TALLY_E_MISMATCH;
+    return fail(diag, TALLY_E_MISMATCH,
+                "the recovery does not continue from this ledger's preceding records: "
+                "it names another size, root, time or feature level");
 }
 
 static enum tally_err take_drill_key(const struct entries *entries, const struct event *event)
@@ -142,10 +142,9 @@ static enum tally_err import_event(struct apply *apply, struct bytes leaf, uint1
     if (!record->event.cut) decide(&facts->facts, &event, &verdict);
     if (verdict.allowed == record->event.decision.allowed)
         return add_event(apply, leaf, position, &record->event.decision, &event, facts);
-    tally_diag_set(apply->diag,
-                   "the rules decide record %" PRIu64 " of the snapshot differently",
-                   record->index);
-    return TALLY_E_MISMATCH;
+    return fail(apply->diag, TALLY_E_MISMATCH,
+                "the rules decide record %" PRIu64 " of the snapshot differently",
+                record->index);
 }
 
 /* ---- blocks ---- */
@@ -176,10 +175,9 @@ static enum tally_err import_record(struct apply *apply, struct bytes leaf, uint
     if (err != TALLY_OK) return err;
     hash_leaf(leaf.data, leaf.size, &hash);
     if (in_order && hash_equal(&hash, &ledger->leaf)) return TALLY_OK;
-    tally_diag_set(
-        apply->diag,
-        "record %" PRIu64 " of the snapshot does not follow from the records before it", index);
-    return TALLY_E_MISMATCH;
+    return fail(apply->diag, TALLY_E_MISMATCH,
+                "record %" PRIu64 " of the snapshot does not follow from the records before it",
+                index);
 }
 
 enum tally_err apply_history(struct apply *apply)
@@ -195,7 +193,6 @@ enum tally_err apply_history(struct apply *apply)
         err = import_record(apply, leaf, position, facts);
     }
     if (err != TALLY_OK || bytes_reader_done(&body)) return err;
-    tally_diag_set(apply->diag, "block %" PRIu64 " is not a list of records",
-                   apply->header.index);
-    return TALLY_E_MALFORMED;
+    return fail(apply->diag, TALLY_E_MALFORMED, "block %" PRIu64 " is not a list of records",
+                apply->header.index);
 }

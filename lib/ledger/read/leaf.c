@@ -1,3 +1,4 @@
+#include "base/fail.h"
 #include "ledger/read/read.h"
 
 #include <inttypes.h>
@@ -16,8 +17,7 @@
 
 static enum tally_err lost(uint64_t index, const char *why, struct tally_diag *diag)
 {
-    tally_diag_set(diag, "record %" PRIu64 " cannot be rebuilt: %s", index, why);
-    return TALLY_E_CORRUPT;
+    return fail(diag, TALLY_E_CORRUPT, "record %" PRIu64 " cannot be rebuilt: %s", index, why);
 }
 
 /* Copy the block's body into the arena, as the leaf's cached one. */
@@ -261,9 +261,8 @@ static enum tally_err locate(struct store *store, uint64_t index, bool follows,
     if (err != TALLY_E_CORRUPT || ledger_read_size(store, &size, NULL) != TALLY_OK ||
         index < size)
         return err;
-    tally_diag_set(diag, "no such record: the ledger has %" PRIu64 " records, numbered from 0",
-                   size);
-    return TALLY_E_NOT_FOUND;
+    return fail(diag, TALLY_E_NOT_FOUND,
+                "no such record: the ledger has %" PRIu64 " records, numbered from 0", size);
 }
 
 enum tally_err ledger_read_leaf(struct store *store, uint64_t index, struct arena *arena,

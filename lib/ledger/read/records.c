@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/fail.h"
 #include "governance/state/subject.h"
 #include "ledger/ledger.h"
 #include "ledger/read/read.h"
@@ -13,9 +14,8 @@
 
 static enum tally_err lost(uint32_t level, uint64_t index, struct tally_diag *diag)
 {
-    tally_diag_set(diag, "Merkle tree node %u/%" PRIu64 " is missing or damaged",
-                   (unsigned)level, index);
-    return TALLY_E_CORRUPT;
+    return fail(diag, TALLY_E_CORRUPT, "Merkle tree node %u/%" PRIu64 " is missing or damaged",
+                (unsigned)level, index);
 }
 
 enum tally_err ledger_read_node(struct store *store, uint32_t level, uint64_t index,
@@ -114,10 +114,8 @@ enum tally_err ledger_read_applied(struct store *store, struct applied *ret_appl
     enum tally_err err = store_get(store, STORE_META, codec_key_applied(), &value, diag);
 
     if (err != TALLY_OK) return err;
-    if (!codec_applied_get(bytes_of(value.data, value.size), ret_applied)) {
-        tally_diag_set(diag, "the stored applied index is damaged");
-        err = TALLY_E_CORRUPT;
-    }
+    if (!codec_applied_get(bytes_of(value.data, value.size), ret_applied))
+        err = fail(diag, TALLY_E_CORRUPT, "the stored applied index is damaged");
     store_value_free(&value);
     return err;
 }
@@ -140,10 +138,9 @@ static enum tally_err check_size(struct store *store, uint64_t size, struct tall
 
     if (err != TALLY_OK) return err;
     if (size >= 1 && size <= records) return TALLY_OK;
-    tally_diag_set(diag,
-                   "tree size %" PRIu64 " is out of range: the ledger has %" PRIu64 " records",
-                   size, records);
-    return TALLY_E_INVALID;
+    return fail(diag, TALLY_E_INVALID,
+                "tree size %" PRIu64 " is out of range: the ledger has %" PRIu64 " records",
+                size, records);
 }
 
 static enum tally_err give(enum tally_err err, const struct merkle_proof *proof,
@@ -226,10 +223,8 @@ static enum tally_err read_chunk(struct list *list, uint64_t chunk, struct tally
         }
         store_value_free(&value);
     }
-    if (err == TALLY_E_NOT_FOUND || err == TALLY_E_CORRUPT) {
-        tally_diag_set(diag, "part of a record index is missing or damaged");
-        return TALLY_E_CORRUPT;
-    }
+    if (err == TALLY_E_NOT_FOUND || err == TALLY_E_CORRUPT)
+        return fail(diag, TALLY_E_CORRUPT, "part of a record index is missing or damaged");
     if (err == TALLY_OK) list->chunk = chunk;
     return err;
 }

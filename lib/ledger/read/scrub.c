@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 
+#include "base/fail.h"
 #include "crypto/hash.h"
 #include "ledger/read/read.h"
 #include "ledger/storage/locators.h"
@@ -10,8 +11,7 @@ enum { ARENA_KEPT = 4 * 1024 * 1024 }; /* a large block and its leaves */
 
 static enum tally_err damaged(struct tally_diag *diag, const char *what, uint64_t index)
 {
-    tally_diag_set(diag, "%s of record %" PRIu64 " is damaged", what, index);
-    return TALLY_E_CORRUPT;
+    return fail(diag, TALLY_E_CORRUPT, "%s of record %" PRIu64 " is damaged", what, index);
 }
 
 enum tally_err ledger_scrub_next(struct store *store, struct ledger_scrub *scrub,

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/fail.h"
 #include "crypto/hash.h"
 #include "governance/rules/ingress.h"
 #include "ledger/apply/apply.h"
@@ -59,20 +60,19 @@ static enum tally_err check_signers(const struct ledger_replay *replay,
     const struct record *record = &item->record;
     const struct event *event = &item->event;
 
-    if (!hash_equal(&event->ledger_id, &replay->ledger->govern.ledger_id)) {
-        tally_diag_set(
-            diag, "the event was created for a different ledger, so the record should be void");
-        return TALLY_E_WRONG_LEDGER;
-    }
+    if (!hash_equal(&event->ledger_id, &replay->ledger->govern.ledger_id))
+        return fail(
+            diag, TALLY_E_WRONG_LEDGER,
+            "the event was created for a different ledger, so the record should be void");
     for (uint32_t i = 0; i < event->signers_count; i++) {
         if (record->event.signers_count == event->signers_count &&
             hash_equal(&event->signers[i].key_id, &record->event.signers[i].key_id) &&
             event->signers[i].meaning == record->event.signers[i].meaning) {
             continue;
         }
-        tally_diag_set(diag, "the signers differ from those that the event requires, so the "
-                             "record should be void");
-        return TALLY_E_SIGNERS;
+        return fail(diag, TALLY_E_SIGNERS,
+                    "the signers differ from those that the event requires, so the "
+                    "record should be void");
     }
     return TALLY_OK;
 }
@@ -95,9 +95,8 @@ static enum tally_err find_keys(struct ledger_replay *replay, const struct repla
         if (err != TALLY_OK) return err;
         if (!found) {
             bytes_hex(from->key_id.bytes, 32, key_id);
-            tally_diag_set(diag, "key %s was not enrolled, so the record should be void",
-                           key_id);
-            return TALLY_E_UNKNOWN_KEY;
+            return fail(diag, TALLY_E_UNKNOWN_KEY,
+                        "key %s was not enrolled, so the record should be void", key_id);
         }
         signers[i] = batch_signer_of(from, pubkey_bytes(&keys[i].public_key));
     }
@@ -163,16 +162,15 @@ static enum tally_err check_authentic(struct ledger_replay *replay, const struct
         arena_reset(replay->ledger->scratch, 0);
         one.events = &batch->events[i];
         one.events_count = 1;
-        if ((one.events->actor[0] == '\0') != (batch->events[0].actor[0] == '\0')) {
-            tally_diag_set(diag, "the batch mixes events with an actor and events without one");
-            return TALLY_E_SIGNERS;
-        }
+        if ((one.events->actor[0] == '\0') != (batch->events[0].actor[0] == '\0'))
+            return fail(diag, TALLY_E_SIGNERS,
+                        "the batch mixes events with an actor and events without one");
         if (!replay->pending[i]->record.event.cut || one.events->actor[0] == '\0') {
             err = ingress_authentic(entries, &one);
         } else if (!cut_authentic(&batch->events[i], batch, keys)) {
-            tally_diag_set(diag, "the event is not signed by its actor, or by the principal on "
-                                 "whose behalf the actor acts");
-            err = TALLY_E_SIGNERS;
+            err = fail(diag, TALLY_E_SIGNERS,
+                       "the event is not signed by its actor, or by the principal on "
+                       "whose behalf the actor acts");
         } else {
             err = ingress_client_data(entries, &one);
         }
@@ -191,9 +189,9 @@ static enum tally_err check_new(struct ledger_replay *replay, const struct batch
     arena_reset(replay->ledger->scratch, 0);
     err = ingress_known(entries, batch, &ids);
     if (err != TALLY_OK || ids == INGRESS_NEW) return err;
-    tally_diag_set(diag, "an event id in the batch was already used, so the batch should not "
-                         "have been recorded");
-    return TALLY_E_CONFLICT;
+    return fail(diag, TALLY_E_CONFLICT,
+                "an event id in the batch was already used, so the batch should not "
+                "have been recorded");
 }
 
 /* ---- the decision ---- */
@@ -225,17 +223,15 @@ static enum tally_err explain(const struct record *record, const struct decide_v
         recorded->failed_rules_count == verdict->failed_count &&
         (recorded->failed_rules_count == 0 ||
          memcmp(recorded->failed_rules, verdict->failed,
-                sizeof *verdict->failed * verdict->failed_count) == 0)) {
-        tally_diag_set(diag,
-                       "the decision is correct, but the record names the wrong policy, or its "
-                       "event should have been truncated to %d bytes",
-                       (int)LIMIT_DENIED_LEAF_SIZE);
-        return TALLY_E_MISMATCH;
-    }
+                sizeof *verdict->failed * verdict->failed_count) == 0))
+        return fail(diag, TALLY_E_MISMATCH,
+                    "the decision is correct, but the record names the wrong policy, or its "
+                    "event should have been truncated to %d bytes",
+                    (int)LIMIT_DENIED_LEAF_SIZE);
     put_rules(verdict->failed, verdict->failed_count, expected, sizeof expected);
     put_rules(recorded->failed_rules, recorded->failed_rules_count, actual, sizeof actual);
-    tally_diag_set(diag, "the recorded decision should be '%s', not '%s'", expected, actual);
-    return TALLY_E_MISMATCH;
+    return fail(diag, TALLY_E_MISMATCH, "the recorded decision should be '%s', not '%s'",
+                expected, actual);
 }
 
 static bool failed(const struct record_decision *decision, uint16_t rule)
@@ -347,8 +343,8 @@ static enum tally_err judge_recovery(struct ledger_replay *replay, const struct 
     if (err != TALLY_OK) return err;
     if (hash_equal(&replay->ledger->leaf, &replay->pending[0]->hash))
         return give_signatures(replay, batch);
-    tally_diag_set(diag, "the record of a recovery should be allowed and name no policy");
-    return TALLY_E_MISMATCH;
+    return fail(diag, TALLY_E_MISMATCH,
+                "the record of a recovery should be allowed and name no policy");
 }
 
 static enum tally_err judge_batch(struct ledger_replay *replay, const struct batch *batch,
@@ -388,13 +384,11 @@ enum tally_err replay_event(struct ledger_replay *replay, const struct replay_it
     if (err == TALLY_OK) err = check_signers(replay, item, diag);
     if (err != TALLY_OK) return err;
     replay->pending_size += item->record.event.event.size;
-    if (replay->pending_size > LIMIT_BLOCK_SIZE) {
-        tally_diag_set(diag,
-                       "the recorded batch should have been refused: it exceeds the block size "
-                       "limit of %d bytes",
-                       (int)LIMIT_BLOCK_SIZE);
-        return TALLY_E_MISMATCH;
-    }
+    if (replay->pending_size > LIMIT_BLOCK_SIZE)
+        return fail(diag, TALLY_E_MISMATCH,
+                    "the recorded batch should have been refused: it exceeds the block size "
+                    "limit of %d bytes",
+                    (int)LIMIT_BLOCK_SIZE);
     ASSERT(replay->pending_count < LIMIT_BLOCK_EVENTS);
     replay->pending[replay->pending_count++] = item;
     if (replay->pending_count < item->record.event.signers[0].batch_size) return TALLY_OK;

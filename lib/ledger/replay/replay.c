@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/fail.h"
 #include "crypto/hash.h"
 #include "formats/event/level.h"
 #include "formats/record/genesis.h"
@@ -61,11 +62,10 @@ static enum tally_err replay_void(struct ledger_replay *replay, const struct rep
     if (reason == REASON_LEDGER && event && !ours) replay->voids.shown = true;
     /* Signatures and keys are checked only if every event of the batch is well-formed and for
      * this ledger. */
-    if ((reason == REASON_SIGNATURE || reason == REASON_UNKNOWN_KEY) && !ours) {
-        tally_diag_set(diag, "a record that is void because of a bad signature or an unknown "
-                             "key should contain the start of an event of this ledger");
-        return TALLY_E_MISMATCH;
-    }
+    if ((reason == REASON_SIGNATURE || reason == REASON_UNKNOWN_KEY) && !ours)
+        return fail(diag, TALLY_E_MISMATCH,
+                    "a record that is void because of a bad signature or an unknown "
+                    "key should contain the start of an event of this ledger");
     return TALLY_OK;
 }
 
@@ -84,12 +84,11 @@ enum tally_err replay_void_run(struct ledger_replay *replay, const struct replay
     run->open = false;
     if (!needs || run->shown) return TALLY_OK;
     replay->fault = run->first;
-    tally_diag_set(
-        diag,
+    return fail(
+        diag, TALLY_E_MISMATCH,
         "none of these consecutive void records contains evidence for their stated reason: %s",
         run->reason == REASON_LEDGER ? "an event for a different ledger"
                                      : "an event of this ledger with the wrong signers");
-    return TALLY_E_MISMATCH;
 }
 
 /* ---- replay ---------------------------------------------------------------------------- */
@@ -113,11 +112,9 @@ enum tally_err replay_decode_known(struct bytes leaf, const struct tally_hash *h
     ret_item->hash = *hash;
     err = record_decode(leaf, arena, &ret_item->record, diag);
     if (err != TALLY_OK) return err;
-    if (ret_item->record.index != index) {
-        tally_diag_set(diag, "the record contains the wrong index %" PRIu64,
-                       ret_item->record.index);
-        return TALLY_E_MISMATCH;
-    }
+    if (ret_item->record.index != index)
+        return fail(diag, TALLY_E_MISMATCH, "the record contains the wrong index %" PRIu64,
+                    ret_item->record.index);
     if (ret_item->record.kind != RECORD_EVENT) return TALLY_OK;
     return record_event(&ret_item->record, arena, &ret_item->event, diag);
 }
@@ -227,22 +224,18 @@ static enum tally_err push_genesis(struct ledger_replay *replay, const struct re
     struct bytes file, record, block;
     enum tally_err err;
 
-    if (item->record.kind != RECORD_EVENT || item->event.type != EVENT_LEDGER_GENESIS) {
-        tally_diag_set(diag, "the first record is not a ledger.genesis event");
-        return TALLY_E_MISMATCH;
-    }
+    if (item->record.kind != RECORD_EVENT || item->event.type != EVENT_LEDGER_GENESIS)
+        return fail(diag, TALLY_E_MISMATCH, "the first record is not a ledger.genesis event");
     file = genesis_unseal(&item->record, &item->event, replay->arena);
     if (genesis == NULL || file.data == NULL) return TALLY_E_NO_MEMORY;
     err = genesis_decode(file, replay->arena, genesis, diag);
     if (err == TALLY_OK)
         err = genesis_seal(genesis, replay->arena, &record, &ledger_id, &block, diag);
     if (err != TALLY_OK) return err;
-    if (!bytes_equal(record, item->leaf)) {
-        tally_diag_set(
-            diag,
+    if (!bytes_equal(record, item->leaf))
+        return fail(
+            diag, TALLY_E_MISMATCH,
             "the record does not match the genesis record computed from its own contents");
-        return TALLY_E_MISMATCH;
-    }
     err = ledger_create_block(replay->store, &ledger_id, block, diag);
     if (err == TALLY_OK) err = ledger_open(replay->store, &replay->ledger, diag);
     if (err != TALLY_OK) return err;
@@ -258,8 +251,7 @@ static enum tally_err push_genesis(struct ledger_replay *replay, const struct re
 
 static enum tally_err differs(struct tally_diag *diag, const char *expected)
 {
-    tally_diag_set(diag, "the record should be %s", expected);
-    return TALLY_E_MISMATCH;
+    return fail(diag, TALLY_E_MISMATCH, "the record should be %s", expected);
 }
 
 /* Check that the leader of a term or of a void block has been a member. Ids are assigned from 1
@@ -273,10 +265,9 @@ static enum tally_err check_member(struct ledger_replay *replay, uint32_t id,
     if (err == TALLY_OK) err = ledger_read_next_member(replay->store, &next, diag);
     if (err != TALLY_OK) return err;
     if (id > 0 && id < next) return TALLY_OK;
-    tally_diag_set(diag,
-                   "the record names member %u as leader, but only members 1 to %u had joined",
-                   (unsigned)id, (unsigned)(next - 1));
-    return TALLY_E_MISMATCH;
+    return fail(diag, TALLY_E_MISMATCH,
+                "the record names member %u as leader, but only members 1 to %u had joined",
+                (unsigned)id, (unsigned)(next - 1));
 }
 
 static enum tally_err push_state(struct apply *apply, const struct replay_item *item)
@@ -325,13 +316,11 @@ static enum tally_err push_term(struct ledger_replay *replay, struct apply *appl
 {
     struct record record = item->record;
 
-    if (record.term.term <= replay->term) {
-        tally_diag_set(apply->diag,
-                       "the record's term %" PRIu64
-                       " should be greater than the previous term %" PRIu64,
-                       record.term.term, replay->term);
-        return TALLY_E_MISMATCH;
-    }
+    if (record.term.term <= replay->term)
+        return fail(apply->diag, TALLY_E_MISMATCH,
+                    "the record's term %" PRIu64
+                    " should be greater than the previous term %" PRIu64,
+                    record.term.term, replay->term);
     replay->term = record.term.term;
     const enum tally_err err = check_member(replay, record.term.leader, apply->diag);
     return err != TALLY_OK ? err : ledger_add_record(apply->ledger, &record);
@@ -375,22 +364,18 @@ static enum tally_err push_next(struct ledger_replay *replay, const struct repla
     enum tally_err err = TALLY_OK;
 
     if (replay->ledger == NULL) return push_genesis(replay, item, diag);
-    if (item->record.time_ms < replay->ledger->applied.time_ms) {
-        tally_diag_set(diag,
-                       "the record's time %" PRIu64 " is earlier than the time %" PRIu64
-                       " of the previous record",
-                       item->record.time_ms, replay->ledger->applied.time_ms);
-        return TALLY_E_MISMATCH;
-    }
-    if (!event && replay->pending_count > 0) {
-        tally_diag_set(diag,
-                       "a batch is incomplete or out of order: the record should be event %u "
-                       "of the batch of %" PRIu64 " events that began at record %" PRIu64,
-                       (unsigned)replay->pending_count,
-                       replay->pending[0]->record.event.signers[0].batch_size,
-                       replay->pending[0]->record.index);
-        return TALLY_E_MISMATCH;
-    }
+    if (item->record.time_ms < replay->ledger->applied.time_ms)
+        return fail(diag, TALLY_E_MISMATCH,
+                    "the record's time %" PRIu64 " is earlier than the time %" PRIu64
+                    " of the previous record",
+                    item->record.time_ms, replay->ledger->applied.time_ms);
+    if (!event && replay->pending_count > 0)
+        return fail(diag, TALLY_E_MISMATCH,
+                    "a batch is incomplete or out of order: the record should be event %u "
+                    "of the batch of %" PRIu64 " events that began at record %" PRIu64,
+                    (unsigned)replay->pending_count,
+                    replay->pending[0]->record.event.signers[0].batch_size,
+                    replay->pending[0]->record.index);
     if (replay->after_recovery != 0 && item->record.kind != replay->after_recovery)
         return differs(diag, "the Config or the StateRoot that completes the recovery");
     replay->after_recovery = replay->after_recovery == RECORD_CONFIG ? RECORD_STATE : 0;
@@ -426,10 +411,9 @@ enum tally_err replay_end(struct ledger_replay *replay, struct tally_diag *diag)
     enum tally_err err;
 
     replay->fault = size == 0 ? 0 : size - 1;
-    if (size == 0 || replay->last != RECORD_STATE) {
-        tally_diag_set(diag, "the last record of a checkpoint should be a StateRoot");
-        return TALLY_E_MISMATCH;
-    }
+    if (size == 0 || replay->last != RECORD_STATE)
+        return fail(diag, TALLY_E_MISMATCH,
+                    "the last record of a checkpoint should be a StateRoot");
     err = replay_void_run(replay, NULL, diag);
     return err;
 }

@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 
 #include "base/assert.h"
+#include "base/fail.h"
 #include "crypto/hash.h"
 #include "ledger/replay/replay_internal.h"
 #include "store/store_overlay.h"
@@ -88,10 +89,8 @@ static enum tally_err restore(struct ledger_replay *replay, struct tally_diag *d
         err = ledger_open_at(replay->store, &frontier, trees[replay->kind], &replay->ledger,
                              diag);
     if (err == TALLY_OK) err = ledger_wait(replay->ledger, diag);
-    if (err == TALLY_E_LEVEL || err == TALLY_E_NOT_FOUND) {
-        tally_diag_set(diag, "it was written by another version of the program");
-        return TALLY_E_CORRUPT;
-    }
+    if (err == TALLY_E_LEVEL || err == TALLY_E_NOT_FOUND)
+        return fail(diag, TALLY_E_CORRUPT, "it was written by another version of the program");
     if (err != TALLY_OK) return err;
     state_decisions_only(replay->ledger->state);
     replay->flushed = replay->saved = replay->kept = replay->aged = frontier.size;
@@ -106,8 +105,7 @@ static enum tally_err path_of(const char *folder, enum replay_kind kind,
     if (snprintf(ret_path, PATH_MAX, "%s%s/%s", folder[0] == '/' ? "" : "./", folder,
                  kind == REPLAY_SAVED ? "entries" : "history") < PATH_MAX)
         return TALLY_OK;
-    tally_diag_set(diag, "the path of the replay state is too long: %s", folder);
-    return TALLY_E_IO;
+    return fail(diag, TALLY_E_IO, "the path of the replay state is too long: %s", folder);
 }
 
 static enum tally_err open_in(const struct replay_sink *sink, const char *folder,
@@ -120,10 +118,8 @@ static enum tally_err open_in(const struct replay_sink *sink, const char *folder
     enum tally_err err = path_of(folder, kind, path, diag);
 
     if (err != TALLY_OK) return err;
-    if (mkdir(folder, 0700) != 0 && errno != EEXIST) {
-        tally_diag_set(diag, "cannot create %s: %s", folder, strerror(errno));
-        return TALLY_E_IO;
-    }
+    if (mkdir(folder, 0700) != 0 && errno != EEXIST)
+        return fail(diag, TALLY_E_IO, "cannot create %s: %s", folder, strerror(errno));
     err = kind == REPLAY_SAVED ? store_sqlite_open(path, &store, diag)
                                : store_sqlite_open_history(path, &store, diag);
     if (err == TALLY_OK) err = replay_open_on(sink, store, &replay);

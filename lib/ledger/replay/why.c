@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/fail.h"
 #include "crypto/hash.h"
 #include "governance/eligibility/verdict.h"
 #include "governance/rules/ingress.h"
@@ -67,15 +68,12 @@ static enum tally_err check_authentic(struct ledger_replay *replay, const struct
     enum ingress_ids ids = INGRESS_CONFLICT;
     enum tally_err err;
 
-    if (!hash_equal(&batch->events[0].ledger_id, &replay->ledger->govern.ledger_id)) {
-        tally_diag_set(diag, "the event was created for a different ledger");
-        return TALLY_E_WRONG_LEDGER;
-    }
+    if (!hash_equal(&batch->events[0].ledger_id, &replay->ledger->govern.ledger_id))
+        return fail(diag, TALLY_E_WRONG_LEDGER, "the event was created for a different ledger");
     err = ingress_authentic(entries, batch);
     if (err == TALLY_OK) err = ingress_known(entries, batch, &ids);
     if (err != TALLY_OK || ids == INGRESS_NEW) return err;
-    tally_diag_set(diag, "the event id was already used");
-    return TALLY_E_CONFLICT;
+    return fail(diag, TALLY_E_CONFLICT, "the event id was already used");
 }
 
 enum tally_err replay_dry_run(struct ledger_replay *replay, const struct event *event,
@@ -124,11 +122,9 @@ enum tally_err replay_key_of(struct ledger_replay *replay, const char *principal
     arena_reset(replay->ledger->scratch, 0);
     err = principal_get(entries, principal, &is_there, found);
     if (err != TALLY_OK) return err;
-    if (!is_there || found->keys_count == 0) {
-        tally_diag_set(diag, is_there ? "%s has no valid key" : "%s is not registered",
-                       principal);
-        return TALLY_E_UNKNOWN_KEY;
-    }
+    if (!is_there || found->keys_count == 0)
+        return fail(diag, TALLY_E_UNKNOWN_KEY,
+                    is_there ? "%s has no valid key" : "%s is not registered", principal);
     for (uint32_t i = found->keys_count; i > 0; i--) {
         err = key_get(entries, found->keys[i - 1].bytes, &is_there, &key);
         if (err != TALLY_OK) return err;

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/alloc.h"
+#include "base/fail.h"
 #include "base/os/file.h"
 #include "crypto/hash.h"
 #include "formats/event/level.h"
@@ -295,11 +296,9 @@ static enum tally_err check_state_tree(struct ledger *ledger, struct tally_diag 
 
     if (err != TALLY_OK) return err;
     state_tree_root(ledger->state_tree, &root);
-    if (!hash_equal(&noted, &root)) {
-        tally_diag_set(
-            diag, "the stored state entries do not match the stored root of the state tree");
-        return TALLY_E_CORRUPT;
-    }
+    if (!hash_equal(&noted, &root))
+        return fail(diag, TALLY_E_CORRUPT,
+                    "the stored state entries do not match the stored root of the state tree");
     keep_boundary(ledger);
     return TALLY_OK;
 }

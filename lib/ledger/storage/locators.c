@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "base/fail.h"
 #include "formats/event/level.h"
 #include "governance/state/governance.h"
 
@@ -43,9 +44,9 @@ enum tally_err locators_get(const struct entries *entries, uint64_t index,
     }
     if (err != TALLY_OK || (value.data != NULL && codec_locator_get(value, ret_locator)))
         return err;
-    tally_diag_set(entries->diag, "the stored location of record %" PRIu64 " is %s", index,
-                   value.data != NULL ? "damaged" : "missing");
-    return TALLY_E_CORRUPT;
+    return fail(entries->diag, TALLY_E_CORRUPT,
+                "the stored location of record %" PRIu64 " is %s", index,
+                value.data != NULL ? "damaged" : "missing");
 }
 
 struct scan {

@@ -10,6 +10,7 @@
 #include "base/arena.h"
 #include "base/assert.h"
 #include "base/bytes.h"
+#include "base/fail.h"
 #include "ledger/storage/answer_reads.h"
 #include "ledger/storage/codec.h"
 #include "store/store.h"
@@ -109,8 +110,7 @@ static enum tally_err load(struct store *store, struct bytes key,
                                                     &ret_subject_state->subject_state);
     store_value_free(&value);
     if (ret_subject_state->found) return TALLY_OK;
-    tally_diag_set(diag, "the stored state of a subject cannot be decoded");
-    return TALLY_E_CORRUPT;
+    return fail(diag, TALLY_E_CORRUPT, "the stored state of a subject cannot be decoded");
 }
 
 /* Find the subject state for `key`, whose hash is `hash`. A miss reads it from the store.

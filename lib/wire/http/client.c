@@ -6,6 +6,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/fail.h"
 #include "base/text/inert.h"
 #include "base/text/text.h"
 #include "wire/http/transport.h"
@@ -340,10 +341,7 @@ static enum tally_err prepare(struct http_exchange *exchange, struct tally_diag 
     const struct http_proxy *proxy = &exchange->proxy;
     const char *invalid = take_request(exchange);
 
-    if (invalid != NULL) {
-        tally_diag_set(diag, "%s", invalid);
-        return TALLY_E_INVALID;
-    }
+    if (invalid != NULL) return fail(diag, TALLY_E_INVALID, "%s", invalid);
     exchange->timeout_ms = call->timeout_ms == 0 ? HTTP_CALL_MS : call->timeout_ms;
     exchange->body_max = call->body_max == 0 ? HTTP_REPLY_SIZE : call->body_max;
     /* gzip enlarges data that it cannot compress. */

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/fail.h"
 #include "base/text/decimal.h"
 
 #define SEPARATORS ", \t"
@@ -126,9 +127,8 @@ enum tally_err http_proxy_choose(const char *setting, const struct http_url *url
         if (http_host_is_loopback(url->host)) proxy->url = NULL;
     }
     if (proxy->url == NULL || parse(proxy->url, proxy->authority)) return TALLY_OK;
-    tally_diag_set(diag,
-                   "the proxy%s%s is not valid; use the form http://[USER:PASSWORD@]HOST:PORT, "
-                   "and percent-encode punctuation in the password",
-                   setting == NULL ? " in " : "", setting == NULL ? proxy->variable : "");
-    return TALLY_E_INVALID;
+    return fail(diag, TALLY_E_INVALID,
+                "the proxy%s%s is not valid; use the form http://[USER:PASSWORD@]HOST:PORT, "
+                "and percent-encode punctuation in the password",
+                setting == NULL ? " in " : "", setting == NULL ? proxy->variable : "");
 }

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/fail.h"
 #include "base/os/file.h"
 
 enum { FILE_SIZE_MAX = 64 * 1024 };
@@ -49,7 +50,6 @@ enum tally_err http_token_read(const char *variable, const struct http_url *url,
     free(data);
     if (valid) return TALLY_OK;
     /* The variable may hold the token itself by mistake, so it is not repeated. */
-    tally_diag_set(diag, "cannot use %s: %s", variable,
-                   err == TALLY_E_NOT_FOUND ? "there is no such file" : why.text);
-    return TALLY_E_INVALID;
+    return fail(diag, TALLY_E_INVALID, "cannot use %s: %s", variable,
+                err == TALLY_E_NOT_FOUND ? "there is no such file" : why.text);
 }

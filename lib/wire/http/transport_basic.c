@@ -26,7 +26,7 @@ struct attempt {
 
 static const char exhausted[] = "the process is out of memory or has too many open files";
 
-static void fail(const struct attempt *attempt, const char *failure)
+static void fail_attempt(const struct attempt *attempt, const char *failure)
 {
     (void)http_exchange_fail(attempt->exchange, failure);
     if (attempt->base != NULL) (void)event_base_loopbreak(attempt->base);
@@ -41,7 +41,7 @@ static int on_certificate(int valid, X509_STORE_CTX *store)
 
     if (valid == 1) return valid;
     attempt->exchange->untrusted = true;
-    fail(attempt, X509_verify_cert_error_string(X509_STORE_CTX_get_error(store)));
+    fail_attempt(attempt, X509_verify_cert_error_string(X509_STORE_CTX_get_error(store)));
     return valid;
 }
 
@@ -98,7 +98,7 @@ static void on_input(struct evbuffer *input, const struct evbuffer_cb_info *info
     (void)input;
     attempt->received += info->n_added;
     if (attempt->received / 2 > attempt->exchange->encoded_max + HTTP_HEAD_SIZE)
-        fail(attempt, HTTP_TOO_LARGE);
+        fail_attempt(attempt, HTTP_TOO_LARGE);
 }
 
 static void on_error(enum evhttp_request_error error, void *argument)
@@ -106,14 +106,14 @@ static void on_error(enum evhttp_request_error error, void *argument)
     struct attempt *attempt = argument;
 
     if (!attempt->exchange->url.tls) attempt->connected = true;
-    if (error == EVREQ_HTTP_DATA_TOO_LONG) fail(attempt, HTTP_TOO_LARGE);
-    if (error == EVREQ_HTTP_INVALID_HEADER) fail(attempt, HTTP_MALFORMED);
+    if (error == EVREQ_HTTP_DATA_TOO_LONG) fail_attempt(attempt, HTTP_TOO_LARGE);
+    if (error == EVREQ_HTTP_INVALID_HEADER) fail_attempt(attempt, HTTP_MALFORMED);
 }
 
 static int on_head(struct evhttp_request *request, void *attempt)
 {
     if (evhttp_request_get_response_code(request) >= 200) return 0;
-    fail(attempt, "an interim reply needs libcurl; " HTTP_INSTALL_CURL);
+    fail_attempt(attempt, "an interim reply needs libcurl; " HTTP_INSTALL_CURL);
     return -1;
 }
 
@@ -124,9 +124,10 @@ static void on_reply(struct evhttp_request *request, void *argument)
     const int status = request == NULL ? 0 : evhttp_request_get_response_code(request);
 
     if (status < 200) {
-        fail(attempt, attempt->connected  ? HTTP_TRUNCATED
-                      : exchange->url.tls ? HTTP_NO_CONNECTION ", or the TLS handshake failed"
-                                          : HTTP_NO_CONNECTION);
+        fail_attempt(attempt, attempt->connected  ? HTTP_TRUNCATED
+                              : exchange->url.tls ? HTTP_NO_CONNECTION
+                                  ", or the TLS handshake failed"
+                                                  : HTTP_NO_CONNECTION);
         return;
     }
     struct evbuffer *body = evhttp_request_get_input_buffer(request);
@@ -140,7 +141,7 @@ static void on_reply(struct evhttp_request *request, void *argument)
          (size = evbuffer_get_contiguous_space(body)) > 0 &&
          http_exchange_add_body(exchange, evbuffer_pullup(body, (ev_ssize_t)size), size);)
         (void)evbuffer_drain(body, size);
-    if (evbuffer_get_length(body) > 0) fail(attempt, exhausted);
+    if (evbuffer_get_length(body) > 0) fail_attempt(attempt, exhausted);
     (void)event_base_loopbreak(attempt->base);
 }
 
@@ -190,7 +191,7 @@ static bool start_request(struct attempt *attempt)
     if (failed != 0)
         evhttp_request_free(request);
     else if (evhttp_make_request(attempt->http, request, method, exchange->url.target) != 0)
-        fail(attempt, HTTP_NO_CONNECTION);
+        fail_attempt(attempt, HTTP_NO_CONNECTION);
     return failed == 0;
 }
 
@@ -229,7 +230,7 @@ static bool try_address(struct http_exchange *exchange, SSL_CTX *tls, const stru
     if (getnameinfo(at->ai_addr, at->ai_addrlen, address, sizeof address, NULL, 0,
                     NI_NUMERICHOST) != 0 ||
         !open_connection(&attempt, tls, address) || !start_request(&attempt))
-        fail(&attempt, exhausted);
+        fail_attempt(&attempt, exhausted);
     else if (!run_until(&attempt, half_ms) && (at->ai_next == NULL || has_peer(&attempt)))
         attempt.connected = !run_until(&attempt, end_ms) || attempt.connected;
     if (attempt.http != NULL) evhttp_connection_free(attempt.http);

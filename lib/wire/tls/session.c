@@ -240,7 +240,7 @@ static void tell_alert(struct tls_session *session, const char *alert)
     tell(session, text);
 }
 
-static void fail(struct tls_session *session)
+static void fail_session(struct tls_session *session)
 {
     const unsigned long error = ERR_peek_error();
     const int reason = ERR_GET_REASON(error);
@@ -348,7 +348,7 @@ static enum tls_progress progress_of(struct tls_session *session, int rv)
         session->over = true;
         return TLS_OVER;
     default:
-        fail(session);
+        fail_session(session);
         return TLS_OVER;
     }
 }

@@ -12,6 +12,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/fail.h"
 #include "base/os/file.h"
 #include "crypto/hash.h"
 #include "crypto/secret.h"
@@ -78,8 +79,8 @@ static enum tally_err check_marker(const struct check *check)
         memcpy(why, text, size);
     }
     free(text);
-    tally_diag_set(check->diag, "the node found damage while it was running: %s", why);
-    return TALLY_E_CORRUPT;
+    return fail(check->diag, TALLY_E_CORRUPT, "the node found damage while it was running: %s",
+                why);
 }
 
 static enum tally_err check_files(struct check *check)
@@ -96,10 +97,9 @@ static enum tally_err check_files(struct check *check)
                                check->diag);
         if (err == TALLY_E_NOT_FOUND) err = TALLY_E_CORRUPT;
     }
-    if (err == TALLY_OK && check->safety_file.incarnation != check->keys.incarnation) {
-        tally_diag_set(check->diag, "safety file %s belongs to a different node", path);
-        err = TALLY_E_MISMATCH;
-    }
+    if (err == TALLY_OK && check->safety_file.incarnation != check->keys.incarnation)
+        err = fail(check->diag, TALLY_E_MISMATCH, "safety file %s belongs to a different node",
+                   path);
     return err;
 }
 
@@ -129,9 +129,8 @@ static enum tally_err check_open(struct check *check)
     if (err == TALLY_E_NOT_FOUND) err = TALLY_E_CORRUPT; /* node.key implies a database */
     if (err != TALLY_OK) return err;
     if (hash_equal(&check->identity.ledger_id, &check->safety_file.ledger_id)) return TALLY_OK;
-    tally_diag_set(check->diag,
-                   "the database and the safety file (`witness`) belong to different ledgers");
-    return TALLY_E_WRONG_LEDGER;
+    return fail(check->diag, TALLY_E_WRONG_LEDGER,
+                "the database and the safety file (`witness`) belong to different ledgers");
 }
 
 /* The file `genesis` is a copy of block 1, for use if the database is lost. */
@@ -144,10 +143,9 @@ static enum tally_err check_genesis(struct check *check, struct bytes block)
 
     if (err == TALLY_OK) err = file_read(path, GENESIS_FILE_MAX, &file, &size, check->diag);
     if (err == TALLY_E_NOT_FOUND) err = TALLY_E_CORRUPT;
-    if (err == TALLY_OK && !bytes_equal(bytes_of(file, size), block)) {
-        tally_diag_set(check->diag, "%s does not match the first block of the log", path);
-        err = TALLY_E_CORRUPT;
-    }
+    if (err == TALLY_OK && !bytes_equal(bytes_of(file, size), block))
+        err = fail(check->diag, TALLY_E_CORRUPT, "%s does not match the first block of the log",
+                   path);
     free(file);
     return err;
 }
@@ -188,10 +186,9 @@ static enum tally_err verify_block(struct check *check, struct bytes block,
         err = block_verify(block, header, signer->key, check->diag);
     }
     if (err == TALLY_OK) return TALLY_OK;
-    tally_diag_set(check->diag,
-                   "block %llu does not match the signature of its leader, member %u",
-                   (unsigned long long)header->index, (unsigned)header->leader);
-    return TALLY_E_CORRUPT;
+    return fail(check->diag, TALLY_E_CORRUPT,
+                "block %llu does not match the signature of its leader, member %u",
+                (unsigned long long)header->index, (unsigned)header->leader);
 }
 
 static enum tally_err check_first(struct check *check, struct bytes block)
@@ -203,10 +200,9 @@ static enum tally_err check_first(struct check *check, struct bytes block)
     enum tally_err err;
 
     hash_leaf(block_body(block).data, block_body(block).size, &hash);
-    if (!hash_equal(&hash, id)) {
-        tally_diag_set(check->diag, "block 1 is not the genesis block of this ledger");
-        return TALLY_E_CORRUPT;
-    }
+    if (!hash_equal(&hash, id))
+        return fail(check->diag, TALLY_E_CORRUPT,
+                    "block 1 is not the genesis block of this ledger");
     err = record_decode(block_body(block), check->arena, &record, check->diag);
     if (err == TALLY_OK) err = record_event(&record, check->arena, &event, check->diag);
     if (err == TALLY_OK) err = add_signers(check, event.genesis.config);
@@ -236,13 +232,11 @@ static enum tally_err check_block(struct check *check, const struct store_block 
     enum tally_err err = block_header_decode(block->data, &header, check->diag);
 
     if (err == TALLY_OK && (header.index != block->index || header.term < *previous_term ||
-                            (header.index > 1 && !hash_equal(&header.previous, previous)))) {
-        tally_diag_set(check->diag,
-                       "block %llu does not continue the chain of blocks: its header does not "
-                       "match the previous block",
-                       (unsigned long long)block->index);
-        return TALLY_E_CORRUPT;
-    }
+                            (header.index > 1 && !hash_equal(&header.previous, previous))))
+        return fail(check->diag, TALLY_E_CORRUPT,
+                    "block %llu does not continue the chain of blocks: its header does not "
+                    "match the previous block",
+                    (unsigned long long)block->index);
     if (err != TALLY_OK) return TALLY_E_CORRUPT;
     *previous_term = header.term;
     block_hash(&header, previous);
@@ -324,11 +318,9 @@ static enum tally_err end_records(struct check *check, struct records *records)
         tally_diag_set(check->diag, "%s", records->diag.text);
         return records->err;
     }
-    if (*done != all) {
-        tally_diag_set(check->diag, "only %llu of %llu records are present",
-                       (unsigned long long)*done, (unsigned long long)all);
-        return TALLY_E_CORRUPT;
-    }
+    if (*done != all)
+        return fail(check->diag, TALLY_E_CORRUPT, "only %llu of %llu records are present",
+                    (unsigned long long)*done, (unsigned long long)all);
     return ledger_scrub_rest(check->store, NULL, NULL, &check->checked->keys, check->diag);
 }
 
@@ -357,11 +349,10 @@ static enum tally_err check_root(struct check *check, const char *who, uint64_t 
     if (size == 0 || size > ledger_size(check->ledger)) return TALLY_OK; /* not applied yet */
     err = ledger_read_root(check->store, size, &found, check->diag);
     if (err != TALLY_OK || hash_equal(&found, root)) return err;
-    tally_diag_set(check->diag,
-                   "the Merkle root of the first %llu records differs from the root that %s; "
-                   "keep this data directory for investigation",
-                   (unsigned long long)size, who);
-    return TALLY_E_SPLIT_VIEW;
+    return fail(check->diag, TALLY_E_SPLIT_VIEW,
+                "the Merkle root of the first %llu records differs from the root that %s; "
+                "keep this data directory for investigation",
+                (unsigned long long)size, who);
 }
 
 static enum tally_err check_checkpoint(struct check *check, struct bytes note)

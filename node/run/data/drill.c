@@ -4,6 +4,7 @@
 #include <string.h>
 #include <sys/prctl.h>
 
+#include "base/fail.h"
 #include "crypto/keys/keyfile.h"
 #include "ledger/apply/drill.h"
 
@@ -23,13 +24,11 @@ enum tally_err run_drill_begin(const struct node_config *node, const char *key_p
     struct vkey key;
 
     if (!is_loopback(node->peer_listen) || !is_loopback(node->client_listen) ||
-        node->peers_count > 0 || node->readers.count == 0) {
-        tally_diag_set(
-            diag,
+        node->peers_count > 0 || node->readers.count == 0)
+        return fail(
+            diag, TALLY_E_INVALID,
             "the node of a drill must listen on a loopback address, and have readers but no "
             "peers; run 'tally snapshot drill', which starts it");
-        return TALLY_E_INVALID;
-    }
     enum tally_err err = sign_init();
 
     if (err == TALLY_OK) err = keyfile_user_public_load(key_path, &key, diag);

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/fail.h"
 #include "base/os/clock.h"
 #include "formats/event/level.h"
 #include "run/data/recovered.h"
@@ -160,9 +161,9 @@ static enum tally_err open_database(struct run *run, struct arena *arena,
     close_database(run);
     if (run->read_only) {
         run_log(run, RUN_LOG_ERROR, "database_damaged", "why=\"%s\"", diag->text);
-        tally_diag_set(diag, "the database is damaged and there is not enough disk space to "
-                             "repair it; free space and start the node again");
-        return TALLY_E_IO;
+        return fail(diag, TALLY_E_IO,
+                    "the database is damaged and there is not enough disk space to "
+                    "repair it; free space and start the node again");
     }
     err = run_rebuild(run, diag->text, diag);
     return err == TALLY_OK ? try_database(run, arena, ret_identity, diag) : err;
@@ -176,14 +177,12 @@ static enum tally_err open_safety_file(struct run *run, struct tally_diag *diag)
     enum tally_err err = run_path(run->config->data, "witness", path, diag);
 
     if (err == TALLY_OK) err = safety_file_open(path, &run->safety_file, diag);
-    if (err == TALLY_E_NOT_FOUND || err == TALLY_E_CORRUPT) {
-        tally_diag_set(diag,
-                       "safety file %s or its journal is missing or damaged, so this node's "
-                       "votes and cosignatures are unknown; replace it with a new member, or "
-                       "see `tallyd recover` in docs/reference/recovery.md",
-                       path);
-        return TALLY_E_CORRUPT;
-    }
+    if (err == TALLY_E_NOT_FOUND || err == TALLY_E_CORRUPT)
+        return fail(diag, TALLY_E_CORRUPT,
+                    "safety file %s or its journal is missing or damaged, so this node's "
+                    "votes and cosignatures are unknown; replace it with a new member, or "
+                    "see `tallyd recover` in docs/reference/recovery.md",
+                    path);
     if (err == TALLY_OK && safety_file_repaired(run->safety_file) > 0) {
         run_log(run, RUN_LOG_WARNING, "witness_repaired", "copies=%u",
                 safety_file_repaired(run->safety_file));
@@ -217,12 +216,10 @@ enum tally_err run_files_open(struct run *run, struct arena *arena, struct tally
     atomic_store(&run->time_ms, ledger_time_ms(run->ledger));
     atomic_store(&run->applied, ledger_applied(run->ledger));
     if (memcmp(&data.ledger_id, &run->publish.ledger_id, 32) != 0 ||
-        data.node_id != run->publish.self || data.incarnation != run->keys.incarnation) {
-        tally_diag_set(
-            diag, "the safety file (`witness`) in %s belongs to a different ledger or node",
-            run->config->data);
-        return TALLY_E_WRONG_LEDGER;
-    }
+        data.node_id != run->publish.self || data.incarnation != run->keys.incarnation)
+        return fail(diag, TALLY_E_WRONG_LEDGER,
+                    "the safety file (`witness`) in %s belongs to a different ledger or node",
+                    run->config->data);
     if (run->read_only || ledger_level(run->ledger) < LEVEL_STATUS_PROOFS) return TALLY_OK;
     err = run_path(run->config->data, "witness", path, diag);
     return err == TALLY_OK ? safety_file_use_journal(run->safety_file, path, diag) : err;

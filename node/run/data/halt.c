@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 
 #include "base/assert.h"
+#include "base/fail.h"
 #include "base/os/file.h"
 #include "run/run_internal.h"
 
@@ -49,22 +50,18 @@ enum tally_err run_halt_check(const char *data, struct tally_diag *diag)
 
     if (err != TALLY_OK) return err;
     if (lstat(path, &status) == 0) {
-        if (is_by_recovery(path)) {
-            tally_diag_set(diag,
-                           "the root keys recovered the ledger without this node; "
-                           "see \"Former members\" in "
-                           "docs/operations/backup-and-recovery.md; the details are in %s",
-                           path);
-            return TALLY_E_SPLIT_VIEW;
-        }
-        tally_diag_set(diag,
-                       "this node halted on contradictory signatures; follow "
-                       "\"When a node halts\" in docs/operations/troubleshooting.md; the "
-                       "evidence is in %s",
-                       path);
-        return TALLY_E_SPLIT_VIEW;
+        if (is_by_recovery(path))
+            return fail(diag, TALLY_E_SPLIT_VIEW,
+                        "the root keys recovered the ledger without this node; "
+                        "see \"Former members\" in "
+                        "docs/operations/backup-and-recovery.md; the details are in %s",
+                        path);
+        return fail(diag, TALLY_E_SPLIT_VIEW,
+                    "this node halted on contradictory signatures; follow "
+                    "\"When a node halts\" in docs/operations/troubleshooting.md; the "
+                    "evidence is in %s",
+                    path);
     }
     if (errno == ENOENT) return TALLY_OK;
-    tally_diag_set(diag, "cannot access %s: %s", path, strerror(errno));
-    return TALLY_E_IO;
+    return fail(diag, TALLY_E_IO, "cannot access %s: %s", path, strerror(errno));
 }

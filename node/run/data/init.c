@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/fail.h"
 #include "base/os/disk.h"
 #include "base/os/file.h"
 #include "crypto/secret.h"
@@ -21,8 +22,7 @@ enum tally_err run_path(const char *data, const char *name, char ret_path[4096],
                         struct tally_diag *diag)
 {
     if (snprintf(ret_path, 4096, "%s/%s", data, name) < 4096) return TALLY_OK;
-    tally_diag_set(diag, "the path of the data directory is too long");
-    return TALLY_E_INVALID;
+    return fail(diag, TALLY_E_INVALID, "the path of the data directory is too long");
 }
 
 /* A running node holds RocksDB's lock. */
@@ -36,13 +36,11 @@ enum tally_err run_stopped(const char *data, struct tally_diag *diag)
     if (err != TALLY_OK) return err;
     fd = open(path, O_RDWR | O_CLOEXEC);
     if (fd < 0) return TALLY_OK; /* nobody can hold a missing LOCK */
-    if (fcntl(fd, F_GETLK, &lock) == 0 && lock.l_type != F_UNLCK) {
-        tally_diag_set(diag,
-                       "process %d is using %s; stop it first (a running node checks its own "
-                       "data periodically and logs `scrubbed`)",
-                       (int)lock.l_pid, data);
-        err = TALLY_E_BUSY;
-    }
+    if (fcntl(fd, F_GETLK, &lock) == 0 && lock.l_type != F_UNLCK)
+        err = fail(diag, TALLY_E_BUSY,
+                   "process %d is using %s; stop it first (a running node checks its own "
+                   "data periodically and logs `scrubbed`)",
+                   (int)lock.l_pid, data);
     close(fd);
     return err;
 }
@@ -127,12 +125,10 @@ static enum tally_err move_key(const char *data, const char *key_path, struct ta
     secret_wipe(text, size);
     free(text);
     if (err != TALLY_OK) return err;
-    if (unlink(key_path) != 0) {
-        tally_diag_set(diag,
-                       "%s was copied to %s but cannot be removed (%s); remove it manually",
-                       key_path, path, strerror(errno));
-        return TALLY_E_IO;
-    }
+    if (unlink(key_path) != 0)
+        return fail(diag, TALLY_E_IO,
+                    "%s was copied to %s but cannot be removed (%s); remove it manually",
+                    key_path, path, strerror(errno));
     return file_sync_directory(key_path, diag);
 }
 
@@ -160,11 +156,10 @@ static enum tally_err load_key(const char *path, struct node_keys *ret_keys,
 
     if (stat(path, &status) != 0 || !S_ISFIFO(status.st_mode))
         return keyfile_node_load(path, ret_keys, diag);
-    tally_diag_set(diag,
-                   "%.100s is a pipe, but a node's key must be a file that can be moved into "
-                   "the data directory; create it with `tallyd keygen`",
-                   path);
-    return TALLY_E_INVALID;
+    return fail(diag, TALLY_E_INVALID,
+                "%.100s is a pipe, but a node's key must be a file that can be moved into "
+                "the data directory; create it with `tallyd keygen`",
+                path);
 }
 
 enum tally_err run_init(const char *data, const char *genesis_path, const char *key_path,

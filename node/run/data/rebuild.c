@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "base/fail.h"
 #include "base/os/file.h"
 #include "crypto/hash.h"
 #include "formats/record/block.h"
@@ -60,8 +61,7 @@ static enum tally_err remove_unfinished(const char *path, struct tally_diag *dia
     }
     (void)closedir(directory);
     if (rmdir(path) == 0) return TALLY_OK;
-    tally_diag_set(diag, "cannot remove %s: %s", path, strerror(errno));
-    return TALLY_E_IO;
+    return fail(diag, TALLY_E_IO, "cannot remove %s: %s", path, strerror(errno));
 }
 
 /* Rename db to db.damaged-N, unless that happened before a crash. `ret_renamed` is the newest
@@ -81,17 +81,14 @@ static enum tally_err rename_database(const char *data, char ret_renamed[4096],
         strcpy(ret_renamed, path);
     }
     if (err != TALLY_OK || !exists(db)) return err;
-    if (number > RENAMED_MAX) {
-        tally_diag_set(diag,
-                       "%s already contains %d damaged databases (db.damaged-N); check the "
-                       "disk, then remove them (see docs/operations/troubleshooting.md)",
-                       data, RENAMED_MAX);
-        return TALLY_E_CORRUPT;
-    }
-    if (rename(db, path) != 0) {
-        tally_diag_set(diag, "cannot rename the damaged database %s: %s", db, strerror(errno));
-        return TALLY_E_IO;
-    }
+    if (number > RENAMED_MAX)
+        return fail(diag, TALLY_E_CORRUPT,
+                    "%s already contains %d damaged databases (db.damaged-N); check the "
+                    "disk, then remove them (see docs/operations/troubleshooting.md)",
+                    data, RENAMED_MAX);
+    if (rename(db, path) != 0)
+        return fail(diag, TALLY_E_IO, "cannot rename the damaged database %s: %s", db,
+                    strerror(errno));
     strcpy(ret_renamed, path);
     return file_sync_directory(path, diag);
 }
@@ -158,10 +155,9 @@ static enum tally_err make(const char *data, const struct tally_hash *ledger_id,
     store_close(damaged);
     if (err == TALLY_OK) *ret_last = store_last(store);
     store_close(store);
-    if (err == TALLY_OK && rename(unfinished, db) != 0) {
-        tally_diag_set(diag, "cannot move the rebuilt database to %s: %s", db, strerror(errno));
-        err = TALLY_E_IO;
-    }
+    if (err == TALLY_OK && rename(unfinished, db) != 0)
+        err = fail(diag, TALLY_E_IO, "cannot move the rebuilt database to %s: %s", db,
+                   strerror(errno));
     return err == TALLY_OK ? file_sync_directory(db, diag) : err;
 }
 

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/fail.h"
 #include "client/perform.h"
 #include "crypto/hash.h"
 #include "formats/record/block.h"
@@ -96,10 +97,9 @@ enum tally_err run_recover(const char *data, struct run_recovered *ret_recovered
     if (err == TALLY_OK) err = keyfile_node_load(key, &keys, diag);
     if (err != TALLY_OK) return err;
     err = run_stopped(data, diag);
-    if (err == TALLY_OK && safety_file_read(path, &safety_file, &damaged, NULL) == TALLY_OK) {
-        tally_diag_set(diag, "safety file %s is intact, so there is nothing to recover", path);
-        err = TALLY_E_INVALID;
-    }
+    if (err == TALLY_OK && safety_file_read(path, &safety_file, &damaged, NULL) == TALLY_OK)
+        err = fail(diag, TALLY_E_INVALID,
+                   "safety file %s is intact, so there is nothing to recover", path);
     if (err == TALLY_OK) err = from_database(data, &keys, &safety_file, ret_recovered, diag);
     keyfile_node_wipe(&keys);
     if (err != TALLY_OK) return err;
@@ -167,8 +167,8 @@ enum tally_err run_recovered_identity(const char *path, struct arena *arena,
     const enum tally_err err = recovered_read(path, scan_item, &scan, diag);
     if (err != TALLY_OK || (ret_identity->name[0] != '\0' && ret_identity->config.size > 0))
         return err;
-    tally_diag_set(diag, "'%.120s' does not lead from a genesis to a recovery", path);
-    return TALLY_E_MALFORMED;
+    return fail(diag, TALLY_E_MALFORMED, "'%.120s' does not lead from a genesis to a recovery",
+                path);
 }
 
 /* ---- storing the blocks ---- */
@@ -177,9 +177,8 @@ static enum tally_err keep_proof(const char *data, uint64_t version, struct byte
                                  struct tally_diag *diag)
 {
     if (run_follow_keep(data, version, proof)) return TALLY_OK;
-    tally_diag_set(diag, "cannot write to %.160s/configs; check its permissions and free space",
-                   data);
-    return TALLY_E_IO;
+    return fail(diag, TALLY_E_IO,
+                "cannot write to %.160s/configs; check its permissions and free space", data);
 }
 
 struct import {
@@ -254,10 +253,8 @@ enum tally_err run_recovered_create(const char *data, const char *path,
     if (err == TALLY_OK) err = recovered_read(kept, import_item, &import, diag);
     if (err == TALLY_OK) err = verify_all(store, data, &newest, diag);
     if (err == TALLY_OK &&
-        (newest.size == 0 || ledger_size(import.ledger) != newest.size + RECOVERY_RECORDS)) {
-        tally_diag_set(diag, "'%.120s' does not end with a recovery", path);
-        err = TALLY_E_MALFORMED;
-    }
+        (newest.size == 0 || ledger_size(import.ledger) != newest.size + RECOVERY_RECORDS))
+        err = fail(diag, TALLY_E_MALFORMED, "'%.120s' does not end with a recovery", path);
     ledger_close(import.ledger);
     return err == TALLY_OK ? sync_store(store, diag) : err;
 }

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/alloc.h"
+#include "base/fail.h"
 #include "base/os/clock.h"
 #include "crypto/hash.h"
 #include "formats/record/block.h"
@@ -77,13 +78,11 @@ static enum tally_err check_chain(const struct store_block *blocks, size_t count
 
         if (err != TALLY_OK) return TALLY_E_CORRUPT;
         if (header.index != blocks[i].index ||
-            (!hash_is_zero(previous) && !hash_equal(&header.previous, previous))) {
-            tally_diag_set(diag,
-                           "block %llu does not continue the chain of blocks: its header does "
-                           "not match the previous block",
-                           (unsigned long long)blocks[i].index);
-            return TALLY_E_CORRUPT;
-        }
+            (!hash_is_zero(previous) && !hash_equal(&header.previous, previous)))
+            return fail(diag, TALLY_E_CORRUPT,
+                        "block %llu does not continue the chain of blocks: its header does "
+                        "not match the previous block",
+                        (unsigned long long)blocks[i].index);
         block_hash(&header, previous);
     }
     return TALLY_OK;

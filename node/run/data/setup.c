@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/fail.h"
 #include "base/os/disk.h"
 #include "base/os/file.h"
 #include "base/text/text.h"
@@ -64,21 +65,17 @@ static enum tally_err check_address(const char *address, struct tally_diag *diag
     const bool six = size > 2 && address[0] == '[' && address[size - 1] == ']' &&
                      strspn(address + 1, "0123456789abcdefABCDEF:.") == size - 2;
 
-    if (size == 0 || size > LIMIT_URL_SIZE / 2 || (!six && strspn(address, letters) != size)) {
-        tally_diag_set(
-            diag,
+    if (size == 0 || size > LIMIT_URL_SIZE / 2 || (!six && strspn(address, letters) != size))
+        return fail(
+            diag, TALLY_E_INVALID,
             "invalid address '%.80s': give a host name or IP address without a port, such as "
             "10.0.0.1 or [2001:db8::1]; ports are set in the configuration file",
             address);
-        return TALLY_E_INVALID;
-    }
-    if (strspn(address, "[]0.:") == size) {
-        tally_diag_set(diag,
-                       "'%s' is a wildcard address; give the address at which other nodes and "
-                       "clients reach this node",
-                       address);
-        return TALLY_E_INVALID;
-    }
+    if (strspn(address, "[]0.:") == size)
+        return fail(diag, TALLY_E_INVALID,
+                    "'%s' is a wildcard address; give the address at which other nodes and "
+                    "clients reach this node",
+                    address);
     return TALLY_OK;
 }
 
@@ -93,14 +90,10 @@ enum tally_err setup_write(const char *path, const char *name, const char *addre
     enum tally_err err = check_address(address, diag);
 
     if (err != TALLY_OK) return err;
-    if (disk_exists(path)) {
-        tally_diag_set(diag, "configuration file %s already exists", path);
-        return TALLY_E_CONFLICT;
-    }
-    if (snprintf(key, sizeof key, "%.*s.key", stem_size(path), path) >= (int)sizeof key) {
-        tally_diag_set(diag, "the path of the configuration file is too long");
-        return TALLY_E_INVALID;
-    }
+    if (disk_exists(path))
+        return fail(diag, TALLY_E_CONFLICT, "configuration file %s already exists", path);
+    if (snprintf(key, sizeof key, "%.*s.key", stem_size(path), path) >= (int)sizeof key)
+        return fail(diag, TALLY_E_INVALID, "the path of the configuration file is too long");
     (void)snprintf(stem, sizeof stem, "%.*s", stem_size(file), file);
     (void)snprintf(own, sizeof own, "%s.data", stem);
     if (!disk_exists(key)) err = keyfile_node_create(key, name, diag);
@@ -170,17 +163,14 @@ enum tally_err setup_line(const struct node_config *config, const char *site,
     struct node_keys keys;
     enum tally_err err = address == NULL ? TALLY_OK : check_address(address, diag);
 
-    if (err == TALLY_OK && site != NULL && !event_segment_valid(site)) {
-        tally_diag_set(diag, "invalid site name '%.80s': use only a-z 0-9 . _ -", site);
-        err = TALLY_E_INVALID;
-    }
-    if (err == TALLY_OK && address == NULL && node_config_everywhere(config->peer_listen)) {
-        tally_diag_set(diag,
-                       "%s is a wildcard address; use --address to give the address at which "
-                       "others reach this node",
-                       config->peer_listen);
-        err = TALLY_E_INVALID;
-    }
+    if (err == TALLY_OK && site != NULL && !event_segment_valid(site))
+        err = fail(diag, TALLY_E_INVALID, "invalid site name '%.80s': use only a-z 0-9 . _ -",
+                   site);
+    if (err == TALLY_OK && address == NULL && node_config_everywhere(config->peer_listen))
+        err = fail(diag, TALLY_E_INVALID,
+                   "%s is a wildcard address; use --address to give the address at which "
+                   "others reach this node",
+                   config->peer_listen);
     if (err == TALLY_OK) err = load_keys(config, &keys, diag);
     if (err != TALLY_OK) return err;
     keyfile_node_public(&keys, &known);
@@ -201,28 +191,22 @@ enum tally_err setup_data(const struct node_config *config, uint32_t member,
 
     (void)snprintf(path, sizeof path, "%s/node.key", config->data);
     if (config->init.location.line == 0 || disk_exists(path)) return TALLY_OK;
-    if (disk_exists(config->data) && !disk_is_empty(config->data)) {
-        tally_diag_set(diag,
-                       "data directory %s has no node key, so the first start did not finish; "
-                       "remove the directory and start the node again",
-                       config->data);
-        return TALLY_E_CONFLICT;
-    }
-    if (!disk_exists(key)) {
-        tally_diag_set(diag,
-                       "neither %s nor %s exists; the first start moves the key into the data "
-                       "directory, so check that its disk is mounted; if the disk is lost, add "
-                       "the node as a new member",
-                       disk_exists(config->data) ? path : config->data, key);
-        return TALLY_E_NOT_FOUND;
-    }
-    if (!disk_exists(genesis_path)) {
-        tally_diag_set(
-            diag,
+    if (disk_exists(config->data) && !disk_is_empty(config->data))
+        return fail(diag, TALLY_E_CONFLICT,
+                    "data directory %s has no node key, so the first start did not finish; "
+                    "remove the directory and start the node again",
+                    config->data);
+    if (!disk_exists(key))
+        return fail(diag, TALLY_E_NOT_FOUND,
+                    "neither %s nor %s exists; the first start moves the key into the data "
+                    "directory, so check that its disk is mounted; if the disk is lost, add "
+                    "the node as a new member",
+                    disk_exists(config->data) ? path : config->data, key);
+    if (!disk_exists(genesis_path))
+        return fail(
+            diag, TALLY_E_NOT_FOUND,
             "genesis file %s does not exist; `tally setup` creates it from the member lines of "
             "all nodes; copy it to that path and start the node again",
             genesis_path);
-        return TALLY_E_NOT_FOUND;
-    }
     return run_init(config->data, genesis_path, key, member, diag);
 }

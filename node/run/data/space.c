@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/os/disk.h"
 #include "crypto/secret.h"
@@ -36,10 +37,9 @@ static unsigned long long mib(uint64_t size)
 static enum tally_err too_little(const char *data, uint64_t available, uint64_t needed,
                                  const char *what, struct tally_diag *diag)
 {
-    tally_diag_set(diag,
-                   "%s: %s requires %llu MiB of free space, but only %llu MiB are available",
-                   data, what, mib(needed), mib(available));
-    return TALLY_E_IO;
+    return fail(diag, TALLY_E_IO,
+                "%s: %s requires %llu MiB of free space, but only %llu MiB are available", data,
+                what, mib(needed), mib(available));
 }
 
 /* ---- the ballast file ---- */
@@ -89,8 +89,7 @@ static enum tally_err make(const char *data, struct tally_diag *diag)
     if (fd >= 0) close(fd);
     if (good) return TALLY_OK;
     (void)unlink(path);
-    tally_diag_set(diag, "cannot reserve disk space in %s: %s", path, strerror(why));
-    return TALLY_E_IO;
+    return fail(diag, TALLY_E_IO, "cannot reserve disk space in %s: %s", path, strerror(why));
 }
 
 /* Release the reserved disk space. */

@@ -7,6 +7,7 @@
 
 #include "base/alloc.h"
 #include "base/assert.h"
+#include "base/fail.h"
 #include "crypto/hash.h"
 #include "formats/note/checkpoint.h"
 #include "formats/receipt/receipt.h"
@@ -366,11 +367,9 @@ static enum tally_err make_receipt(struct store *store, uint64_t index, struct b
     uint64_t size = 0;
     enum tally_err err = checkpoint_size(checkpoint, &size, diag);
 
-    if (err == TALLY_OK && index >= size) {
-        tally_diag_set(diag, "the checkpoint covers only %llu records",
-                       (unsigned long long)size);
-        return TALLY_E_NOT_FOUND;
-    }
+    if (err == TALLY_OK && index >= size)
+        return fail(diag, TALLY_E_NOT_FOUND, "the checkpoint covers only %llu records",
+                    (unsigned long long)size);
     if (err == TALLY_OK) err = ledger_read_next_leaf(store, index, arena, leaf, diag);
     if (err == TALLY_OK) err = ledger_leaf_signers(arena, leaf);
     if (err == TALLY_OK && leaf->nodes == NULL) {

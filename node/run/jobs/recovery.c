@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/alloc.h"
+#include "base/fail.h"
 #include "crypto/hash.h"
 #include "formats/note/checkpoint.h"
 #include "formats/receipt/receipt.h"
@@ -52,9 +53,9 @@ static enum tally_err repair_one(struct store *store, uint64_t index, job_ask *a
         const struct store_block block = {index, buffer_bytes(found)};
         err = store_repair(store, &block, diag);
     } else {
-        tally_diag_set(diag, "no other member supplied a valid copy of block %llu",
-                       (unsigned long long)index);
-        err = TALLY_E_NOT_FOUND;
+        err =
+            fail(diag, TALLY_E_NOT_FOUND, "no other member supplied a valid copy of block %llu",
+                 (unsigned long long)index);
     }
     buffer_release(found);
     return err;

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/fail.h"
 #include "crypto/hash.h"
 #include "formats/record/block.h"
 #include "run/jobs/jobs.h"
@@ -179,11 +180,9 @@ enum tally_err job_start(struct store *store, const struct ledger *ledger,
     enum tally_err err;
 
     if (from > last) from = last;
-    if (start.applied > last || from == 0) {
-        tally_diag_set(diag, "block %llu was applied, but the log ends at %llu",
-                       (unsigned long long)start.applied, (unsigned long long)last);
-        return TALLY_E_CORRUPT;
-    }
+    if (start.applied > last || from == 0)
+        return fail(diag, TALLY_E_CORRUPT, "block %llu was applied, but the log ends at %llu",
+                    (unsigned long long)start.applied, (unsigned long long)last);
     err = find_lost(store, &safety_file->log, &start.lost, diag);
     if (err == TALLY_OK) err = find_configs(store, start.applied, arena, &start, diag);
     if (err == TALLY_OK) err = ledger_read_former(store, arena, &start.former, diag);
@@ -219,11 +218,10 @@ enum tally_err job_signed_before(struct store *store,
     if (safety_file->signed_size == 0) return TALLY_OK;
     err = ledger_read_root(store, safety_file->signed_size, &root, diag);
     if (err != TALLY_OK || hash_equal(&root, &safety_file->signed_root)) return err;
-    tally_diag_set(diag,
-                   "the Merkle root of the first %llu records differs from the root that this "
-                   "node cosigned earlier",
-                   (unsigned long long)safety_file->signed_size);
-    return TALLY_E_SPLIT_VIEW;
+    return fail(diag, TALLY_E_SPLIT_VIEW,
+                "the Merkle root of the first %llu records differs from the root that this "
+                "node cosigned earlier",
+                (unsigned long long)safety_file->signed_size);
 }
 
 enum tally_err job_salvage(struct store *from, struct store *to, struct tally_diag *diag)

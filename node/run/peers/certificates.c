@@ -2,6 +2,7 @@
  * The certificates of a cluster often all expire on the same day. */
 #include <stdlib.h>
 
+#include "base/fail.h"
 #include "base/os/clock.h"
 #include "config/node_config.h"
 #include "crypto/x509/certificate.h"
@@ -27,13 +28,11 @@ enum tally_err run_certificate(struct run *run, const char *url, const char *sec
     enum tally_err err = TALLY_OK;
 
     if (!wire_url_tls(url) || tls->cert != NULL) return TALLY_OK;
-    if (!run_names_keys(run)) {
-        tally_diag_set(diag,
-                       "'%.80s' requires the configuration section tls.%s, because the ledger "
-                       "has no TLS key for this node",
-                       url, section);
-        return TALLY_E_MALFORMED;
-    }
+    if (!run_names_keys(run))
+        return fail(diag, TALLY_E_MALFORMED,
+                    "'%.80s' requires the configuration section tls.%s, because the ledger "
+                    "has no TLS key for this node",
+                    url, section);
     if (run->certificate.text[0] == '\0')
         err = certificate_make(run->keys.name, &run->keys.tls, &run->certificate);
     tls->cert = run->certificate.text;

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/alloc.h"
+#include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/text/text.h"
 #include "client/rpc/rpc.h"
@@ -426,8 +427,7 @@ enum tally_err access_check_caught_up(struct access *access, enum rpc_kind kind,
     if (!atomic_load(&access->behind) || kind == RPC_STATUS || kind == RPC_CONFIGS ||
         kind == RPC_APPEND || kind == RPC_TRANSFER)
         return TALLY_OK;
-    tally_diag_set(diag,
-                   "this node is new, rebuilt or rolled back, and serves no records until "
-                   "it has caught up; use another node, or wait");
-    return TALLY_E_BUSY;
+    return fail(diag, TALLY_E_BUSY,
+                "this node is new, rebuilt or rolled back, and serves no records until "
+                "it has caught up; use another node, or wait");
 }

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/alloc.h"
+#include "base/fail.h"
 #include "base/os/clock.h"
 #include "crypto/hash.h"
 #include "formats/event/level.h"
@@ -131,11 +132,10 @@ void serve_prove(struct run *run, struct served_request *request)
     uint64_t size = 0;
     enum tally_err err = ledger_read_size(run->store, &size, &diag);
 
-    if (err == TALLY_OK && prove->index >= size) {
-        tally_diag_set(&diag, "record %llu does not exist; this node has %llu records",
-                       (unsigned long long)prove->index, (unsigned long long)size);
-        err = TALLY_E_NOT_FOUND;
-    }
+    if (err == TALLY_OK && prove->index >= size)
+        err = fail(&diag, TALLY_E_NOT_FOUND,
+                   "record %llu does not exist; this node has %llu records",
+                   (unsigned long long)prove->index, (unsigned long long)size);
     if (err != TALLY_OK) {
         serve_error(run, request, err, &diag);
         return;
@@ -224,13 +224,11 @@ void serve_prove_status_proof(struct run *run, struct served_request *request)
     enum tally_err err = ledger_read_size(run->store, &size, &diag);
 
     if (err == TALLY_OK) err = ledger_read_level(run->store, &level, &diag);
-    if (err == TALLY_OK && level < LEVEL_STATUS_PROOFS) {
-        tally_diag_set(&diag,
-                       "the ledger is at feature level %u, but status proofs require level %d; "
-                       "run 'tally cluster upgrade'",
-                       (unsigned)level, LEVEL_STATUS_PROOFS);
-        err = TALLY_E_LEVEL;
-    }
+    if (err == TALLY_OK && level < LEVEL_STATUS_PROOFS)
+        err = fail(&diag, TALLY_E_LEVEL,
+                   "the ledger is at feature level %u, but status proofs require level %d; "
+                   "run 'tally cluster upgrade'",
+                   (unsigned)level, LEVEL_STATUS_PROOFS);
     if (err == TALLY_OK)
         wait_for_newer(run, request, size - 1, YOUNG_MS);
     else

@@ -7,6 +7,7 @@
 
 #include "base/alloc.h"
 #include "base/assert.h"
+#include "base/fail.h"
 #include "base/os/clock.h"
 #include "run/run_internal.h"
 #include "run/serve/access.h"
@@ -263,12 +264,10 @@ static void serve_batch(struct run *run, struct served_request *request, struct 
                     ledger_batch_cache(run->ledger), request->arena, &ingress, &diag);
 
     if (err == TALLY_OK && append->ack == TALLY_ACK_PROOF &&
-        ingress.events_count > NODE_PROOF_EVENTS_MAX) {
-        tally_diag_set(&diag,
-                       "a request for receipts can contain at most %d events; split the batch",
-                       (int)NODE_PROOF_EVENTS_MAX);
-        err = TALLY_E_TOO_LARGE;
-    }
+        ingress.events_count > NODE_PROOF_EVENTS_MAX)
+        err = fail(&diag, TALLY_E_TOO_LARGE,
+                   "a request for receipts can contain at most %d events; split the batch",
+                   (int)NODE_PROOF_EVENTS_MAX);
     if (err != TALLY_OK) {
         serve_error(run, request, err, &diag);
         return;

@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "base/build_id.h"
+#include "base/fail.h"
 #include "base/os/clock.h"
 #include "crypto/sign.h"
 #include "formats/event/level.h"
@@ -179,13 +180,11 @@ void serve_transfer(struct run *run, struct served_request *request)
             transfer->signature, sizeof transfer->signature);
     }
     if (err == TALLY_OK && (!may || transfer->time_ms > now_ms + TRANSFER_MS ||
-                            transfer->time_ms + TRANSFER_MS < now_ms)) {
-        tally_diag_set(&diag,
-                       may ? "the leadership transfer request was signed more than a minute "
-                             "before or after this node's time; check the clocks"
-                           : "the key does not belong to a principal with the admin role");
-        err = TALLY_E_SIGNERS;
-    }
+                            transfer->time_ms + TRANSFER_MS < now_ms))
+        err = fail(&diag, TALLY_E_SIGNERS,
+                   may ? "the leadership transfer request was signed more than a minute "
+                         "before or after this node's time; check the clocks"
+                       : "the key does not belong to a principal with the admin role");
     if (err != TALLY_OK) {
         serve_error(run, request, err, &diag);
         return;

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/fail.h"
 #include "formats/event/event.h"
 #include "formats/receipt/trust_file.h"
 #include "formats/record/record.h"
@@ -142,10 +143,9 @@ enum tally_err publication_stolen_keys(struct tally_client *client, uint32_t *re
                        &record, NULL) != TALLY_OK ||
          record.kind != RECORD_EVENT ||
          event_decode(record.event.event, arena, &event, NULL) != TALLY_OK ||
-         event.type != EVENT_LEDGER_GENESIS)) {
-        tally_diag_set(diag, "the node's first record is not a genesis; try another node");
-        err = TALLY_E_MALFORMED;
-    }
+         event.type != EVENT_LEDGER_GENESIS))
+        err = fail(diag, TALLY_E_MALFORMED,
+                   "the node's first record is not a genesis; try another node");
     if (err == TALLY_OK) *ret_stolen_keys = event.genesis.stolen_keys;
     arena_close(arena);
     cluster_calls->free_result(result);

@@ -3,6 +3,7 @@
 #include <jansson.h>
 #include <string.h>
 
+#include "base/fail.h"
 #include "client/documents/documents_client.h"
 #include "client/read/history.h"
 #include "crypto/hash.h"
@@ -30,10 +31,9 @@ static enum tally_err side_open(struct cluster cluster, const struct diff_query 
     if (err != TALLY_OK) return err;
     if (out_hash_in(side->dossier, "event", &hash)) registered = history_find(&history, &hash);
     if (registered != NULL) side->artifact = event_artifact(&registered->event, "adapter");
-    if (registered == NULL || side->artifact == NULL) {
-        tally_diag_set(diag, "the node that answered has no registration of %s", version);
-        return TALLY_E_NOT_FOUND;
-    }
+    if (registered == NULL || side->artifact == NULL)
+        return fail(diag, TALLY_E_NOT_FOUND, "the node that answered has no registration of %s",
+                    version);
     side->registered = &registered->event;
     side->is_prompts = event_is_prompts(side->registered);
     if (event_is_hosted(&registered->event)) side->hosted = registered->event.hosted;

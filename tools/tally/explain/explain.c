@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/os/disk.h"
 #include "base/text/text.h"
@@ -785,9 +786,8 @@ static enum tally_err load_draft(struct explain *explain, const char *path)
     err = draft_parse(file, &explain->draft, &explain->diag);
     if (err != TALLY_OK || explain->key.name[0] != '\0' || has_actor(explain->draft))
         return err;
-    tally_diag_set(&explain->diag,
-                   "the event has no actor of the form principal/<id>; add one, or give --key");
-    return TALLY_E_INVALID;
+    return fail(&explain->diag, TALLY_E_INVALID,
+                "the event has no actor of the form principal/<id>; add one, or give --key");
 }
 
 static bool ever_deployed(void *deployed, const char *endpoint)

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "base/fail.h"
 #include "base/limits.h"
 #include "base/os/clock.h"
 
@@ -35,10 +36,9 @@ struct tally_client_options cluster_client(const struct cluster_options *options
 enum tally_err cluster_check_ca(const struct cluster_options *options, struct tally_diag *diag)
 {
     if (strstr(options->urls, "tls+") == NULL || cluster_ca(options) != NULL) return TALLY_OK;
-    tally_diag_set(
-        diag,
+    return fail(
+        diag, TALLY_E_INVALID,
         "a tls+tcp:// URL requires the nodes' certificates; pass --ca=FILE or set $TALLY_CA");
-    return TALLY_E_INVALID;
 }
 
 const struct tally_certificate *cluster_certificate(const struct cluster_options *options)
@@ -74,11 +74,9 @@ enum tally_err cluster_open_one(const struct cluster_options *options, const cha
 {
     char copy[LIMIT_URL_SIZE + 1];
 
-    if (size >= sizeof copy) {
-        tally_diag_set(diag, "a node URL is longer than the limit of %d characters",
-                       LIMIT_URL_SIZE);
-        return TALLY_E_INVALID;
-    }
+    if (size >= sizeof copy)
+        return fail(diag, TALLY_E_INVALID,
+                    "a node URL is longer than the limit of %d characters", LIMIT_URL_SIZE);
     memcpy(copy, url, size);
     copy[size] = '\0';
     const struct cluster_options one = {copy, cluster_ca(options), options->trust_file,

@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/fail.h"
 #include "base/os/disk.h"
 #include "base/os/file.h"
 
@@ -18,10 +19,9 @@ static enum tally_err join(const char *directory, const char *path, char to[DISK
     const int size = snprintf(to, DISK_PATH_MAX, "%s/%s", directory, path);
 
     if (size > 0 && size < DISK_PATH_MAX) return TALLY_OK;
-    tally_diag_set(diag,
-                   "a path in the export directory is longer than the limit of %d characters",
-                   DISK_PATH_MAX);
-    return TALLY_E_IO;
+    return fail(diag, TALLY_E_IO,
+                "a path in the export directory is longer than the limit of %d characters",
+                DISK_PATH_MAX);
 }
 
 /* ---- reading ------------------------------------------------------------------------- */
@@ -77,9 +77,9 @@ enum tally_err export_tile_read(const char *directory, uint32_t level, uint64_t 
         memcpy(ret_hashes, data, (size_t)width * TALLY_HASH_BYTES);
     } else {
         tiles_path((int)level, index, found, name);
-        tally_diag_set(diag, "tile %s has %zu bytes, but a tile of %u hashes must have %zu",
-                       name, size, (unsigned)found, expected);
-        err = TALLY_E_MALFORMED;
+        err = fail(diag, TALLY_E_MALFORMED,
+                   "tile %s has %zu bytes, but a tile of %u hashes must have %zu", name, size,
+                   (unsigned)found, expected);
     }
     free(data);
     return err;
@@ -107,8 +107,7 @@ enum tally_err export_bundle_read(const char *directory, uint64_t index, uint32_
     }
     free(data);
     tiles_path(TILES_BUNDLE, index, found, name);
-    tally_diag_set(diag, "%s: %s", name, why.text);
-    return err;
+    return fail(diag, err, "%s: %s", name, why.text);
 }
 
 enum tally_err export_resume(const char *directory, uint64_t size,
@@ -134,9 +133,8 @@ enum tally_err export_dir_make(const char *directory, struct tally_diag *diag)
 {
     if (mkdir(directory, 0755) == 0) return file_sync_directory(directory, diag);
     if (errno == EEXIST) return TALLY_OK;
-    tally_diag_set(diag, "cannot create directory '%s': %s%s", directory, strerror(errno),
-                   file_remedy(errno));
-    return TALLY_E_IO;
+    return fail(diag, TALLY_E_IO, "cannot create directory '%s': %s%s", directory,
+                strerror(errno), file_remedy(errno));
 }
 
 static bool part_of_export(const char *name)
@@ -159,10 +157,9 @@ enum tally_err export_dir_foreign(const char *directory, struct arena *arena,
     enum tally_err err = TALLY_OK;
 
     *ret_name = (struct bytes){0};
-    if (open == NULL) {
-        tally_diag_set(diag, "cannot open directory '%s': %s", directory, strerror(errno));
-        return TALLY_E_IO;
-    }
+    if (open == NULL)
+        return fail(diag, TALLY_E_IO, "cannot open directory '%s': %s", directory,
+                    strerror(errno));
     while (ret_name->data == NULL && (entry = readdir(open)) != NULL) {
         if (part_of_export(entry->d_name)) continue;
         *ret_name = arena_copy(arena, bytes_of(entry->d_name, strlen(entry->d_name)));

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/fail.h"
 #include "base/os/disk.h"
 #include "base/os/file.h"
 #include "log/export_dir.h"
@@ -58,8 +59,8 @@ enum tally_err snapshot_manifest_read(const char *directory,
     free(data);
     if (valid) return TALLY_OK;
     *ret_manifest = (struct snapshot_manifest){0};
-    tally_diag_set(diag, "'%.120s' is damaged; remove it, and save the snapshot again", path);
-    return TALLY_E_MALFORMED;
+    return fail(diag, TALLY_E_MALFORMED,
+                "'%.120s' is damaged; remove it, and save the snapshot again", path);
 }
 
 enum tally_err snapshot_manifest_write(const char *directory,

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/count.h"
+#include "base/fail.h"
 #include "base/os/clock.h"
 #include "crypto/hash.h"
 #include "crypto/sign.h"
@@ -174,8 +175,8 @@ const char *report_model_of(const char *subject, char to[LIMIT_SUBJECT_SIZE + 1]
 enum tally_err report_continues(struct report *report)
 {
     if (report->abandoned == NULL || !report->abandoned(report->context)) return TALLY_OK;
-    tally_diag_set(&report->refusal, "the work was stopped because nobody waited for it");
-    return TALLY_E_TIMEOUT;
+    return fail(&report->refusal, TALLY_E_TIMEOUT,
+                "the work was stopped because nobody waited for it");
 }
 
 bool report_inside(const struct report *report, uint64_t time_ms)

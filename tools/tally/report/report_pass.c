@@ -1,5 +1,6 @@
 #include "report/report_pass.h"
 
+#include "base/fail.h"
 #include "report/needs.h"
 
 static bool is_for_kind(const struct report_kind *kind, const struct replay_item *item)
@@ -122,15 +123,13 @@ enum tally_err report_pass_mirror(struct report *report)
 
 enum tally_err report_pass_end(struct report *report)
 {
-    if (report->subject != NULL && !report->found) {
-        tally_diag_set(&report->refusal, "the log contains no event about %s", report->subject);
-        return TALLY_E_NOT_FOUND;
-    }
+    if (report->subject != NULL && !report->found)
+        return fail(&report->refusal, TALLY_E_NOT_FOUND, "the log contains no event about %s",
+                    report->subject);
     for (size_t i = 0; i < REPORT_SCOPES; i++) {
         if (report->scopes[i].subject[0] == '\0' || report->scopes[i].found) continue;
-        tally_diag_set(&report->refusal, "the log does not contain %s",
-                       report->scopes[i].subject);
-        return TALLY_E_NOT_FOUND;
+        return fail(&report->refusal, TALLY_E_NOT_FOUND, "the log does not contain %s",
+                    report->scopes[i].subject);
     }
     const enum tally_err err = report->kind->end == NULL ? TALLY_OK : report->kind->end(report);
 

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/fail.h"
 #include "base/os/scratch.h"
 
 /* Precedes the bytes of each entry. */
@@ -14,11 +15,10 @@ struct head {
 
 static enum tally_err failed(const char *action, int cause, struct tally_diag *diag)
 {
-    tally_diag_set(diag,
-                   "cannot %s the report's temporary file in '%.80s': %s; set TMPDIR to a "
-                   "writable directory with more free space",
-                   action, scratch_directory(), strerror(cause));
-    return TALLY_E_IO;
+    return fail(diag, TALLY_E_IO,
+                "cannot %s the report's temporary file in '%.80s': %s; set TMPDIR to a "
+                "writable directory with more free space",
+                action, scratch_directory(), strerror(cause));
 }
 
 static enum tally_err open_file(struct spool *spool, struct tally_diag *diag)

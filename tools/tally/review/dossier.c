@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/count.h"
+#include "base/fail.h"
 #include "client/read/history.h"
 #include "crypto/hash.h"
 #include "diff/diff_prompts.h"
@@ -453,10 +454,8 @@ static enum tally_err read_version(struct dossier_work *work, const struct histo
         item == NULL ? NULL : event_artifact(&item->event, "adapter");
     json_t *payload = NULL;
 
-    if (artifact == NULL) {
-        tally_diag_set(work->diag, "the subject is not a registered version");
-        return TALLY_E_NOT_FOUND;
-    }
+    if (artifact == NULL)
+        return fail(work->diag, TALLY_E_NOT_FOUND, "the subject is not a registered version");
     payload = history_payload(&item->event, work->arena);
     work->dossier =
         json_pack("{s:s, s:s, s:o, s:o, s:o}", "version", item->event.subject, "registered_by",

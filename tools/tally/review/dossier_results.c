@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/fail.h"
 #include "crypto/hash.h"
 #include "formats/event/event_types.h"
 #include "output/out.h"
@@ -190,11 +191,10 @@ static enum tally_err add_result(struct dossier_work *work, const struct history
     const enum tally_err err = find_record(work, history, judged->index, &item);
 
     if (err != TALLY_OK) return err;
-    if (item == NULL || !has_result(&item->event)) {
-        tally_diag_set(work->diag, "the node has no result in record %llu; try again",
-                       (unsigned long long)judged->index);
-        return TALLY_E_BUSY;
-    }
+    if (item == NULL || !has_result(&item->event))
+        return fail(work->diag, TALLY_E_BUSY,
+                    "the node has no result in record %llu; try again",
+                    (unsigned long long)judged->index);
     return json_array_insert_new(list, 0, dossier_result(work, item, judged)) == 0
                ? TALLY_OK
                : TALLY_E_NO_MEMORY;

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/arena.h"
+#include "base/fail.h"
 #include "formats/record/record.h"
 
 enum { PAGE = 256, GROWTH = 8 };
@@ -122,8 +123,8 @@ enum tally_err newest_read(struct cluster cluster, const struct newest_query *qu
         range.from = range.to > length ? range.to - length : 0;
         err = read_range(&range, query);
         if (err == TALLY_OK && range.overflows && range.to - range.from == 1) {
-            tally_diag_set(diag, "the node listed more records than the range has");
-            err = TALLY_E_MALFORMED;
+            err = fail(diag, TALLY_E_MALFORMED,
+                       "the node listed more records than the range has");
         } else if (err == TALLY_OK && range.overflows) {
             length = crowded == UINT64_MAX ? PAGE : (range.to - range.from) / 2;
             crowded = range.from;

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/fail.h"
 #include "base/limits.h"
 #include "base/os/disk.h"
 #include "base/os/file.h"
@@ -44,13 +45,10 @@ static enum tally_err take_signer(struct pending *pending, const struct batch_si
     uint8_t message[BATCH_MESSAGE_BYTES];
     struct tally_diag reason = {""};
 
-    if (want == NULL || want->meaning != signer->meaning ||
-        signed_by(pending, &signer->key_id)) {
-        tally_diag_set(
-            diag,
+    if (want == NULL || want->meaning != signer->meaning || signed_by(pending, &signer->key_id))
+        return fail(
+            diag, TALLY_E_SIGNERS,
             "the file contains a duplicate signature, or one that the event does not require");
-        return TALLY_E_SIGNERS;
-    }
     batch_message(&pending->event.ledger_id, signer->meaning, 1, &pending->event.hash, message);
     const enum tally_err err = batch_signer_verify(signer, message, &reason);
     if (err == TALLY_E_SIGNATURE)
@@ -67,10 +65,9 @@ enum tally_err pending_new(struct bytes event, struct arena *arena, struct pendi
     *ret_pending = (struct pending){.arena = arena};
     const enum tally_err err = event_decode(event, arena, &ret_pending->event, diag);
     if (err != TALLY_OK) return err;
-    if (ret_pending->event.type == EVENT_LEDGER_GENESIS) {
-        tally_diag_set(diag, "a genesis event cannot be appended; see 'tally help genesis'");
-        return TALLY_E_INVALID;
-    }
+    if (ret_pending->event.type == EVENT_LEDGER_GENESIS)
+        return fail(diag, TALLY_E_INVALID,
+                    "a genesis event cannot be appended; see 'tally help genesis'");
     ASSERT(ret_pending->event.signers_count <= LIMIT_EVENT_SIGNERS);
     return TALLY_OK;
 }
@@ -82,21 +79,18 @@ enum tally_err pending_parse(struct bytes file, struct arena *arena,
     const struct batch_signer *signers = NULL;
     uint32_t events_count = 0, signers_count = 0;
 
-    if (!pending_is(file)) {
-        tally_diag_set(diag, "not a .pending file: it does not begin with '%.*s'%s",
-                       MAGIC_SIZE - 1, magic, lines_spoiled(file));
-        return TALLY_E_MALFORMED;
-    }
+    if (!pending_is(file))
+        return fail(diag, TALLY_E_MALFORMED,
+                    "not a .pending file: it does not begin with '%.*s'%s", MAGIC_SIZE - 1,
+                    magic, lines_spoiled(file));
     enum tally_err err =
         batch_split(bytes_of(file.data + MAGIC_SIZE, file.size - MAGIC_SIZE), arena, &events,
                     &events_count, &signers, &signers_count, diag);
     if (err != TALLY_OK) return err;
-    if (events_count != 1) {
-        tally_diag_set(
-            diag, "the file contains %u events, but a .pending file must contain exactly one",
-            events_count);
-        return TALLY_E_MALFORMED;
-    }
+    if (events_count != 1)
+        return fail(diag, TALLY_E_MALFORMED,
+                    "the file contains %u events, but a .pending file must contain exactly one",
+                    events_count);
     err = pending_new(events[0], arena, ret_pending, diag);
     if (err != TALLY_OK) return err;
     for (uint32_t i = 0; i < signers_count; i++) {
@@ -162,9 +156,8 @@ enum tally_err pending_sign(struct pending *pending, const struct tally_signer *
         char hex[2 * TALLY_HASH_BYTES + 1];
 
         bytes_hex(key_id.bytes, TALLY_HASH_BYTES, hex);
-        tally_diag_set(diag, "this key (key id %s) is not one of the event's required_signers",
-                       hex);
-        return TALLY_E_SIGNERS;
+        return fail(diag, TALLY_E_SIGNERS,
+                    "this key (key id %s) is not one of the event's required_signers", hex);
     }
     *ret_added = false;
     if (signed_by(pending, &key_id)) return TALLY_OK;

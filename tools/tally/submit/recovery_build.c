@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "base/fail.h"
 #include "cluster/publication.h"
 #include "crypto/hash.h"
 #include "formats/event/member_line.h"
@@ -42,11 +43,10 @@ static enum tally_err take_config(struct recovery_build *build, struct bytes enc
     use_id(build, build->former.members[build->former.members_count - 1].id);
     for (uint32_t i = 0; i < build->config.members_count; i++) {
         if (!ledger_config_has_key_of(&build->former, &build->config.members[i])) continue;
-        tally_diag_set(&build->diag,
-                       "the node '%s' has a key of a former member; create a new node with "
-                       "'tallyd setup' in an empty directory",
-                       build->config.members[i].name);
-        return TALLY_E_INVALID;
+        return fail(&build->diag, TALLY_E_INVALID,
+                    "the node '%s' has a key of a former member; create a new node with "
+                    "'tallyd setup' in an empty directory",
+                    build->config.members[i].name);
     }
     return TALLY_OK;
 }
@@ -183,15 +183,12 @@ enum tally_err recovery_build_event(const struct recovery_build *build, uint64_t
                                        .reader_authorities = build->reader_authorities,
                                        .revoked_readers = build->revoked_readers};
 
-    if (count < build->roots_threshold || count != signers_count) {
-        tally_diag_set(
-            diag,
-            "a recovery needs %u of the %u root keys that are current in the snapshot "
-            "and no other key, but %u of the %u given keys are distinct root keys; "
-            "name them in --key and --with",
-            build->roots_threshold, build->roots_count, count, signers_count);
-        return TALLY_E_SIGNERS;
-    }
+    if (count < build->roots_threshold || count != signers_count)
+        return fail(diag, TALLY_E_SIGNERS,
+                    "a recovery needs %u of the %u root keys that are current in the snapshot "
+                    "and no other key, but %u of the %u given keys are distinct root keys; "
+                    "name them in --key and --with",
+                    build->roots_threshold, build->roots_count, count, signers_count);
     *ret_event = recovery_event_encode(&spec, build->source->arena);
     return ret_event->data == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }

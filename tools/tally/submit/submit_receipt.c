@@ -6,6 +6,7 @@
 #include <tally/receipt.h>
 #include <unistd.h>
 
+#include "base/fail.h"
 #include "base/limits.h"
 #include "base/os/disk.h"
 #include "base/os/file.h"
@@ -63,12 +64,11 @@ static enum content compare(const char *path, struct bytes proof)
 
 static enum tally_err refuse(const char *path, struct tally_diag *diag)
 {
-    tally_diag_set(diag,
-                   "'%.90s' already exists and may be a key, a trust file or another record's "
-                   "receipt, which are "
-                   "never overwritten; move it away, or choose another --out",
-                   path);
-    return TALLY_E_CONFLICT;
+    return fail(diag, TALLY_E_CONFLICT,
+                "'%.90s' already exists and may be a key, a trust file or another record's "
+                "receipt, which are "
+                "never overwritten; move it away, or choose another --out",
+                path);
 }
 
 /* Creates the file, or replaces one that is not a receipt, such as the result of an interrupted
@@ -121,13 +121,11 @@ static enum tally_err check_once(struct receipt_judge *judge, struct bytes proof
     if (err != TALLY_OK) return err;
     *ret_unwitnessed = receipt->unwitnessed;
     if (receipt->index != index) {
-        tally_diag_set(diag, "the node sent a proof for the wrong record (%llu)",
-                       (unsigned long long)receipt->index);
-        err = TALLY_E_PROOF;
+        err = fail(diag, TALLY_E_PROOF, "the node sent a proof for the wrong record (%llu)",
+                   (unsigned long long)receipt->index);
     } else if (event_hash != NULL &&
                memcmp(receipt->event_hash, event_hash->bytes, TALLY_HASH_BYTES) != 0) {
-        tally_diag_set(diag, "the node sent a proof for a different event");
-        err = TALLY_E_MISMATCH;
+        err = fail(diag, TALLY_E_MISMATCH, "the node sent a proof for a different event");
     }
     tally_receipt_free(receipt);
     return err;

@@ -8,6 +8,7 @@
 #include "artifact/faults_internal.h"
 #include "artifact/file_list.h"
 #include "artifact/weights.h"
+#include "base/fail.h"
 #include "base/os/disk.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
@@ -221,10 +222,8 @@ static enum tally_err describe(const struct event *event, const char *directory,
     const struct event_artifact *artifact = event_artifact(event, "adapter");
     struct checksums registered = {0};
 
-    if (artifact == NULL) {
-        tally_diag_set(diag, "%s is not a version", event->subject);
-        return TALLY_E_NOT_FOUND;
-    }
+    if (artifact == NULL)
+        return fail(diag, TALLY_E_NOT_FOUND, "%s is not a version", event->subject);
     if (hash_equal(&artifact->files_root, &manifest->root)) {
         text_put(text, "no file differs");
         return TALLY_OK;

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/fail.h"
 #include "base/limits.h"
 #include "base/text/decimal.h"
 #include "event.pb-c.h"
@@ -178,8 +179,8 @@ static enum tally_err wrong(const struct walk *walk, const struct key_path *key_
     char text[KEY_PATH_SIZE];
 
     key_path_text(key_path, text);
-    tally_diag_set(walk->diag, "%s: %s", text[0] == '\0' ? "the JSON text" : text, what);
-    return TALLY_E_MALFORMED;
+    return fail(walk->diag, TALLY_E_MALFORMED, "%s: %s",
+                text[0] == '\0' ? "the JSON text" : text, what);
 }
 
 /* ---- JSON to message ---- */
@@ -394,26 +395,22 @@ enum tally_err event_json_decode(struct bytes json, struct arena *arena,
     enum tally_err err;
     json_t *root;
 
-    if (json.size > 16 * (size_t)LIMIT_EVENT_SIZE) {
-        tally_diag_set(diag, "the JSON text has %zu bytes, over the limit of %d", json.size,
-                       16 * (int)LIMIT_EVENT_SIZE);
-        return TALLY_E_TOO_LARGE;
-    }
+    if (json.size > 16 * (size_t)LIMIT_EVENT_SIZE)
+        return fail(diag, TALLY_E_TOO_LARGE,
+                    "the JSON text has %zu bytes, over the limit of %d", json.size,
+                    16 * (int)LIMIT_EVENT_SIZE);
     root = json_loadb((const char *)json.data, json.size, JSON_REJECT_DUPLICATES, &error);
-    if (root == NULL) {
-        tally_diag_set(diag, "line %d, column %d: %s", error.line, error.column, error.text);
-        return TALLY_E_MALFORMED;
-    }
+    if (root == NULL)
+        return fail(diag, TALLY_E_MALFORMED, "line %d, column %d: %s", error.line, error.column,
+                    error.text);
     err = take_message(&walk, root, &tally__event__descriptor, &top, &message);
     json_decref(root);
     if (err != TALLY_OK) return err;
     *ret_event = canon_pack(message, arena);
     if (ret_event->data == NULL) return TALLY_E_NO_MEMORY;
-    if (ret_event->size > LIMIT_EVENT_SIZE) {
-        tally_diag_set(diag, "the event has %zu bytes, over the limit of %d", ret_event->size,
-                       (int)LIMIT_EVENT_SIZE);
-        return TALLY_E_TOO_LARGE;
-    }
+    if (ret_event->size > LIMIT_EVENT_SIZE)
+        return fail(diag, TALLY_E_TOO_LARGE, "the event has %zu bytes, over the limit of %d",
+                    ret_event->size, (int)LIMIT_EVENT_SIZE);
     return TALLY_OK;
 }
 

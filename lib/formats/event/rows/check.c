@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/fail.h"
 #include "base/limits.h"
 #include "crypto/pubkey.h"
 #include "formats/event/canon.h"
@@ -36,8 +37,7 @@ static enum tally_err wrong(const struct key_path *key_path, const char *what)
         size += (size_t)snprintf(text + size, sizeof text - size, "%s%s", names[depth],
                                  depth > 0 ? "." : "");
     }
-    tally_diag_set(key_path->diag, "%s %s", text, what);
-    return TALLY_E_MALFORMED;
+    return fail(key_path->diag, TALLY_E_MALFORMED, "%s %s", text, what);
 }
 
 static enum tally_err check_bytes(const struct event_field *row, struct bytes value,

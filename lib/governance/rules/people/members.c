@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
+#include "base/fail.h"
 #include "crypto/sign.h"
 #include "formats/event/ledger_config.h"
 #include "formats/event/level.h"
@@ -225,10 +226,9 @@ enum tally_err members_recover(struct govern *govern, const struct event *event)
         recovery_fault(&configs[0], identity.config, &configs[1], next_id, govern->index);
     if (!valid) fault = "has an invalid publication policy";
     if (!is_this_ledger(event, identity.name)) fault = "is for a ledger of another name";
-    if (fault != NULL) {
-        tally_diag_set(entries->diag, "the cluster configuration of the recovery %s", fault);
-        return TALLY_E_MISMATCH;
-    }
+    if (fault != NULL)
+        return fail(entries->diag, TALLY_E_MISMATCH,
+                    "the cluster configuration of the recovery %s", fault);
     err = pending_config_put(entries, encoded, govern->index);
     return err == TALLY_OK ? next_member_put(entries, next_id + configs[1].members_count) : err;
 }

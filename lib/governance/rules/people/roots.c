@@ -1,5 +1,6 @@
 #include "governance/rules/people/roots.h"
 
+#include "base/fail.h"
 #include "crypto/hash.h"
 #include "crypto/sign.h"
 #include "formats/event/level.h"
@@ -77,19 +78,16 @@ enum tally_err roots_authentic(const struct entries *entries, const struct event
 
     if (err == TALLY_OK) err = root_keys_get(entries, &root);
     if (err != TALLY_OK) return err;
-    if (governance.level < LEVEL_ROOT_KEYS) {
-        tally_diag_set(entries->diag,
-                       "the event has no actor; root keys can sign such events only at feature "
-                       "level %d or higher",
-                       LEVEL_ROOT_KEYS);
-        return TALLY_E_SIGNERS;
-    }
+    if (governance.level < LEVEL_ROOT_KEYS)
+        return fail(entries->diag, TALLY_E_SIGNERS,
+                    "the event has no actor; root keys can sign such events only at feature "
+                    "level %d or higher",
+                    LEVEL_ROOT_KEYS);
     if (signed_by_roots(event, batch, &root)) return TALLY_OK;
-    tally_diag_set(entries->diag,
-                   "an event without an actor must be signed by %u of the %u root keys and by "
-                   "no other key, with the signature meaning that its type requires",
-                   (unsigned)root.threshold, (unsigned)root.count);
-    return TALLY_E_SIGNERS;
+    return fail(entries->diag, TALLY_E_SIGNERS,
+                "an event without an actor must be signed by %u of the %u root keys and by "
+                "no other key, with the signature meaning that its type requires",
+                (unsigned)root.threshold, (unsigned)root.count);
 }
 
 /* The event's keys are sorted, and therefore distinct. */
@@ -124,12 +122,10 @@ enum tally_err roots_authorise_recovery(const struct entries *entries,
     if (event->actor[0] == '\0' && has_required_signers(event, batch) &&
         signed_by_roots(event, batch, &root) && lists_roots(&event->recovered, &root))
         return TALLY_OK;
-    tally_diag_set(
-        entries->diag,
-        "a recovery must list the %u root keys that are current in the snapshot, and "
-        "be signed by %u of them and by no other key",
-        (unsigned)root.count, (unsigned)root.threshold);
-    return TALLY_E_SIGNERS;
+    return fail(entries->diag, TALLY_E_SIGNERS,
+                "a recovery must list the %u root keys that are current in the snapshot, and "
+                "be signed by %u of them and by no other key",
+                (unsigned)root.count, (unsigned)root.threshold);
 }
 
 /* ---- rotation ---- */

@@ -3,6 +3,7 @@
 #include <jansson.h>
 #include <unistd.h>
 
+#include "base/fail.h"
 #include "command/options.h"
 #include "log/export/fork.h"
 #include "log/recoveries.h"
@@ -24,22 +25,19 @@ static enum tally_err prepare(struct export_job *job, struct arena *arena,
 
     if (err != TALLY_OK) return err;
     (void)snprintf(latest, sizeof latest, "%s/latest", job->directory);
-    if (access(latest, F_OK) == 0) {
-        tally_diag_set(diag,
-                       "'%s' belongs to a tile server or a witness, which keeps it up to date; "
-                       "use another directory",
-                       job->directory);
-        return TALLY_E_INVALID;
-    }
+    if (access(latest, F_OK) == 0)
+        return fail(diag, TALLY_E_INVALID,
+                    "'%s' belongs to a tile server or a witness, which keeps it up to date; "
+                    "use another directory",
+                    job->directory);
     err = export_checkpoint_read(job->directory, arena, old, diag);
     if (err == TALLY_OK) job->old = &old->checkpoint;
     if (err != TALLY_E_NOT_FOUND) return err;
     err = export_dir_foreign(job->directory, arena, &foreign, diag);
     if (err != TALLY_OK || foreign.data == NULL) return err;
-    tally_diag_set(diag,
-                   "'%s' is not an export directory and contains '%s'; use an empty directory",
-                   job->directory, (const char *)foreign.data);
-    return TALLY_E_INVALID;
+    return fail(diag, TALLY_E_INVALID,
+                "'%s' is not an export directory and contains '%s'; use an empty directory",
+                job->directory, (const char *)foreign.data);
 }
 
 enum tally_err export_steps_prepare(struct export_steps *steps)

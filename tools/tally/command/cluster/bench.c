@@ -8,6 +8,7 @@
 #include <tally/client.h>
 #include <unistd.h>
 
+#include "base/fail.h"
 #include "base/limits.h"
 #include "base/os/clock.h"
 #include "base/os/disk.h"
@@ -237,12 +238,10 @@ static enum tally_err sync_often(int fd, struct bench_disk *disk, struct tally_d
     uint64_t at_us = begin_us;
 
     while (at_us - begin_us < 1000000) {
-        if (write(fd, block, sizeof block) != (ssize_t)sizeof block || fdatasync(fd) != 0) {
-            tally_diag_set(diag,
-                           "cannot write and sync the test file in the --disk directory: %s",
-                           strerror(errno));
-            return TALLY_E_IO;
-        }
+        if (write(fd, block, sizeof block) != (ssize_t)sizeof block || fdatasync(fd) != 0)
+            return fail(diag, TALLY_E_IO,
+                        "cannot write and sync the test file in the --disk directory: %s",
+                        strerror(errno));
         const uint64_t done_us = clock_monotonic_us();
 
         times_add(&disk->sync, done_us - at_us);
@@ -260,16 +259,12 @@ enum tally_err bench_disk(const char *directory, struct bench_disk *ret_disk,
     struct bench_disk disk = {0};
 
     const int size = snprintf(path, sizeof path, "%s/tally-bench.XXXXXX", directory);
-    if (size < 0 || (size_t)size >= sizeof path) {
-        tally_diag_set(diag, "the path given with --disk is too long");
-        return TALLY_E_IO;
-    }
+    if (size < 0 || (size_t)size >= sizeof path)
+        return fail(diag, TALLY_E_IO, "the path given with --disk is too long");
     const int fd = mkostemp(path, O_CLOEXEC);
-    if (fd < 0) {
-        tally_diag_set(diag, "cannot create a test file in '%s': %s", directory,
-                       strerror(errno));
-        return TALLY_E_IO;
-    }
+    if (fd < 0)
+        return fail(diag, TALLY_E_IO, "cannot create a test file in '%s': %s", directory,
+                    strerror(errno));
     const enum tally_err err = sync_often(fd, &disk, diag);
     (void)close(fd);
     (void)unlink(path);

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/os/disk.h"
 #include "base/os/file.h"
@@ -268,12 +269,11 @@ static enum tally_err resume(struct recover *recover, struct tally_diag *diag)
         err = recovery_build_event(&recover->build, event->claimed_time_ms, ids,
                                    event->signers_count, &again, diag);
     if (err != TALLY_OK || bytes_equal(again, event->bytes)) return err;
-    tally_diag_set(diag,
-                   "'%.100s' was made for another snapshot, other nodes or other readers; "
-                   "repeat the first "
-                   "command exactly, or remove the file to start again",
-                   recover->pending_path);
-    return TALLY_E_CONFLICT;
+    return fail(diag, TALLY_E_CONFLICT,
+                "'%.100s' was made for another snapshot, other nodes or other readers; "
+                "repeat the first "
+                "command exactly, or remove the file to start again",
+                recover->pending_path);
 }
 
 static enum tally_err begin(struct recover *recover, struct tally_diag *diag)

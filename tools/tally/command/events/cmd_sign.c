@@ -1,5 +1,6 @@
 #include <jansson.h>
 
+#include "base/fail.h"
 #include "command/commands.h"
 #include "command/options.h"
 #include "crypto/keys/keyfile.h"
@@ -18,10 +19,9 @@ static enum tally_err ask(struct cli *cli, struct preview *preview, struct tally
 {
     const struct bytes event = preview->event->bytes;
 
-    if (cli_text(cli, "cluster") == NULL) {
-        tally_diag_set(diag, "no node was asked; pass --cluster or set TALLY_CLUSTER");
-        return TALLY_E_INVALID;
-    }
+    if (cli_text(cli, "cluster") == NULL)
+        return fail(diag, TALLY_E_INVALID,
+                    "no node was asked; pass --cluster or set TALLY_CLUSTER");
     struct cluster_options options = options_cluster(cli);
 
     options.timeout_ms = options_timeout_ms(cli, TIMEOUT_S);
@@ -122,11 +122,9 @@ static enum tally_err sign(struct cli *cli, const struct event *shown, struct ar
 
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     err = pending_read(path, arena, &pending, &diag);
-    if (err == TALLY_OK && !bytes_equal(pending.event.bytes, shown->bytes)) {
-        tally_diag_set(&diag, "'%s' now contains a different event; run the command again",
-                       path);
-        err = TALLY_E_CONFLICT;
-    }
+    if (err == TALLY_OK && !bytes_equal(pending.event.bytes, shown->bytes))
+        err = fail(&diag, TALLY_E_CONFLICT,
+                   "'%s' now contains a different event; run the command again", path);
     if (err == TALLY_OK) err = pending_sign(&pending, &key.signer, &added, &diag);
     keyfile_user_wipe(&key);
     if (err == TALLY_OK && added) err = pending_write(path, &pending, arena, &diag);

@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/fail.h"
 #include "base/os/disk.h"
 #include "base/os/file.h"
 #include "command/commands.h"
@@ -36,16 +37,12 @@ static enum tally_err encrypt_key(struct key_spec *spec, const char *file, const
 
     if (!from_file && err == TALLY_OK)
         err = passphrase_ask("Repeat the new passphrase: ", &typed[1], diag);
-    if (!from_file && err == TALLY_E_NOT_FOUND) {
-        tally_diag_set(diag, "there is no terminal on which to ask for the new passphrase; %s",
-                       remedy);
-        err = TALLY_E_INVALID;
-    }
+    if (!from_file && err == TALLY_E_NOT_FOUND)
+        err = fail(diag, TALLY_E_INVALID,
+                   "there is no terminal on which to ask for the new passphrase; %s", remedy);
     if (!from_file && err == TALLY_OK &&
-        !bytes_equal(passphrase_bytes(&typed[0]), passphrase_bytes(&typed[1]))) {
-        tally_diag_set(diag, "the two passphrases differ, so nothing was written");
-        err = TALLY_E_INVALID;
-    }
+        !bytes_equal(passphrase_bytes(&typed[0]), passphrase_bytes(&typed[1])))
+        err = fail(diag, TALLY_E_INVALID, "the two passphrases differ, so nothing was written");
     if (err == TALLY_OK) err = key_spec_encrypt(spec, passphrase_bytes(&typed[0]));
     secret_wipe(typed, sizeof typed);
     return err;
@@ -288,9 +285,9 @@ static enum tally_err replace_file(const char *path, const struct stat *before,
     if (lchown(path, before->st_uid, before->st_gid) == 0 &&
         (before->st_uid != 0 || chmod(path, before->st_mode & 0777) == 0))
         return TALLY_OK;
-    tally_diag_set(diag, "%.120s: the key was rewritten, but its owner cannot be restored: %s",
-                   path, strerror(errno));
-    return TALLY_E_IO;
+    return fail(diag, TALLY_E_IO,
+                "%.120s: the key was rewritten, but its owner cannot be restored: %s", path,
+                strerror(errno));
 }
 
 static enum tally_err change(struct cli *cli, struct key_spec *spec, struct tally_diag *diag)
@@ -302,13 +299,11 @@ static enum tally_err change(struct cli *cli, struct key_spec *spec, struct tall
 
     if (err == TALLY_OK) err = find_file(path, real, &status, diag);
     if (err != TALLY_OK) return err;
-    if (spec->custody != KEY_PLAIN && spec->custody != KEY_ENCRYPTED) {
-        tally_diag_set(diag,
-                       "%.120s: the file contains no secret to encrypt; change the passphrase "
-                       "or PIN where the key is held",
-                       path);
-        return TALLY_E_INVALID;
-    }
+    if (spec->custody != KEY_PLAIN && spec->custody != KEY_ENCRYPTED)
+        return fail(diag, TALLY_E_INVALID,
+                    "%.120s: the file contains no secret to encrypt; change the passphrase "
+                    "or PIN where the key is held",
+                    path);
     if (spec->custody == KEY_ENCRYPTED)
         err = key_source_decrypt(spec, path, bytes_of(NULL, 0), diag);
     if (err == TALLY_OK && !cli_flag(cli, "remove"))

@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/os/disk.h"
 #include "base/os/file.h"
@@ -143,15 +144,12 @@ enum tally_err reader_folder_write(const char *path, const struct issuer_files *
 {
     char file[PATH_SIZE];
 
-    if (disk_exists(path) && !disk_is_empty(path)) {
-        tally_diag_set(diag, "%.120s already exists; an authority is never overwritten", path);
-        return TALLY_E_CONFLICT;
-    }
-    if (mkdir(path, 0700) != 0 && errno != EEXIST) {
-        tally_diag_set(diag, "cannot create the directory %.120s: %s%s", path, strerror(errno),
-                       file_remedy(errno));
-        return TALLY_E_IO;
-    }
+    if (disk_exists(path) && !disk_is_empty(path))
+        return fail(diag, TALLY_E_CONFLICT,
+                    "%.120s already exists; an authority is never overwritten", path);
+    if (mkdir(path, 0700) != 0 && errno != EEXIST)
+        return fail(diag, TALLY_E_IO, "cannot create the directory %.120s: %s%s", path,
+                    strerror(errno), file_remedy(errno));
     enum tally_err err =
         file_create(path_in(path, "authority.key", file), files->key, 0600, diag);
 
@@ -191,11 +189,10 @@ enum tally_err reader_folder_public(const char *path, struct arena *arena,
         err = disk_read(path_in(path, "readers.crl", file), FILE_SIZE_MAX, arena,
                         &files.revocations, diag);
     if (err != TALLY_OK || authority_public(&files, certificates, serials)) return err;
-    tally_diag_set(diag,
-                   "readers.ca and readers.crl in %.80s are damaged, or an authority in the "
-                   "first has no list in the second; restore them from a backup",
-                   path);
-    return TALLY_E_MALFORMED;
+    return fail(diag, TALLY_E_MALFORMED,
+                "readers.ca and readers.crl in %.80s are damaged, or an authority in the "
+                "first has no list in the second; restore them from a backup",
+                path);
 }
 
 static enum tally_err load(struct reader_folder *folder, struct tally_diag *diag)
@@ -273,14 +270,12 @@ enum tally_err reader_folder_issue(struct reader_folder *folder, struct issued *
     struct bytes certificate = {0}, key = {0};
     char file[PATH_SIZE];
 
-    if (!event_segment_valid(reader->name)) {
-        tally_diag_set(diag, "invalid name '%s': use only a-z 0-9 . _ -", reader->name);
-        return TALLY_E_INVALID;
-    }
-    if (disk_exists(out)) {
-        tally_diag_set(diag, "%.140s already exists; choose another file with --out", out);
-        return TALLY_E_CONFLICT;
-    }
+    if (!event_segment_valid(reader->name))
+        return fail(diag, TALLY_E_INVALID, "invalid name '%s': use only a-z 0-9 . _ -",
+                    reader->name);
+    if (disk_exists(out))
+        return fail(diag, TALLY_E_CONFLICT,
+                    "%.140s already exists; choose another file with --out", out);
     if (!issuer_issue(folder->issuer, reader, clock_wall_ms() / 1000, folder->arena,
                       &certificate, &key))
         return TALLY_E_NO_MEMORY;
@@ -290,10 +285,9 @@ enum tally_err reader_folder_issue(struct reader_folder *folder, struct issued *
         issued.data == NULL || both.data == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 
     /* Half of the readable size, so that the authority can always revoke. */
-    if (err == TALLY_OK && issued.size > FILE_SIZE_MAX / 2) {
-        tally_diag_set(diag, "the authority %.100s is full; create a second one", folder->path);
-        err = TALLY_E_TOO_LARGE;
-    }
+    if (err == TALLY_OK && issued.size > FILE_SIZE_MAX / 2)
+        err = fail(diag, TALLY_E_TOO_LARGE, "the authority %.100s is full; create a second one",
+                   folder->path);
     /* The certificate is listed first, so that none exists that cannot be revoked. */
     if (err == TALLY_OK)
         err = file_write(path_in(folder->path, "issued.pem", file), issued, 0644, diag);

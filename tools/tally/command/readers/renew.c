@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/os/disk.h"
 #include "base/os/file.h"
@@ -80,11 +81,10 @@ static enum tally_err choose(struct renewing *renewing)
             if (strcmp(renewing->holders[i].current->name, cli->arguments[k]) == 0)
                 found = renewing->holders[i].due = true;
         if (found) continue;
-        tally_diag_set(&renewing->diag,
-                       "nothing was renewed, because '%.64s' has no certificate that is not "
-                       "revoked; see 'tally reader list', or use 'tally reader issue'",
-                       cli->arguments[k]);
-        return TALLY_E_NOT_FOUND;
+        return fail(&renewing->diag, TALLY_E_NOT_FOUND,
+                    "nothing was renewed, because '%.64s' has no certificate that is not "
+                    "revoked; see 'tally reader list', or use 'tally reader issue'",
+                    cli->arguments[k]);
     }
     return TALLY_OK;
 }
@@ -127,20 +127,17 @@ static enum tally_err prepare_files(struct renewing *renewing)
     for (const struct holder *holder = renewing->holders;
          holder < renewing->holders + renewing->count; holder++) {
         if (!holder->due) continue;
-        if (mkdir(renewing->out, 0700) != 0 && errno != EEXIST) {
-            tally_diag_set(&renewing->diag,
-                           "cannot create the directory %.100s: %s; choose another with --out",
-                           renewing->out, strerror(errno));
-            return TALLY_E_IO;
-        }
+        if (mkdir(renewing->out, 0700) != 0 && errno != EEXIST)
+            return fail(&renewing->diag, TALLY_E_IO,
+                        "cannot create the directory %.100s: %s; choose another with --out",
+                        renewing->out, strerror(errno));
         if (!disk_exists(path_of(renewing, holder, "", path)) ||
             is_own_file(&renewing->folder, holder, path))
             continue;
-        tally_diag_set(&renewing->diag,
-                       "nothing was renewed, because %.100s exists and is not this reader's "
-                       "certificate; choose another directory with --out",
-                       path);
-        return TALLY_E_CONFLICT;
+        return fail(&renewing->diag, TALLY_E_CONFLICT,
+                    "nothing was renewed, because %.100s exists and is not this reader's "
+                    "certificate; choose another directory with --out",
+                    path);
     }
     return TALLY_OK;
 }
@@ -152,11 +149,10 @@ static enum tally_err put_in_place(const char *draft, const char *path, struct t
 
     if ((stat(path, &old) == 0 && (chown(draft, old.st_uid, old.st_gid) != 0 ||
                                    chmod(draft, old.st_mode & 0777) != 0)) ||
-        rename(draft, path) != 0) {
-        tally_diag_set(diag, "cannot replace %.80s: %s; the new certificate is in %.80s", path,
-                       strerror(errno), draft);
-        return TALLY_E_IO;
-    }
+        rename(draft, path) != 0)
+        return fail(diag, TALLY_E_IO,
+                    "cannot replace %.80s: %s; the new certificate is in %.80s", path,
+                    strerror(errno), draft);
     return file_sync_directory(path, diag);
 }
 

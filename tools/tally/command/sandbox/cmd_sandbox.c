@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/os/file.h"
 #include "base/text/text.h"
@@ -237,8 +238,7 @@ static enum tally_err make_folder(const char *directory, const char *name,
 
     (void)snprintf(path, sizeof path, "%s/%s", directory, name);
     if (mkdir(path, 0755) == 0) return TALLY_OK;
-    tally_diag_set(diag, "cannot create the folder '%s': %s", name, strerror(errno));
-    return TALLY_E_IO;
+    return fail(diag, TALLY_E_IO, "cannot create the folder '%s': %s", name, strerror(errno));
 }
 
 static enum tally_err write_text(const char *directory, const char *name, const char *text,

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/fail.h"
 #include "base/os/disk.h"
 #include "base/os/file.h"
 #include "command/commands.h"
@@ -122,9 +123,9 @@ static enum tally_err check_made(const struct source *source, const struct trust
         trust_check_members(trust, source->checkpoint.note, true, &found, diag);
 
     if (err != TALLY_OK || found.log != TRUST_LOGS_MAX) return err;
-    tally_diag_set(diag, "the log's current log key did not sign its checkpoint; the node that "
-                         "published it may lack that key, so read the log from another node");
-    return TALLY_E_SIGNATURE;
+    return fail(diag, TALLY_E_SIGNATURE,
+                "the log's current log key did not sign its checkpoint; the node that "
+                "published it may lack that key, so read the log from another node");
 }
 
 /* Sets *ret_s to the value of --expires, if that is given. */

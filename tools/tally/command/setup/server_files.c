@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "base/fail.h"
 #include "base/os/disk.h"
 #include "base/os/file.h"
 #include "base/text/text.h"
@@ -27,20 +28,17 @@ static enum tally_err check_certificate(const struct server_files *files,
     struct http_tls *tls = NULL;
 
     if (files->certificate == NULL && files->key == NULL) return TALLY_OK;
-    if (files->certificate == NULL || files->key == NULL || !url->tls) {
-        tally_diag_set(diag, "--tls-cert and --tls-key must be given together, and with an "
-                             "https URL");
-        return TALLY_E_INVALID;
-    }
+    if (files->certificate == NULL || files->key == NULL || !url->tls)
+        return fail(diag, TALLY_E_INVALID,
+                    "--tls-cert and --tls-key must be given together, and with an "
+                    "https URL");
     enum tally_err err = http_tls_open(files->certificate, files->key, NULL, &tls, diag);
 
-    if (err == TALLY_OK && !http_tls_has_name(tls, url->host)) {
-        tally_diag_set(diag,
-                       "the certificate %.60s is not valid for %.80s; correct the server's "
-                       "URL, or use another certificate",
-                       files->certificate, url->host);
-        err = TALLY_E_INVALID;
-    }
+    if (err == TALLY_OK && !http_tls_has_name(tls, url->host))
+        err = fail(diag, TALLY_E_INVALID,
+                   "the certificate %.60s is not valid for %.80s; correct the server's "
+                   "URL, or use another certificate",
+                   files->certificate, url->host);
     http_tls_close(tls);
     return err;
 }
@@ -53,18 +51,15 @@ enum tally_err server_files_check(const struct server_files *files, struct tally
     struct vkey vkey;
 
     if (strlen(files->url) > TRUST_URL_MAX || !http_url_parse_base(files->url, &url) ||
-        (!url.tls && !http_host_is_loopback(url.host))) {
-        tally_diag_set(diag,
-                       "'%.80s' is not the URL of a server; write https://HOST[:PORT]/, or "
-                       "http://localhost:PORT/ for this machine only",
-                       files->url);
-        return TALLY_E_INVALID;
-    }
-    if (disk_exists(files->folder)) {
-        tally_diag_set(diag, "%.120s already exists; a server's folder is never overwritten",
-                       files->folder);
-        return TALLY_E_CONFLICT;
-    }
+        (!url.tls && !http_host_is_loopback(url.host)))
+        return fail(diag, TALLY_E_INVALID,
+                    "'%.80s' is not the URL of a server; write https://HOST[:PORT]/, or "
+                    "http://localhost:PORT/ for this machine only",
+                    files->url);
+    if (disk_exists(files->folder))
+        return fail(diag, TALLY_E_CONFLICT,
+                    "%.120s already exists; a server's folder is never overwritten",
+                    files->folder);
     enum tally_err err = check_certificate(files, &url, diag);
 
     while (err == TALLY_OK && text_part(&linkers, path, sizeof path))
@@ -203,11 +198,9 @@ enum tally_err server_files_write(const struct server_files *files, struct tally
     char text[YAML_SIZE];
     struct text yaml = text_begin(text, sizeof text);
 
-    if (mkdir(files->folder, 0700) != 0) {
-        tally_diag_set(diag, "cannot create the directory %.120s: %s%s", files->folder,
-                       strerror(errno), file_remedy(errno));
-        return TALLY_E_IO;
-    }
+    if (mkdir(files->folder, 0700) != 0)
+        return fail(diag, TALLY_E_IO, "cannot create the directory %.120s: %s%s", files->folder,
+                    strerror(errno), file_remedy(errno));
     const enum tally_err err = fill(files, &yaml, diag);
 
     if (err != TALLY_OK) (void)nftw(files->folder, remove_entry, 2, FTW_DEPTH | FTW_PHYS);

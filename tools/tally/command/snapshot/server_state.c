@@ -8,6 +8,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/os/disk.h"
 #include "base/os/file.h"
@@ -73,9 +74,9 @@ static enum tally_err walk(const struct walk *how, const char *folder, const cha
             err = take_file(how, at->fts_path, at->fts_path + strlen(folder) + 1, diag);
         } else if ((kind == FTS_DNR || kind == FTS_NS || kind == FTS_ERR) &&
                    at->fts_errno != ENOENT) {
-            tally_diag_set(diag, "cannot read '%.120s': %s; run the command as its owner",
-                           at->fts_path, strerror(at->fts_errno));
-            err = TALLY_E_IO;
+            err =
+                fail(diag, TALLY_E_IO, "cannot read '%.120s': %s; run the command as its owner",
+                     at->fts_path, strerror(at->fts_errno));
         }
     }
     (void)fts_close(tree);
@@ -133,11 +134,10 @@ static enum tally_err save_queue(const char *from, const char *queue, const char
         if (err == TALLY_OK) err = hash_committed(from, queue, &now, diag);
         if (err != TALLY_OK || hash_equal(&copied, &now)) return err;
     }
-    tally_diag_set(diag,
-                   "the queue '%.120s/%.60s' changed during every attempt to copy it; run "
-                   "the command again",
-                   from, queue);
-    return TALLY_E_BUSY;
+    return fail(diag, TALLY_E_BUSY,
+                "the queue '%.120s/%.60s' changed during every attempt to copy it; run "
+                "the command again",
+                from, queue);
 }
 
 static enum tally_err check_has_run(const char *folder, struct tally_diag *diag)
@@ -162,11 +162,9 @@ static enum tally_err save_queues(const char *from, const char *to, struct tally
     if (err == TALLY_OK) err = state_folder_create(to, diag);
     if (err != TALLY_OK) return err;
     DIR *queues = opendir(from);
-    if (queues == NULL) {
-        tally_diag_set(diag, "cannot read '%.120s': %s; run the command as its owner", from,
-                       strerror(errno));
-        return TALLY_E_IO;
-    }
+    if (queues == NULL)
+        return fail(diag, TALLY_E_IO, "cannot read '%.120s': %s; run the command as its owner",
+                    from, strerror(errno));
     for (const struct dirent *at; err == TALLY_OK && (at = readdir(queues)) != NULL;)
         if (strchr(at->d_name, '.') == NULL && !file_belongs_to_volume(at->d_name))
             err = save_queue(from, at->d_name, to, diag);
@@ -249,21 +247,19 @@ enum tally_err server_state_verify(const char *snapshot,
     const enum tally_err err = digest(snapshot, manifest->server, &found, diag);
 
     if (err != TALLY_OK || hash_equal(&found, &manifest->server_digest)) return err;
-    tally_diag_set(diag,
-                   "the server's state in '%.120s' is damaged or incomplete; save the snapshot "
-                   "again with --server-config",
-                   copy_path(snapshot, manifest->server, "", path));
-    return TALLY_E_CORRUPT;
+    return fail(diag, TALLY_E_CORRUPT,
+                "the server's state in '%.120s' is damaged or incomplete; save the snapshot "
+                "again with --server-config",
+                copy_path(snapshot, manifest->server, "", path));
 }
 
 static enum tally_err check_empty(const char *folder, struct tally_diag *diag)
 {
     if (folder == NULL || !disk_exists(folder) || disk_is_empty(folder)) return TALLY_OK;
-    tally_diag_set(diag,
-                   "'%.120s' is not empty; stop the server, and move that folder away if the "
-                   "snapshot is to replace it",
-                   folder);
-    return TALLY_E_CONFLICT;
+    return fail(diag, TALLY_E_CONFLICT,
+                "'%.120s' is not empty; stop the server, and move that folder away if the "
+                "snapshot is to replace it",
+                folder);
 }
 
 /* The cosigned checkpoint is of use only with the tiles that it covers. */

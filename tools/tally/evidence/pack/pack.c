@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "artifact/leftovers.h"
+#include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/os/disk.h"
 #include "base/os/file.h"
@@ -244,13 +245,11 @@ static enum tally_err take(struct reader *reader, uint64_t number, struct bytes 
         arena_copy(reader->arena, bytes_of(receipt->record, receipt->record_size));
 
     if (leaf.data == NULL) return TALLY_E_NO_MEMORY;
-    if (receipt->index != number) {
-        tally_diag_set(
-            diag,
+    if (receipt->index != number)
+        return fail(
+            diag, TALLY_E_MISMATCH,
             "the file's name does not match its content, which is the receipt of record %llu",
             (unsigned long long)receipt->index);
-        return TALLY_E_MISMATCH;
-    }
     pack->size = receipt->size;
     pack->expires_s = receipt->expires_s;
     memcpy(pack->ledger_id.bytes, receipt->ledger_id, sizeof pack->ledger_id.bytes);
@@ -258,11 +257,9 @@ static enum tally_err take(struct reader *reader, uint64_t number, struct bytes 
         reader->records[pack->count++] = (struct pack_record){.index = number, .leaf = leaf};
         return TALLY_OK;
     }
-    if (number != receipt->size - 1) {
-        tally_diag_set(diag,
-                       "the receipt is not for an event, so it does not belong to the pack");
-        return TALLY_E_MISMATCH;
-    }
+    if (number != receipt->size - 1)
+        return fail(diag, TALLY_E_MISMATCH,
+                    "the receipt is not for an event, so it does not belong to the pack");
     pack->time_ms = receipt->time_ms;
     reader->newest = arena_copy(reader->arena, file);
     return reader->newest.data == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;

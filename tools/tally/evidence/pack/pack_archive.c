@@ -11,6 +11,7 @@
 #include "artifact/formats/inflate.h"
 #include "artifact/formats/zip.h"
 #include "base/count.h"
+#include "base/fail.h"
 #include "base/os/file.h"
 #include "base/os/scratch.h"
 #include "evidence/pack/pack.h"
@@ -45,20 +46,18 @@ static void put_little(uint8_t *at, uint64_t value, size_t size)
 
 static enum tally_err write_failed(struct tally_diag *diag)
 {
-    tally_diag_set(diag,
-                   "cannot write a temporary file in '%.80s': %s; set TMPDIR to a writable "
-                   "directory with more free space",
-                   scratch_directory(), strerror(errno));
-    return TALLY_E_IO;
+    return fail(diag, TALLY_E_IO,
+                "cannot write a temporary file in '%.80s': %s; set TMPDIR to a writable "
+                "directory with more free space",
+                scratch_directory(), strerror(errno));
 }
 
 static enum tally_err too_large(struct tally_diag *diag)
 {
-    tally_diag_set(diag,
-                   "the pack exceeds %d MiB or %d files, the limits of a zip file; write it as "
-                   "a folder with 'tally report pack'",
-                   PACK_ARCHIVE_SIZE_MAX >> 20, ENTRIES_MAX);
-    return TALLY_E_TOO_LARGE;
+    return fail(diag, TALLY_E_TOO_LARGE,
+                "the pack exceeds %d MiB or %d files, the limits of a zip file; write it as "
+                "a folder with 'tally report pack'",
+                PACK_ARCHIVE_SIZE_MAX >> 20, ENTRIES_MAX);
 }
 
 static enum tally_err put_entry(struct archive *archive, struct bytes name,
@@ -122,10 +121,9 @@ static enum tally_err put_folder(struct archive *archive, const char *folder)
 
     (void)snprintf(path, sizeof path, "%s/%s", archive->directory, folder);
     const int count = scandir(path, &entries, is_file, by_name);
-    if (count < 0 && errno != ENOENT) {
-        tally_diag_set(archive->diag, "cannot list '%.160s': %s", path, strerror(errno));
-        return TALLY_E_IO;
-    }
+    if (count < 0 && errno != ENOENT)
+        return fail(archive->diag, TALLY_E_IO, "cannot list '%.160s': %s", path,
+                    strerror(errno));
     for (int i = 0; i < count; i++) {
         (void)snprintf(name, sizeof name, "%s/%s", folder, entries[i]->d_name);
         if (err == TALLY_OK) err = put_file(archive, name);
@@ -275,8 +273,7 @@ static enum tally_err unpack(const char *path, const char *directory, struct tal
     enum tally_err err = TALLY_OK;
 
     if (fd < 0 || fstat(fd, &info) != 0) {
-        tally_diag_set(diag, "cannot read '%.160s': %s", path, strerror(errno));
-        err = TALLY_E_IO;
+        err = fail(diag, TALLY_E_IO, "cannot read '%.160s': %s", path, strerror(errno));
     } else if (info.st_size > PACK_ARCHIVE_SIZE_MAX) {
         err = TALLY_E_MALFORMED;
     } else {

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/os/disk.h"
 #include "evidence/pack/pack.h"
@@ -118,8 +119,8 @@ static enum tally_err check_checkpoint(const struct pack_folder *folder, struct 
         proof == NULL ? TALLY_E_NO_MEMORY : tlogproof_parse(file.data, file.size, proof, diag);
 
     if (err != TALLY_OK || bytes_equal(proof->checkpoint, folder->pack->checkpoint)) return err;
-    tally_diag_set(diag, "its checkpoint differs from the checkpoint of the receipts");
-    return TALLY_E_MISMATCH;
+    return fail(diag, TALLY_E_MISMATCH,
+                "its checkpoint differs from the checkpoint of the receipts");
 }
 
 static enum tally_err read_verdict(const struct pack_folder *folder, const uint8_t *root,

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/fail.h"
 #include "crypto/hash.h"
 #include "formats/merkle/merkle.h"
 #include "formats/receipt/receipt.h"
@@ -251,10 +252,9 @@ static enum tally_err check_page(const struct prover *prover, struct cached *cac
         same = hash_equal(&root, hash_at(prover, 1, page->first / TILES_WIDTH));
     }
     if (same) return TALLY_OK;
-    tally_diag_set(diag, "a record from %llu to %llu has changed since it was audited",
-                   (unsigned long long)page->first,
-                   (unsigned long long)(page->first + count - 1));
-    return TALLY_E_MISMATCH;
+    return fail(diag, TALLY_E_MISMATCH,
+                "a record from %llu to %llu has changed since it was audited",
+                (unsigned long long)page->first, (unsigned long long)(page->first + count - 1));
 }
 
 /* Returns the page that contains the record, evicting the least recently used page if

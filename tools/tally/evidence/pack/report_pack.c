@@ -10,6 +10,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/os/disk.h"
 #include "base/os/file.h"
@@ -203,8 +204,7 @@ enum { PATH_SIZE = DISK_PATH_MAX + PACK_PATH_SIZE };
 static enum tally_err make_folder(const char *path, struct tally_diag *diag)
 {
     if (mkdir(path, 0755) == 0) return TALLY_OK;
-    tally_diag_set(diag, "%s: %s%s", path, strerror(errno), file_remedy(errno));
-    return TALLY_E_IO;
+    return fail(diag, TALLY_E_IO, "%s: %s%s", path, strerror(errno), file_remedy(errno));
 }
 
 /* The thousands of small files are not synced one by one; pack_read() reads each again. */
@@ -215,8 +215,7 @@ static enum tally_err write_file(const char *path, struct bytes data, struct tal
 
     if (file != NULL) written &= fclose(file) == 0;
     if (written) return TALLY_OK;
-    tally_diag_set(diag, "%s: %s", path, strerror(errno));
-    return TALLY_E_IO;
+    return fail(diag, TALLY_E_IO, "%s: %s", path, strerror(errno));
 }
 
 static enum tally_err write_receipt(struct pack_work *work, const char *out, uint64_t index,
@@ -502,13 +501,12 @@ bool pack_is_chosen(const struct pack_work *work, uint64_t index)
 
 static enum tally_err refuse_size(struct report *report)
 {
-    tally_diag_set(&report->refusal,
-                   "the pack would have more than %d records; choose a shorter interval "
-                   "with --from and --to, or %s",
-                   PACK_RECORDS_MAX,
-                   report->subject == NULL ? "one version with --version"
-                                           : "list the records with 'tally report bundle'");
-    return TALLY_E_TOO_LARGE;
+    return fail(&report->refusal, TALLY_E_TOO_LARGE,
+                "the pack would have more than %d records; choose a shorter interval "
+                "with --from and --to, or %s",
+                PACK_RECORDS_MAX,
+                report->subject == NULL ? "one version with --version"
+                                        : "list the records with 'tally report bundle'");
 }
 
 enum tally_err pack_choose(struct pack_work *work, uint64_t index)
@@ -807,9 +805,8 @@ static enum tally_err pack_state(struct report *report, struct ledger_replay *re
         const bool known = report->found || report->scopes[REPORT_ENVIRONMENT].found;
 
         if (!known) return TALLY_OK; /* the command reports this */
-        tally_diag_set(&report->refusal,
-                       "the subject has no records in this interval; check --from and --to");
-        return TALLY_E_NOT_FOUND;
+        return fail(&report->refusal, TALLY_E_NOT_FOUND,
+                    "the subject has no records in this interval; check --from and --to");
     }
     if (err == TALLY_OK) err = pack_choose_answers(work, replay);
     for (size_t i = 0; i < json_array_size(work->recoveries) && err == TALLY_OK; i++)

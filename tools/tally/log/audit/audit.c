@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "base/fail.h"
 #include "base/os/clock.h"
 #include "crypto/hash.h"
 #include "formats/record/genesis.h"
@@ -39,9 +40,8 @@ static enum tally_err check_root(const struct source *source, uint64_t size,
     }
     tiles_root(builder, &found);
     if (hash_equal(&found, root)) return TALLY_OK;
-    tally_diag_set(diag, "the first %" PRIu64 " records of the log have another root hash",
-                   size);
-    return TALLY_E_MISMATCH;
+    return fail(diag, TALLY_E_MISMATCH,
+                "the first %" PRIu64 " records of the log have another root hash", size);
 }
 
 /* Checks that the restored state tree has the root that the log's StateRoot record states. */
@@ -55,10 +55,9 @@ static enum tally_err check_state_root(struct source *source, struct ledger_repl
     enum tally_err err = source_page(source, replay_size(replay) - 1, page, diag);
 
     if (err == TALLY_OK) err = replay_state_leaf(replay, &expected);
-    if (err == TALLY_OK && !hash_equal(&expected, &page->tile[0])) {
-        tally_diag_set(diag, "it does not match the StateRoot in record %" PRIu64, page->first);
-        err = TALLY_E_MISMATCH;
-    }
+    if (err == TALLY_OK && !hash_equal(&expected, &page->tile[0]))
+        err = fail(diag, TALLY_E_MISMATCH, "it does not match the StateRoot in record %" PRIu64,
+                   page->first);
     source_page_free(page);
     free(page);
     return err;
@@ -78,15 +77,12 @@ static enum tally_err check_saved(struct source *source, struct ledger_replay *r
 
     genesis_origin(replay_ledger_name(replay), replay_ledger_id(replay), origin);
     if (!bytes_equal(checkpoint->origin, bytes_of(origin, strlen(origin))) ||
-        (trust != NULL && !hash_equal(&trust->ledger_id, replay_ledger_id(replay)))) {
-        tally_diag_set(diag, "it belongs to another ledger, %s", origin);
-        return TALLY_E_WRONG_LEDGER;
-    }
-    if (size > checkpoint->size) {
-        tally_diag_set(diag, "it covers %" PRIu64 " records, but the log has only %" PRIu64,
-                       size, checkpoint->size);
-        return TALLY_E_MISMATCH;
-    }
+        (trust != NULL && !hash_equal(&trust->ledger_id, replay_ledger_id(replay))))
+        return fail(diag, TALLY_E_WRONG_LEDGER, "it belongs to another ledger, %s", origin);
+    if (size > checkpoint->size)
+        return fail(diag, TALLY_E_MISMATCH,
+                    "it covers %" PRIu64 " records, but the log has only %" PRIu64, size,
+                    checkpoint->size);
     if (trust != NULL && trust->has_checkpoint && trust->checkpoint_size <= size)
         err =
             check_root(source, trust->checkpoint_size, &trust->checkpoint_root, builder, diag);
@@ -135,8 +131,8 @@ static enum tally_err audit_resume(const struct audit_options *options,
                 options->state, why.text);
     err = open_state(options, sink, ret_replay, diag);
     if (err != TALLY_OK || replay_size(*ret_replay) == 0) return err;
-    tally_diag_set(diag, "cannot delete the saved state; remove the folder %s", options->state);
-    return TALLY_E_IO;
+    return fail(diag, TALLY_E_IO, "cannot delete the saved state; remove the folder %s",
+                options->state);
 }
 
 /* ---- audit ----------------------------------------------------------------------------- */

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/fail.h"
 #include "crypto/hash.h"
 #include "crypto/sign.h"
 
@@ -77,9 +78,8 @@ static void decode(void *argument)
         /* Check the tile first: a hash mismatch explains corruption better than a decode
          * error. */
         if (page->has_tile && !hash_equal(&hashes[i], &page->tile[i])) {
-            tally_diag_set(&part->diag,
-                           "the record's hash does not match the hash in its tile");
-            part->err = TALLY_E_PROOF;
+            part->err = fail(&part->diag, TALLY_E_PROOF,
+                             "the record's hash does not match the hash in its tile");
             return;
         }
         part->err = replay_decode_known(page->leaves[i], &hashes[i], page->first + i,

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/fail.h"
 #include "base/os/clock.h"
 #include "formats/event/level.h"
 #include "formats/note/trust_edit.h"
@@ -148,11 +149,10 @@ static enum tally_err write_history(const struct past_configs *past, struct byte
     put_changes(deriving, file, unknown, past->count, &writer);
     *ret_history = bytes_of(writer.data, writer.at);
     if (!writer.bad) return TALLY_OK;
-    tally_diag_set(diag,
-                   "the former members do not fit into a trust file of %d bytes; delete "
-                   "its oldest '# tally-former' lines",
-                   LIMIT_TRUST_FILE_SIZE);
-    return TALLY_E_TOO_LARGE;
+    return fail(diag, TALLY_E_TOO_LARGE,
+                "the former members do not fit into a trust file of %d bytes; delete "
+                "its oldest '# tally-former' lines",
+                LIMIT_TRUST_FILE_SIZE);
 }
 
 enum tally_err former_members_write(const struct past_configs *past, struct bytes file,
@@ -280,7 +280,6 @@ enum tally_err new_trust_make(const struct new_trust_spec *spec, struct new_trus
     ret_made->text = bytes_of(file.data, file.at);
     if (!current.bad && !file.bad)
         return trust_parse(file.data, file.at, ret_made->trust, diag);
-    tally_diag_set(diag,
-                   "the new trust file would be too large; shorten the old one's comments");
-    return TALLY_E_TOO_LARGE;
+    return fail(diag, TALLY_E_TOO_LARGE,
+                "the new trust file would be too large; shorten the old one's comments");
 }

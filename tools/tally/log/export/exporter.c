@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/pool.h"
 #include "crypto/hash.h"
@@ -90,11 +91,10 @@ static enum tally_err check_seen(struct exporter *exporter)
     }
     tiles_root(&exporter->builder, &root);
     if (hash_equal(&root, &trust->checkpoint_root)) return TALLY_OK;
-    tally_diag_set(
-        &exporter->diag,
+    return fail(
+        &exporter->diag, TALLY_E_SPLIT_VIEW,
         "the log's root hash at size %llu differs from the checkpoint saved in the trust file",
         (unsigned long long)trust->checkpoint_size);
-    return TALLY_E_SPLIT_VIEW;
 }
 
 static enum tally_err add_leaf(struct exporter *exporter, struct bytes leaf,
@@ -144,19 +144,18 @@ static enum tally_err resume(struct exporter *exporter, const struct checkpoint 
         hash_leaf(leaves[i].data, leaves[i].size, &hash);
         err = add_to_bundle(exporter, leaves[i]);
         if (hash_equal(&hash, &exporter->builder.hashes[0][i])) continue;
-        tally_diag_set(diag,
-                       "record %llu in the export directory does not match the hash in its "
-                       "tile; export to an empty directory",
-                       (unsigned long long)index * TILES_WIDTH + i);
-        err = TALLY_E_CORRUPT;
+        err = fail(diag, TALLY_E_CORRUPT,
+                   "record %llu in the export directory does not match the hash in its "
+                   "tile; export to an empty directory",
+                   (unsigned long long)index * TILES_WIDTH + i);
     }
     free(data);
     if (err != TALLY_OK) return err;
     tiles_root(&exporter->builder, &root);
     if (hash_equal(&root, &old->root)) return TALLY_OK;
-    tally_diag_set(diag, "the last tiles in the export directory do not match its checkpoint; "
-                         "export to an empty directory");
-    return TALLY_E_CORRUPT;
+    return fail(diag, TALLY_E_CORRUPT,
+                "the last tiles in the export directory do not match its checkpoint; "
+                "export to an empty directory");
 }
 
 /* Checks that the directory holds the same log, and is not ahead of the node. */
@@ -165,28 +164,23 @@ static enum tally_err compare(struct exporter *exporter, const struct checkpoint
     const struct checkpoint *new = &exporter->source->checkpoint.checkpoint;
     struct tally_diag *diag = &exporter->diag;
 
-    if (!bytes_equal(old->origin, new->origin)) {
-        tally_diag_set(
-            diag, "'%s' contains the log %.*s, but the node serves %.*s; use another directory",
+    if (!bytes_equal(old->origin, new->origin))
+        return fail(
+            diag, TALLY_E_WRONG_LEDGER,
+            "'%s' contains the log %.*s, but the node serves %.*s; use another directory",
             exporter->directory, (int)old->origin.size, (const char *)old->origin.data,
             (int)new->origin.size, (const char *)new->origin.data);
-        return TALLY_E_WRONG_LEDGER;
-    }
-    if (old->size > new->size) {
-        tally_diag_set(diag,
-                       "'%s' contains %llu records, but the node's newest checkpoint covers "
-                       "only %llu; try another node, or try again later",
-                       exporter->directory, (unsigned long long)old->size,
-                       (unsigned long long)new->size);
-        return TALLY_E_STALE;
-    }
-    if (old->size == new->size && !hash_equal(&old->root, &new->root)) {
-        tally_diag_set(diag,
-                       "the export directory and the node have different root hashes at size "
-                       "%llu; keep the directory as evidence",
-                       (unsigned long long)old->size);
-        return TALLY_E_SPLIT_VIEW;
-    }
+    if (old->size > new->size)
+        return fail(diag, TALLY_E_STALE,
+                    "'%s' contains %llu records, but the node's newest checkpoint covers "
+                    "only %llu; try another node, or try again later",
+                    exporter->directory, (unsigned long long)old->size,
+                    (unsigned long long)new->size);
+    if (old->size == new->size && !hash_equal(&old->root, &new->root))
+        return fail(diag, TALLY_E_SPLIT_VIEW,
+                    "the export directory and the node have different root hashes at size "
+                    "%llu; keep the directory as evidence",
+                    (unsigned long long)old->size);
     return TALLY_OK;
 }
 
@@ -231,10 +225,9 @@ static enum tally_err fetch_page(struct exporter *exporter)
         hash_leaves(page->leaves, page->count, hashes);
         for (uint32_t i = 0; page->has_tile && i < page->count && err == TALLY_OK; i++) {
             if (hash_equal(&hashes[i], &page->tile[i])) continue;
-            tally_diag_set(&exporter->diag,
-                           "the hash of record %llu does not match the hash in its tile",
-                           (unsigned long long)page->first + i);
-            err = TALLY_E_PROOF;
+            err = fail(&exporter->diag, TALLY_E_PROOF,
+                       "the hash of record %llu does not match the hash in its tile",
+                       (unsigned long long)page->first + i);
         }
     }
     if (err == TALLY_OK) err = add_leaves(exporter, page->leaves, hashes, page->count);
@@ -291,10 +284,8 @@ static enum tally_err download(struct exporter *exporter, const struct export_jo
     while (err == TALLY_OK && exporter->builder.size < size) {
         bool found = false;
 
-        if (job->stop != NULL && *job->stop) {
-            tally_diag_set(&exporter->diag, "the download was interrupted");
-            err = TALLY_E_TIMEOUT;
-        }
+        if (job->stop != NULL && *job->stop)
+            err = fail(&exporter->diag, TALLY_E_TIMEOUT, "the download was interrupted");
         if (err == TALLY_OK && job->reuse) err = reuse(exporter, &found);
         if (err == TALLY_OK && !found) err = fetch_page(exporter);
         if (err == TALLY_OK) err = sync_when_due(&syncer, exporter->written, &exporter->diag);
@@ -316,13 +307,11 @@ static enum tally_err finish(struct exporter *exporter)
     enum tally_err err = TALLY_OK;
 
     tiles_root(&exporter->builder, &root);
-    if (!hash_equal(&root, &checkpoint->checkpoint.root) && exporter->reused > 0) {
-        tally_diag_set(&exporter->diag,
-                       "'%s' contains files beyond its checkpoint that do not belong to this "
-                       "log; keep it, and export to an empty directory",
-                       exporter->directory);
-        return TALLY_E_CORRUPT;
-    }
+    if (!hash_equal(&root, &checkpoint->checkpoint.root) && exporter->reused > 0)
+        return fail(&exporter->diag, TALLY_E_CORRUPT,
+                    "'%s' contains files beyond its checkpoint that do not belong to this "
+                    "log; keep it, and export to an empty directory",
+                    exporter->directory);
     if (!hash_equal(&root, &checkpoint->checkpoint.root)) {
         tally_diag_set(&exporter->diag, exporter->resumed > 0
                                             ? "the node's log does not extend the log in the "

@@ -3,6 +3,7 @@
 #include <jansson.h>
 #include <stdlib.h>
 
+#include "base/fail.h"
 #include "base/os/disk.h"
 #include "client/read/history.h"
 #include "crypto/hash.h"
@@ -355,17 +356,14 @@ void fork_report_print(struct output *output, const struct fork_verdict *verdict
 enum tally_err fork_report_conclusion(const struct fork_verdict *verdict,
                                       struct tally_diag *ret_sentence)
 {
-    if (verdict->authorised) {
-        tally_diag_set(ret_sentence,
-                       "this is no fork: the root keys authorised a recovery that dropped "
-                       "records %llu to %llu",
-                       (unsigned long long)verdict->divergence,
-                       (unsigned long long)dropped_end(verdict) - 1);
-        return TALLY_E_LOST;
-    }
-    tally_diag_set(ret_sentence,
-                   "a fork is proven: the members signed two histories that differ within "
-                   "their first %llu records",
-                   (unsigned long long)verdict->sides[FORK_FIRST].checkpoint.size);
-    return TALLY_E_SPLIT_VIEW;
+    if (verdict->authorised)
+        return fail(ret_sentence, TALLY_E_LOST,
+                    "this is no fork: the root keys authorised a recovery that dropped "
+                    "records %llu to %llu",
+                    (unsigned long long)verdict->divergence,
+                    (unsigned long long)dropped_end(verdict) - 1);
+    return fail(ret_sentence, TALLY_E_SPLIT_VIEW,
+                "a fork is proven: the members signed two histories that differ within "
+                "their first %llu records",
+                (unsigned long long)verdict->sides[FORK_FIRST].checkpoint.size);
 }

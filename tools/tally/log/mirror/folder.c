@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/os/disk.h"
 #include "base/os/file.h"
@@ -265,21 +266,18 @@ static enum tally_err load(struct tile_folder *folder, struct arena *arena,
 
     if (err == TALLY_OK) err = load_note(folder, TILE_CHECKPOINT, arena, diag);
     /* A killed process may have left a note whose name is not durable yet. */
-    if (err == TALLY_OK && fsync(folder->fd) != 0 && !file_unsupported(errno)) {
-        tally_diag_set(diag, "cannot sync directory '%s' to disk: %s", folder->directory,
-                       strerror(errno));
-        err = TALLY_E_IO;
-    }
+    if (err == TALLY_OK && fsync(folder->fd) != 0 && !file_unsupported(errno))
+        err = fail(diag, TALLY_E_IO, "cannot sync directory '%s' to disk: %s",
+                   folder->directory, strerror(errno));
     if (err == TALLY_OK && size_of(folder, TILE_CHECKPOINT) > size_of(folder, TILE_LATEST))
         err = replace(folder, TILE_LATEST, folder->notes[TILE_CHECKPOINT].note, diag);
     if (err == TALLY_OK && size_of(folder, TILE_LATEST) == 0 &&
         faccessat(folder->fd, LOST, F_OK, 0) != 0)
         err = export_dir_foreign(folder->directory, arena, &foreign, diag);
     if (err != TALLY_OK || foreign.data == NULL) return err;
-    tally_diag_set(diag,
-                   "'%s' is not an export directory and contains '%s'; use an empty directory",
-                   folder->directory, (const char *)foreign.data);
-    return TALLY_E_INVALID;
+    return fail(diag, TALLY_E_INVALID,
+                "'%s' is not an export directory and contains '%s'; use an empty directory",
+                folder->directory, (const char *)foreign.data);
 }
 
 enum tally_err tile_folder_open(const char *directory, struct tile_folder **ret_folder,
@@ -354,18 +352,15 @@ enum tally_err tile_folder_file(struct tile_folder *folder, int level, uint64_t 
     const int error = errno;
     (void)pthread_mutex_unlock(&folder->reading);
 
-    if (width > stored) {
-        tally_diag_set(diag, "%s is beyond the newest note", path);
-        return TALLY_E_NOT_FOUND;
-    }
+    if (width > stored)
+        return fail(diag, TALLY_E_NOT_FOUND, "%s is beyond the newest note", path);
     if (fd < 0) {
         tally_diag_set(diag, "cannot open %s: %s", path, strerror(error));
         return error == ENOENT ? TALLY_E_CORRUPT : TALLY_E_IO;
     }
     if (!measure(fd, level, width, ret_size)) {
         (void)close(fd);
-        tally_diag_set(diag, "%s is truncated or cannot be read", path);
-        return TALLY_E_CORRUPT;
+        return fail(diag, TALLY_E_CORRUPT, "%s is truncated or cannot be read", path);
     }
     *ret_fd = fd;
     return TALLY_OK;
@@ -381,10 +376,8 @@ enum tally_err tile_folder_read(struct tile_folder *folder, int level, uint64_t 
     if (err != TALLY_OK) return err;
     uint8_t *data = malloc(*ret_size + 1);
     if (data == NULL) err = TALLY_E_NO_MEMORY;
-    if (err == TALLY_OK && !file_read_at(fd, data, *ret_size, 0)) {
-        tally_diag_set(diag, "cannot read a tile in '%s'", folder->directory);
-        err = TALLY_E_IO;
-    }
+    if (err == TALLY_OK && !file_read_at(fd, data, *ret_size, 0))
+        err = fail(diag, TALLY_E_IO, "cannot read a tile in '%s'", folder->directory);
     (void)close(fd);
     if (err == TALLY_OK)
         *ret_data = data;
@@ -466,15 +459,13 @@ enum tally_err tile_folder_publish(struct tile_folder *folder, struct bytes note
     if (err != TALLY_OK) return err;
     const uint64_t size = parsed.checkpoint.size;
     (void)pthread_mutex_lock(&folder->writing);
-    if (size < size_of(folder, TILE_CHECKPOINT) || size > size_of(folder, TILE_LATEST)) {
-        tally_diag_set(diag,
-                       "cannot publish a checkpoint of %llu records, because %llu are "
-                       "published and %llu are stored",
-                       (unsigned long long)size,
-                       (unsigned long long)size_of(folder, TILE_CHECKPOINT),
-                       (unsigned long long)size_of(folder, TILE_LATEST));
-        err = TALLY_E_STALE;
-    }
+    if (size < size_of(folder, TILE_CHECKPOINT) || size > size_of(folder, TILE_LATEST))
+        err =
+            fail(diag, TALLY_E_STALE,
+                 "cannot publish a checkpoint of %llu records, because %llu are "
+                 "published and %llu are stored",
+                 (unsigned long long)size, (unsigned long long)size_of(folder, TILE_CHECKPOINT),
+                 (unsigned long long)size_of(folder, TILE_LATEST));
     if (err == TALLY_OK) err = write_partials(folder, size, diag);
     if (err == TALLY_OK) err = replace(folder, TILE_CHECKPOINT, note, diag);
     (void)pthread_mutex_unlock(&folder->writing);
@@ -509,6 +500,6 @@ enum tally_err tile_folder_set_aside(struct tile_folder *folder, const char *nam
     (void)pthread_mutex_unlock(&folder->reading);
     (void)pthread_mutex_unlock(&folder->writing);
     if (error == 0) return export_dir_sync(folder->directory, diag);
-    tally_diag_set(diag, "cannot create '%s/%s': %s", folder->directory, path, strerror(error));
-    return TALLY_E_IO;
+    return fail(diag, TALLY_E_IO, "cannot create '%s/%s': %s", folder->directory, path,
+                strerror(error));
 }

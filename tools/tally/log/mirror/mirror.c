@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/os/file.h"
 #include "base/os/scratch.h"
@@ -38,11 +39,10 @@ static enum tally_err make_directory(const struct mirror_options *options,
     }
     (void)snprintf(ret_path, DISK_PATH_MAX, "%s/" TEMPORARY "XXXXXX", scratch_directory());
     if (mkdtemp(ret_path) != NULL) return TALLY_OK;
-    tally_diag_set(diag,
-                   "cannot create a folder for a copy of the log in '%.80s': %s; set TMPDIR to "
-                   "a writable directory",
-                   scratch_directory(), strerror(errno));
-    return TALLY_E_IO;
+    return fail(diag, TALLY_E_IO,
+                "cannot create a folder for a copy of the log in '%.80s': %s; set TMPDIR to "
+                "a writable directory",
+                scratch_directory(), strerror(errno));
 }
 
 enum tally_err mirror_open(const struct mirror_options *options, struct mirror **ret_mirror,
@@ -159,11 +159,10 @@ static enum tally_err check_prefix(struct mirror *mirror, uint64_t size,
     free(tree);
     if (err != TALLY_OK) return err == TALLY_E_IO ? err : TALLY_E_CORRUPT;
     if (hash_equal(&found, root)) return TALLY_OK;
-    tally_diag_set(diag,
-                   "%s and the copy in '%.80s' have different root hashes at size %" PRIu64
-                   "; keep the directory as evidence",
-                   whose, tile_folder_directory(mirror->folder), size);
-    return TALLY_E_SPLIT_VIEW;
+    return fail(diag, TALLY_E_SPLIT_VIEW,
+                "%s and the copy in '%.80s' have different root hashes at size %" PRIu64
+                "; keep the directory as evidence",
+                whose, tile_folder_directory(mirror->folder), size);
 }
 
 /* The copy is audited without the trust file, and the origin has only half of the ledger's id,
@@ -174,8 +173,8 @@ static enum tally_err check_ledger(struct mirror *mirror, const struct trust *tr
     const enum tally_err err = check_prefix(mirror, 1, &trust->ledger_id, "the ledger", diag);
 
     if (err != TALLY_E_SPLIT_VIEW) return err;
-    tally_diag_set(diag, "the log and the trust file belong to different ledgers");
-    return TALLY_E_WRONG_LEDGER;
+    return fail(diag, TALLY_E_WRONG_LEDGER,
+                "the log and the trust file belong to different ledgers");
 }
 
 /* The exporter compares only new records with the trust file, which may have changed. */
@@ -193,12 +192,11 @@ static enum tally_err extend(struct mirror *mirror, struct source *source,
     if (err != TALLY_E_STALE) return err;
     err = check_prefix(mirror, checkpoint->size, &checkpoint->root, "the log", diag);
     if (err != TALLY_OK) return err;
-    tally_diag_set(diag,
-                   "the copy in '%.80s' has %" PRIu64 " records, and its source only %" PRIu64
-                   "; use a newer source, or after a recovery a new directory",
-                   tile_folder_directory(mirror->folder),
-                   tile_folder_size(mirror->folder, TILE_LATEST), checkpoint->size);
-    return TALLY_E_STALE;
+    return fail(diag, TALLY_E_STALE,
+                "the copy in '%.80s' has %" PRIu64 " records, and its source only %" PRIu64
+                "; use a newer source, or after a recovery a new directory",
+                tile_folder_directory(mirror->folder),
+                tile_folder_size(mirror->folder, TILE_LATEST), checkpoint->size);
 }
 
 enum tally_err mirror_copy(struct mirror *mirror, struct source *source,
@@ -328,8 +326,8 @@ static enum tally_err check_generation(const struct mirror_reader *reader,
                                        struct tally_diag *diag)
 {
     if (reader->mirror->generation == reader->origin.alarm.value) return TALLY_OK;
-    tally_diag_set(diag, "the saved state of the log was replaced meanwhile; try again");
-    return TALLY_E_STALE;
+    return fail(diag, TALLY_E_STALE,
+                "the saved state of the log was replaced meanwhile; try again");
 }
 
 enum tally_err mirror_reader_refresh(struct mirror_reader *reader, struct tally_diag *diag)
@@ -475,12 +473,10 @@ enum tally_err mirror_record(struct mirror_reader *reader, uint64_t index, struc
 {
     const struct page *page = NULL;
 
-    if (index >= mirror_reader_size(reader)) {
-        tally_diag_set(diag,
-                       "there is no record with this index: the log has %" PRIu64 " records",
-                       mirror_reader_size(reader));
-        return TALLY_E_NOT_FOUND;
-    }
+    if (index >= mirror_reader_size(reader))
+        return fail(diag, TALLY_E_NOT_FOUND,
+                    "there is no record with this index: the log has %" PRIu64 " records",
+                    mirror_reader_size(reader));
     const enum tally_err err = find_page(reader, index, &page, diag);
 
     if (err != TALLY_OK) return err;

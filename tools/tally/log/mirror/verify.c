@@ -1,5 +1,6 @@
 /* The audit saves its state in steps, but readers see a note only once it has reached the
  * root hash. That note is saved with the state, so it is visible again after a restart. */
+#include "base/fail.h"
 #include "ledger/replay/saved.h"
 #include "log/mirror/mirror_internal.h"
 
@@ -86,10 +87,8 @@ static enum tally_err check_version(struct mirror *mirror)
     enum tally_err err = store_get(store_of(mirror), STORE_INDEX, KEY_VERSION, &value, diag);
 
     if (err == TALLY_E_NOT_FOUND ||
-        (err == TALLY_OK && !bytes_equal(bytes_of(value.data, value.size), put.value))) {
-        tally_diag_set(diag, "it was written by another version of the program");
-        err = TALLY_E_CORRUPT;
-    }
+        (err == TALLY_OK && !bytes_equal(bytes_of(value.data, value.size), put.value)))
+        err = fail(diag, TALLY_E_CORRUPT, "it was written by another version of the program");
     store_value_free(&value);
     return err;
 }
@@ -154,10 +153,8 @@ static enum tally_err run_steps(struct mirror *mirror, struct audit_result *sum)
         err = open_audit(mirror);
         (void)pthread_rwlock_unlock(&mirror->files);
     }
-    if (err == TALLY_OK && mirror->damaged == mirror->generation) {
-        tally_diag_set(&mirror->result.diag, "a reader found that it is damaged");
-        err = TALLY_E_CORRUPT;
-    }
+    if (err == TALLY_OK && mirror->damaged == mirror->generation)
+        err = fail(&mirror->result.diag, TALLY_E_CORRUPT, "a reader found that it is damaged");
     *sum = (struct audit_result){.resumed = mirror->result.size, .diag = mirror->result.diag};
     while (err == TALLY_OK && !sum->whole) {
         err = advance(mirror);

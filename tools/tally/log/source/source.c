@@ -6,6 +6,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/os/disk.h"
 #include "client/perform.h"
@@ -39,20 +40,16 @@ static enum tally_err take_records(const struct tally_log_result *result, uint64
     struct bytes_writer writer;
     uint8_t *grown;
 
-    if (result->records_count > limit || result->next != from + result->records_count) {
-        tally_diag_set(diag,
-                       "the node returned a different range of records than was requested");
-        return TALLY_E_MALFORMED;
-    }
+    if (result->records_count > limit || result->next != from + result->records_count)
+        return fail(diag, TALLY_E_MALFORMED,
+                    "the node returned a different range of records than was requested");
     for (size_t i = 0; i < result->records_count; i++) {
         const size_t leaf_size = result->records[i].size;
 
-        if (leaf_size == 0 || leaf_size > LIMIT_RECORD_SIZE) {
-            tally_diag_set(diag,
-                           "the node returned record %llu with an invalid size of %zu bytes",
-                           (unsigned long long)from + i, leaf_size);
-            return TALLY_E_MALFORMED;
-        }
+        if (leaf_size == 0 || leaf_size > LIMIT_RECORD_SIZE)
+            return fail(diag, TALLY_E_MALFORMED,
+                        "the node returned record %llu with an invalid size of %zu bytes",
+                        (unsigned long long)from + i, leaf_size);
         size += tiles_leaf_size(leaf_size);
     }
     grown = realloc(page->data, size);
@@ -94,11 +91,10 @@ static enum tally_err source_nodes_page(const struct source *source,
         tally_client_result_free(result);
         if (err != TALLY_OK) return err;
         if (!none || clock_monotonic_ms() < deadline_ms) continue; /* a node may be behind */
-        tally_diag_set(diag,
-                       "the node has applied only %llu of the %llu records that its checkpoint "
-                       "covers; try again, or use another node",
-                       (unsigned long long)applied, (unsigned long long)size);
-        return TALLY_E_TIMEOUT;
+        return fail(diag, TALLY_E_TIMEOUT,
+                    "the node has applied only %llu of the %llu records that its checkpoint "
+                    "covers; try again, or use another node",
+                    (unsigned long long)applied, (unsigned long long)size);
     }
     return tiles_bundle_split(bytes_of(page->data, page->size), count, page->leaves, diag);
 }
@@ -286,11 +282,10 @@ static enum tally_err fetch(struct source_remote *reader, const struct checkpoin
     err = tile_tree_check(&reader->tree, &checkpoint->root, index, hashes);
     if (err == TALLY_E_PROOF) {
         tiles_path(TILES_BUNDLE, index, width, path);
-        tally_diag_set(diag,
-                       "the server's %s and tiles do not match its checkpoint, so this copy of "
-                       "the log is damaged; try again, or read another copy",
-                       path);
-        return TALLY_E_IO;
+        return fail(diag, TALLY_E_IO,
+                    "the server's %s and tiles do not match its checkpoint, so this copy of "
+                    "the log is damaged; try again, or read another copy",
+                    path);
     }
     if (err != TALLY_OK) return err;
     page->count = width - skipped;
@@ -396,28 +391,23 @@ static enum tally_err check_trust(struct source *source, struct tally_diag *diag
 
     if (trust == NULL) return TALLY_OK;
     if (!bytes_equal(checkpoint->origin,
-                     bytes_of(trust_origin(trust), strlen(trust_origin(trust))))) {
-        tally_diag_set(diag,
-                       "the checkpoint belongs to ledger %.*s, but the trust file is for %s",
-                       (int)checkpoint->origin.size, (const char *)checkpoint->origin.data,
-                       trust_origin(trust));
-        return TALLY_E_WRONG_LEDGER;
-    }
+                     bytes_of(trust_origin(trust), strlen(trust_origin(trust)))))
+        return fail(diag, TALLY_E_WRONG_LEDGER,
+                    "the checkpoint belongs to ledger %.*s, but the trust file is for %s",
+                    (int)checkpoint->origin.size, (const char *)checkpoint->origin.data,
+                    trust_origin(trust));
     err = source_check_members(source, diag);
     if (err != TALLY_OK) return err;
-    if (has_expired(trust)) {
-        tally_diag_set(diag,
-                       "the trust file has expired; ask the ledger's operator for a new copy");
-        return TALLY_E_STALE;
-    }
+    if (has_expired(trust))
+        return fail(diag, TALLY_E_STALE,
+                    "the trust file has expired; ask the ledger's operator for a new copy");
     if (source->asked == SOURCE_EARLIER || !trust->has_checkpoint ||
         trust->checkpoint_size <= checkpoint->size)
         return TALLY_OK;
-    tally_diag_set(
-        diag,
+    return fail(
+        diag, TALLY_E_STALE,
         "the log has %llu records, but the checkpoint saved in the trust file covers %llu",
         (unsigned long long)checkpoint->size, (unsigned long long)trust->checkpoint_size);
-    return TALLY_E_STALE;
 }
 
 static enum tally_err begin(struct output *output, const struct source_options *options,
@@ -473,10 +463,9 @@ static enum tally_err ask_checkpoint(struct source *source, bool current,
                           bytes_of(status->checkpoint.data, status->checkpoint.size));
     tally_client_result_free(status);
     if (note.data == NULL) return TALLY_E_NO_MEMORY;
-    if (note.size == 0) {
-        tally_diag_set(diag, "the node has not published a checkpoint yet; try again shortly");
-        return TALLY_E_NOT_FOUND;
-    }
+    if (note.size == 0)
+        return fail(diag, TALLY_E_NOT_FOUND,
+                    "the node has not published a checkpoint yet; try again shortly");
     return export_checkpoint_parse(note, &source->checkpoint, diag);
 }
 

@@ -3,6 +3,7 @@
 #include <jansson.h>
 
 #include "base/count.h"
+#include "base/fail.h"
 #include "governance/policy/policy_words.h"
 #include "governance/state/stage.h"
 #include "governance/state/subject.h"
@@ -26,10 +27,9 @@ static enum tally_err read_word(const json_t *values, const char *prefix, const 
     for (uint32_t i = 0; text != NULL && i < 3 && words[i] != NULL; i++)
         if (strcmp(text, words[i]) == 0) *ret_number = i + 1;
     if (text == NULL || *ret_number > 0) return TALLY_OK;
-    tally_diag_set(diag, "%s%s=%.64s is not valid; use %s%s%s or %s", prefix, name, text,
-                   words[0], words[2] == NULL ? "" : ", ", words[2] == NULL ? "" : words[1],
-                   words[words[2] == NULL ? 1 : 2]);
-    return TALLY_E_INVALID;
+    return fail(diag, TALLY_E_INVALID, "%s%s=%.64s is not valid; use %s%s%s or %s", prefix,
+                name, text, words[0], words[2] == NULL ? "" : ", ",
+                words[2] == NULL ? "" : words[1], words[words[2] == NULL ? 1 : 2]);
 }
 
 enum tally_err model_filter_read(const json_t *values, const char *prefix,
@@ -299,10 +299,9 @@ static bool is_model(struct survey *survey, const char *path)
 static void require_owner(struct survey *survey, const char *owner)
 {
     if (is_registered(survey, owner) || survey->err != TALLY_OK) return;
-    tally_diag_set(&survey->report->refusal,
-                   "the owner %s is not a registered principal at the inventory's moment",
-                   owner);
-    survey->err = TALLY_E_NOT_FOUND;
+    survey->err =
+        fail(&survey->report->refusal, TALLY_E_NOT_FOUND,
+             "the owner %s is not a registered principal at the inventory's moment", owner);
 }
 
 /* Every model has a tier, and therefore a setting. So do some runs, and any name that an

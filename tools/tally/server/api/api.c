@@ -5,6 +5,7 @@
 #include <sys/stat.h>
 
 #include "base/alloc.h"
+#include "base/fail.h"
 #include "base/limits.h"
 #include "base/os/clock.h"
 #include "base/os/file.h"
@@ -109,8 +110,7 @@ enum tally_err log_watch_extend(struct log_watch *watch, uint32_t wait_ms,
     (void)pthread_cond_signal(&watch->changed);
     (void)pthread_mutex_unlock(&watch->lock);
     if (error == 0) return TALLY_OK;
-    tally_diag_set(diag, "cannot start a thread: %s", strerror(error));
-    return TALLY_E_IO;
+    return fail(diag, TALLY_E_IO, "cannot start a thread: %s", strerror(error));
 }
 
 /* The process stops if memory runs out. */
@@ -208,10 +208,9 @@ enum tally_err api_generation(struct api *api, uint64_t *ret_generation,
 enum tally_err api_trust(struct api *api, struct arena *arena, struct bytes *ret_trust,
                          struct tally_diag *diag)
 {
-    if (api->trust_file.watched.path == NULL) {
-        tally_diag_set(diag, "the server has no trust file; start it with --trust=FILE");
-        return TALLY_E_NOT_FOUND;
-    }
+    if (api->trust_file.watched.path == NULL)
+        return fail(diag, TALLY_E_NOT_FOUND,
+                    "the server has no trust file; start it with --trust=FILE");
     (void)pthread_mutex_lock(&api->lock);
     const enum tally_err err = refresh_trust(api, diag);
     if (err == TALLY_OK) *ret_trust = arena_copy(arena, api->trust);
@@ -267,8 +266,7 @@ enum tally_err api_take_client(struct api *api, struct tally_client **ret_client
     else
         *ret_client = take_idle(api, 0);
     if (*ret_client != NULL) return TALLY_OK;
-    tally_diag_set(diag, "%s", why.text);
-    return err;
+    return fail(diag, err, "%s", why.text);
 }
 
 void api_return_client(struct api *api, struct tally_client *client)

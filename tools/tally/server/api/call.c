@@ -7,6 +7,7 @@
 
 #include "base/alloc.h"
 #include "base/assert.h"
+#include "base/fail.h"
 #include "base/text/inert.h"
 #include "client/build/workflow.h"
 #include "server/api/read_schemas.h"
@@ -309,8 +310,7 @@ enum tally_err call_fail(struct call *call, enum tally_err err, const char *form
     va_start(arguments, format);
     (void)vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
-    tally_diag_set(&call->diag, "%s", text);
-    return err;
+    return fail(&call->diag, err, "%s", text);
 }
 
 enum tally_err call_problem(struct call *call, unsigned status, enum tally_err err,

@@ -3,6 +3,7 @@
 #include <jansson.h>
 #include <string.h>
 
+#include "base/fail.h"
 #include "base/text/base64.h"
 #include "base/text/decimal.h"
 #include "base/text/json_scan.h"
@@ -86,18 +87,14 @@ static enum tally_err check_field(const struct api_field *field, json_t *value,
     enum tally_err err = TALLY_OK;
 
     if (value == NULL && field->optional) return TALLY_OK;
-    if (value == NULL) {
-        tally_diag_set(diag, "the member '%s' is missing", field->name);
-        return TALLY_E_INVALID;
-    }
+    if (value == NULL)
+        return fail(diag, TALLY_E_INVALID, "the member '%s' is missing", field->name);
     if (!field->list) return check_value(field, value, diag);
     if (!json_is_array(value) ||
-        (field->type != API_NUMBER && (count < field->min || count > max_of(field)))) {
-        tally_diag_set(diag, "'%s' must be an array of %llu to %llu items", field->name,
-                       (unsigned long long)field->min,
-                       (unsigned long long)(field->max == 0 ? API_VALUES_MAX : field->max));
-        return TALLY_E_INVALID;
-    }
+        (field->type != API_NUMBER && (count < field->min || count > max_of(field))))
+        return fail(diag, TALLY_E_INVALID, "'%s' must be an array of %llu to %llu items",
+                    field->name, (unsigned long long)field->min,
+                    (unsigned long long)(field->max == 0 ? API_VALUES_MAX : field->max));
     for (size_t i = 0; i < count && err == TALLY_OK; i++)
         err = check_value(field, json_array_get(value, i), diag);
     return err;
@@ -119,9 +116,9 @@ static enum tally_err check_object(const struct api_schema *schema, json_t *obje
 
         while (i < schema->fields_count && strcmp(schema->fields[i].name, key) != 0) i++;
         if (i < schema->fields_count) continue;
-        tally_diag_set(diag, "%s has no member '%.60s'; /v1/openapi.json lists its members",
-                       schema->name, key);
-        return TALLY_E_INVALID;
+        return fail(diag, TALLY_E_INVALID,
+                    "%s has no member '%.60s'; /v1/openapi.json lists its members",
+                    schema->name, key);
     }
     for (size_t i = 0; i < schema->fields_count && err == TALLY_OK; i++)
         err = check_field(&schema->fields[i], json_object_get(object, schema->fields[i].name),
@@ -136,22 +133,19 @@ static enum tally_err check_shape(struct bytes text, struct tally_diag *diag)
     struct json_item item;
     enum json_kind kind = json_scan_next(&scan, &item);
 
-    if (kind != JSON_KIND_OBJECT) {
-        tally_diag_set(diag, "the body must be a JSON object");
-        return TALLY_E_MALFORMED;
-    }
+    if (kind != JSON_KIND_OBJECT)
+        return fail(diag, TALLY_E_MALFORMED, "the body must be a JSON object");
     for (size_t values = 0; values < API_VALUES_MAX; values += kind != JSON_KIND_END) {
         kind = json_scan_next(&scan, &item);
         if (kind == JSON_KIND_DONE) return TALLY_OK;
         if (kind != JSON_KIND_BAD) continue;
-        tally_diag_set(
-            diag,
+        return fail(
+            diag, TALLY_E_MALFORMED,
             "the body is not valid JSON at byte %zu, or is nested more than %d levels deep",
             scan.at, JSON_SCAN_DEPTH);
-        return TALLY_E_MALFORMED;
     }
-    tally_diag_set(diag, "the body has more than %d JSON values", API_VALUES_MAX);
-    return TALLY_E_TOO_LARGE;
+    return fail(diag, TALLY_E_TOO_LARGE, "the body has more than %d JSON values",
+                API_VALUES_MAX);
 }
 
 enum tally_err schema_parse_body(const struct api_schema *schema, struct bytes text,
@@ -163,10 +157,8 @@ enum tally_err schema_parse_body(const struct api_schema *schema, struct bytes t
     if (err != TALLY_OK) return err;
     json_t *body =
         json_loadb((const char *)text.data, text.size, JSON_REJECT_DUPLICATES, &error);
-    if (body == NULL) {
-        tally_diag_set(diag, "the body cannot be used: %s", error.text);
-        return TALLY_E_MALFORMED;
-    }
+    if (body == NULL)
+        return fail(diag, TALLY_E_MALFORMED, "the body cannot be used: %s", error.text);
     err = check_object(schema, body, diag);
     if (err == TALLY_OK)
         *ret_body = body;

@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/os/file.h"
 #include "base/os/own_file.h"
@@ -57,10 +58,9 @@ struct sidecar_state {
     sidecar_synced *synced;
 };
 
-static enum tally_err fail(const char *action, struct tally_diag *diag)
+static enum tally_err fail_system_call(const char *action, struct tally_diag *diag)
 {
-    tally_diag_set(diag, "cannot %s the state folder: %s", action, strerror(errno));
-    return TALLY_E_IO;
+    return fail(diag, TALLY_E_IO, "cannot %s the state folder: %s", action, strerror(errno));
 }
 
 /* ---- frames -------------------------------------------------------------------------- */
@@ -213,7 +213,7 @@ static enum tally_err get(struct sidecar_state *state, struct sidecar_entry *ent
         return file_read_at(state->segments[i]->fd, frame, slot->size, slot->at) &&
                        frame_parse(bytes_of(frame, slot->size), entry) > 0
                    ? TALLY_OK
-                   : fail("read", diag);
+                   : fail_system_call("read", diag);
     }
     return TALLY_E_NOT_FOUND;
 }
@@ -223,9 +223,9 @@ static enum tally_err append(struct sidecar_state *state, const uint8_t *id, str
 {
     struct segment *segment = segment_for(state, frame.size);
 
-    if (segment == NULL) return fail("write to", diag);
+    if (segment == NULL) return fail_system_call("write to", diag);
     if (!file_write_on(segment->fd, frame)) {
-        const enum tally_err err = fail("write to", diag);
+        const enum tally_err err = fail_system_call("write to", diag);
 
         /* A full disk must not start new segments, which would displace the old ones. */
         if (ftruncate(segment->fd, segment->size) != 0) segment->failed = true;
@@ -344,7 +344,8 @@ static enum tally_err load(struct sidecar_state *state, uint64_t number,
     struct sidecar_entry entry;
     struct stat info;
 
-    if (segment == NULL || fstat(segment->fd, &info) != 0) return fail("read", diag);
+    if (segment == NULL || fstat(segment->fd, &info) != 0)
+        return fail_system_call("read", diag);
     const size_t size =
         info.st_size < SIDECAR_SEGMENT_SIZE ? (size_t)info.st_size : SIDECAR_SEGMENT_SIZE;
     uint8_t *data = malloc(size + 1);
@@ -360,11 +361,11 @@ static enum tally_err load(struct sidecar_state *state, uint64_t number,
     }
     free(data);
     segment->written_ms = (uint64_t)info.st_mtime * 1000 + 999;
-    if (!was_read) return fail("read", diag);
+    if (!was_read) return fail_system_call("read", diag);
     return (segment->size == info.st_size || ftruncate(segment->fd, segment->size) == 0) &&
                    sync_file(segment->fd)
                ? TALLY_OK
-               : fail("write to", diag);
+               : fail_system_call("write to", diag);
 }
 
 static enum tally_err load_all(struct sidecar_state *state, const char *folder,
@@ -372,7 +373,7 @@ static enum tally_err load_all(struct sidecar_state *state, const char *folder,
 {
     struct dirent **names = NULL;
     const int count = scandir(folder, &names, NULL, alphasort);
-    enum tally_err err = count < 0 ? fail("list", diag) : TALLY_OK;
+    enum tally_err err = count < 0 ? fail_system_call("list", diag) : TALLY_OK;
 
     for (int i = 0; i < count; i++) {
         const char *name = names[i]->d_name, *digits = name + strspn(name, "0");
@@ -408,7 +409,7 @@ enum tally_err sidecar_state_open(const char *folder, sidecar_synced *synced,
         if (state->folder >= 0) err = TALLY_OK;
     }
     if (err == TALLY_OK && faccessat(state->folder, ".", W_OK, AT_EACCESS) != 0)
-        err = fail("write to", diag);
+        err = fail_system_call("write to", diag);
     if (err == TALLY_OK) err = load_all(state, folder, diag);
     if (err == TALLY_OK) {
         expire(state);

@@ -10,6 +10,7 @@
 
 #include "base/alloc.h"
 #include "base/count.h"
+#include "base/fail.h"
 #include "base/limits.h"
 #include "base/os/clock.h"
 #include "base/os/file.h"
@@ -103,12 +104,11 @@ static enum tally_err read_list(const char *path, struct list *ret_list,
         if (parse_line(line, &token)) {
             ret_list->items[ret_list->count++] = token;
         } else if (err == TALLY_OK) {
-            tally_diag_set(
-                diag,
-                "line %zu of the token file '%s' is not 'NAME full|gate SHA256 [EXPIRY]'; "
-                "correct it or delete it",
-                number, path);
-            err = TALLY_E_MALFORMED;
+            err =
+                fail(diag, TALLY_E_MALFORMED,
+                     "line %zu of the token file '%s' is not 'NAME full|gate SHA256 [EXPIRY]'; "
+                     "correct it or delete it",
+                     number, path);
         }
     }
     free(data);
@@ -212,11 +212,10 @@ static enum tally_err append(int fd, const char *path, const char *name, const c
 
     for (size_t i = 0; err == TALLY_OK && i < list.count; i++) {
         if (strcmp(list.items[i].name, name) != 0) continue;
-        tally_diag_set(diag,
-                       "'%s' already has a token named %s; choose another name, or revoke "
-                       "that token with --revoke",
-                       path, name);
-        err = TALLY_E_CONFLICT;
+        err = fail(diag, TALLY_E_CONFLICT,
+                   "'%s' already has a token named %s; choose another name, or revoke "
+                   "that token with --revoke",
+                   path, name);
     }
     free(list.items);
     if (err != TALLY_OK) return err;
@@ -234,13 +233,11 @@ enum tally_err tokens_add(const char *path, const char *name, enum access access
     struct tally_hash hash;
     uint8_t secret[32];
 
-    if (!event_segment_valid(name)) {
-        tally_diag_set(diag,
-                       "the name of a token must have 1 to %d of the characters a-z, 0-9, '.', "
-                       "'_' and '-'",
-                       LIMIT_NAME_SIZE);
-        return TALLY_E_INVALID;
-    }
+    if (!event_segment_valid(name))
+        return fail(diag, TALLY_E_INVALID,
+                    "the name of a token must have 1 to %d of the characters a-z, 0-9, '.', "
+                    "'_' and '-'",
+                    LIMIT_NAME_SIZE);
     secret_random(secret, sizeof secret);
     (void)snprintf(ret_token, TOKEN_SIZE, TOKEN_PREFIX "%s", out_hex(secret, hex));
     secret_wipe(secret, sizeof secret);
@@ -275,6 +272,5 @@ enum tally_err tokens_revoke(const char *path, const char *name, struct tally_di
     free(list.items);
     (void)close(fd);
     if (err != TALLY_OK || found) return err;
-    tally_diag_set(diag, "'%s' has no token named %.64s", path, name);
-    return TALLY_E_NOT_FOUND;
+    return fail(diag, TALLY_E_NOT_FOUND, "'%s' has no token named %.64s", path, name);
 }

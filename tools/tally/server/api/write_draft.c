@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/fail.h"
 #include "base/text/inert.h"
 #include "base/text/out_values.h"
 #include "client/build/workflow_documents.h"
@@ -121,18 +122,15 @@ static enum tally_err check_store(struct write_draft *draft)
     const char *kind = NULL;
 
     if (workflow_staged_at(&draft->run, 0, &kind) == NULL) return TALLY_OK;
-    if (draft->store == NULL) {
-        tally_diag_set(draft->diag,
-                       "the %s belongs in a document store, but the gateway has none; start it "
-                       "with --documents=DIR",
-                       kind);
-        return TALLY_E_INVALID;
-    }
+    if (draft->store == NULL)
+        return fail(draft->diag, TALLY_E_INVALID,
+                    "the %s belongs in a document store, but the gateway has none; start it "
+                    "with --documents=DIR",
+                    kind);
     if (access(draft->store->path, W_OK) == 0) return TALLY_OK;
-    tally_diag_set(draft->diag,
-                   "the server cannot store the %s; give it write access to its --documents",
-                   kind);
-    return TALLY_E_INVALID;
+    return fail(draft->diag, TALLY_E_INVALID,
+                "the server cannot store the %s; give it write access to its --documents",
+                kind);
 }
 
 static enum tally_err store(struct write_draft *draft)

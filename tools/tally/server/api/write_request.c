@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "artifact/manifest.h"
+#include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/text/base64.h"
 #include "base/text/out_values.h"
@@ -21,8 +22,7 @@ enum { NUMBER_SIZE = 24 };
 
 static enum tally_err refuse(const char *text, struct tally_diag *diag)
 {
-    tally_diag_set(diag, "%s", text);
-    return TALLY_E_INVALID;
+    return fail(diag, TALLY_E_INVALID, "%s", text);
 }
 
 static const char *text_in(const json_t *object, const char *key)
@@ -112,11 +112,10 @@ static enum tally_err take_options(json_t *object, struct arena *arena,
             (void)snprintf(number, NUMBER_SIZE, "%lld", (long long)json_integer_value(value));
             text = number;
         } else if (!json_is_true(value) && json_string_length(value) == 0) {
-            tally_diag_set(diag,
-                           "the option '%.60s' must be a string that is not empty, an integer "
-                           "or a boolean",
-                           name);
-            return TALLY_E_INVALID;
+            return fail(diag, TALLY_E_INVALID,
+                        "the option '%.60s' must be a string that is not empty, an integer "
+                        "or a boolean",
+                        name);
         }
         options[request->options_count++] = (struct tally_option){name, text};
     }
@@ -205,11 +204,10 @@ static enum tally_err take_artifact(const json_t *object, struct arena *arena,
         files == NULL ? TALLY_OK : take_files(files, arena, &artifact->manifest, diag);
     if (err != TALLY_OK) return err;
     if (files == NULL) artifact->manifest.root = root;
-    if (has_root && !hash_equal(&root, &artifact->manifest.root)) {
-        tally_diag_set(diag, "'manifest_root' is not the root of 'files', which is %s",
-                       out_hex(artifact->manifest.root.bytes, hex));
-        return TALLY_E_INVALID;
-    }
+    if (has_root && !hash_equal(&root, &artifact->manifest.root))
+        return fail(diag, TALLY_E_INVALID,
+                    "'manifest_root' is not the root of 'files', which is %s",
+                    out_hex(artifact->manifest.root.bytes, hex));
     if (out_hash_in(object, "behaviour", &artifact->weights.behaviour) &&
         (weights == NULL || hash_is_zero(&artifact->weights.behaviour)))
         return refuse("'behaviour' must not be zero, and needs 'weights'; "
@@ -277,13 +275,11 @@ enum tally_err write_request_decode(const char *command, json_t *body, struct ar
     const json_t *artifact = json_object_get(body, "artifact");
 
     *ret_request = (struct write_request){.row = command_named(command)};
-    if (ret_request->row == NULL) {
-        tally_diag_set(diag,
-                       "the gateway has no command '%.60s'; /v1/openapi.json lists its "
-                       "commands, such as model-create",
-                       command);
-        return TALLY_E_NOT_FOUND;
-    }
+    if (ret_request->row == NULL)
+        return fail(diag, TALLY_E_NOT_FOUND,
+                    "the gateway has no command '%.60s'; /v1/openapi.json lists its "
+                    "commands, such as model-create",
+                    command);
     enum tally_err err = take_id(text_in(body, "event_id"), ret_request->id, diag);
 
     if (err == TALLY_OK)
@@ -408,9 +404,9 @@ static enum tally_err take_signature(const json_t *object, const struct event *e
         signer->meaning = event->signers[i].meaning;
         if (hash_equal(&event->signers[i].key_id, &signer->key_id)) return TALLY_OK;
     }
-    tally_diag_set(diag, "the first event does not require a signature by the key %.64s",
-                   text_in(object, "public_key"));
-    return TALLY_E_SIGNERS;
+    return fail(diag, TALLY_E_SIGNERS,
+                "the first event does not require a signature by the key %.64s",
+                text_in(object, "public_key"));
 }
 
 enum tally_err write_request_batch(json_t *body, struct arena *arena, struct bytes *ret_batch,

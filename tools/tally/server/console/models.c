@@ -3,6 +3,7 @@
 #include <jansson.h>
 #include <string.h>
 
+#include "base/fail.h"
 #include "base/limits.h"
 #include "base/text/decimal.h"
 #include "client/read/history.h"
@@ -104,8 +105,7 @@ static enum tally_err visit(void *context, struct bytes bytes, bool *ret_stop)
 
 static enum tally_err invalid(const struct listing *listing, const char *text)
 {
-    tally_diag_set(listing->source->diag, "%s", text);
-    return TALLY_E_INVALID;
+    return fail(listing->source->diag, TALLY_E_INVALID, "%s", text);
 }
 
 static void add_filter(struct listing *listing, uint32_t type, bool related,
@@ -189,8 +189,8 @@ static enum tally_err find_version(const struct models_source *source,
     *ret_version = http_query(request, "version");
     if (*ret_version != NULL && event_subject_kind(*ret_version, NULL) == SUBJECT_VERSION)
         return TALLY_OK;
-    tally_diag_set(source->diag, "'version' must have the form model/NAME/version/VERSION");
-    return TALLY_E_INVALID;
+    return fail(source->diag, TALLY_E_INVALID,
+                "'version' must have the form model/NAME/version/VERSION");
 }
 
 /* Writes the object unless `err` is an error, and releases it. */
@@ -321,10 +321,8 @@ enum tally_err models_inherited(const struct models_source *source,
     const struct tally_approvals_query query = {.version = http_query(request, "subject")};
     const struct tally_approvals_result *result = NULL;
 
-    if (query.version == NULL || event_subject_kind(query.version, NULL) != SUBJECT_DATASET) {
-        tally_diag_set(source->diag, "'subject' must have the form dataset/NAME");
-        return TALLY_E_INVALID;
-    }
+    if (query.version == NULL || event_subject_kind(query.version, NULL) != SUBJECT_DATASET)
+        return fail(source->diag, TALLY_E_INVALID, "'subject' must have the form dataset/NAME");
     enum tally_err err =
         cluster.calls->approvals(cluster.client, &query, &result, source->diag);
 

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/bytes.h"
+#include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/os/disk.h"
 #include "base/os/watched_file.h"
@@ -33,10 +34,8 @@ enum tally_err link_sign(const struct link *link, const char *host,
     uint8_t signature[SIGN_SIGNATURE_BYTES];
     char message[MESSAGE_SIZE], hex[2 * SIGN_SIGNATURE_BYTES + 1];
 
-    if (pubkey_type(pubkey_unwrap(key->public_key)) != PUBKEY_ED25519) {
-        tally_diag_set(diag, "only an Ed25519 key can sign a console link");
-        return TALLY_E_INVALID;
-    }
+    if (pubkey_type(pubkey_unwrap(key->public_key)) != PUBKEY_ED25519)
+        return fail(diag, TALLY_E_INVALID, "only an Ed25519 key can sign a console link");
     const enum tally_err err =
         signer_sign(key, bytes_of(message, message_of(link, host, message)), signature, diag);
     if (err != TALLY_OK) return err;
@@ -90,10 +89,8 @@ static enum tally_err load(struct linker *linker, struct tally_diag *diag)
 {
     enum tally_err err = keyfile_user_public_load(linker->path, &linker->key, diag);
 
-    if (err == TALLY_OK && !keyfile_name_valid(linker->key.name)) {
-        tally_diag_set(diag, "%.120s is not a person's public key", linker->path);
-        err = TALLY_E_INVALID;
-    }
+    if (err == TALLY_OK && !keyfile_name_valid(linker->key.name))
+        err = fail(diag, TALLY_E_INVALID, "%.120s is not a person's public key", linker->path);
     linker->usable = err == TALLY_OK;
     return err;
 }
@@ -108,8 +105,8 @@ enum tally_err console_readers_open(const char *files, struct output *output,
 
     while (err == TALLY_OK && text_part(&files, file, sizeof file)) {
         if (readers->count == READERS_LINKERS_MAX) {
-            tally_diag_set(diag, "--links-by accepts at most %d keys", READERS_LINKERS_MAX);
-            err = TALLY_E_INVALID;
+            err = fail(diag, TALLY_E_INVALID, "--links-by accepts at most %d keys",
+                       READERS_LINKERS_MAX);
             break;
         }
         struct linker *linker = &readers->linkers[readers->count++];

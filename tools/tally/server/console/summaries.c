@@ -3,6 +3,7 @@
 #include <jansson.h>
 #include <stdio.h>
 
+#include "base/fail.h"
 #include "base/os/clock.h"
 #include "client/read/history.h"
 #include "client/read/names.h"
@@ -79,10 +80,9 @@ enum tally_err summaries_inbox(struct tally_client *client, const char *principa
     const struct review_query query = {.person = person, .all = true, .brief = true};
 
     if (principal[0] != '\0') {
-        if (!event_segment_valid(principal)) {
-            tally_diag_set(diag, "the chosen principal is not a valid id; choose another one");
-            return TALLY_E_INVALID;
-        }
+        if (!event_segment_valid(principal))
+            return fail(diag, TALLY_E_INVALID,
+                        "the chosen principal is not a valid id; choose another one");
         (void)snprintf(person, sizeof person, "principal/%s", principal);
     }
     return review_read(client, &query, ret_inbox, diag);

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "base/count.h"
+#include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/os/file.h"
 #include "base/os/own_file.h"
@@ -40,17 +41,15 @@ struct delivery_queue {
 
 static enum tally_err failed(const char *action, const char *path, struct tally_diag *diag)
 {
-    tally_diag_set(diag, "cannot %s '%s': %s", action, path, strerror(errno));
-    return TALLY_E_IO;
+    return fail(diag, TALLY_E_IO, "cannot %s '%s': %s", action, path, strerror(errno));
 }
 
 static enum tally_err damaged(const char *path, struct tally_diag *diag)
 {
-    tally_diag_set(diag,
-                   "'%s' is damaged; restore its folder, or remove the folder to start the "
-                   "target again without its waiting messages",
-                   path);
-    return TALLY_E_CORRUPT;
+    return fail(diag, TALLY_E_CORRUPT,
+                "'%s' is damaged; restore its folder, or remove the folder to start the "
+                "target again without its waiting messages",
+                path);
 }
 
 /* *ret_value is NULL if the file does not exist. */

@@ -12,6 +12,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/fail.h"
 #include "base/os/child.h"
 #include "base/os/clock.h"
 #include "base/os/file.h"
@@ -156,11 +157,10 @@ static enum tally_err load_keys(const char *path, struct secrets *secrets,
         read_secret("secret_file", path, FILE_SIZE_MAX, secrets->text, diag);
 
     if (err != TALLY_OK || parse_keys(secrets)) return err;
-    tally_diag_set(diag,
-                   "'%s' must have one or two lines, each with '" SECRET_PREFIX
-                   "' and 24 to 64 random bytes in base64",
-                   path);
-    return TALLY_E_MALFORMED;
+    return fail(diag, TALLY_E_MALFORMED,
+                "'%s' must have one or two lines, each with '" SECRET_PREFIX
+                "' and 24 to 64 random bytes in base64",
+                path);
 }
 
 /* ---- the URL and the headers ---- */
@@ -195,9 +195,9 @@ static enum tally_err load_url(const struct delivery_target *target, struct secr
         add_header(secrets, "Authorization", secrets->authorization);
     }
     if (http_url_parse(secrets->url, &url)) return TALLY_OK;
-    tally_diag_set(diag, "the target's URL must start with https:// or http://, and have no "
-                         "fragment or space; percent-encode punctuation in a password");
-    return TALLY_E_INVALID;
+    return fail(diag, TALLY_E_INVALID,
+                "the target's URL must start with https:// or http://, and have no "
+                "fragment or space; percent-encode punctuation in a password");
 }
 
 /* Returns what is wrong with the line, which may be a secret, or NULL. */
@@ -236,27 +236,24 @@ static enum tally_err load_headers(const struct delivery_target *target,
     for (uint32_t i = 0; i < target->headers.count; i++)
         if (target->headers.items[i].text != NULL)
             text_put(&text, "%s\n", target->headers.items[i].text);
-    if (text.at + 1 == text.size) {
-        tally_diag_set(diag, "'headers' must be shorter than 8 KiB");
-        return TALLY_E_INVALID;
-    }
+    if (text.at + 1 == text.size)
+        return fail(diag, TALLY_E_INVALID, "'headers' must be shorter than 8 KiB");
     const enum tally_err err =
         path == NULL
             ? TALLY_OK
             : read_secret("headers_file", path, HEADERS_FILE_SIZE_MAX, text.to + text.at, diag);
     if (err != TALLY_OK) return err;
-    if (path != NULL && text.to[text.at] == '\0') {
-        tally_diag_set(diag, "'%s' is empty; write one 'Name: value' on each line", path);
-        return TALLY_E_INVALID;
-    }
+    if (path != NULL && text.to[text.at] == '\0')
+        return fail(diag, TALLY_E_INVALID,
+                    "'%s' is empty; write one 'Name: value' on each line", path);
     for (char *line = strtok_r(text.to, "\r\n", &rest); line != NULL && fault == NULL;
          line = strtok_r(NULL, "\r\n", &rest))
         fault = ++count > DELIVERY_HEADERS_MAX ? "is one too many" : take_header(secrets, line);
     if (fault == NULL) return TALLY_OK;
     const bool listed = path == NULL || count <= target->headers.count;
-    tally_diag_set(diag, "header %u of '%s' %s", listed ? count : count - target->headers.count,
-                   listed ? "headers" : "headers_file", fault);
-    return TALLY_E_INVALID;
+    return fail(diag, TALLY_E_INVALID, "header %u of '%s' %s",
+                listed ? count : count - target->headers.count,
+                listed ? "headers" : "headers_file", fault);
 }
 
 /* The caller wipes *ret_secrets, even after an error. */

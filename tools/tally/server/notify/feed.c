@@ -4,6 +4,7 @@
 #include <limits.h>
 #include <string.h>
 
+#include "base/fail.h"
 #include "base/os/clock.h"
 #include "crypto/hash.h"
 #include "output/out.h"
@@ -22,17 +23,14 @@ static enum tally_err read_position(struct feed *feed, const json_t *stored, con
     feed->position.clock_ms = report_number(json_object_get(stored, "clock_ms"));
     if (!out_hash_in(stored, "ledger", &ledger_id) ||
         !out_hash_in(stored, "root", &feed->position.root) || feed->position.size == 0 ||
-        json_object_update(feed->announced, json_object_get(stored, "announced")) != 0) {
-        tally_diag_set(diag, "'%s' has no valid position; remove it to start the target again",
-                       folder);
-        return TALLY_E_CORRUPT;
-    }
+        json_object_update(feed->announced, json_object_get(stored, "announced")) != 0)
+        return fail(diag, TALLY_E_CORRUPT,
+                    "'%s' has no valid position; remove it to start the target again", folder);
     if (hash_equal(&ledger_id, &feed->ledger_id)) return TALLY_OK;
-    tally_diag_set(diag,
-                   "'%s' belongs to the ledger with the id %.16s..., and the trust file to "
-                   "another; give each ledger its own 'state' folder",
-                   folder, out_hex(ledger_id.bytes, hex));
-    return TALLY_E_WRONG_LEDGER;
+    return fail(diag, TALLY_E_WRONG_LEDGER,
+                "'%s' belongs to the ledger with the id %.16s..., and the trust file to "
+                "another; give each ledger its own 'state' folder",
+                folder, out_hex(ledger_id.bytes, hex));
 }
 
 enum tally_err feed_open(struct output *output, const char *state,

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/alloc.h"
+#include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/os/disk.h"
 #include "base/os/file.h"
@@ -123,10 +124,9 @@ static enum tally_err load(struct signature_requests *store, json_t **ret_entrie
     const char *hash;
     json_t *entry;
 
-    if (folder == NULL && store->folder != NULL && errno != ENOENT) {
-        tally_diag_set(diag, "cannot read the folder '%s': %s", store->folder, strerror(errno));
-        return TALLY_E_IO;
-    }
+    if (folder == NULL && store->folder != NULL && errno != ENOENT)
+        return fail(diag, TALLY_E_IO, "cannot read the folder '%s': %s", store->folder,
+                    strerror(errno));
     json_t *entries = *ret_entries = json_array();
 
     ALLOCATED(entries != NULL);

@@ -12,6 +12,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/fail.h"
 #include "base/os/clock.h"
 #include "server/supervisor/keeper.h"
 
@@ -137,9 +138,9 @@ enum tally_err supervisor_open(const struct supervisor_options *options,
     if (ends[1] >= 0) close(ends[1]);
     if (keeper < 0) {
         if (ends[0] >= 0) close(ends[0]);
-        tally_diag_set(diag, "cannot create the process that supervises the command: %s",
-                       strerror(error));
-        return TALLY_E_IO;
+        return fail(diag, TALLY_E_IO,
+                    "cannot create the process that supervises the command: %s",
+                    strerror(error));
     }
     *ret_supervisor =
         (struct supervisor){.socket = ends[0], .keeper = keeper, .terminal = setup.terminal};

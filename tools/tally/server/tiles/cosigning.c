@@ -10,6 +10,7 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "base/count.h"
+#include "base/fail.h"
 #include "base/os/clock.h"
 #include "crypto/hash.h"
 #include "crypto/secret.h"
@@ -97,8 +98,7 @@ static enum tally_err build_request(struct cosigning_call *call)
         bytes_writer(alloc_or_stop(ADD_CHECKPOINT_BODY_MAX), ADD_CHECKPOINT_BODY_MAX);
     add_checkpoint_put(&call->request, &request);
     if (!call->request.bad) return TALLY_OK;
-    tally_diag_set(&call->diag, "the members' note is too large for a request");
-    return TALLY_E_TOO_LARGE;
+    return fail(&call->diag, TALLY_E_TOO_LARGE, "the members' note is too large for a request");
 }
 
 /* Media types are case-insensitive, and web frameworks add parameters such as a charset. */
@@ -771,20 +771,16 @@ static enum tally_err choose_witnesses(struct cosigning *cosigning, const struct
                         witness->name);
             continue;
         }
-        if (!cosigning_call_url(witness, url)) {
-            tally_diag_set(diag,
-                           "line %" PRIu32 " of the trust file: the witness's URL must have "
-                           "the form https://HOST[:PORT][/PATH]",
-                           witness->line);
-            return TALLY_E_INVALID;
-        }
-        if (cosigning->rounds.count == TRUST_SUBMITTED_MAX) {
-            tally_diag_set(diag,
-                           "the trust file has more than %d outside witnesses with a URL; "
-                           "remove some URLs",
-                           TRUST_SUBMITTED_MAX);
-            return TALLY_E_INVALID;
-        }
+        if (!cosigning_call_url(witness, url))
+            return fail(diag, TALLY_E_INVALID,
+                        "line %" PRIu32 " of the trust file: the witness's URL must have "
+                        "the form https://HOST[:PORT][/PATH]",
+                        witness->line);
+        if (cosigning->rounds.count == TRUST_SUBMITTED_MAX)
+            return fail(diag, TALLY_E_INVALID,
+                        "the trust file has more than %d outside witnesses with a URL; "
+                        "remove some URLs",
+                        TRUST_SUBMITTED_MAX);
         struct worker *worker = &cosigning->workers[cosigning->rounds.count++];
         *worker = (struct worker){.cosigning = cosigning, .witness = *witness};
         worker->status.name = worker->witness.name;
@@ -834,10 +830,9 @@ enum tally_err cosigning_open(const struct cosigning_options *options,
                               struct tally_diag *diag)
 {
     *ret_cosigning = NULL;
-    if (options->ca_file != NULL && access(options->ca_file, R_OK) != 0) {
-        tally_diag_set(diag, "cannot read '%s': %s", options->ca_file, strerror(errno));
-        return TALLY_E_INVALID;
-    }
+    if (options->ca_file != NULL && access(options->ca_file, R_OK) != 0)
+        return fail(diag, TALLY_E_INVALID, "cannot read '%s': %s", options->ca_file,
+                    strerror(errno));
     struct cosigning *cosigning = calloc(1, sizeof *cosigning);
     if (cosigning == NULL) return TALLY_E_NO_MEMORY;
     cosigning->options = *options;

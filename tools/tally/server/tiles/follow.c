@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include "base/fail.h"
 #include "base/os/disk.h"
 #include "crypto/hash.h"
 #include "server/runtime/metrics.h"
@@ -36,10 +37,9 @@ static enum tally_err note_restriction(const struct tiles_follow *follow, bool r
             (void)unlink(path);
     }
     if (!restricted || follow->has_token) return err;
-    tally_diag_set(diag,
-                   "the nodes restrict who may read, but this server would disclose every "
-                   "record to anyone; add --token-file=FILE");
-    return TALLY_E_INVALID;
+    return fail(diag, TALLY_E_INVALID,
+                "the nodes restrict who may read, but this server would disclose every "
+                "record to anyone; add --token-file=FILE");
 }
 
 static enum tally_err check_restriction(const struct tiles_follow *follow,
@@ -54,8 +54,8 @@ static enum tally_err check_restriction(const struct tiles_follow *follow,
     tally_client_result_free(status);
     if (!behind) return note_restriction(follow, restricted, diag);
     if (follow->has_token) return TALLY_OK;
-    tally_diag_set(diag, "the node is still catching up, and cannot say who may read");
-    return TALLY_E_BUSY;
+    return fail(diag, TALLY_E_BUSY,
+                "the node is still catching up, and cannot say who may read");
 }
 
 static enum tally_err admit_unserved(void *folder, const struct source *source,

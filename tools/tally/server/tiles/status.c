@@ -177,8 +177,8 @@ static void close_states(struct status_replay *replay)
     replay->ready = false;
 }
 
-static enum tally_err fail(struct status_replay *replay, enum tally_err err,
-                           struct tally_diag *diag)
+static enum tally_err fail_replay(struct status_replay *replay, enum tally_err err,
+                                  struct tally_diag *diag)
 {
     if (diag->text[0] == '\0') *diag = replay->result.diag;
     if (diag->text[0] == '\0') tally_diag_set(diag, "%s", tally_err_text(err));
@@ -311,7 +311,7 @@ static enum tally_err status_replay_advance(struct status_replay *replay, bool w
     if (witnessed ? err == TALLY_OK && !replay->result.whole : err == TALLY_E_BUSY)
         return TALLY_E_BUSY;
     if (err == TALLY_OK) err = prepare_parts(replay, diag);
-    if (err != TALLY_OK) return fail(replay, err, diag);
+    if (err != TALLY_OK) return fail_replay(replay, err, diag);
     replay->ready = true;
     return TALLY_OK;
 }
@@ -342,7 +342,7 @@ static enum tally_err status_replay_prove(struct status_replay *replay,
     arena_reset(replay->scratch, 0);
     enum tally_err err = replay->witnessed ? TALLY_OK : reach_past(replay, diag);
 
-    if (err != TALLY_OK && err != TALLY_E_STALE) return fail(replay, err, diag);
+    if (err != TALLY_OK && err != TALLY_E_STALE) return fail_replay(replay, err, diag);
     if (err == TALLY_OK)
         err =
             replay_prove_answer(replay->witnessed ? audit_replay(replay->audit) : replay->past,
@@ -359,7 +359,7 @@ static enum tally_err status_replay_prove(struct status_replay *replay,
     if (err == TALLY_OK || err == TALLY_E_LEVEL || err == TALLY_E_TOO_LARGE ||
         err == TALLY_E_INVALID || err == TALLY_E_NOT_FOUND)
         return err;
-    return fail(replay, err, diag);
+    return fail_replay(replay, err, diag);
 }
 
 /* ---- status ---------------------------------------------------------------------------- */

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/count.h"
+#include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
@@ -33,22 +34,19 @@ static enum tally_err witness_watch_parse(const char *list, struct witness_watch
     for (ret_watch->count = 0; text_part(&list, text, sizeof text); ret_watch->count++) {
         size_t size = strlen(text);
 
-        if (ret_watch->count == WITNESS_WATCH_MAX) {
-            tally_diag_set(diag, "--watch has more than %d items; use shorter prefixes",
-                           WITNESS_WATCH_MAX);
-            return TALLY_E_INVALID;
-        }
+        if (ret_watch->count == WITNESS_WATCH_MAX)
+            return fail(diag, TALLY_E_INVALID,
+                        "--watch has more than %d items; use shorter prefixes",
+                        WITNESS_WATCH_MAX);
         struct witness_watched *item = &ret_watch->items[ret_watch->count];
 
         if (size > 0 && text[size - 1] == '/') text[--size] = '\0';
         item->is_key = bytes_unhex(text, size, item->key_id.bytes, TALLY_HASH_BYTES);
-        if (size > LIMIT_SUBJECT_SIZE || (!item->is_key && !notify_is_prefix(text))) {
-            tally_diag_set(diag,
-                           "--watch: '%.64s' is not a subject prefix such as model/scorer, a "
-                           "principal such as principal/alice, or a key id of 64 hex digits",
-                           text);
-            return TALLY_E_INVALID;
-        }
+        if (size > LIMIT_SUBJECT_SIZE || (!item->is_key && !notify_is_prefix(text)))
+            return fail(diag, TALLY_E_INVALID,
+                        "--watch: '%.64s' is not a subject prefix such as model/scorer, a "
+                        "principal such as principal/alice, or a key id of 64 hex digits",
+                        text);
         memcpy(item->text, text, size + 1);
     }
     return TALLY_OK;
@@ -179,13 +177,11 @@ static enum tally_err open_outlet(struct witness_alerts *alerts, const char *nam
 static enum tally_err open_exec(struct witness_alerts *alerts, const char *exec,
                                 struct tally_diag *diag)
 {
-    if (exec[0] != '/' || access(exec, X_OK) != 0) {
-        tally_diag_set(diag,
-                       "--exec: cannot run '%s'; give the absolute path of a program, without "
-                       "arguments",
-                       exec);
-        return TALLY_E_INVALID;
-    }
+    if (exec[0] != '/' || access(exec, X_OK) != 0)
+        return fail(diag, TALLY_E_INVALID,
+                    "--exec: cannot run '%s'; give the absolute path of a program, without "
+                    "arguments",
+                    exec);
     alerts->program.text = exec;
     alerts->target.name.text = "exec";
     alerts->target.command = (struct config_texts){.count = 1, .items = &alerts->program};
@@ -293,10 +289,8 @@ enum tally_err witness_alerts_print(struct witness_alerts *alerts, bool *ret_mor
         *ret_more = alert != NULL;
         if (alert == NULL) break;
         if (json_dumpf(alert, out, JSON_COMPACT | JSON_ENSURE_ASCII) != 0 ||
-            fputc('\n', out) == EOF || fflush(out) != 0) {
-            tally_diag_set(diag, "cannot print an alert: %s", strerror(errno));
-            err = TALLY_E_IO;
-        }
+            fputc('\n', out) == EOF || fflush(out) != 0)
+            err = fail(diag, TALLY_E_IO, "cannot print an alert: %s", strerror(errno));
         json_decref(alert);
         if (err == TALLY_OK) err = delivery_queue_remove(queue, diag);
     }

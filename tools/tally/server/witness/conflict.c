@@ -4,6 +4,7 @@
 #include <jansson.h>
 #include <string.h>
 
+#include "base/fail.h"
 #include "base/os/file.h"
 #include "crypto/hash.h"
 #include "log/export/fork.h"
@@ -217,6 +218,6 @@ enum tally_err witness_conflict_resume(struct witness *witness, struct tally_dia
     if (err == TALLY_OK) stop_locked(witness, &evidence);
     arena_close(arena);
     if (err == TALLY_OK || err == TALLY_E_NO_MEMORY) return err;
-    tally_diag_set(diag, "the witness has seen a fork, but its proof '%s' is damaged", path);
-    return TALLY_E_CORRUPT;
+    return fail(diag, TALLY_E_CORRUPT,
+                "the witness has seen a fork, but its proof '%s' is damaged", path);
 }

@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 
 #include "base/count.h"
+#include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/os/file.h"
 #include "base/text/inert.h"
@@ -547,8 +548,8 @@ static enum tally_err extend(struct witness_follower *follower,
     if (err != TALLY_OK) return err;
     if (copy->checkpoint.size > 0 && !hash_equal(&root, &copy->checkpoint.root))
         return witness_conflict(follower, copy, note, diag);
-    tally_diag_set(diag, "the downloaded records do not match the signed root hash");
-    return TALLY_E_PROOF;
+    return fail(diag, TALLY_E_PROOF,
+                "the downloaded records do not match the signed root hash");
 }
 
 static enum tally_err poll_log(struct witness_follower *follower, struct tally_diag *diag)
@@ -571,9 +572,9 @@ static enum tally_err poll_log(struct witness_follower *follower, struct tally_d
     err = copy_has(follower, &copy, &note, &has, diag);
     if (err != TALLY_OK) return err;
     if (!has) return witness_conflict(follower, &copy, &note, diag);
-    tally_diag_set(diag, "the log serves only %" PRIu64 " of the %" PRIu64 " copied records",
-                   note.checkpoint.size, copy.checkpoint.size);
-    return TALLY_E_STALE;
+    return fail(diag, TALLY_E_STALE,
+                "the log serves only %" PRIu64 " of the %" PRIu64 " copied records",
+                note.checkpoint.size, copy.checkpoint.size);
 }
 
 /* ---- the copy ---- */
@@ -698,13 +699,11 @@ static enum tally_err run_round(struct witness_follower *follower, bool *ret_mor
     if (polled == TALLY_OK) follower->reached_ms = follower->polled_ms;
     if (err == TALLY_OK && !witness->halted) err = audit_copy(follower, ret_more, diag);
     if (err == TALLY_OK) err = republish(witness, diag);
-    if (err == TALLY_E_CORRUPT || polled == TALLY_E_CORRUPT) {
-        tally_diag_set(diag,
-                       "the copy of the log is damaged; delete '%s' and start the witness "
-                       "again, which downloads the log",
-                       tile_folder_directory(witness->copy));
-        return TALLY_E_CORRUPT;
-    }
+    if (err == TALLY_E_CORRUPT || polled == TALLY_E_CORRUPT)
+        return fail(diag, TALLY_E_CORRUPT,
+                    "the copy of the log is damaged; delete '%s' and start the witness "
+                    "again, which downloads the log",
+                    tile_folder_directory(witness->copy));
     if (witness->halted) return TALLY_OK;
     report_trouble(follower, err != TALLY_OK ? err : polled, err != TALLY_OK ? diag : &why);
     if (err != TALLY_OK || polled != TALLY_OK) return check_reached(follower, diag);

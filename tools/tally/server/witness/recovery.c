@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/count.h"
+#include "base/fail.h"
 #include "base/os/file.h"
 #include "formats/receipt/receipt.h"
 #include "formats/record/record.h"
@@ -221,10 +222,9 @@ static enum tally_err archive(const struct witness *witness, const char *id, con
     char from[DISK_PATH_MAX], to[DISK_PATH_MAX], inside[NAME_SIZE];
 
     (void)witness_path(witness, archived(id, name, inside), to);
-    if (rename(witness_path(witness, name, from), to) != 0 && errno != ENOENT) {
-        tally_diag_set(diag, "cannot move '%s' to %s: %s", from, inside, strerror(errno));
-        return TALLY_E_IO;
-    }
+    if (rename(witness_path(witness, name, from), to) != 0 && errno != ENOENT)
+        return fail(diag, TALLY_E_IO, "cannot move '%s' to %s: %s", from, inside,
+                    strerror(errno));
     const enum tally_err err = file_sync_directory(to, diag);
 
     return err == TALLY_OK ? file_sync_directory(from, diag) : err;
@@ -270,11 +270,10 @@ static enum tally_err carry_out(struct witness *witness, const json_t *accepted,
     char path[DISK_PATH_MAX];
 
     if (id[0] == '\0' ||
-        export_checkpoint_parse(bytes_of(note, strlen(note)), &recovered, NULL) != TALLY_OK) {
-        tally_diag_set(diag, "'%s' is damaged; create a new witness with a new key",
-                       witness_path(witness, "accepted", path));
-        return TALLY_E_CORRUPT;
-    }
+        export_checkpoint_parse(bytes_of(note, strlen(note)), &recovered, NULL) != TALLY_OK)
+        return fail(diag, TALLY_E_CORRUPT,
+                    "'%s' is damaged; create a new witness with a new key",
+                    witness_path(witness, "accepted", path));
     witness_note_set(&witness->accepted, &recovered);
     witness->accepted_ms = (uint64_t)json_integer_value(json_object_get(accepted, "time_ms"));
     witness->accepted_size = (uint64_t)json_integer_value(json_object_get(dropped, "first"));

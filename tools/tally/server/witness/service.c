@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/fail.h"
 #include "base/os/clock.h"
 #include "crypto/hash.h"
 #include "formats/note/add_checkpoint.h"
@@ -326,10 +327,9 @@ static enum tally_err open_follower(struct service *service,
 
     if (err != TALLY_OK) return err;
     if (url == NULL) url = trust_chain_now(service->witness->chain)->log_url;
-    if (url[0] == '\0') {
-        tally_diag_set(diag, "the trust file has no URL for the log; give it with --from-log");
-        return TALLY_E_INVALID;
-    }
+    if (url[0] == '\0')
+        return fail(diag, TALLY_E_INVALID,
+                    "the trust file has no URL for the log; give it with --from-log");
     err = remote_log_open(url, settings->timeout_ms, &follower->log, diag);
     if (err != TALLY_OK) return err;
     return witness_alerts_open(service->witness, settings->watch, settings->program,

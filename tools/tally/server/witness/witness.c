@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 
 #include "base/alloc.h"
+#include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/os/file.h"
 #include "base/os/own_file.h"
@@ -61,9 +62,8 @@ void witness_unlock(struct witness *witness)
 static enum tally_err check_length(const char *folder, struct tally_diag *diag)
 {
     if (strlen(folder) <= FOLDER_PATH_MAX) return TALLY_OK;
-    tally_diag_set(diag, "the folder's path is longer than the limit of %d characters",
-                   FOLDER_PATH_MAX);
-    return TALLY_E_INVALID;
+    return fail(diag, TALLY_E_INVALID,
+                "the folder's path is longer than the limit of %d characters", FOLDER_PATH_MAX);
 }
 
 /* ---- creating ---- */
@@ -78,15 +78,14 @@ static enum tally_err check_trust(struct bytes text, const struct vkey *vkey,
     const struct trust *trust = trust_chain_now(chain);
 
     if (trust_satisfied(trust, trust_outsiders(trust))) {
-        tally_diag_set(diag, "the trust file's quorum needs no member's signature, so others "
-                             "could stop the witness; use a file whose quorum needs members");
-        err = TALLY_E_INVALID;
+        err = fail(diag, TALLY_E_INVALID,
+                   "the trust file's quorum needs no member's signature, so others "
+                   "could stop the witness; use a file whose quorum needs members");
     } else if (trust_is_member(trust, vkey)) {
-        tally_diag_set(diag,
-                       "the name '%.100s' has the form of a member's name; choose a name "
-                       "of your own, such as audit.example/witness",
-                       vkey->name);
-        err = TALLY_E_INVALID;
+        err = fail(diag, TALLY_E_INVALID,
+                   "the name '%.100s' has the form of a member's name; choose a name "
+                   "of your own, such as audit.example/witness",
+                   vkey->name);
     }
     trust_chain_close(chain);
     return err;
@@ -95,13 +94,12 @@ static enum tally_err check_trust(struct bytes text, const struct vkey *vkey,
 static enum tally_err make_folder(const char *folder, struct tally_diag *diag)
 {
     if (mkdir(folder, 0700) == 0) return file_sync_directory(folder, diag);
-    if (errno != EEXIST) {
-        tally_diag_set(diag, "cannot create the folder '%s': %s", folder, strerror(errno));
-        return TALLY_E_IO;
-    }
+    if (errno != EEXIST)
+        return fail(diag, TALLY_E_IO, "cannot create the folder '%s': %s", folder,
+                    strerror(errno));
     if (disk_is_empty(folder)) return TALLY_OK;
-    tally_diag_set(diag, "'%s' is not an empty folder; give each witness a new folder", folder);
-    return TALLY_E_CONFLICT;
+    return fail(diag, TALLY_E_CONFLICT,
+                "'%s' is not an empty folder; give each witness a new folder", folder);
 }
 
 /* Writes `vkey` last, because it marks the folder as complete. */
@@ -112,13 +110,11 @@ enum tally_err witness_create(const char *folder, const char *name, struct bytes
     struct node_public public = {.incarnation = 0};
     struct vkey vkey;
 
-    if (vkey_make(name, VKEY_COSIGNATURE, public.cosign, &vkey) != TALLY_OK) {
-        tally_diag_set(diag,
-                       "the name must have 1 to %d bytes without spaces or '+', such as "
-                       "audit.example/witness",
-                       LIMIT_KEY_NAME_SIZE);
-        return TALLY_E_INVALID;
-    }
+    if (vkey_make(name, VKEY_COSIGNATURE, public.cosign, &vkey) != TALLY_OK)
+        return fail(diag, TALLY_E_INVALID,
+                    "the name must have 1 to %d bytes without spaces or '+', such as "
+                    "audit.example/witness",
+                    LIMIT_KEY_NAME_SIZE);
     enum tally_err err = check_length(folder, diag);
 
     if (err == TALLY_OK) err = check_trust(trust, &vkey, diag);
@@ -143,11 +139,10 @@ enum tally_err witness_create(const char *folder, const char *name, struct bytes
 
 static enum tally_err lost_state(const char *path, struct tally_diag *diag)
 {
-    tally_diag_set(diag,
-                   "'%s' is missing or damaged, so the witness cannot know what it has signed; "
-                   "create a new witness with a new key",
-                   path);
-    return TALLY_E_CORRUPT;
+    return fail(diag, TALLY_E_CORRUPT,
+                "'%s' is missing or damaged, so the witness cannot know what it has signed; "
+                "create a new witness with a new key",
+                path);
 }
 
 static enum tally_err read_vkey(struct witness *witness, struct arena *arena,
@@ -339,9 +334,8 @@ enum tally_err witness_prefix(const struct witness *witness, tile_read *read, vo
         tally_verify_consistency(size, ret_root, anchor->size, &anchor->root, proof.hashes,
                                  proof.count) == TALLY_OK)
         return err;
-    tally_diag_set(diag, "the tiles of %s do not match the signed root hash",
-                   read == NULL ? "the witness's copy" : "the log");
-    return TALLY_E_PROOF;
+    return fail(diag, TALLY_E_PROOF, "the tiles of %s do not match the signed root hash",
+                read == NULL ? "the witness's copy" : "the log");
 }
 
 /* ---- changing ---- */
