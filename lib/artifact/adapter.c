@@ -13,9 +13,11 @@
 #include "artifact/formats/pickle.h"
 #include "artifact/location.h"
 #include "base/bytes.h"
+#include "base/count.h"
 #include "base/fail.h"
 #include "base/limits.h"
 #include "base/os/file.h"
+#include "base/text/text.h"
 #include "crypto/hash.h"
 
 /* ---- base ------------------------------------------------------------------------------ */
@@ -199,7 +201,7 @@ static const char *compact(struct bytes text, struct arena *arena)
 /* Does this member have a value that only means that the feature is unused? */
 static bool is_plain(const struct member *member, const char *text)
 {
-    const bool begins = strncmp(member->name, "init_", 5) == 0; /* true is the default */
+    const bool begins = text_begins(member->name, "init_"); /* true is the default */
 
     if (member->kind == JSON_KIND_TRUE) return begins;
     if (member->kind == JSON_KIND_FALSE) return !begins;
@@ -273,7 +275,7 @@ static uint32_t find_calls(struct bytes json, struct arena *arena, struct adapte
     uint32_t count = 0;
 
     while (json_scan_next(&scan, &item) > JSON_KIND_DONE) {
-        for (size_t i = 0; i < sizeof calls / sizeof calls[0]; i++) {
+        for (size_t i = 0; i < COUNT(calls); i++) {
             if (!json_string_is(item.key, calls[i].name)) continue;
             const char *value = asked(scan, &item, arena);
 

@@ -6,6 +6,8 @@
 
 #include "artifact/faults_internal.h"
 #include "artifact/weights/classify.h"
+#include "base/count.h"
+#include "base/text/text.h"
 #include "crypto/hash.h"
 
 /* Is the word among those in `words`, each of which a space follows? Case is ignored. */
@@ -24,7 +26,7 @@ static bool is_metadata(const char *path)
     static const char stems[] =
         "config croissant datapackage dataset_dict dataset_info dataset_infos features info "
         "manifest meta metadata schema special_tokens_map state tokenizer tokenizer_config ";
-    const char *name = classify_name(path), *dot = strrchr(name, '.');
+    const char *name = text_last_segment(path), *dot = strrchr(name, '.');
 
     if (name[0] == '.' || is_among(names, name, strlen(name))) return true;
     if (dot == NULL) return false;
@@ -38,7 +40,7 @@ static bool is_empty(const struct tally_manifest_file *file)
 {
     static const char *const contents[] = {"", "\n", "\r\n", "[]", "[]\n", "{}", "{}\n"};
 
-    for (size_t i = 0; i < sizeof contents / sizeof contents[0]; i++) {
+    for (size_t i = 0; i < COUNT(contents); i++) {
         struct tally_hash digest;
 
         if (file->size != strlen(contents[i])) continue;
@@ -46,11 +48,6 @@ static bool is_empty(const struct tally_manifest_file *file)
         if (hash_equal(&digest, &file->digest)) return true;
     }
     return false;
-}
-
-static int compare_hashes(const void *a, const void *b)
-{
-    return memcmp(a, b, sizeof(struct tally_hash));
 }
 
 enum tally_err data_files_of(const struct tally_manifest *manifest, struct arena *arena,
@@ -67,7 +64,7 @@ enum tally_err data_files_of(const struct tally_manifest *manifest, struct arena
             !is_metadata(file->path))
             digests[count++] = file->digest;
     }
-    qsort(digests, count, sizeof *digests, compare_hashes);
+    qsort(digests, count, sizeof *digests, hash_compare);
     for (size_t i = 0; i < count; i++)
         if (distinct == 0 || !hash_equal(&digests[i], &digests[distinct - 1]))
             digests[distinct++] = digests[i];
@@ -80,7 +77,7 @@ size_t data_files_find(const struct data_files *files, const struct tally_hash *
     const struct tally_hash *found =
         files->count == 0
             ? NULL
-            : bsearch(digest, files->digests, files->count, sizeof *digest, compare_hashes);
+            : bsearch(digest, files->digests, files->count, sizeof *digest, hash_compare);
 
     return found == NULL ? files->count : (size_t)(found - files->digests);
 }

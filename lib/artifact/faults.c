@@ -21,6 +21,7 @@
 #include "artifact/manifest.h"
 #include "artifact/object.h"
 #include "base/bytes.h"
+#include "base/count.h"
 #include "base/fail.h"
 #include "base/os/disk.h"
 #include "base/os/file.h"
@@ -579,7 +580,7 @@ static void look_at_end(struct search *search, int fd, uint64_t size, const char
 {
     uint8_t end[8];
 
-    for (size_t i = 0; i < sizeof marks / sizeof marks[0]; i++) {
+    for (size_t i = 0; i < COUNT(marks); i++) {
         if (size <= marks[i].size || memcmp(start, marks[i].mark, marks[i].size) != 0) continue;
         if (!file_read_at(fd, end, marks[i].size, size - marks[i].size) ||
             memcmp(end, marks[i].mark, marks[i].size) != 0)
@@ -605,7 +606,7 @@ static const char *server_error_kind(const char *start)
         {"Access to ", "'Access to ...'"},
     };
 
-    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++)
+    for (size_t i = 0; i < COUNT(rows); i++)
         if (strncasecmp(start, rows[i].begin, strlen(rows[i].begin)) == 0) return rows[i].what;
     return NULL;
 }
@@ -618,7 +619,7 @@ static enum tally_err look_inside(struct search *search, int fd,
 
     if (!file_read_at(fd, start, size, 0))
         return fail(search->diag, TALLY_E_IO, "%s: cannot read the file", file->path);
-    for (size_t i = 0; i < sizeof pointers / sizeof pointers[0]; i++) {
+    for (size_t i = 0; i < COUNT(pointers); i++) {
         const size_t begin = strlen(pointers[i].begin);
 
         if (file->size > POINTER_SIZE_MAX || size < begin ||

@@ -10,6 +10,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "base/count.h"
 #include "base/fail.h"
 #include "base/os/disk.h"
 #include "base/os/file.h"
@@ -27,7 +28,7 @@ static bool find_cache(char to[DISK_PATH_MAX])
                   {"HOME", "/.cache/huggingface/hub"}};
     const char *home = getenv("HOME");
 
-    for (size_t i = 0; i < sizeof places / sizeof places[0]; i++) {
+    for (size_t i = 0; i < COUNT(places); i++) {
         const char *value = getenv(places[i].variable);
 
         if (value == NULL || value[0] == '\0') continue;

@@ -12,7 +12,9 @@
 #include "artifact/location.h"
 #include "artifact/object.h"
 #include "artifact/ollama.h"
+#include "base/count.h"
 #include "base/os/file.h"
+#include "base/text/text.h"
 
 enum { PATH_CAPACITY = 8192 };
 
@@ -27,7 +29,7 @@ struct finding {
 };
 
 static const char *const words[] = {"", "adapter", "full", "merge", "quantised", "distilled"};
-enum { WORDS = sizeof words / sizeof words[0] };
+enum { WORDS = COUNT(words) };
 
 const char *kind_word(enum kind kind)
 {
@@ -42,13 +44,6 @@ enum kind kind_of_word(const char *word)
 }
 
 /* ---- names --------------------------------------------------------------------------- */
-
-static const char *name_of(const char *path)
-{
-    const char *slash = strrchr(path, '/');
-
-    return slash == NULL ? path : slash + 1;
-}
 
 static bool ends_with(const char *path, const char *end)
 {
@@ -76,21 +71,20 @@ static bool is_whole_name(const char *path)
         "consolidated", "diffusion_pytorch_model", "open_clip_"};
     static const char *const ends[] = {".safetensors", ".bin", ".pth",    ".pt",  ".h5",
                                        ".msgpack",     ".pkl", ".joblib", ".ubj", NULL};
-    const char *name = name_of(path);
+    const char *name = text_last_segment(path);
     bool begin = false;
 
-    for (size_t i = 0; i < sizeof begins / sizeof begins[0]; i++)
+    for (size_t i = 0; i < COUNT(begins); i++)
         begin = begin || strncasecmp(name, begins[i], strlen(begins[i])) == 0;
     return (begin && ends_with_one(name, ends)) || ends_with_one(name, always);
 }
 
 static bool is_adapter_name(const char *path)
 {
-    const char *name = name_of(path);
+    const char *name = text_last_segment(path);
 
-    return strncmp(name, "adapter_model.", 14) == 0 || strncmp(name, "adapters.", 9) == 0 ||
-           strncmp(name, "pytorch_adapter.", 16) == 0 ||
-           strncmp(name, "pytorch_lora_weights.", 21) == 0;
+    return text_begins(name, "adapter_model.") || text_begins(name, "adapters.") ||
+           text_begins(name, "pytorch_adapter.") || text_begins(name, "pytorch_lora_weights.");
 }
 
 bool kind_is_standard_name(const char *path)
@@ -117,8 +111,8 @@ static void look_at_name(struct finding *finding, const char *path)
     static const char *const quantised[] = {"quantize_config.json", "quant_config.json",
                                             "hf_quant_config.json", NULL};
 
-    if (is_one_of(name_of(path), merges)) keep(&finding->view->merged, path);
-    if (is_one_of(name_of(path), quantised)) keep(&finding->view->quantised, path);
+    if (is_one_of(text_last_segment(path), merges)) keep(&finding->view->merged, path);
+    if (is_one_of(text_last_segment(path), quantised)) keep(&finding->view->quantised, path);
     if (is_whole_name(path)) keep(&finding->weights, path);
     if (is_adapter_name(path))
         keep(finding->full ? &finding->view->whole : &finding->view->adapter, path);
@@ -214,7 +208,8 @@ enum tally_err kind_find(const char *directory, const struct tally_manifest *man
 
         look_at_name(&finding, file->path);
         if (ends_with(file->path, ".gguf")) look_at_gguf(&finding, file);
-        if (is_one_of(name_of(file->path), configs)) err = look_at_config(&finding, file->path);
+        if (is_one_of(text_last_segment(file->path), configs))
+            err = look_at_config(&finding, file->path);
     }
     /* An adapter's folder may have the base's configuration, or weights of that name. */
     if (finding.weights != NULL && (finding.config != NULL || view.adapter == NULL))

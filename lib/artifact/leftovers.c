@@ -4,6 +4,7 @@
 #include <strings.h>
 
 #include "artifact/faults_internal.h"
+#include "base/count.h"
 
 enum { LOCK_SIZE_MAX = 64 }; /* a lock holds at most a process id; a package list is longer */
 
@@ -125,7 +126,7 @@ static const char *last_names(const char *path, bool two)
 bool leftover(const char *path, bool is_folder, uint64_t size)
 {
     if (leftover_always(path)) return true;
-    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+    for (size_t i = 0; i < COUNT(rows); i++) {
         const struct row *row = &rows[i];
         const char *name = last_names(path, strchr(row->pattern, '/') != NULL);
 
@@ -156,5 +157,5 @@ bool leftover_loads(const char *path)
 
 const char *leftover_pattern(size_t n)
 {
-    return n < sizeof rows / sizeof rows[0] ? rows[n].pattern : NULL;
+    return n < COUNT(rows) ? rows[n].pattern : NULL;
 }

@@ -14,14 +14,8 @@
 #include "base/arena.h"
 #include "base/fail.h"
 #include "base/os/disk.h"
+#include "base/text/text.h"
 #include "crypto/hash.h"
-
-static const char *last_name(const char *path)
-{
-    const char *slash = strrchr(path, '/');
-
-    return slash == NULL ? path : slash + 1;
-}
 
 static bool is_gguf(const char *path)
 {
@@ -67,7 +61,7 @@ bool location_path(const char *location, const char *name, char *to, size_t capa
         size = blob_path(location, name, to, capacity);
     else if (!is_gguf(location))
         size = snprintf(to, capacity, "%s/%s", location, name);
-    else if (strcmp(last_name(location), name) == 0)
+    else if (strcmp(text_last_segment(location), name) == 0)
         size = snprintf(to, capacity, "%s", location);
     if (size >= 0 && (size_t)size < capacity) return true;
     to[0] = '\0';
@@ -106,7 +100,7 @@ static int compare_names(const void *a, const void *b)
 
 static enum tally_err check_gguf(const char *location, struct tally_diag *diag)
 {
-    const char *name = last_name(location), *why = NULL;
+    const char *name = text_last_segment(location), *why = NULL;
 
     if (!bytes_utf8(name, strlen(name)))
         why = "the file name is not valid UTF-8; rename the file";
@@ -130,10 +124,10 @@ static enum tally_err hash_files(struct manifest_hash *how, const struct ollama_
 
     if (files == NULL) return TALLY_E_NO_MEMORY;
     for (size_t i = 0; i < count; i++) {
-        const char *name = model != NULL ? model->files[i].name : last_name(how->directory);
+        const char *name =
+            model != NULL ? model->files[i].name : text_last_segment(how->directory);
 
-        files[i].path =
-            (const char *)arena_copy(manifest->memory, bytes_of(name, strlen(name))).data;
+        files[i].path = arena_strdup(manifest->memory, name);
         if (files[i].path == NULL) return TALLY_E_NO_MEMORY;
         if (location_path(how->directory, name, path, sizeof path) && stat(path, &status) == 0)
             files[i].size = (uint64_t)status.st_size;

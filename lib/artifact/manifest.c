@@ -23,6 +23,7 @@
 #include "base/bytes.h"
 #include "base/fail.h"
 #include "base/os/file.h"
+#include "base/text/text.h"
 #include "crypto/hash.h"
 #include "formats/merkle/merkle.h"
 
@@ -255,11 +256,6 @@ static enum tally_err read_directory(struct walk *walk, int root, const char *pa
     return err;
 }
 
-static int compare_paths(const void *a, const void *b)
-{
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
 static int compare_files(const void *a, const void *b)
 {
     const struct tally_manifest_file *x = a, *y = b;
@@ -412,7 +408,7 @@ static enum tally_err read_all(struct walk *walk, int root, struct tally_manifes
     qsort(walk->files, walk->files_count, sizeof *walk->files, compare_files);
     if (walk->ignored.count > 0) {
         qsort(walk->ignored.items, walk->ignored.count, sizeof *walk->ignored.items,
-              compare_paths);
+              text_compare);
     }
     err = check_collisions(walk);
     if (err != TALLY_OK) return err;

@@ -22,6 +22,7 @@
 #include "base/fail.h"
 #include "base/os/file.h"
 #include "base/os/own_file.h"
+#include "base/text/text.h"
 #include "crypto/hash.h"
 
 /* ---- target ---------------------------------------------------------------------------- */
@@ -285,7 +286,7 @@ static enum tally_err copy_empty_folders(struct copying *copying)
         entered = entry->fts_info == FTS_D;
         if (entry->fts_level == 0) continue;
         const char *name = entry->fts_path + skipped;
-        if (entered && (leftover(name, true, 0) || strncmp(name, "..", 2) == 0 ||
+        if (entered && (leftover(name, true, 0) || text_begins(name, "..") ||
                         (entry->fts_statp->st_ino == target.st_ino &&
                          entry->fts_statp->st_dev == target.st_dev))) {
             (void)fts_set(tree, entry, FTS_SKIP);

@@ -6,6 +6,7 @@
 #include "base/fail.h"
 #include "base/limits.h"
 #include "base/text/lines.h"
+#include "base/text/text.h"
 
 enum { EXPONENT_MAX = 1000000 };
 
@@ -27,11 +28,6 @@ const char *object_string(struct bytes written, struct arena *arena)
     return text;
 }
 
-static int compare_names(const void *a, const void *b)
-{
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
 /* Return a duplicate member name, or NULL if there is none. Programs resolve duplicates
  * differently. */
 static const char *find_twice(const struct object *object)
@@ -41,7 +37,7 @@ static const char *find_twice(const struct object *object)
 
     if (names == NULL) return "";
     for (uint32_t i = 0; i < object->count; i++) names[i] = object->members[i].name;
-    if (object->count > 0) qsort(names, object->count, sizeof *names, compare_names);
+    if (object->count > 0) qsort(names, object->count, sizeof *names, text_compare);
     for (uint32_t i = 1; i < object->count && twice == NULL; i++)
         if (strcmp(names[i - 1], names[i]) == 0) twice = names[i];
     return twice;
@@ -264,7 +260,7 @@ struct object_set object_set(const struct object *object, const char *name)
     texts = arena_zalloc(object->arena, count, sizeof *texts);
     if (count == 0 || texts == NULL || read_list(member->text, object->arena, texts) == 0)
         return (struct object_set){0};
-    qsort(texts, count, sizeof *texts, compare_names);
+    qsort(texts, count, sizeof *texts, text_compare);
     for (uint32_t i = 0; i < count; i++) {
         if (unique == 0 || strcmp(texts[unique - 1], texts[i]) != 0) texts[unique++] = texts[i];
     }

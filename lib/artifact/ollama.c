@@ -10,8 +10,10 @@
 #include <unistd.h>
 
 #include "base/bytes.h"
+#include "base/count.h"
 #include "base/fail.h"
 #include "base/os/file.h"
+#include "base/text/text.h"
 
 #define WORD  "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_"
 #define MEDIA "application/vnd.ollama.image."
@@ -26,7 +28,7 @@ enum { NAME_SIZE = 640, MANIFEST_SIZE_MAX = 4 * 1024 * 1024, REPEATS_MAX = 26 };
 
 bool ollama_is_named(const char *text)
 {
-    return strncmp(text, OLLAMA_PREFIX, strlen(OLLAMA_PREFIX)) == 0;
+    return text_begins(text, OLLAMA_PREFIX);
 }
 
 /* ---- the name ---- */
@@ -192,7 +194,7 @@ static bool is_plain(json_t *object)
     {
         for (const char *at = key; *at != '\0'; at++)
             if ((unsigned char)*at > '~') return false;
-        for (size_t i = 0; i < sizeof used / sizeof used[0]; i++)
+        for (size_t i = 0; i < COUNT(used); i++)
             if (strcasecmp(key, used[i]) == 0 && strcmp(key, used[i]) != 0) return false;
     }
     return json_is_object(object);
@@ -209,7 +211,7 @@ static const char *name_of(const char *type)
         {MEDIA "messages", "messages.json"},   {MEDIA "license", "LICENSE.txt"},
         {MEDIA "embed", "embed.txt"}};
 
-    for (size_t i = 0; type != NULL && i < sizeof names / sizeof names[0]; i++)
+    for (size_t i = 0; type != NULL && i < COUNT(names); i++)
         if (strcmp(type, names[i][0]) == 0) return names[i][1];
     return NULL;
 }
@@ -230,7 +232,7 @@ static bool add_file(struct ollama_model *model, json_t *layer, const char *name
     struct ollama_file file;
 
     if (!is_plain(layer) || model->count == OLLAMA_FILES_MAX || digest == NULL ||
-        (strncmp(digest, "sha256:", 7) != 0 && strncmp(digest, "sha256-", 7) != 0) ||
+        (!text_begins(digest, "sha256:") && !text_begins(digest, "sha256-")) ||
         !bytes_unhex(digest + 7, strlen(digest + 7), file.stated.bytes, TALLY_HASH_BYTES))
         return false;
     (void)snprintf(file.blob, sizeof file.blob, "sha256-%.64s", digest + 7);

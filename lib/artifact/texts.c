@@ -6,6 +6,7 @@
 
 #include "artifact/weights/classify.h"
 #include "artifact/weights/documentation.h"
+#include "base/text/text.h"
 
 /* Many models keep their chat template in this file, behind thousands of added tokens. An
  * excerpt could not be verified against the file list, so the whole file gets more room. */
@@ -33,7 +34,7 @@ static bool is_data(const char *path, const char *name)
 
 enum text_rank texts_rank(const char *path)
 {
-    const char *name = classify_name(path);
+    const char *name = text_last_segment(path);
 
     if (matches(name,
                 "*.safetensors *.gguf *.bin *.pt *.pth *.ckpt *.h5 *.msgpack *.onnx *.npy "
@@ -57,6 +58,6 @@ enum text_rank texts_rank(const char *path)
 
 uint64_t texts_size_max(const char *path)
 {
-    return strcmp(classify_name(path), "tokenizer_config.json") == 0 ? TOKENIZER_CONFIG_MAX
-                                                                     : TEXTS_FILE_MAX;
+    return strcmp(text_last_segment(path), "tokenizer_config.json") == 0 ? TOKENIZER_CONFIG_MAX
+                                                                         : TEXTS_FILE_MAX;
 }

@@ -4,6 +4,8 @@
 #include <string.h>
 
 #include "artifact/faults_internal.h"
+#include "base/count.h"
+#include "base/text/text.h"
 #include "crypto/hash.h"
 
 static bool is_state(const char *path)
@@ -13,19 +15,14 @@ static bool is_state(const char *path)
     const char *slash = strrchr(path, '/');
     const char *name = slash == NULL ? path : slash + 1;
 
-    for (size_t i = 0; i < sizeof begins / sizeof begins[0]; i++)
-        if (strncmp(name, begins[i], strlen(begins[i])) == 0) return true;
+    for (size_t i = 0; i < COUNT(begins); i++)
+        if (text_begins(name, begins[i])) return true;
     return false;
-}
-
-static int compare(const void *a, const void *b)
-{
-    return memcmp(a, b, sizeof(struct tally_hash));
 }
 
 void weights_name_of(struct tally_hash *digests, size_t count, struct tally_hash *ret_name)
 {
-    qsort(digests, count, sizeof *digests, compare);
+    qsort(digests, count, sizeof *digests, hash_compare);
     hash_tagged("tally/weights/v1", digests, count * sizeof *digests, ret_name);
 }
 

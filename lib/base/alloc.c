@@ -3,8 +3,11 @@
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <tally/err.h>
 #include <unistd.h>
+
+#include "base/count.h"
 
 static bool is_node;
 static void (*reporter)(const char *line);
@@ -41,4 +44,20 @@ void alloc_stop_for_node(void (*report)(const char *line))
 void alloc_failed(void)
 {
     if (is_node) alloc_stop();
+}
+
+bool array_reserve(void *items_address, size_t *capacity, size_t count, size_t item_size)
+{
+    enum { CAPACITY_MIN = 8 };
+    void *items;
+
+    if (count <= *capacity) return true;
+    const size_t wanted = max_u64(count, max_u64(2 * *capacity, CAPACITY_MIN));
+
+    memcpy(&items, items_address, sizeof items);
+    items = reallocarray(items, wanted, item_size);
+    if (items == NULL) return false;
+    memcpy(items_address, &items, sizeof items);
+    *capacity = wanted;
+    return true;
 }

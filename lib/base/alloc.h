@@ -9,6 +9,7 @@
 #ifndef BASE_ALLOC_H
 #define BASE_ALLOC_H
 
+#include <stdbool.h>
 #include <stddef.h>
 
 #define ALLOCATED(condition) ((condition) ? (void)0 : alloc_stop())
@@ -26,5 +27,15 @@ void *alloc_or_stop(size_t size);
 void alloc_stop_for_node(void (*report)(const char *line));
 /* Arenas and buffers call this after a failure. It returns unless this process is a node. */
 void alloc_failed(void);
+
+/* Make space for `count` items in an array from malloc(), which may be NULL with a capacity of
+ * 0. The capacity at least doubles, and new items are not initialised. It yields false without
+ * memory, and then leaves both unchanged:
+ *
+ *     if (!ARRAY_RESERVE(list->items, list->capacity, list->count + 1)) return TALLY_E_NO_MEMORY;
+ *  */
+#define ARRAY_RESERVE(items, capacity, count)                                                  \
+    array_reserve(&(items), &(capacity), count, sizeof *(items))
+bool array_reserve(void *items_address, size_t *capacity, size_t count, size_t item_size);
 
 #endif

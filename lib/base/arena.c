@@ -1,7 +1,9 @@
 #include "base/arena.h"
 
 #include <stdalign.h>
+#include <stdarg.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -138,6 +140,30 @@ struct bytes arena_copy(struct arena *arena, struct bytes bytes)
     if (bytes.size > 0) memcpy(copy, bytes.data, bytes.size);
     copy[bytes.size] = 0;
     return (struct bytes){copy, bytes.size};
+}
+
+char *arena_strdup(struct arena *arena, const char *text)
+{
+    const size_t size = strlen(text) + 1;
+    char *copy = arena_alloc(arena, size);
+
+    return copy == NULL ? NULL : memcpy(copy, text, size);
+}
+
+char *arena_printf(struct arena *arena, const char *format, ...)
+{
+    va_list arguments;
+
+    va_start(arguments, format);
+    const int size = vsnprintf(NULL, 0, format, arguments);
+    va_end(arguments);
+    char *text = size < 0 ? NULL : arena_alloc(arena, (size_t)size + 1);
+
+    if (text == NULL) return NULL;
+    va_start(arguments, format);
+    (void)vsnprintf(text, (size_t)size + 1, format, arguments);
+    va_end(arguments);
+    return text;
 }
 
 /* The capacity of a list is at least the next power of two above its count. */

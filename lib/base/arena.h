@@ -29,6 +29,10 @@ void *arena_zalloc(struct arena *arena, size_t count, size_t size);
 /* Copy into the arena and append a NUL, which is not counted. `data` is NULL if out of
  * memory. */
 struct bytes arena_copy(struct arena *arena, struct bytes bytes);
+/* Copy a string, or format one of any length. They return NULL without memory. */
+char *arena_strdup(struct arena *arena, const char *text);
+char *arena_printf(struct arena *arena, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
 /* A zeroed list of `count` items that arena_grow() can extend; NULL without memory. */
 void *arena_list(struct arena *arena, uint32_t count, size_t size);
 /* Make space for one more item in a list of `count` items. The list is empty or comes from

@@ -5,6 +5,7 @@
 #include <tally/effects.h>
 #include <tally/eligibility.h>
 
+#include "base/count.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
 #include "client/members.h"
@@ -228,7 +229,7 @@ const char *tally_serving_how_name(enum tally_serving_how how)
 {
     static const char *const names[] = {"live", "rollout", "observed", "alias"};
 
-    return (size_t)how < sizeof names / sizeof names[0] ? names[how] : "unknown";
+    return (size_t)how < COUNT(names) ? names[how] : "unknown";
 }
 
 /* ---- calls ----------------------------------------------------------------------------- */
@@ -488,5 +489,5 @@ const char *tally_effect_kind_name(enum tally_effect_kind kind)
 {
     static const char *const names[] = {"changes", "starts", "stops"};
 
-    return (size_t)kind < sizeof names / sizeof names[0] ? names[kind] : "unknown";
+    return (size_t)kind < COUNT(names) ? names[kind] : "unknown";
 }

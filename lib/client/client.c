@@ -6,6 +6,7 @@
 #include <time.h>
 
 #include "base/assert.h"
+#include "base/count.h"
 #include "base/fail.h"
 #include "base/limits.h"
 #include "base/os/clock.h"
@@ -77,11 +78,6 @@ static void pause_ms(uint64_t ms)
                                   .tv_nsec = (long)(ms % 1000) * 1000000};
 
     (void)nanosleep(&time, NULL);
-}
-
-static uint64_t min_u64(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
 }
 
 /* ---- opening and closing ---- */

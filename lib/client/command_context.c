@@ -5,15 +5,11 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/count.h"
 #include "base/text/decimal.h"
 #include "base/text/text.h"
 
 /* ---- option words ---------------------------------------------------------------------- */
-
-static bool begins(const char *text, const char *prefix)
-{
-    return strncmp(text, prefix, strlen(prefix)) == 0;
-}
 
 /* Returns the size of the option name at `at`, which may be a conversion such as %.64s. */
 static size_t name_size(const char *at)
@@ -27,9 +23,10 @@ static size_t name_size(const char *at)
 /* Returns the size of a command line, or of a flag without a member, that begins at `at`. */
 static size_t verbatim_size(const char *at)
 {
-    if (begins(at, "'tally ")) return 1 + strcspn(at + 1, "'");
-    if (begins(at, "run: tally ")) return strlen(at);
-    if (begins(at, "--documents") || (begins(at, "--commit") && !begins(at, "--commitments")))
+    if (text_begins(at, "'tally ")) return 1 + strcspn(at + 1, "'");
+    if (text_begins(at, "run: tally ")) return strlen(at);
+    if (text_begins(at, "--documents") ||
+        (text_begins(at, "--commit") && !text_begins(at, "--commitments")))
         return 2 + name_size(at + 2);
     return 0;
 }
@@ -43,8 +40,8 @@ static const char *put_member(struct text *text, const char *at)
 
     text_put(text, "'%.*s'", (int)size, at + 2);
     at += 2 + size;
-    for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++)
-        if (begins(at, paths[i])) return at + strlen(paths[i]);
+    for (size_t i = 0; i < COUNT(paths); i++)
+        if (text_begins(at, paths[i])) return at + strlen(paths[i]);
     if (*at != '=') return at;
     text_put(text, " = ");
     return at + 1;
@@ -59,7 +56,7 @@ const char *option_words(const struct command_context *context, const char *text
     for (const char *at = text; *at != '\0';) {
         const size_t kept = verbatim_size(at), size = kept > 0 ? kept : 1;
 
-        if (kept == 0 && begins(at, "--") && name_size(at + 2) > 0) {
+        if (kept == 0 && text_begins(at, "--") && name_size(at + 2) > 0) {
             at = put_member(&copy, at);
         } else {
             text_put(&copy, "%.*s", (int)size, at);

@@ -2,13 +2,13 @@
 
 #include <string.h>
 
+#include "base/count.h"
 #include "base/limits.h"
 
 enum { PATH_MAX_SIZE = 1024 };
 
 static const char *const kinds[] = {"human", "service", "robot", NULL};
 
-#define COUNT(array) (sizeof(array) / sizeof(array)[0])
 #define NAME(name, member)                                                                     \
     {.key = (name),                                                                            \
      .type = CONFIG_TEXT,                                                                      \

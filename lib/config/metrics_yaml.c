@@ -86,7 +86,7 @@ static void insert(struct list *list, const struct threshold *threshold,
 static const char *copy_text(struct arena *arena, const struct config_text *text)
 {
     if (!policy_yaml_given(text)) return "";
-    return (const char *)arena_copy(arena, bytes_of(text->text, strlen(text->text))).data;
+    return arena_strdup(arena, text->text);
 }
 
 /* Report an at_most below its at_least, which precedes it in the list. */

@@ -3,8 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/count.h"
 #include "base/limits.h"
 #include "base/text/address.h"
+#include "base/text/text.h"
 
 /* ---- rates ----------------------------------------------------------------------------- */
 
@@ -29,7 +31,7 @@ static const struct config_field rate_fields[] = {
      .max = LIMIT_SUBJECT_SIZE,
      .offset = offsetof(struct node_config_rate, name)},
 };
-enum { RATE_FIELDS = sizeof rate_fields / sizeof rate_fields[0] };
+enum { RATE_FIELDS = COUNT(rate_fields) };
 
 static const struct config_table principal_table = {rate_fields, RATE_FIELDS,
                                                     sizeof(struct node_config_rate)};
@@ -48,9 +50,8 @@ static const struct config_field rates_fields[] = {
      .offset = offsetof(struct node_config_rates, principals),
      .table = &principal_table},
 };
-static const struct config_table node_config_rates_table = {
-    rates_fields, sizeof rates_fields / sizeof rates_fields[0],
-    sizeof(struct node_config_rates)};
+static const struct config_table node_config_rates_table = {rates_fields, COUNT(rates_fields),
+                                                            sizeof(struct node_config_rates)};
 
 uint32_t node_config_burst(const struct node_config_rate *rate)
 {
@@ -116,8 +117,8 @@ static const struct config_field fields[] = {
      .offset = offsetof(struct node_config_reader, access),
      .choices = levels},
 };
-static const struct config_table node_config_reader_table = {
-    fields, sizeof fields / sizeof fields[0], sizeof(struct node_config_reader)};
+static const struct config_table node_config_reader_table = {fields, COUNT(fields),
+                                                             sizeof(struct node_config_reader)};
 
 static bool same(const struct config_text *a, const struct config_text *b)
 {
@@ -175,7 +176,6 @@ struct node_file {
 enum { FUTURE_MS_MIN = 500, FUTURE_MS_DEFAULT = 5000, FUTURE_MS_MAX = 600000 };
 enum { MEMORY_MIB_MAX = 1 << 20 };
 
-#define COUNT(array) (sizeof(array) / sizeof(array)[0])
 #define URL(name, is_required, member)                                                         \
     {.key = (name),                                                                            \
      .type = CONFIG_TEXT,                                                                      \
@@ -312,17 +312,12 @@ static const struct config_field node_fields[] = {
 static const struct config_table node_table = {node_fields, COUNT(node_fields),
                                                sizeof(struct node_file)};
 
-static bool begins(const char *text, const char *prefix)
-{
-    return strncmp(text, prefix, strlen(prefix)) == 0;
-}
-
 static void check_url(struct config *config, const struct config_text *url)
 {
     if (url->text == NULL) return;
-    const char *rest = begins(url->text, scheme_tls)   ? url->text + strlen(scheme_tls)
-                       : begins(url->text, scheme_tcp) ? url->text + strlen(scheme_tcp)
-                                                       : NULL;
+    const char *rest = text_begins(url->text, scheme_tls)   ? url->text + strlen(scheme_tls)
+                       : text_begins(url->text, scheme_tcp) ? url->text + strlen(scheme_tcp)
+                                                            : NULL;
     const char *colon = rest == NULL ? NULL : strrchr(rest, ':');
 
     if (colon == NULL || colon == rest || colon[1] == '\0' ||
@@ -338,7 +333,7 @@ static void check_same_scheme(struct config *config, const struct config_text *o
                               const struct config_text *other)
 {
     if (own->text == NULL || other->text == NULL) return;
-    if (begins(own->text, scheme_tls) != begins(other->text, scheme_tls))
+    if (text_begins(own->text, scheme_tls) != text_begins(other->text, scheme_tls))
         config_fault(config, other->location,
                      "'%.80s' and '%.80s' must either both use TLS or both not use it",
                      own->text, other->text);
@@ -349,7 +344,7 @@ static void check_same_scheme(struct config *config, const struct config_text *o
 static void check_tls(struct config *config, const struct config_text *url,
                       const struct node_config_tls *tls, const char *name)
 {
-    if (url->text != NULL && !begins(url->text, scheme_tls) && tls->location.line != 0)
+    if (url->text != NULL && !text_begins(url->text, scheme_tls) && tls->location.line != 0)
         config_fault(config, tls->location,
                      "tls.%s has no effect, because listen.%s does not use TLS", name, name);
 }
@@ -366,7 +361,7 @@ static void check_file(struct config *config, const struct node_file *file)
     node_config_rates_check(config, &file->rate_limits);
     node_config_readers_check(config, &file->readers);
     if (file->readers.count > 0 && file->listen.clients.text != NULL &&
-        !begins(file->listen.clients.text, scheme_tls))
+        !text_begins(file->listen.clients.text, scheme_tls))
         config_fault(config, file->readers.location,
                      "'readers' requires TLS; use a tls+tcp:// URL in listen.clients");
     check_url(config, &file->listen.peers);
@@ -395,7 +390,7 @@ bool node_config_everywhere(const char *url)
 {
     const char *host = strstr(url, "://") + strlen("://"), *port = strrchr(url, ':');
 
-    if (begins(host, "[::ffff:")) host += strlen("[::ffff:");
+    if (text_begins(host, "[::ffff:")) host += strlen("[::ffff:");
     return strspn(host, "[]0.:*") >= (size_t)(port - host) || strtoull(port + 1, NULL, 10) == 0;
 }
 

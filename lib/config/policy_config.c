@@ -58,7 +58,7 @@ struct work {
 
 static const char *copy_text(struct work *work, const char *text)
 {
-    return (const char *)arena_copy(work->arena, bytes_of(text, strlen(text))).data;
+    return arena_strdup(work->arena, text);
 }
 
 /* ---- rules --------------------------------------------------------------------------- */

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/count.h"
 #include "base/text/duration.h"
 #include "base/text/text.h"
 #include "config/metrics_yaml.h"
@@ -499,7 +500,7 @@ static enum policy_clause_type type_of(struct config *config, const struct raw_c
     enum policy_clause_type type = 0;
     struct config_location first = {0, 0};
 
-    for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
+    for (size_t i = 0; i < COUNT(kinds); i++) {
         const struct config_location location = kinds[i].location;
         const bool later = location.line > first.line ||
                            (location.line == first.line && location.column > first.column);

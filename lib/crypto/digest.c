@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/count.h"
 #include "crypto/blake3.h"
 
 struct digest_kind {
@@ -30,7 +31,7 @@ static const struct digest_kind kinds[] = {
 
 const struct digest_kind *digest_kind_at(size_t index)
 {
-    return index < sizeof kinds / sizeof kinds[0] ? &kinds[index] : NULL;
+    return index < COUNT(kinds) ? &kinds[index] : NULL;
 }
 
 const struct digest_kind *digest_kind(const char *name, size_t name_size)

@@ -123,3 +123,8 @@ bool hash_is_zero(const struct tally_hash *hash)
 
     return hash_equal(hash, &zeros);
 }
+
+int hash_compare(const void *a, const void *b)
+{
+    return memcmp(a, b, sizeof(struct tally_hash));
+}

@@ -50,5 +50,7 @@ void hash_short(uint64_t number, const void *data, size_t size, uint8_t ret_hash
 bool hash_equal(const struct tally_hash *a, const struct tally_hash *b);
 /* 32 zero bytes stand for "none" where a hash may be absent; no hash is that. */
 bool hash_is_zero(const struct tally_hash *hash);
+/* Compare two hashes, for qsort() and bsearch(). */
+int hash_compare(const void *a, const void *b);
 
 #endif

@@ -22,6 +22,7 @@
 #include <sys/socket.h>
 
 #include "base/assert.h"
+#include "base/count.h"
 #include "base/os/clock.h"
 #include "http_server/allocated.h"
 #include "http_server/message.h"
@@ -108,7 +109,7 @@ static void http_listener_stop(struct http_listener *listener)
         BPF_STMT(BPF_RET | BPF_K, 0),
         BPF_STMT(BPF_RET | BPF_K, UINT32_MAX),
     };
-    const struct sock_fprog filter = {sizeof code / sizeof code[0], code};
+    const struct sock_fprog filter = {COUNT(code), code};
 
     (void)setsockopt(evconnlistener_get_fd(listener->socket), SOL_SOCKET, SO_ATTACH_FILTER,
                      &filter, sizeof filter);
@@ -171,7 +172,7 @@ static const char *reason_of(unsigned status)
                    {502, "Bad Gateway"},
                    {503, "Service Unavailable"}};
 
-    for (size_t i = 0; i < sizeof reasons / sizeof reasons[0]; i++)
+    for (size_t i = 0; i < COUNT(reasons); i++)
         if (reasons[i].status == status) return reasons[i].text;
     if (status < 400) return status < 300 ? "Success" : "Redirection";
     return status < 500 ? "Client Error" : "Server Error";

@@ -9,6 +9,7 @@
 #include <strings.h>
 
 #include "base/arena.h"
+#include "base/count.h"
 #include "http_server/allocated.h"
 #include "wire/http/url.h"
 
@@ -65,7 +66,7 @@ static bool is_ambiguous(const struct http_request *request)
     const char *length = http_header(request, "Content-Length");
     const char *encoding = http_header(request, "Transfer-Encoding");
 
-    for (size_t i = 0; i < sizeof single / sizeof single[0]; i++)
+    for (size_t i = 0; i < COUNT(single); i++)
         if (count_headers(request, single[i]) > 1) return true;
     for (size_t i = 0; i < request->headers.count; i++)
         if (!consists_of(request->headers.items[i].name, HTTP_ALPHANUMERIC "!#$%&'*+-.^_`|~"))
@@ -246,7 +247,7 @@ static bool is_standard(const char *method)
     static const char *const names[] = {"GET",     "POST",  "HEAD",  "PUT",    "DELETE",
                                         "OPTIONS", "TRACE", "PATCH", "CONNECT"};
 
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+    for (size_t i = 0; i < COUNT(names); i++)
         if (strcmp(method, names[i]) == 0) return true;
     return false;
 }

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/fail.h"
+#include "base/text/text.h"
 
 static const char *scheme_of(bool tls)
 {
@@ -86,7 +87,7 @@ static bool is_our_origin(const struct http_site *site, const struct http_reques
     if (site->origin[0] != '\0' && strcmp(origin, site->origin) == 0) return true;
     if (site->public.tls && site->tls == NULL && !http_host_is_loopback(request->host))
         return false;
-    return strncmp(origin, scheme, strlen(scheme)) == 0 &&
+    return text_begins(origin, scheme) &&
            strcmp(origin + strlen(scheme), http_header(request, "Host")) == 0;
 }
 

@@ -1,6 +1,7 @@
 #include "store/budget.h"
 
 #include "base/assert.h"
+#include "base/count.h"
 
 enum {
     FIXED = 96 << 20, /* code, stacks and the caches of a constant size */
@@ -10,19 +11,14 @@ enum {
 
 static struct budget chosen;
 
-static size_t least(size_t a, size_t b)
-{
-    return a < b ? a : b;
-}
-
 /* The write buffers count twice, because a scrub replays the write-ahead log into a second
  * set. About an eighth is left for requests and for the allocator's unused memory. */
 struct budget budget_divide(size_t mib)
 {
     ASSERT(mib >= BUDGET_MIB_MIN);
-    const size_t total = mib << 20, recent = least(total / 32, RECENT_BLOCKS_MAX);
+    const size_t total = mib << 20, recent = min_u64(total / 32, RECENT_BLOCKS_MAX);
     const size_t rest = total - FIXED - 2 * recent;
-    const size_t write_buffers = least(rest / 4, WRITE_BUFFERS_MAX);
+    const size_t write_buffers = min_u64(rest / 4, WRITE_BUFFERS_MAX);
     const size_t caches = rest - rest / 8 - 2 * write_buffers;
 
     return (struct budget){.total = total,

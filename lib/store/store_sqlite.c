@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "base/count.h"
 #include "base/fail.h"
 #include "crypto/hash.h"
 #include "store/store_internal.h"
@@ -604,7 +605,7 @@ static void store_sqlite_close(struct store *store)
     for (size_t i = 0; i < ROW_SCAN; i++) (void)sqlite3_finalize(self->statements[i]);
     (void)sqlite3_close(self->db);
     /* If the process ends in between, SQLite deletes the log of the missing database. */
-    for (size_t i = 0; deletes && i < sizeof suffixes / sizeof *suffixes; i++) {
+    for (size_t i = 0; deletes && i < COUNT(suffixes); i++) {
         (void)snprintf(path, sizeof path, "%s%s", self->path, suffixes[i]);
         (void)unlink(path);
     }

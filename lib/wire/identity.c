@@ -10,6 +10,7 @@
 #include "base/os/file.h"
 #include "base/os/watched_file.h"
 #include "base/text/lines.h"
+#include "base/text/text.h"
 #include "crypto/secret.h"
 #include "crypto/x509/certificate.h"
 #include "formats/note/trust.h"
@@ -41,7 +42,7 @@ static bool copy(const char *text, const char **ret_copy)
 
 static bool is_text(const char *pem)
 {
-    return strncmp(pem, "-----", 5) == 0;
+    return text_begins(pem, "-----");
 }
 
 /* Return the name of a PEM source for error messages. */

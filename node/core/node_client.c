@@ -7,6 +7,7 @@
 
 #include "base/alloc.h"
 #include "base/assert.h"
+#include "base/count.h"
 #include "core/node_internal.h"
 #include "formats/record/block.h"
 
@@ -559,7 +560,7 @@ struct buffer *node_client_body(struct node *node, uint64_t block, uint64_t term
 
 void node_answer_fill(struct node_answer_event *to, const struct ledger_event_result *from)
 {
-    const size_t rules_max = sizeof to->failed_rules / sizeof to->failed_rules[0];
+    const size_t rules_max = COUNT(to->failed_rules);
 
     to->index = from->index;
     to->time_ms = from->time_ms;
@@ -709,7 +710,7 @@ void node_client_close(struct node *node)
 {
     struct pending_list *const lists[] = {&node->queue, &node->proposed, &node->proving};
 
-    for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {
+    for (size_t i = 0; i < COUNT(lists); i++) {
         for (size_t k = 0; k < lists[i]->count; k++) {
             buffer_release(lists[i]->items[k].batch);
             free(lists[i]->items[k].events);

@@ -14,6 +14,7 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "base/build_id.h"
+#include "base/count.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
 #include "crypto/secret.h"
@@ -726,7 +727,7 @@ static void stop_threads(struct run *run)
     run_follow_stop(run);
     atomic_store(&run->stopping, true);
     for (size_t i = 0; i < SCHEDULE_CLASSES; i++) fair_queue_close(run->requests[i]);
-    for (size_t i = 0; i < sizeof queues / sizeof queues[0]; i++) {
+    for (size_t i = 0; i < COUNT(queues); i++) {
         if (queues[i] != NULL) queue_close(queues[i]);
     }
     if (run->loop_started) pthread_join(run->loop, NULL);

@@ -9,6 +9,7 @@
 
 #include "base/alloc.h"
 #include "base/assert.h"
+#include "base/count.h"
 #include "base/os/clock.h"
 #include "net/peer_codec.h"
 #include "run/run_internal.h"
@@ -88,7 +89,7 @@ static enum run_log_level level_of(const char *name)
         "peer_remembers_more", "log_lost",         "clock_wrong",    "disk_slow",
         "peer_clock_wrong",    "blocks_in_future", "rate_limited",   "denials_limited"};
 
-    for (size_t i = 0; i < sizeof marked / sizeof marked[0]; i++)
+    for (size_t i = 0; i < COUNT(marked); i++)
         if (strcmp(name, marked[i]) == 0) return RUN_LOG_WARNING;
     return RUN_LOG_INFO;
 }

@@ -22,6 +22,7 @@
 #include "base/assert.h"
 #include "base/fail.h"
 #include "base/os/file.h"
+#include "base/text/text.h"
 #include "store/budget.h"
 #include "store/index_buffer.h"
 
@@ -48,7 +49,7 @@ static enum tally_err store_rocksdb_error(char *message, const char *doing,
 
     if (message == NULL) return TALLY_OK;
     tally_diag_set(diag, "%s: %s", doing, message);
-    err = strncmp(message, "Corruption", 10) == 0 ? TALLY_E_CORRUPT : TALLY_E_IO;
+    err = text_begins(message, "Corruption") ? TALLY_E_CORRUPT : TALLY_E_IO;
     rocksdb_free(message);
     return err;
 }

@@ -10,9 +10,11 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "base/count.h"
 #include "base/os/child.h"
 #include "base/os/file.h"
 #include "base/text/inert.h"
+#include "base/text/text.h"
 #include "crypto/hash.h"
 #include "crypto/keys/passphrase.h"
 #include "crypto/keys/signer.h"
@@ -167,7 +169,7 @@ static bool find_pin(struct token *token, P11KitUri *uri)
 
     if (token->pin.size > 0 || (token->info.flags & CKF_PROTECTED_AUTHENTICATION_PATH) != 0)
         return true;
-    if (file != NULL && strncmp(file, "file:", strlen("file:")) == 0) file += strlen("file:");
+    if (file != NULL && text_begins(file, "file:")) file += strlen("file:");
     if (file == NULL) file = getenv("TALLY_PKCS11_PIN_FILE");
     return file != NULL && file[0] != '\0' ? read_pin(token, file) : ask_pin(token);
 }
@@ -247,7 +249,7 @@ static bool print_public(struct token *token, P11KitUri *uri)
         attribute(token, keys[0], CKA_EC_PARAMS, space[0], VALUE_SIZE_MAX);
     struct bytes point = attribute(token, keys[0], CKA_EC_POINT, space[1], VALUE_SIZE_MAX);
 
-    for (size_t i = 0; i < sizeof curves / sizeof curves[0]; i++) {
+    for (size_t i = 0; i < COUNT(curves); i++) {
         const size_t size = curves[i].point_size;
 
         if (!bytes_equal(parameters, curves[i].parameters)) continue;

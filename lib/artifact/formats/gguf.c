@@ -3,8 +3,10 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/count.h"
 #include "base/fail.h"
 #include "base/os/window.h"
+#include "base/text/text.h"
 
 enum {
     DIMENSIONS_MAX = 8,
@@ -107,7 +109,7 @@ static bool take_value(struct reading *reading, const char *key)
     if (!take_number(reading, 4, &type)) return false;
     if (type == VALUE_TEXT && strcmp(key, "general.type") == 0)
         return take_text(reading, reading->view->type, GGUF_TEXT_SIZE);
-    if (strncmp(key, "adapter.", 8) == 0 && reading->view->type[0] == '\0')
+    if (text_begins(key, "adapter.") && reading->view->type[0] == '\0')
         (void)snprintf(reading->view->type, GGUF_TEXT_SIZE, "adapter");
     if (type == VALUE_TEXT && strcmp(key, "general.architecture") == 0)
         return take_text(reading, reading->view->architecture, GGUF_TEXT_SIZE);
@@ -135,7 +137,7 @@ static void visit(const struct reading *reading, struct tensor_entry entry, uint
         [0] = "F32",  [1] = "F16",  [24] = "I8",  [25] = "I16",
         [26] = "I32", [27] = "I64", [28] = "F64", [30] = "BF16"};
     char numbered[32];
-    const char *name = type < sizeof names / sizeof names[0] ? names[type] : NULL;
+    const char *name = type < COUNT(names) ? names[type] : NULL;
 
     if (name == NULL) {
         (void)snprintf(numbered, sizeof numbered, "GGML_%llu", (unsigned long long)type);
@@ -180,7 +182,7 @@ static bool take_tensor(struct reading *reading)
             __builtin_mul_overflow(count, entry.shape[i], &count))
             return false;
     if (!take_number(reading, 4, &type) || !take_number(reading, 8, &at)) return false;
-    const bool known = type < sizeof numbers / sizeof numbers[0] && numbers[type].bytes > 0;
+    const bool known = type < COUNT(numbers) && numbers[type].bytes > 0;
 
     if (known && __builtin_mul_overflow(count / numbers[type].block,
                                         (uint64_t)numbers[type].bytes, &size))

@@ -9,6 +9,7 @@
 #include "artifact/formats/inflate.h"
 #include "artifact/formats/zip.h"
 #include "base/bytes.h"
+#include "base/count.h"
 #include "base/os/file.h"
 #include "base/os/window.h"
 
@@ -147,7 +148,7 @@ static bool known_module(const char *name)
         "pickle", "importlib", "codecs",   "shutil",  "functools",   "socket",   "__main__"};
     const size_t size = strcspn(name, ".");
 
-    for (size_t i = 0; i < sizeof modules / sizeof modules[0]; i++)
+    for (size_t i = 0; i < COUNT(modules); i++)
         if (strlen(modules[i]) == size && memcmp(modules[i], name, size) == 0) return true;
     return false;
 }
@@ -207,7 +208,7 @@ static bool move(struct walk *walk, const struct opcode *opcode)
 
 static const struct opcode *opcode_of(int code)
 {
-    for (size_t i = 0; i < sizeof opcodes / sizeof opcodes[0]; i++)
+    for (size_t i = 0; i < COUNT(opcodes); i++)
         if (opcodes[i].code == code) return &opcodes[i];
     return NULL;
 }
@@ -327,7 +328,7 @@ static bool pop_to_mark(struct machine *machine)
 
 static bool import(struct machine *machine)
 {
-    for (size_t i = 0; i < sizeof imports / sizeof imports[0]; i++) {
+    for (size_t i = 0; i < COUNT(imports); i++) {
         const size_t size = strlen(imports[i].name);
 
         if (size <= machine->rest.size &&
@@ -501,7 +502,7 @@ static bool name_of_pickle(const char *path, size_t size)
     static const char *const endings[] = {".bin",    ".pt",     ".pth",  ".pkl",
                                           ".pickle", ".joblib", ".dill", ".ckpt"};
 
-    for (size_t i = 0; i < sizeof endings / sizeof endings[0]; i++)
+    for (size_t i = 0; i < COUNT(endings); i++)
         if (ends_with(path, size, endings[i])) return true;
     return false;
 }

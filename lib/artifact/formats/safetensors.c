@@ -7,10 +7,12 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "base/count.h"
 #include "base/fail.h"
 #include "base/os/file.h"
 #include "base/text/decimal.h"
 #include "base/text/json_scan.h"
+#include "base/text/text.h"
 
 /* The format's dtypes, with the size of one element in bits. */
 static const struct dtype {
@@ -23,8 +25,8 @@ static const struct dtype {
     {"I32", 32},        {"U32", 32},    {"F32", 32},    {"C64", 64},    {"F64", 64},
     {"I64", 64},        {"U64", 64},    {"?", 0},
 };
-enum { DTYPES = sizeof dtypes / sizeof dtypes[0], DTYPE_UNKNOWN = DTYPES - 1 };
-_Static_assert(sizeof dtypes / sizeof dtypes[0] <= (size_t)SAFETENSORS_DTYPES, "room for all");
+enum { DTYPES = COUNT(dtypes), DTYPE_UNKNOWN = DTYPES - 1 };
+_Static_assert(COUNT(dtypes) <= (size_t)SAFETENSORS_DTYPES, "room for all");
 
 struct tensor {
     struct bytes name; /* decoded */
@@ -195,7 +197,7 @@ static bool is_adapter(struct bytes name)
     static const char *const parts[] = {"lora", "lokr_", "hada_",  "ia3_l", "prompt_embeddings",
                                         "oft_", "vera_", "adapter"};
 
-    for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++)
+    for (size_t i = 0; i < COUNT(parts); i++)
         if (memmem(name.data, name.size, parts[i], strlen(parts[i])) != NULL) return true;
     return false;
 }
@@ -263,11 +265,6 @@ static const char *text_of(struct parse *parse, struct bytes written)
     return (const char *)arena_copy(parse->arena, plain(parse, written)).data;
 }
 
-static int compare_keys(const void *a, const void *b)
-{
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
 static enum tally_err check_keys(const struct parse *parse)
 {
     const struct safetensors_view *view = parse->view;
@@ -275,7 +272,7 @@ static enum tally_err check_keys(const struct parse *parse)
 
     if (keys == NULL) return TALLY_E_NO_MEMORY;
     for (uint32_t i = 0; i < view->metadata_count; i++) keys[i] = view->metadata[i].key;
-    if (view->metadata_count > 0) qsort(keys, view->metadata_count, sizeof *keys, compare_keys);
+    if (view->metadata_count > 0) qsort(keys, view->metadata_count, sizeof *keys, text_compare);
     for (uint32_t i = 1; i < view->metadata_count; i++)
         if (strcmp(keys[i - 1], keys[i]) == 0)
             return refuse_all(parse, "has a duplicate key in __metadata__");

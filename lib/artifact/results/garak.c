@@ -6,6 +6,7 @@
 
 #include "artifact/results/tool.h"
 #include "base/limits.h"
+#include "base/text/text.h"
 
 enum { ATTEMPT_SCORED = 2, PROMPT_CAP_DEFAULT = 256, PROBE_SIZE = 128, PAIRS_MAX = 4096 };
 
@@ -36,7 +37,7 @@ static void set_incomplete(struct garak *run, const char *probe, const char *cau
 
 static const char *without(const char *text, const char *start)
 {
-    return tool_begins(text, start) ? text + strlen(start) : text;
+    return text_begins(text, start) ? text + strlen(start) : text;
 }
 
 /* ---- entries ------------------------------------------------------------------------- */

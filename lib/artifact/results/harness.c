@@ -9,6 +9,7 @@
 
 #include "artifact/results/model_name.h"
 #include "artifact/results/plain.h"
+#include "base/count.h"
 #include "base/os/disk.h"
 
 /* ---- model ----------------------------------------------------------------------------- */
@@ -272,7 +273,7 @@ static bool is_default(struct reader *reader, struct element item)
         {"num_fewshot", "0"},    {"repeats", "1"},          {"sampler", "default"},
         {"fewshot_seed", "1234"}};
 
-    for (size_t i = 0; i < sizeof defaults / sizeof defaults[0]; i++)
+    for (size_t i = 0; i < COUNT(defaults); i++)
         if (strcmp(item.key, defaults[i][0]) == 0)
             return strcmp(element_text(reader, item), defaults[i][1]) == 0;
     return false;
@@ -533,7 +534,7 @@ static const char *harness_why_limited(const struct harness *harness)
     static const char *const options[] = {"limit", "samples", "max_samples"};
     struct reader *reader = harness->reader;
 
-    for (size_t i = 0; i < sizeof options / sizeof options[0]; i++) {
+    for (size_t i = 0; i < COUNT(options); i++) {
         const struct element value = element_get(harness->run, options[i]);
         const struct elements list = element_open(reader, value); /* one for each task */
         bool set = value.kind != JSON_KIND_ARRAY && element_is_set(value);
@@ -554,7 +555,7 @@ static uint64_t count_samples(struct harness *harness, const char *name, struct 
         harness_leaf(harness, name)->samples.count};
     uint64_t least = 0;
 
-    for (size_t i = 0; i < sizeof counts / sizeof counts[0]; i++)
+    for (size_t i = 0; i < COUNT(counts); i++)
         if (counts[i] > 0 && (least == 0 || counts[i] < least)) least = counts[i];
     return least;
 }

@@ -6,6 +6,7 @@
 
 #include "artifact/formats/zip.h"
 #include "artifact/results/model_name.h"
+#include "base/text/text.h"
 
 /* ---- coverage -------------------------------------------------------------------------- */
 
@@ -292,13 +293,6 @@ static void inspect_sample_digest(struct reader *reader, struct elements sample,
 
 /* ---- the header ---------------------------------------------------------------------- */
 
-static const char *last_segment(const char *path)
-{
-    const char *slash = strrchr(path, '/');
-
-    return slash == NULL ? path : slash + 1;
-}
-
 static bool is_default(struct reader *reader, struct element item)
 {
     const char *text = element_text(reader, item);
@@ -334,13 +328,13 @@ static void hash_arguments(struct reader *reader, struct hash_state *state,
 
     for (uint32_t i = 0; i < arguments.count; i++) {
         const struct element item = arguments.items[i];
-        const char *file = last_segment(element_text(reader, item));
+        const char *file = text_last_segment(element_text(reader, item));
 
         if ((has_defaults && item.kind == JSON_KIND_FALSE) ||
             strcmp(item.key, "shuffle_choices") == 0)
             continue;
         if (data != NULL && (reader_word_in("seed shuffle_seed", item.key) ||
-                             (file[0] != '\0' && strcmp(file, last_segment(data)) == 0)))
+                             (file[0] != '\0' && strcmp(file, text_last_segment(data)) == 0)))
             continue;
         hash_setting(reader, state, item);
     }
@@ -384,7 +378,8 @@ static void hash_test(struct reader *reader, struct elements log, struct tally_h
     hash_begin(&state);
     element_hash_text(&state, "tally/tests/inspect/2");
     /* The name has a prefix only if the task was run from an installed package. */
-    element_hash_text(&state, last_segment(element_text(reader, element_get(spec, "task"))));
+    element_hash_text(&state,
+                      text_last_segment(element_text(reader, element_get(spec, "task"))));
     element_hash_members(reader, &state, spec, "task_version scorers metrics", incidental);
     hash_arguments(reader, &state, spec, "task_args",
                    count == 0 ? NULL : element_text(reader, element_get(data, "location")));
@@ -446,7 +441,7 @@ static void read_model(struct reader *reader, struct elements spec)
     const char *model = element_text(reader, element_get(spec, "model"));
     const char *path = element_text(
         reader, element_get(element_enter(reader, spec, "model_args"), "model_path"));
-    const bool is_vllm = strncmp(model, "vllm/", 5) == 0, is_hf = strncmp(model, "hf/", 3) == 0;
+    const bool is_vllm = text_begins(model, "vllm/"), is_hf = text_begins(model, "hf/");
     struct results *results = reader->results;
 
     model = model_name_or_none(model);

@@ -4,6 +4,7 @@
 
 #include "artifact/results/tool.h"
 #include "base/limits.h"
+#include "base/text/text.h"
 
 /* Objects of metrics, which MTEB itself joins with "_" when it loads an old file. */
 static const char families[] = "cos_sim cosine euclidean manhattan dot max similarity";
@@ -56,7 +57,7 @@ static void add_score(struct reader *reader, struct results_task *task, const ch
 {
     const char *text = value.kind == JSON_KIND_NULL ? "NaN" : element_text(reader, value);
     const bool optional = reader_word_in("ap ap_weighted ap_stderr", name) ||
-                          tool_begins(name, "nauc_") || tool_begins(name, "nAUC_");
+                          text_begins(name, "nauc_") || text_begins(name, "nAUC_");
 
     if (!is_metric(name)) return;
     if (value.kind != JSON_KIND_NUMBER && value.kind != JSON_KIND_NULL &&

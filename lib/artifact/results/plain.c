@@ -256,7 +256,7 @@ struct listing {
 
 static bool holds_settings(const char *key)
 {
-    return plain_is_setting(key) || strncmp(key, "config", 6) == 0 ||
+    return plain_is_setting(key) || text_begins(key, "config") ||
            reader_word_in("args arguments params parameters hyperparameters settings meta "
                           "metadata env environment versions tests",
                           key);

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "artifact/results/tool.h"
+#include "base/text/text.h"
 
 enum { SUMMARY_VERSION = 3, REASON_ERROR = 2, COLUMNS_MAX = 1024 };
 
@@ -185,7 +186,7 @@ static const char *name_column(const struct promptfoo *run, uint32_t index)
     if (run->count == 1) return "";
     if (same == run->count) return reader_text(run->reader, "prompt-%u", position);
     if (provider[0] == '\0' || strstr(provider, "://") != NULL ||
-        tool_begins(provider, "exec:"))
+        text_begins(provider, "exec:"))
         return reader_text(run->reader, "column-%u", index + 1);
     return same == 1 ? provider : reader_text(run->reader, "%s.prompt-%u", provider, position);
 }

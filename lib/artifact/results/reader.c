@@ -7,6 +7,7 @@
 
 #include "artifact/results/plain.h"
 #include "base/text/text.h"
+#include "crypto/hash.h"
 
 /* ---- number ---------------------------------------------------------------------------- */
 
@@ -526,14 +527,9 @@ void element_hash_members(struct reader *reader, struct hash_state *state,
     element_hash_text(state, "");
 }
 
-static int compare_digests(const void *a, const void *b)
-{
-    return memcmp(a, b, sizeof(struct tally_hash));
-}
-
 void element_hash_set(struct hash_state *state, struct tally_hash *digests, uint32_t count)
 {
-    if (count > 0) qsort(digests, count, sizeof *digests, compare_digests);
+    if (count > 0) qsort(digests, count, sizeof *digests, hash_compare);
     for (uint32_t i = 0; i < count; i++)
         if (i == 0 || !hash_equal(&digests[i - 1], &digests[i]))
             hash_update(state, digests[i].bytes, sizeof digests[i].bytes);

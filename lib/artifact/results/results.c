@@ -13,6 +13,7 @@
 
 #include "artifact/results/plain.h"
 #include "artifact/results/tool.h"
+#include "base/count.h"
 #include "base/fail.h"
 #include "base/os/file.h"
 
@@ -27,7 +28,7 @@ static bool is_result(const char *name)
     static const char *const patterns[] = {"*.eval", "results*.json",
                                            "*[0-9]-[01][0-9]-[0-3][0-9]T[0-2][0-9][-:_]*.json"};
 
-    for (size_t i = 0; i < sizeof patterns / sizeof patterns[0]; i++)
+    for (size_t i = 0; i < COUNT(patterns); i++)
         if (fnmatch(patterns[i], name, 0) == 0) return true;
     return false;
 }

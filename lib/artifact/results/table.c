@@ -8,6 +8,7 @@
 #include <strings.h>
 
 #include "artifact/results/plain.h"
+#include "crypto/hash.h"
 
 enum { NO_COLUMN = -1 };
 
@@ -689,11 +690,6 @@ static void check_title(const struct layout *layout, const char *title)
                     title);
 }
 
-static int compare_hashes(const void *a, const void *b)
-{
-    return memcmp(a, b, sizeof(struct tally_hash));
-}
-
 /* Returns whether the suite, the group and the labels before `end` tell all rows apart. */
 static bool rows_differ(const struct layout *layout, int end)
 {
@@ -712,7 +708,7 @@ static bool rows_differ(const struct layout *layout, int end)
                 element_hash_text(&state, table_cell(layout, row, column));
         hash_finish(&state, &keys[row - 1]);
     }
-    qsort(keys, count, sizeof *keys, compare_hashes);
+    qsort(keys, count, sizeof *keys, hash_compare);
     for (uint32_t i = 1; i < count; i++)
         if (hash_equal(&keys[i - 1], &keys[i])) return false;
     return true;

@@ -50,11 +50,6 @@ const char *tool_number(struct reader *reader, double value)
     return reader_text(reader, "%.2s.%s", text, text + 2 + strcspn(text + 2, "0123456789"));
 }
 
-bool tool_begins(const char *text, const char *start)
-{
-    return strncmp(text, start, strlen(start)) == 0;
-}
-
 bool tool_ends(const char *text, const char *end)
 {
     return strlen(text) >= strlen(end) && strcmp(text + strlen(text) - strlen(end), end) == 0;

@@ -20,7 +20,6 @@ double tool_member(struct reader *reader, struct elements object, const char *ke
 uint64_t tool_count(double value);
 /* Return a text that reader_add() reads as the shortest number that is this double. */
 const char *tool_number(struct reader *reader, double value);
-bool tool_begins(const char *text, const char *start);
 bool tool_ends(const char *text, const char *end);
 /* Return `name`, or "" if it may be an address or a command, which can contain credentials. */
 const char *tool_public_name(const char *name);

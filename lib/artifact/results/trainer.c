@@ -4,7 +4,9 @@
 
 #include "artifact/results/plain.h"
 #include "artifact/results/tool.h"
+#include "base/count.h"
 #include "base/limits.h"
+#include "base/text/text.h"
 
 #define NO_STEP UINT64_MAX
 
@@ -47,20 +49,20 @@ static bool describes_run(struct elements object, const char *key)
 
     (void)snprintf(plain, sizeof plain, "%s", key);
     if (tool_ends(plain, "_mm")) plain[strlen(plain) - strlen("_mm")] = '\0';
-    for (size_t i = 0; i < sizeof ends / sizeof ends[0]; i++)
+    for (size_t i = 0; i < COUNT(ends); i++)
         if (tool_ends(plain, ends[i])) return true;
     if (tool_ends(plain, "_samples") &&
         is_prefix(object, plain, strlen(plain) - strlen("_samples")))
         return true;
     return reader_word_in("epoch step total_flos num_input_tokens_seen eval_samples", plain) ||
-           tool_begins(key, "train_") || strstr(key, "_mem_cpu") != NULL ||
+           text_begins(key, "train_") || strstr(key, "_mem_cpu") != NULL ||
            strstr(key, "_mem_gpu") != NULL;
 }
 
 static bool is_metric(struct elements object, const char *key)
 {
     if (describes_run(object, key)) return false;
-    if (tool_begins(key, "eval_") || strcmp(key, "perplexity") == 0) return true;
+    if (text_begins(key, "eval_") || strcmp(key, "perplexity") == 0) return true;
     for (size_t at = 0; at <= PREFIX_SIZE_MAX && key[at] != '\0'; at++)
         if (key[at] == '_' && is_prefix(object, key, at)) return true;
     return false;
@@ -258,7 +260,7 @@ static void read_saved_metrics(struct reader *reader, struct elements document)
     for (uint32_t i = 0; i < document.count; i++) {
         const char *key = document.items[i].key;
 
-        if (!tool_ends(key, "_runtime") || tool_begins(key, "train_")) continue;
+        if (!tool_ends(key, "_runtime") || text_begins(key, "train_")) continue;
         const char *name =
             reader_text(reader, "%.*s_samples", (int)(strlen(key) - strlen("_runtime")), key);
         uint64_t count = 0;

@@ -8,9 +8,11 @@
 #include "artifact/manifest.h"
 #include "artifact/statements/members.h"
 #include "base/assert.h"
+#include "base/count.h"
 #include "base/fail.h"
 #include "base/text/json_scan.h"
 #include "base/text/lines.h"
+#include "base/text/text.h"
 #include "crypto/hash.h"
 
 /* ---- compare --------------------------------------------------------------------------- */
@@ -44,27 +46,19 @@ static size_t find_path(const struct tally_manifest *manifest, const char *path)
     return manifest->files_count;
 }
 
-/* "b" of "a/b". */
-static const char *last_name(const char *path)
-{
-    const char *slash = strrchr(path, '/');
-
-    return slash == NULL ? path : slash + 1;
-}
-
 static int order_of(const struct tally_manifest_file *file, const struct tally_hash *digest,
                     const char *name)
 {
     const int order = memcmp(file->digest.bytes, digest->bytes, TALLY_HASH_BYTES);
 
-    return order != 0 ? order : strcmp(last_name(file->path), name);
+    return order != 0 ? order : strcmp(text_last_segment(file->path), name);
 }
 
 static int compare_digests(const void *a, const void *b)
 {
     const struct tally_manifest_file *const *x = a, *const *y = b;
 
-    return order_of(*x, &(*y)->digest, last_name((*y)->path));
+    return order_of(*x, &(*y)->digest, text_last_segment((*y)->path));
 }
 
 /* Find the index of a file with this digest and, unless `name` is "", the same base name. */
@@ -83,7 +77,7 @@ static size_t find_digest(const struct beside *beside, const struct tally_hash *
             high = middle;
     }
     if (low == count || !hash_equal(&beside->by_digest[low]->digest, digest)) return count;
-    if (name[0] != '\0' && strcmp(last_name(beside->by_digest[low]->path), name) != 0)
+    if (name[0] != '\0' && strcmp(text_last_segment(beside->by_digest[low]->path), name) != 0)
         return count;
     return (size_t)(beside->by_digest[low] - beside->manifest->files);
 }
@@ -137,8 +131,8 @@ static enum compare_match match(const struct beside *beside, const struct statem
     if (found != COMPARE_MATCHES && file->is_sha256 && (!is_model || alone)) {
         /* Search by digest. If the file at that path has other content, accept only a file with
          * the same base name. Empty files never count as a match. */
-        position =
-            find_digest(beside, &file->sha256, position < count ? last_name(file->name) : "");
+        position = find_digest(beside, &file->sha256,
+                               position < count ? text_last_segment(file->name) : "");
         if (position < count && beside->manifest->files[position].size > 0)
             found = COMPARE_MATCHES;
     }
@@ -166,7 +160,7 @@ static bool left_out(const struct beside *beside, const struct tally_manifest_fi
     static const char *const always[] = {".github", ".gitignore"}; /* and two leftovers */
     const struct statement *statement = &beside->view->statement;
 
-    for (size_t i = 0; i < sizeof always / sizeof always[0]; i++)
+    for (size_t i = 0; i < COUNT(always); i++)
         if (is_below(file->path, always[i])) return true;
     for (uint32_t i = 0; i < statement->ignored_count; i++)
         if (is_below(file->path, statement->ignored[i])) return true;
@@ -293,10 +287,9 @@ static enum tally_err read_statement(struct bytes json, struct arena *arena,
     const enum tally_err err = statement_read(json, arena, &view->statement, diag);
 
     if (err != TALLY_OK) return err;
-    view->kind = view->statement.is_model ? ATTEST_OMS
-                 : strncmp(view->statement.predicate, "https://slsa.dev/", 17) == 0
-                     ? ATTEST_SLSA
-                     : ATTEST_IN_TOTO;
+    view->kind = view->statement.is_model                                      ? ATTEST_OMS
+                 : text_begins(view->statement.predicate, "https://slsa.dev/") ? ATTEST_SLSA
+                                                                               : ATTEST_IN_TOTO;
     return TALLY_OK;
 }
 
@@ -317,8 +310,8 @@ static enum tally_err read_envelope(const json_t *root, struct arena *arena,
 static enum attest_kind kind_of_document(const json_t *root)
 {
     if (strcmp(text_of(root, "bomFormat"), "CycloneDX") == 0) return ATTEST_CYCLONEDX;
-    if (strncmp(text_of(root, "spdxVersion"), "SPDX-", 5) == 0 ||
-        strncmp(text_of(root, "@context"), "https://spdx.org/rdf/3", 22) == 0)
+    if (text_begins(text_of(root, "spdxVersion"), "SPDX-") ||
+        text_begins(text_of(root, "@context"), "https://spdx.org/rdf/3"))
         return ATTEST_SPDX;
     return ATTEST_UNKNOWN;
 }
@@ -339,7 +332,7 @@ static bool looks_signed(struct bytes text)
 
     while (at < text.size && memchr(" \t\r\n", text.data[at], 4) != NULL) at++;
     if (at == text.size || (text.data[at] != '{' && text.data[at] != '[')) return false;
-    for (size_t i = 0; i < sizeof marks / sizeof marks[0]; i++)
+    for (size_t i = 0; i < COUNT(marks); i++)
         if (memmem(text.data, text.size, marks[i], strlen(marks[i])) != NULL) return true;
     return false;
 }
@@ -390,7 +383,7 @@ enum tally_err attest_read(struct bytes document, struct arena *arena,
     struct bytes text = document;
     if (lines_utf8(&text, diag) != TALLY_OK && is_wide_json(document)) return TALLY_E_MALFORMED;
     for (size_t i = 0; dsse_members[i] != NULL; i++) wanted[count++] = dsse_members[i];
-    ASSERT(count < sizeof wanted / sizeof wanted[0]);
+    ASSERT(count < COUNT(wanted));
     enum tally_err err = members_read(text, wanted, arena, &root, diag);
     if (err == TALLY_E_MALFORMED) {
         err = read_broken(text, diag);

@@ -7,6 +7,7 @@
 
 #include "base/fail.h"
 #include "base/text/base64.h"
+#include "base/text/text.h"
 
 static const char bundle_type[] = "application/vnd.dev.sigstore.bundle";
 
@@ -193,7 +194,7 @@ static bool is_bundle(const json_t *root)
 {
     const char *type = json_string_value(json_object_get(root, "mediaType"));
 
-    return (type != NULL && strncmp(type, bundle_type, strlen(bundle_type)) == 0) ||
+    return (type != NULL && text_begins(type, bundle_type)) ||
            json_object_get(root, "dsseEnvelope") != NULL;
 }
 

@@ -5,8 +5,10 @@
 #include <string.h>
 
 #include "artifact/statements/members.h"
+#include "base/count.h"
 #include "base/fail.h"
 #include "base/limits.h"
+#include "base/text/text.h"
 #include "crypto/hash.h"
 
 /* The predicate types of model_signing. Before 1.0 every digest was labelled sha256, and a
@@ -60,7 +62,7 @@ static char *copy(struct arena *arena, const char *text)
 
 static const char *without_dot(const char *path)
 {
-    return strncmp(path, "./", 2) == 0 ? path + 2 : path;
+    return text_begins(path, "./") ? path + 2 : path;
 }
 
 /* ---- one digest ---------------------------------------------------------------------- */
@@ -77,12 +79,12 @@ static uint64_t number(const char *text)
  * "file-sha256-1000000". Any other form names another algorithm. */
 static void read_algorithm(const char *text, struct entry *entry)
 {
-    const char *name = strncmp(text, "file-", 5) == 0 ? text + 5 : text;
+    const char *name = text_begins(text, "file-") ? text + 5 : text;
     const size_t size = strcspn(name, "-");
     const char *rest = name + size;
 
     entry->algorithm = text;
-    if (strncmp(rest, "-sharded-", 9) == 0) rest += 8;
+    if (text_begins(rest, "-sharded-")) rest += 8;
     if (rest[0] == '-') entry->piece_size = number(rest + 1);
     if (rest[0] == '\0' || entry->piece_size > 0) entry->kind = digest_kind(name, size);
 }
@@ -347,7 +349,7 @@ static enum tally_err read_ignored(struct reader *reader, const json_t *predicat
 
 bool statement_is(const char *type)
 {
-    return strncmp(type, "https://in-toto.io/Statement/", 29) == 0;
+    return text_begins(type, "https://in-toto.io/Statement/");
 }
 
 static enum tally_err read_type(struct reader *reader, const json_t *root,
@@ -359,7 +361,7 @@ static enum tally_err read_type(struct reader *reader, const json_t *root,
         return fault(reader, "the payload is not an in-toto statement", "");
     if (type[0] == '\0' || strlen(type) > LIMIT_TEXT_SIZE)
         return fault(reader, "the statement's predicateType is missing or too long", "");
-    for (size_t i = 0; i < sizeof model_types / sizeof model_types[0]; i++)
+    for (size_t i = 0; i < COUNT(model_types); i++)
         if (strcmp(model_types[i].type, type) == 0) reader->model = &model_types[i];
     statement->is_model = reader->model != NULL;
     statement->predicate = copy(reader->arena, type);

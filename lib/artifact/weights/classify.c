@@ -13,22 +13,15 @@
 #include "artifact/location.h"
 #include "artifact/manifest.h"
 #include "artifact/weights/tensors.h"
+#include "base/count.h"
 #include "base/os/file.h"
+#include "base/text/text.h"
 
 enum { START_SIZE = 512, LARGE_SIZE = 1024, PATH_CAPACITY = MANIFEST_PATH_MAX + 32 };
-
-#define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 
 static const char digits[] = "0123456789";
 
 /* ---- names --------------------------------------------------------------------------- */
-
-const char *classify_name(const char *path)
-{
-    const char *slash = strrchr(path, '/');
-
-    return slash == NULL ? path : slash + 1;
-}
 
 /* Return the text after `prefix`, ignoring case, or NULL if the prefix is absent. */
 static const char *behind(const char *text, const char *prefix)
@@ -55,7 +48,7 @@ static bool has_model_name(const char *path)
 
     return faults_are_weights(path) || pickle_by_name(path) != PICKLE_NONE ||
            ends_with_one(path, ends, COUNT(ends)) ||
-           strstr(classify_name(path), ".data-0") != NULL; /* TensorFlow's variables */
+           strstr(text_last_segment(path), ".data-0") != NULL; /* TensorFlow's variables */
 }
 
 bool classify_is_documentation(const char *path)
@@ -65,7 +58,7 @@ bool classify_is_documentation(const char *path)
         "changelog",    "authors",      "use_policy", "model_card", "model-card", "modelcard",
         "dataset_card", "dataset-card", "data_card",  "datacard",   "datasheet"};
     static const char *const ends[] = {"", ".md", ".txt", ".rst", ".html", ".pdf", ".cff"};
-    const char *name = classify_name(path);
+    const char *name = text_last_segment(path);
 
     for (size_t i = 0; i < COUNT(stems); i++) {
         const char *rest = behind(name, stems[i]);
@@ -98,7 +91,7 @@ static bool is_checkpoint_folder(const char *folder)
 
 bool classify_is_checkpoint(const char *path)
 {
-    const char *name = classify_name(path);
+    const char *name = text_last_segment(path);
     const size_t step = strspn(name, digits);
 
     for (const char *folder = path; folder < name; folder = strchr(folder, '/') + 1)
@@ -122,7 +115,7 @@ bool classify_is_auxiliary(const struct tally_manifest *manifest, const char *pa
         "random_states", "training_args",  "trainer_state",  "tokenizer",     "vocab",
         "label_encoder", "labelencoder",   "labels",         "classes",       "vectorizer",
         "preprocessor",  "saved_model.pb", "keras_metadata", "fingerprint.pb"};
-    const char *name = classify_name(path);
+    const char *name = text_last_segment(path);
 
     for (const char *word = name; *word != '\0'; word++) {
         if (word > name && strchr("-_.", word[-1]) == NULL) continue;
@@ -153,7 +146,7 @@ bool classify_is_shard(const struct tally_manifest *manifest, const char *path, 
                        size_t *ret_width)
 {
     static const char *const stems[] = {"consolidated.", "mp_rank_", "params_shard_"};
-    const char *name = classify_name(path);
+    const char *name = text_last_segment(path);
 
     for (const char *number = name; *number != '\0';) {
         const size_t width = strspn(number, digits);

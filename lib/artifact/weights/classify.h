@@ -21,9 +21,6 @@ enum file_class {
 TALLY_NODISCARD enum tally_err classify_file(int root, const char *location,
                                              const struct tally_manifest_file *file,
                                              enum file_class *ret_class);
-
-/* The part of a path behind its last slash. */
-const char *classify_name(const char *path);
 /* Is it a README, a licence, a model card or the like? */
 bool classify_is_documentation(const char *path);
 /* Is it a trainer's intermediate copy, such as a file in checkpoint-500/? */

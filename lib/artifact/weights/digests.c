@@ -33,17 +33,12 @@ void digests_add(struct digests *digests, const struct tally_manifest_file *file
     digests->files_count++;
 }
 
-static int compare_hashes(const void *a, const void *b)
-{
-    return memcmp(a, b, sizeof(struct tally_hash));
-}
-
 static void hash_members(struct digests *digests, struct tally_hash *ret_hash)
 {
     struct tally_hash *members = digests->members;
     size_t count = 1;
 
-    qsort(members, digests->members_count, sizeof *members, compare_hashes);
+    qsort(members, digests->members_count, sizeof *members, hash_compare);
     for (size_t i = 1; i < digests->members_count; i++)
         if (!hash_equal(&members[i], &members[count - 1])) members[count++] = members[i];
     if (count == 1 && !digests->has_tensors)
@@ -80,13 +75,13 @@ static int compare_importance(const void *a, const void *b)
     if (x->rank != y->rank) return x->rank < y->rank ? -1 : 1;
     if (x->preferred != y->preferred) return x->preferred ? -1 : 1;
     if (x->size != y->size) return x->size > y->size ? -1 : 1;
-    return compare_hashes(&x->hash, &y->hash);
+    return hash_compare(&x->hash, &y->hash);
 }
 
 static int compare_hash_then_importance(const void *a, const void *b)
 {
     const int order =
-        compare_hashes(&((const struct digest *)a)->hash, &((const struct digest *)b)->hash);
+        hash_compare(&((const struct digest *)a)->hash, &((const struct digest *)b)->hash);
 
     return order != 0 ? order : compare_importance(a, b);
 }

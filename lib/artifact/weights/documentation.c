@@ -5,6 +5,7 @@
 
 #include "artifact/weights/classify.h"
 #include "base/bytes.h"
+#include "base/text/text.h"
 
 /* Is `word` one of the words in `list`, each of which ends with a space? Case is ignored. */
 static bool is_listed(struct bytes word, const char *list)
@@ -45,7 +46,7 @@ static bool is_readme(struct bytes stem)
 
 bool documentation_path(const char *path)
 {
-    const char *name = classify_name(path), *dot = strrchr(name, '.');
+    const char *name = text_last_segment(path), *dot = strrchr(name, '.');
     const struct bytes folder = bytes_of(path, (size_t)(name - path));
     const struct bytes end = bytes_of(dot == NULL ? "" : dot, dot == NULL ? 0 : strlen(dot));
     const struct bytes whole = bytes_of(name, strlen(name));

@@ -16,6 +16,7 @@
 #include "artifact/weights/documentation.h"
 #include "base/fail.h"
 #include "base/os/file.h"
+#include "base/text/text.h"
 #include "crypto/hash.h"
 
 /* ---- behaviour ------------------------------------------------------------------------- */
@@ -82,11 +83,6 @@ static void behaviour_add_file(struct behaviour *behaviour,
 
 /* ---- sets ---------------------------------------------------------------------------- */
 
-static int compare_hashes(const void *a, const void *b)
-{
-    return memcmp(a, b, sizeof(struct tally_hash));
-}
-
 static int compare_positions(const void *a, const void *b)
 {
     const size_t x = *(const size_t *)a, y = *(const size_t *)b;
@@ -99,7 +95,7 @@ static size_t make_distinct(struct tally_hash *hashes, size_t all)
 {
     size_t count = 0;
 
-    qsort(hashes, all, sizeof *hashes, compare_hashes);
+    qsort(hashes, all, sizeof *hashes, hash_compare);
     for (size_t i = 0; i < all; i++)
         if (count == 0 || !hash_equal(&hashes[i], &hashes[count - 1]))
             hashes[count++] = hashes[i];
@@ -192,7 +188,7 @@ static enum tally_err choose_entry(struct behaviour *behaviour, const char *inde
     const char *name = object_string(entry->text, arena);
 
     if (name == NULL) return TALLY_E_NO_MEMORY;
-    (void)snprintf(path, sizeof path, "%.*s%s", (int)(classify_name(index) - index), index,
+    (void)snprintf(path, sizeof path, "%.*s%s", (int)(text_last_segment(index) - index), index,
                    name);
     const size_t at = strchr(name, '/') == NULL ? find_free(behaviour, path) : SIZE_MAX;
 
@@ -200,7 +196,7 @@ static enum tally_err choose_entry(struct behaviour *behaviour, const char *inde
     const struct tensor_file *file = behaviour->parts[at].tensors;
 
     hash_sha256(entry->name, strlen(entry->name), &tensor);
-    if (bsearch(&tensor, file->names, file->count, sizeof tensor, compare_hashes) == NULL)
+    if (bsearch(&tensor, file->names, file->count, sizeof tensor, hash_compare) == NULL)
         return TALLY_E_MALFORMED;
     for (size_t i = behaviour->chosen_count; i-- > 0;)
         if (behaviour->chosen[i] == at) return TALLY_OK;
@@ -249,7 +245,7 @@ static bool choose_numbered(struct behaviour *behaviour, const char *path)
 {
     static const char first[] = "-00001-of-";
     enum { WIDTH = 5, SIZE = sizeof first - 1 + WIDTH };
-    const char *name = classify_name(path), *dot = strrchr(name, '.');
+    const char *name = text_last_segment(path), *dot = strrchr(name, '.');
     char shard[BEHAVIOUR_PATH_CAPACITY];
 
     if (dot - name < SIZE || strncmp(dot - SIZE, first, sizeof first - 1) != 0 ||
@@ -376,7 +372,7 @@ struct folder {
 
 static int folder_size(const char *path)
 {
-    return (int)(classify_name(path) - path);
+    return (int)(text_last_segment(path) - path);
 }
 
 static enum tally_err changed(const struct folder *folder, const char *path)
@@ -454,7 +450,7 @@ static enum tally_err assign_group(struct folder *folder, struct item *item)
     else
         (void)snprintf(group, sizeof group, "%.*s%d%d", folder_size(path), path,
                        (int)item->class, (int)item->rank);
-    item->group = (const char *)arena_copy(folder->arena, bytes_of(group, strlen(group))).data;
+    item->group = arena_strdup(folder->arena, group);
     return item->group == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
 
@@ -528,7 +524,7 @@ static void add_group(struct digests *digests, const struct item *items, size_t 
         const struct item *item = &items[i];
 
         if (!shards && item->index != NULL &&
-            strpbrk(classify_name(item->file->path), "0123456789") != NULL)
+            strpbrk(text_last_segment(item->file->path), "0123456789") != NULL)
             continue;
         digests_add(digests, item->file, item->tensors, rank_beside_index(item));
         if (!shards) digests_close_set(digests);

@@ -13,7 +13,9 @@
 
 #include "artifact/formats/gguf.h"
 #include "artifact/formats/safetensors.h"
+#include "base/count.h"
 #include "base/os/file.h"
+#include "base/text/text.h"
 #include "crypto/hash.h"
 
 /* ---- listing --------------------------------------------------------------------------- */
@@ -331,12 +333,12 @@ static bool settings_in_gguf(const char *key)
         "url",          "uuid",         "version"};
     static const char general[] = "general.";
 
-    if (strncmp(key, "split.", 6) == 0) return false;
+    if (text_begins(key, "split.")) return false;
     if (strncmp(key, general, sizeof general - 1) != 0) return true;
     const char *word = key + sizeof general - 1;
     const size_t size = strcspn(word, ".");
 
-    for (size_t i = 0; i < sizeof descriptive / sizeof descriptive[0]; i++)
+    for (size_t i = 0; i < COUNT(descriptive); i++)
         if (strlen(descriptive[i]) == size && strncmp(word, descriptive[i], size) == 0)
             return false;
     return true;
@@ -349,7 +351,7 @@ static bool settings_in_safetensors(const struct safetensors_pair *pair)
                                         "quant", "template", "tokenizer"};
 
     for (const char *at = pair->key; *at != '\0'; at++)
-        for (size_t i = 0; i < sizeof words / sizeof words[0]; i++)
+        for (size_t i = 0; i < COUNT(words); i++)
             if (strncasecmp(at, words[i], strlen(words[i])) == 0) return true;
     return pair->value[strspn(pair->value, " \t\r\n")] == '{';
 }
@@ -408,11 +410,6 @@ static bool tensors_hash_range(int fd, uint64_t at, uint64_t size, uint8_t *buff
     }
     hash_finish(&state, ret_hash);
     return true;
-}
-
-static int compare_hashes(const void *a, const void *b)
-{
-    return memcmp(a, b, sizeof(struct tally_hash));
 }
 
 /* ---- the header ---------------------------------------------------------------------- */
@@ -514,7 +511,7 @@ static void add_safetensors_pair(struct spans *spans, const struct safetensors_p
 static void hash_settings(struct spans *spans, struct tally_hash *ret_settings)
 {
     if (spans->settings_count == 0) return;
-    qsort(spans->settings, spans->settings_count, sizeof *spans->settings, compare_hashes);
+    qsort(spans->settings, spans->settings_count, sizeof *spans->settings, hash_compare);
     hash_tagged("tally/settings/v1", spans->settings,
                 spans->settings_count * sizeof *spans->settings, ret_settings);
 }
@@ -605,7 +602,7 @@ static enum tally_err hash_spans(int fd, uint64_t size, uint64_t data_at, struct
         if (spans->listing != NULL) listing_set_data(spans->listing, span->number, &data);
         file->names[i] = span->name;
     }
-    qsort(file->names, file->count, sizeof *file->names, compare_hashes);
+    qsort(file->names, file->count, sizeof *file->names, hash_compare);
     return TALLY_OK;
 }
 

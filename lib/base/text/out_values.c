@@ -69,9 +69,36 @@ struct json_t *out_json_time(uint64_t time_ms)
     return json_string(out_time_ms(time_ms, text));
 }
 
+const char *out_text_or_null(const struct json_t *object, const char *key)
+{
+    return json_string_value(json_object_get(object, key));
+}
+
+const char *out_text_in(const struct json_t *object, const char *key)
+{
+    const char *text = out_text_or_null(object, key);
+
+    return text == NULL ? "" : text;
+}
+
+long long out_number_in(const struct json_t *object, const char *key)
+{
+    return json_integer_value(json_object_get(object, key));
+}
+
+bool out_true_in(const struct json_t *object, const char *key)
+{
+    return json_is_true(json_object_get(object, key));
+}
+
+bool out_is(const struct json_t *object, const char *key, const char *word)
+{
+    return strcmp(out_text_in(object, key), word) == 0;
+}
+
 bool out_hash_in(const struct json_t *object, const char *key, struct tally_hash *ret_hash)
 {
-    const char *hex = json_string_value(json_object_get(object, key));
+    const char *hex = out_text_or_null(object, key);
 
     return hex != NULL &&
            bytes_unhex(hex, strlen(hex), ret_hash->bytes, sizeof ret_hash->bytes);

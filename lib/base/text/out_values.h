@@ -1,5 +1,5 @@
-/* out_values - Formats times, hashes and numbers as text and as JSON, and reads hashes back.
- * Thread-safe. */
+/* out_values - Formats times, hashes and numbers as text and as JSON, and reads members of JSON
+ * objects. Thread-safe. */
 #ifndef TEXT_OUT_VALUES_H
 #define TEXT_OUT_VALUES_H
 
@@ -27,6 +27,14 @@ struct json_t *out_json_hex(const void *data, size_t size);
 struct json_t *out_json_number(uint64_t value); /* above 2^63 - 1: a string, as in events */
 struct json_t *out_json_time(uint64_t time_ms);
 
+/* Read an object's member. If it is absent or has another type, or `object` is NULL, they
+ * return "", NULL, 0 and false. A string belongs to the object. */
+const char *out_text_in(const struct json_t *object, const char *key);
+const char *out_text_or_null(const struct json_t *object, const char *key);
+long long out_number_in(const struct json_t *object, const char *key);
+bool out_true_in(const struct json_t *object, const char *key);
+/* Does out_text_in() return `word`? */
+bool out_is(const struct json_t *object, const char *key, const char *word);
 /* Read an object's member as a hash. False if it is absent or is not 64 hex digits. */
 bool out_hash_in(const struct json_t *object, const char *key, struct tally_hash *ret_hash);
 

@@ -32,6 +32,47 @@ void text_put_percent(struct text *text, const char *data, size_t size, const ch
     }
 }
 
+bool text_begins(const char *text, const char *prefix)
+{
+    return strncmp(text, prefix, strlen(prefix)) == 0;
+}
+
+bool text_ends(const char *text, const char *suffix)
+{
+    const size_t size = strlen(text), suffix_size = strlen(suffix);
+
+    return size >= suffix_size && strcmp(text + size - suffix_size, suffix) == 0;
+}
+
+bool text_is_below(const char *subject, const char *top)
+{
+    const size_t size = strlen(top);
+
+    return strncmp(subject, top, size) == 0 && (subject[size] == '\0' || subject[size] == '/');
+}
+
+bool text_same(const char *a, const char *b)
+{
+    return a == NULL || b == NULL ? a == b : strcmp(a, b) == 0;
+}
+
+const char *text_or_null(const char *text)
+{
+    return text == NULL || text[0] == '\0' ? NULL : text;
+}
+
+const char *text_last_segment(const char *path)
+{
+    const char *slash = strrchr(path, '/');
+
+    return slash == NULL ? path : slash + 1;
+}
+
+int text_compare(const void *a, const void *b)
+{
+    return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
 bool text_part(const char **at, char *to, size_t size)
 {
     if (*at == NULL || **at == '\0') return false;

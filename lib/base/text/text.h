@@ -1,4 +1,6 @@
-/* text - A fixed-size string builder, and helpers that split and clean up option values. */
+/* text - A fixed-size string builder, and helpers that compare, split and clean up strings.
+ *
+ * Nothing here allocates. Thread-safe: no shared state. */
 #ifndef TEXT_TEXT_H
 #define TEXT_TEXT_H
 
@@ -17,6 +19,19 @@ void text_put(struct text *text, const char *format, ...) __attribute__((format(
 /* Append `size` bytes, percent-encoding those that are neither ASCII letters or digits nor in
  * `kept`. */
 void text_put_percent(struct text *text, const char *data, size_t size, const char *kept);
+
+bool text_begins(const char *text, const char *prefix);
+bool text_ends(const char *text, const char *suffix);
+/* Is `subject` equal to `top`, or does it continue `top` with a "/"? */
+bool text_is_below(const char *subject, const char *top);
+/* Are both equal, or both NULL? */
+bool text_same(const char *a, const char *b);
+/* Return `text`, or NULL if it is NULL or empty. */
+const char *text_or_null(const char *text);
+/* Return what follows the last "/", or the whole path if it has none. */
+const char *text_last_segment(const char *path);
+/* Compare two elements of an array of strings, for qsort() and bsearch(). */
+int text_compare(const void *a, const void *b);
 
 /* Copy the next element of a comma-separated list and advance *at. Returns false at the end, or
  * if *at is NULL. */

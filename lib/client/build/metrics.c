@@ -5,6 +5,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/text/out_values.h"
 #include "formats/event/level.h"
 #include "formats/event/metric.h"
 
@@ -28,9 +29,9 @@ static struct decimal without_zeros(struct decimal number)
 
 bool metrics_equal(const json_t *decimal, const char *text)
 {
-    const struct decimal first = without_zeros((struct decimal){
-        .value = json_integer_value(json_object_get(decimal, "value")),
-        .exponent = (int32_t)json_integer_value(json_object_get(decimal, "exponent"))});
+    const struct decimal first = without_zeros(
+        (struct decimal){.value = out_number_in(decimal, "value"),
+                         .exponent = (int32_t)out_number_in(decimal, "exponent")});
     struct decimal second;
 
     if (!metric_number_parse(text, &second)) return false;
@@ -127,7 +128,7 @@ enum tally_err metrics_parse(struct workflow_run *run, const char *option, const
     while (err == TALLY_OK && *text != '\0')
         err = add_metric(run->context, option, &text, list);
     for (size_t i = 0; err == TALLY_OK && i < json_array_size(list); i++) {
-        const char *name = json_string_value(json_object_get(json_array_get(list, i), "name"));
+        const char *name = out_text_or_null(json_array_get(list, i), "name");
 
         if (event_segment_valid(name)) continue;
         err = check_level(run, option, name);

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/count.h"
 #include "client/build/defaults/find.h"
 #include "crypto/hash.h"
 #include "formats/event/json/event_describe.h"
@@ -18,7 +19,7 @@ bool once_is_offered(enum event_type type)
         EVENT_VERSION_REGISTERED,    EVENT_EVALUATION_RECORDED, EVENT_STAGE_TRANSITIONED,
     };
 
-    for (size_t i = 0; i < sizeof types / sizeof types[0]; i++)
+    for (size_t i = 0; i < COUNT(types); i++)
         if (types[i] == type) return true;
     return false;
 }

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "artifact/manifest.h"
+#include "base/text/text.h"
 #include "client/build/notes.h"
 #include "client/build/register/prompts.h"
 #include "client/build/register/register_hosted.h"
@@ -182,7 +183,7 @@ static void say(void *context, enum tally_err err, const char *text)
     const char *folder = path == NULL ? NULL : path + strlen(store->path);
     char line[1024];
 
-    if (folder != NULL && strncmp(folder, "/sha256/", 8) == 0 && strlen(folder) > 11) {
+    if (folder != NULL && text_begins(folder, "/sha256/") && strlen(folder) > 11) {
         (void)snprintf(line, sizeof line, "%.*s%s", (int)(path - text), text, folder + 11);
         text = line;
     }

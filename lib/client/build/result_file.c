@@ -91,7 +91,7 @@ static void consider(struct search *search, const json_t *test, enum rank rank, 
 static enum tally_err search_results(struct search *search, struct tally_diag *diag)
 {
     const struct workflow_run *run = search->run;
-    const char *suite = json_string_value(json_object_get(run->payload, "suite"));
+    const char *suite = out_text_or_null(run->payload, "suite");
     static const enum event_type types[] = {EVENT_EVALUATION_RECORDED,
                                             EVENT_EVALUATION_RETRACTED, 0};
     struct history history = {0};
@@ -335,8 +335,7 @@ static bool names_version(const char *name, const char *subject)
 static bool names_base(const struct question *question)
 {
     json_t *payload = history_payload(question->version, question->run->arena);
-    const char *configured =
-        json_string_value(json_object_get(json_object_get(payload, "config"), "base_name"));
+    const char *configured = out_text_or_null(json_object_get(payload, "config"), "base_name");
     const char *base = question->version->version_registered.base;
     const bool named = same_last_segment(question->name, base) ||
                        (configured != NULL && same_last_segment(question->name, configured));
@@ -489,7 +488,7 @@ struct report {
 
 static enum tally_err read_report(struct report *report)
 {
-    const char *hex = json_string_value(json_object_get(report->run->payload, "report_digest"));
+    const char *hex = out_text_or_null(report->run->payload, "report_digest");
     struct results *results = &report->file.results;
     struct tally_hash recorded;
 
@@ -546,7 +545,7 @@ static void compare_typed(const struct report *report, const struct results_metr
 
     for (size_t i = 0; i < json_array_size(list); i++) {
         const json_t *typed = json_array_get(list, i);
-        const char *name = json_string_value(json_object_get(typed, "name"));
+        const char *name = out_text_or_null(typed, "name");
 
         if (metric->group[0] == '\0' && metric->kind != RESULTS_MISSING &&
             strcmp(name, metric->name) == 0 &&
@@ -606,7 +605,7 @@ static enum tally_err check_options(const struct report *report)
 static struct report report_of(struct workflow_run *run, const char *field,
                                const char *failures, const char *remedy)
 {
-    const char *verdict = json_string_value(json_object_get(run->payload, field));
+    const char *verdict = out_text_or_null(run->payload, field);
 
     return (struct report){
         .run = run,
@@ -697,7 +696,7 @@ static enum tally_err take_test(const struct report *report)
 static enum tally_err take_evaluation_file(struct report *report)
 {
     struct workflow_run *run = report->run;
-    const char *result = json_string_value(json_object_get(run->payload, "result"));
+    const char *result = out_text_or_null(run->payload, "result");
     const bool attached = context_flag(run->context, "attach");
     enum tally_err err = TALLY_OK;
 
@@ -732,7 +731,7 @@ static enum tally_err take_evaluation_file(struct report *report)
 /* A released node would only report that such an event is malformed. */
 static enum tally_err check_typed_level(struct workflow_run *run, const char *field)
 {
-    const char *verdict = json_string_value(json_object_get(run->payload, field));
+    const char *verdict = out_text_or_null(run->payload, field);
 
     if (workflow_has(run, "samples"))
         return find_require_level(run, LEVEL_EVIDENCE, "--samples");
@@ -773,7 +772,7 @@ static void say_as_note(void *context, enum tally_err err, const char *text)
 static enum tally_err take_monitoring_file(struct report *report)
 {
     struct workflow_run *run = report->run;
-    const char *outcome = json_string_value(json_object_get(run->payload, "outcome"));
+    const char *outcome = out_text_or_null(run->payload, "outcome");
     const bool typed = report->file.select == NULL && outcome != NULL &&
                        strcmp(outcome, "MONITORING_OUTCOME_MEASURED") != 0;
     const struct command_context notes = {.say = say_as_note, .context = report};

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "client/build/metrics.h"
 #include "client/build/workflow.h"
@@ -39,17 +40,10 @@ static char character_of(char c)
     return strchr(kept, c) == NULL ? '-' : c;
 }
 
-static const char *last_part(const char *name)
-{
-    const char *slash = strrchr(name, '/');
-
-    return slash == NULL ? name : slash + 1;
-}
-
 /* "inspect_evals/GPQA Diamond" is gpqa-diamond. */
 static const char *usual_suite(const char *name, char to[SUITE_SIZE])
 {
-    (void)snprintf(to, SUITE_SIZE, "%s", last_part(name));
+    (void)snprintf(to, SUITE_SIZE, "%s", text_last_segment(name));
     for (char *c = to; *c != '\0'; c++) *c = character_of(*c);
     return to;
 }
@@ -75,7 +69,7 @@ static const char *distinct_suite(const char *name, char to[SUITE_SIZE])
 
 static bool has_own_prefix(const char *name)
 {
-    const size_t size = (size_t)(last_part(name) - name);
+    const size_t size = (size_t)(text_last_segment(name) - name);
 
     return size > 0 &&
            (size != strlen(inspect_evals) || strncmp(name, inspect_evals, size) != 0);
@@ -86,7 +80,7 @@ static bool has_own_prefix(const char *name)
 static bool keeps_meaning(const struct results *results, const char *name)
 {
     const bool of_tool = results->format != RESULTS_JSON && results->format != RESULTS_TABLE;
-    const char *last = last_part(name);
+    const char *last = text_last_segment(name);
     char suite[SUITE_SIZE];
 
     if (strlen(last) > LIMIT_NAME_SIZE || !event_segment_valid(usual_suite(name, suite)))
@@ -495,8 +489,7 @@ static void note_only_groups(const struct result_values *values, const json_t *l
             "%s has no overall values, only values of groups, such as the metric '%s' "
             "for the group '%s'; a threshold without a group needs a row 'overall', and "
             "rows that are metrics need the columns 'metric' and 'value'",
-            values->path, json_string_value(json_object_get(first, "name")),
-            json_string_value(json_object_get(first, "group")));
+            values->path, out_text_or_null(first, "name"), out_text_or_null(first, "group"));
 }
 
 enum tally_err result_values_metrics(struct result_values *values, json_t **ret_metrics)

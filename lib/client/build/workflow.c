@@ -10,6 +10,7 @@
 
 #include "artifact/location.h"
 #include "base/assert.h"
+#include "base/count.h"
 #include "base/os/clock.h"
 #include "base/os/disk.h"
 #include "base/text/decimal.h"
@@ -88,12 +89,12 @@ const char *workflow_option(const char *field, char to[WORKFLOW_OPTION_SIZE])
     static const char *const endings[] = {"_digest", "_ms"};
     size_t size = strlen(field);
 
-    for (size_t i = 0; i < sizeof own / sizeof own[0]; i++)
+    for (size_t i = 0; i < COUNT(own); i++)
         if (strcmp(field, own[i][0]) == 0) {
             (void)snprintf(to, WORKFLOW_OPTION_SIZE, "%s", own[i][1]);
             return to;
         }
-    for (size_t i = 0; i < sizeof endings / sizeof endings[0]; i++) {
+    for (size_t i = 0; i < COUNT(endings); i++) {
         const size_t ending = strlen(endings[i]);
 
         if (size > ending && strcmp(field + size - ending, endings[i]) == 0) size -= ending;
@@ -674,7 +675,7 @@ static enum tally_err find_again(struct workflow_run *run)
              workflow_word_in(run->row->filled, field)))
             status |= json_object_set(run->payload, field, value);
     }
-    for (size_t i = 0; i < sizeof around / sizeof around[0]; i++) {
+    for (size_t i = 0; i < COUNT(around); i++) {
         json_t *value = json_object_get(run->earlier, around[i]);
 
         if (value != NULL) status |= json_object_set(run->event, around[i], value);
@@ -740,7 +741,7 @@ static enum tally_err find_subject(struct workflow_run *run)
 /* A node of an older release would only report an undefined value. */
 static enum tally_err check_cause(struct workflow_run *run)
 {
-    const char *cause = json_string_value(json_object_get(run->payload, "cause"));
+    const char *cause = out_text_or_null(run->payload, "cause");
 
     if (cause == NULL || strstr(cause, "_FAIRNESS") == NULL ||
         run->row->type == EVENT_APPROVAL_REJECTED)

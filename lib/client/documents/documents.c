@@ -11,6 +11,7 @@
 #include "base/assert.h"
 #include "base/fail.h"
 #include "base/os/file.h"
+#include "base/text/text.h"
 #include "client/documents/documents_server.h"
 #include "crypto/hash.h"
 #include "crypto/secret.h"
@@ -47,8 +48,8 @@ bool documents_is_url(const char *location)
     const size_t scheme = strspn(location, HTTP_ALPHANUMERIC "+");
 
     /* A program that takes a URL for a path removes one of its two slashes. */
-    return (scheme > 0 && strncmp(location + scheme, "://", 3) == 0) ||
-           strncmp(location, "http:/", 6) == 0 || strncmp(location, "https:/", 7) == 0;
+    return (scheme > 0 && text_begins(location + scheme, "://")) ||
+           text_begins(location, "http:/") || text_begins(location, "https:/");
 }
 
 static enum tally_err check_length(const struct documents *store, int size,

@@ -10,6 +10,7 @@
 #include "base/os/clock.h"
 #include "base/text/base64.h"
 #include "base/text/inert.h"
+#include "base/text/out_values.h"
 #include "crypto/hash.h"
 #include "crypto/keys/signer.h"
 #include "crypto/secret.h"
@@ -242,7 +243,7 @@ static void detail_of(const struct http_reply *reply, const char *absent,
                       struct tally_diag *ret_detail)
 {
     json_t *problem = json_loadb(reply->body, reply->size, 0, NULL);
-    const char *detail = json_string_value(json_object_get(problem, "detail"));
+    const char *detail = out_text_or_null(problem, "detail");
     char *text = ret_detail->text;
 
     tally_diag_set(ret_detail, "%s", detail == NULL ? absent : detail);

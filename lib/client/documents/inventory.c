@@ -14,7 +14,7 @@ static bool is_wanted(const struct inventory *inventory, const struct tally_hash
 
 static const char *keep(struct inventory *inventory, const char *text)
 {
-    return (const char *)arena_copy(inventory->arena, bytes_of(text, strlen(text))).data;
+    return arena_strdup(inventory->arena, text);
 }
 
 static bool add_reference(struct inventory *inventory, uint64_t index,

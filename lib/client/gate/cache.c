@@ -13,6 +13,7 @@
 #include "base/limits.h"
 #include "base/os/clock.h"
 #include "base/os/file.h"
+#include "base/text/text.h"
 #include "crypto/hash.h"
 #include "formats/receipt/receipt.h"
 #include "governance/eligibility/mismatch.h"
@@ -202,7 +203,7 @@ static enum tally_err remove_each_yes(const struct slot *slot, struct tally_diag
         const struct dirent *entry = readdir(slot->locked);
 
         if (entry == NULL) break;
-        if (strncmp(entry->d_name, "yes-", 4) == 0 &&
+        if (text_begins(entry->d_name, "yes-") &&
             unlinkat(dirfd(slot->locked), entry->d_name, 0) != 0)
             return failed(slot, "write to", diag);
     }

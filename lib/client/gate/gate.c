@@ -7,6 +7,7 @@
 #include "artifact/weights.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
+#include "base/text/text.h"
 #include "client/gate/ask.h"
 #include "client/gate/cache.h"
 #include "client/gate/gate_files.h"
@@ -148,11 +149,6 @@ static enum tally_err check_arguments(const struct tally_gate *gate,
     return TALLY_E_INVALID;
 }
 
-static const char *named(const char *name)
-{
-    return name == NULL || name[0] == '\0' ? NULL : name;
-}
-
 /* A call can fail after it has seen a no, and an answer whose proof is too large may be one. */
 static enum tally_err ask_with_cache(struct cluster cluster, const struct tally_gate *gate,
                                      const struct tally_question *question,
@@ -202,10 +198,10 @@ enum tally_err gate_confirm(struct cluster cluster, const struct tally_gate *gat
     struct tally_question asked = *question;
     struct gate_result *result = NULL;
 
-    asked.check.environment = named(asked.check.environment);
-    asked.check.endpoint = named(asked.check.endpoint);
-    asked.check.model = named(asked.check.model);
-    asked.check.version = named(asked.check.version);
+    asked.check.environment = text_or_null(asked.check.environment);
+    asked.check.endpoint = text_or_null(asked.check.endpoint);
+    asked.check.model = text_or_null(asked.check.model);
+    asked.check.version = text_or_null(asked.check.version);
     enum tally_err err = check_arguments(gate, &asked, diag);
 
     if (err == TALLY_OK) err = gate_prompts_decide(source, gate, &asked, &result, diag);

@@ -433,8 +433,7 @@ static enum tally_err judge_behaviour(struct gate_result *result, const struct t
                    "digests than its files have, so its approval may rest on another "
                    "artifact's results",
                    answer->check.version);
-    answer->check.why =
-        (const char *)arena_copy(result->arena, bytes_of(text.text, strlen(text.text))).data;
+    answer->check.why = arena_strdup(result->arena, text.text);
     answer->check.answer = TALLY_E_NOT_APPROVED;
     answer->reason = "wrong_behaviour";
     answer->valid_until_ms = 0;
@@ -463,8 +462,7 @@ static enum tally_err add_warning(struct gate_result *result, const char *type,
     struct tally_answer *answer = &result->answer;
     struct tally_warning *warnings =
         arena_zalloc(result->arena, answer->warnings_count + 1, sizeof *warnings);
-    const char *kept =
-        (const char *)arena_copy(result->arena, bytes_of(text, strlen(text))).data;
+    const char *kept = arena_strdup(result->arena, text);
 
     if (warnings == NULL || kept == NULL) return TALLY_E_NO_MEMORY;
     for (size_t i = 0; i < answer->warnings_count; i++) warnings[i] = answer->warnings[i];

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/count.h"
 #include "base/text/inert.h"
 #include "base/text/out_values.h"
 
@@ -26,7 +27,7 @@ static bool imitates_id(uint32_t c)
         {0xfe59, 0xfe5e}, {0xff08, 0xff09}, {0xff0f, 0xff0f}, {0xff3b, 0xff3d},
         {0xff5b, 0xff60}};
 
-    for (size_t i = 0; i < sizeof ranges / sizeof ranges[0]; i++)
+    for (size_t i = 0; i < COUNT(ranges); i++)
         if (c >= ranges[i][0] && c <= ranges[i][1]) return true;
     return false;
 }
@@ -55,8 +56,7 @@ const char *names_fault(const char *principal, struct bytes name)
 
 const char *names_actor(const struct name_directory *names, const char *principal)
 {
-    return json_string_value(
-        json_object_get(json_object_get(names->newest, principal), "actor"));
+    return out_text_or_null(json_object_get(names->newest, principal), "actor");
 }
 
 /* Every key of the actor is suspect until the declaration, because an attacker can rotate the
@@ -70,7 +70,7 @@ static void forget_compromised(struct name_directory *names, const struct event 
 
     json_object_foreach_safe(names->newest, next, principal, name)
     {
-        const uint64_t named = (uint64_t)json_integer_value(json_object_get(name, "index"));
+        const uint64_t named = (uint64_t)out_number_in(name, "index");
 
         if (named >= revocation->key_revoked.compromised_since && named < index &&
             strcmp(names_actor(names, principal), revocation->subject) == 0)

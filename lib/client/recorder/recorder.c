@@ -3,6 +3,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/count.h"
 #include "base/os/clock.h"
 #include "client/recorder/recorder_internal.h"
 #include "client/sign_batch.h"
@@ -391,7 +392,7 @@ static enum tally_err start(struct tally_service *service)
                                       service->outbox == NULL ? NULL : recorder_pack,
                                       service->renewer == NULL ? NULL : recorder_witness};
 
-    for (size_t i = 0; i < sizeof mains / sizeof *mains; i++) {
+    for (size_t i = 0; i < COUNT(mains); i++) {
         if (mains[i] == NULL) continue;
         if (pthread_create(&service->threads[service->threads_count], NULL, mains[i],
                            service) != 0)
@@ -415,7 +416,7 @@ static void stop(struct tally_service *service)
     for (uint32_t i = 0; i < service->threads_count; i++)
         (void)pthread_join(service->threads[i], NULL);
     recorder_end_awaited(service);
-    for (size_t i = 0; i < sizeof lists / sizeof *lists; i++) {
+    for (size_t i = 0; i < COUNT(lists); i++) {
         struct outgoing_batch *outgoing;
 
         while ((outgoing = batch_queue_pop(lists[i])) != NULL)

@@ -16,6 +16,7 @@
 #include "base/fail.h"
 #include "base/limits.h"
 #include "base/os/clock.h"
+#include "base/text/text.h"
 #include "crypto/hash.h"
 #include "formats/event/event_types.h"
 #include "formats/event/level.h"
@@ -39,7 +40,7 @@ static enum tally_err replica_endpoint(const char *text,
     static const char prefix[] = "endpoint/";
     const char *name = text == NULL ? "" : text;
 
-    if (strncmp(name, prefix, strlen(prefix)) == 0) name += strlen(prefix);
+    if (text_begins(name, prefix)) name += strlen(prefix);
     const int size = snprintf(ret_subject, LIMIT_SUBJECT_SIZE + 1, "%s%s", prefix, name);
     if (size <= LIMIT_SUBJECT_SIZE && event_subject_kind(ret_subject, NULL) == SUBJECT_ENDPOINT)
         return TALLY_OK;
@@ -61,7 +62,7 @@ static enum tally_err host_name(char ret_host[LIMIT_NAME_SIZE + 1], struct tally
         bytes_hex(hash.bytes, HOST_HASH_BYTES, &host[HOST_SIZE_MAX - 2 * HOST_HASH_BYTES]);
     }
     if (!event_segment_valid(host) || strcmp(host, "localhost") == 0 ||
-        strncmp(host, "localhost.", strlen("localhost.")) == 0)
+        text_begins(host, "localhost."))
         return fail(diag, TALLY_E_INVALID,
                     "the host name '%s' does not identify this host; give the replica a "
                     "name that is unique at its endpoint",

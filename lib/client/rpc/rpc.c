@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/count.h"
 #include "base/fail.h"
 #include "base/limits.h"
 #include "client/rpc/proto.h"
@@ -76,7 +77,7 @@ static enum tally_err check_question(const struct rpc_request *request, struct t
     const char *const texts[] = {check->environment, check->endpoint, check->model,
                                  check->version};
 
-    for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++)
+    for (size_t i = 0; i < COUNT(texts); i++)
         if (!is_short(texts[i]))
             return refuse(diag, "a name in the request is longer than 256 bytes");
     if (is_there(check->environment) == is_there(check->endpoint))

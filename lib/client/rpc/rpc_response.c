@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/count.h"
 #include "base/fail.h"
 #include "base/limits.h"
 #include "client/rpc/proto.h"
@@ -178,8 +179,7 @@ static enum tally_err take_subject(const Tally__SubjectResponse *from,
     to->index = from->index;
     to->events = from->events;
     to->proof = take_bytes(from->proof);
-    if (from->n_lapsed != from->n_lapse_causes ||
-        from->n_lapsed > sizeof to->lapsed / sizeof to->lapsed[0])
+    if (from->n_lapsed != from->n_lapse_causes || from->n_lapsed > COUNT(to->lapsed))
         return refuse(diag, "there must be at most 16 lapsed delegations, each with a cause");
     to->lapsed_count = (uint32_t)from->n_lapsed;
     for (size_t i = 0; i < from->n_lapsed; i++) {

@@ -2,14 +2,10 @@
 
 #include <string.h>
 
+#include "base/count.h"
 #include "base/fail.h"
 #include "crypto/hash.h"
 #include "formats/receipt/receipt.h"
-
-static uint64_t min_u64(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
 
 static uint64_t sum_u64(uint64_t a, uint64_t b)
 {

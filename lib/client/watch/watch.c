@@ -620,7 +620,7 @@ void tally_watch_close(struct tally_watch *watch)
 static bool keep_text(struct arena *arena, const char **text)
 {
     if (*text == NULL) return true;
-    *text = (const char *)arena_copy(arena, bytes_of(*text, strlen(*text))).data;
+    *text = arena_strdup(arena, *text);
     return *text != NULL;
 }
 

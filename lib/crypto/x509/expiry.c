@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 #include <time.h>
 
+#include "base/count.h"
 #include "base/os/file.h"
 #include "base/text/lines.h"
 #include "crypto/secret.h"
@@ -20,19 +21,14 @@ enum {
     FILE_SIZE_MAX = 4 * 1024 * 1024,
 };
 
-static uint64_t least(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
-
 struct expiry expiry_of(uint64_t start_s, uint64_t end_s)
 {
-    const uint64_t life_s = end_s - least(start_s, end_s);
-    const uint64_t notice_s = life_s <= SHORT_LIFE_S ? least(life_s / 4, SHORT_NOTICE_MAX_S)
+    const uint64_t life_s = end_s - min_u64(start_s, end_s);
+    const uint64_t notice_s = life_s <= SHORT_LIFE_S ? min_u64(life_s / 4, SHORT_NOTICE_MAX_S)
                               : life_s / 3 < NOTICE_MIN_S ? NOTICE_MIN_S
-                                                          : least(life_s / 3, NOTICE_MAX_S);
+                                                          : min_u64(life_s / 3, NOTICE_MAX_S);
 
-    return (struct expiry){end_s, end_s - least(notice_s, end_s)};
+    return (struct expiry){end_s, end_s - min_u64(notice_s, end_s)};
 }
 
 bool expiry_due(struct expiry expiry, uint64_t now_s)

@@ -10,6 +10,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "base/count.h"
 #include "base/fail.h"
 #include "base/os/file.h"
 #include "base/text/lines.h"
@@ -29,7 +30,7 @@ static const struct kind {
     {"secp521r1", "SHA512", "ECDSA P-521 with SHA-512"},
     {NULL, NULL, "Ed25519"},
 };
-enum { KINDS_COUNT = sizeof kinds / sizeof kinds[0] };
+enum { KINDS_COUNT = COUNT(kinds) };
 
 struct pem_key {
     EVP_PKEY *key;

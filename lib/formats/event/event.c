@@ -5,6 +5,7 @@
 #include <string.h>
 #include <tally/event.h>
 
+#include "base/count.h"
 #include "base/fail.h"
 #include "base/limits.h"
 #include "crypto/hash.h"
@@ -62,7 +63,7 @@ static const struct {
     {SUBJECT_HOLD, "hold/<id>", {"hold"}, 2, "hold/2026-1"},
     {SUBJECT_RECIPE, "recipe/<name>", {"recipe"}, 2, "recipe/customer-lora"},
 };
-enum { FORMS_COUNT = sizeof forms / sizeof forms[0], SEGMENTS_MAX = 4 };
+enum { FORMS_COUNT = COUNT(forms), SEGMENTS_MAX = 4 };
 
 /* Count the leading characters that are allowed in a segment. */
 static size_t segment_span(const char *text)
@@ -218,7 +219,7 @@ const char *event_meaning_name(uint8_t meaning)
     static const char *const names[] = {
         "?", "author", "review", "approve", "responsibility", "witness", "execute"};
 
-    return meaning < sizeof names / sizeof names[0] ? names[meaning] : "?";
+    return meaning < COUNT(names) ? names[meaning] : "?";
 }
 
 uint8_t event_meaning_named(const char *name)

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/count.h"
 #include "formats/event/event.h"
 #include "formats/event/rows/rows.h"
 
@@ -22,7 +23,7 @@ const struct event_type_info *event_type_info(uint32_t type)
 {
     const uint32_t position = type - EVENT_LEDGER_GENESIS;
 
-    return position < sizeof by_number / sizeof by_number[0] ? by_number[position] : NULL;
+    return position < COUNT(by_number) ? by_number[position] : NULL;
 }
 
 const struct event_type_info *event_type_named(const char *name)

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/count.h"
 #include "base/fail.h"
 #include "crypto/hash.h"
 
@@ -233,7 +234,7 @@ static bool drop_route(char *id)
         "llama/",     "deepseek_r1/",   "qwen2/",  "qwen3/",        "moonshot/",
         "stability/"};
 
-    for (size_t i = 0; i < sizeof routes / sizeof routes[0]; i++)
+    for (size_t i = 0; i < COUNT(routes); i++)
         if (drop(id, routes[i])) return true;
     return false;
 }
@@ -402,7 +403,7 @@ static void respell_other(char *id)
                                            "together_ai/",  "watsonx/",   "xai/"};
 
     if (begins(id, "bedrock_mantle/")) (void)drop_region(strchr(id, '/') + 1);
-    for (size_t i = 0; i < sizeof prefixes / sizeof prefixes[0]; i++)
+    for (size_t i = 0; i < COUNT(prefixes); i++)
         if (begins(id, prefixes[i])) id[strlen(prefixes[i]) - 1] = ':';
 }
 

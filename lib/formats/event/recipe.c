@@ -4,16 +4,12 @@
 #include <string.h>
 
 #include "base/limits.h"
+#include "base/text/text.h"
 #include "formats/event/event_types.h"
-
-static bool begins(const char *text, const char *prefix)
-{
-    return strncmp(text, prefix, strlen(prefix)) == 0;
-}
 
 bool recipe_pattern_valid(const char *pattern, bool of_data)
 {
-    const bool of_model = of_data && begins(pattern, RECIPE_MODEL);
+    const bool of_model = of_data && text_begins(pattern, RECIPE_MODEL);
     const char *rest = of_model ? pattern + strlen(RECIPE_MODEL) : pattern;
     char name[LIMIT_NAME_SIZE + 2];
     size_t size = strlen(rest);
@@ -26,8 +22,8 @@ bool recipe_pattern_valid(const char *pattern, bool of_data)
 
 static bool matches(const char *pattern, const char *model, const char *name)
 {
-    if (begins(pattern, RECIPE_MODEL)) {
-        if (!begins(name, model)) return false;
+    if (text_begins(pattern, RECIPE_MODEL)) {
+        if (!text_begins(name, model)) return false;
         pattern += strlen(RECIPE_MODEL);
         name += strlen(model);
     }
@@ -39,7 +35,8 @@ static bool matches(const char *pattern, const char *model, const char *name)
 bool recipe_patterns_match_any_model(const struct recipe_texts *patterns, const char *name)
 {
     for (uint32_t i = 0; i < patterns->count; i++)
-        if (!begins(patterns->items[i], RECIPE_MODEL) && matches(patterns->items[i], "", name))
+        if (!text_begins(patterns->items[i], RECIPE_MODEL) &&
+            matches(patterns->items[i], "", name))
             return true;
     return false;
 }

@@ -1,4 +1,5 @@
 #include "base/assert.h"
+#include "base/count.h"
 #include "base/fail.h"
 #include "base/text/base64.h"
 #include "base/text/decimal.h"
@@ -360,7 +361,7 @@ bool trust_generated_line(struct bytes line)
 
     while (line.size > 0 && (line.data[0] == ' ' || line.data[0] == '\t'))
         line = bytes_of(line.data + 1, line.size - 1);
-    for (size_t i = 0; i < sizeof words / sizeof words[0]; i++) {
+    for (size_t i = 0; i < COUNT(words); i++) {
         const size_t size = sizeof ours - 1 + strlen(words[i]);
 
         if (line.size > size && memcmp(line.data, ours, sizeof ours - 1) == 0 &&

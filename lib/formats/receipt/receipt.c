@@ -322,7 +322,7 @@ static enum tally_err check_event(struct checked *checked, struct tally_diag *di
 
 static const char *copy_text(struct checked *checked, const char *text)
 {
-    return (const char *)arena_copy(checked->arena, bytes_of(text, strlen(text))).data;
+    return arena_strdup(checked->arena, text);
 }
 
 /* The names are copied, because a later receipt can change the judge's members. */

@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "base/fail.h"
+#include "base/text/text.h"
 #include "crypto/hash.h"
 #include "crypto/seal.h"
 #include "crypto/secret.h"
@@ -78,11 +79,6 @@ static int compare_keys(const void *a, const void *b)
                   ((const ProtobufCBinaryData *)b)->data, SIGN_PUBLIC_BYTES);
 }
 
-static int compare_texts(const void *a, const void *b)
-{
-    return strcmp(*(char *const *)a, *(char *const *)b);
-}
-
 static int compare_principals(const void *a, const void *b)
 {
     return strcmp((*(Tally__GenesisPrincipal *const *)a)->id,
@@ -128,7 +124,7 @@ static Tally__GenesisPrincipal **encode_principals(const struct genesis_spec *sp
         to->roles = arena_zalloc(arena, from->roles_count, sizeof(char *));
         if (to->public_keys == NULL || to->roles == NULL) return NULL;
         for (uint32_t k = 0; k < from->roles_count; k++) to->roles[k] = (char *)from->roles[k];
-        if (to->n_roles > 0) qsort(to->roles, to->n_roles, sizeof(char *), compare_texts);
+        if (to->n_roles > 0) qsort(to->roles, to->n_roles, sizeof(char *), text_compare);
         sorted[i] = to;
     }
     if (spec->principals_count > 0) {

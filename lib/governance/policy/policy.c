@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/fail.h"
+#include "base/text/text.h"
 #include "crypto/hash.h"
 #include "event.pb-c.h"
 #include "formats/event/canon.h"
@@ -263,14 +264,6 @@ const struct policy_rule *policy_rule_of(const struct policy *policy, uint32_t i
     return NULL;
 }
 
-bool policy_subject_below(const char *subject, const char *prefix)
-{
-    const size_t size = strlen(prefix);
-
-    return strncmp(subject, prefix, size) == 0 &&
-           (subject[size] == '\0' || subject[size] == '/');
-}
-
 bool policy_clause_fits(enum policy_effect effect, enum policy_clause_type type)
 {
     if (type == POLICY_CLAUSE_VALID_FOR || type == POLICY_CLAUSE_MONITOR)
@@ -310,8 +303,7 @@ uint32_t policy_level(const struct policy *policy)
         events[0] |= rule->match.events[0];
         events[1] |= rule->match.events[1];
         for (uint32_t k = 0; k < rule->match.subjects_count; k++)
-            if (policy_subject_below(rule->match.subjects[k], "recipe") &&
-                level < LEVEL_ELIGIBILITY)
+            if (text_is_below(rule->match.subjects[k], "recipe") && level < LEVEL_ELIGIBILITY)
                 level = LEVEL_ELIGIBILITY;
         for (uint32_t k = 0; k < rule->clauses_count; k++)
             if (clause_level(&rule->clauses[k]) > level)

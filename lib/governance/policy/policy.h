@@ -185,8 +185,6 @@ uint64_t policy_role_bit(const struct policy *policy, const char *role);
 uint64_t policy_environment_bit(const struct policy *policy, const char *environment);
 /* The rule with this id, or NULL. */
 const struct policy_rule *policy_rule_of(const struct policy *policy, uint32_t id);
-/* Is `prefix` the first segments of `subject`, or all of it? */
-bool policy_subject_below(const char *subject, const char *prefix);
 /* May a rule with this effect have such a clause? A FORBID may not depend on approvals,
  * evidence, inputs or a delay, because removing one of these must never allow an event. Only a
  * REQUIRE may have VALID_FOR or MONITOR. */

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/text/text.h"
 #include "governance/policy/policy_clauses.h"
 
 /* ---- seats ----------------------------------------------------------------------------- */
@@ -278,7 +279,7 @@ static bool in_set(uint32_t set, uint32_t value)
 static bool subject_matches(const struct policy_match *match, const char *subject)
 {
     for (uint32_t i = 0; i < match->subjects_count; i++)
-        if (policy_subject_below(subject, match->subjects[i])) return true;
+        if (text_is_below(subject, match->subjects[i])) return true;
     return match->subjects_count == 0;
 }
 

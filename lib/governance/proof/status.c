@@ -3,17 +3,12 @@
 #include <stdlib.h>
 
 #include "base/fail.h"
+#include "base/text/text.h"
 #include "formats/event/level.h"
 #include "governance/authority/in_force.h"
 #include "governance/state/governance.h"
 #include "governance/state/serving.h"
 #include "governance/state/shown.h"
-
-/* A decoded request has "" for absent names. */
-static const char *named(const char *text)
-{
-    return text == NULL || text[0] == '\0' ? NULL : text;
-}
 
 enum tally_err status_question(const struct tally_question *asked, struct arena *arena,
                                struct eligibility_question *ret_question)
@@ -23,9 +18,9 @@ enum tally_err status_question(const struct tally_question *asked, struct arena 
 
     *ret_question =
         (struct eligibility_question){.environment = text_bytes(query->environment),
-                                      .endpoint = named(query->endpoint),
-                                      .version = named(query->version),
-                                      .model = named(query->model),
+                                      .endpoint = text_or_null(query->endpoint),
+                                      .version = text_or_null(query->version),
+                                      .model = text_or_null(query->model),
                                       .strict = asked->strict,
                                       .weights = asked->weights,
                                       .weights_count = (uint32_t)asked->weights_count};

@@ -1,5 +1,6 @@
 #include "governance/rule_table/rules.h"
 
+#include "base/count.h"
 #include "formats/event/level.h"
 
 /* ---- lookup ---------------------------------------------------------------------------- */
@@ -504,6 +505,6 @@ static const struct rule_info rules[] = {
 
 const struct rule_info *rules_all(size_t *ret_count)
 {
-    *ret_count = sizeof rules / sizeof rules[0];
+    *ret_count = COUNT(rules);
     return rules;
 }

@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "base/fail.h"
+#include "base/text/text.h"
 #include "crypto/hash.h"
 #include "formats/event/level.h"
 #include "formats/event/prompts.h"
@@ -88,8 +89,8 @@ static bool mentions_recipes(const struct event *event)
         named = event->role.scope;
     if (event->type == EVENT_HOLD_PLACED) named = event->hold_placed.scope;
     if (event->type == EVENT_INCIDENT_OPENED) named = event->incident.about;
-    return policy_subject_below(event->subject, "recipe") ||
-           policy_subject_below(named, "recipe") || event_recipe(event) != NULL;
+    return text_is_below(event->subject, "recipe") || text_is_below(named, "recipe") ||
+           event_recipe(event) != NULL;
 }
 
 static bool states_fairness(const struct event *event)

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "base/assert.h"
+#include "base/text/text.h"
 #include "crypto/hash.h"
 #include "formats/event/event_values.h"
 #include "formats/event/level.h"
@@ -594,7 +595,7 @@ static enum tally_err find_model(struct view_maker *maker, bool *ret_ended)
     bool found;
 
     *ret_ended = false;
-    if (strncmp(path, "model/", strlen("model/")) != 0) return TALLY_OK;
+    if (!text_begins(path, "model/")) return TALLY_OK;
     end = strchr(path + strlen("model/"), '/');
     const size_t size = end == NULL ? strlen(path) : (size_t)(end - path);
     err = about_get(maker->entries, path, size, &maker->model);

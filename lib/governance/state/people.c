@@ -1,6 +1,7 @@
 #include "governance/state/people.h"
 
 #include "base/assert.h"
+#include "base/count.h"
 #include "crypto/hash.h"
 
 /* ---- giver ----------------------------------------------------------------------------- */
@@ -139,7 +140,7 @@ static void key_of_role(struct bytes principal, const struct held_role *role,
     struct tally_hash hash;
 
     hash_begin(&state);
-    for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++) {
+    for (size_t i = 0; i < COUNT(parts); i++) {
         hash_update(&state, parts[i].data, parts[i].size);
         hash_update(&state, "", 1);
     }

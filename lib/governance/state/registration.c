@@ -1,5 +1,6 @@
 #include "governance/state/registration.h"
 
+#include "base/count.h"
 #include "crypto/hash.h"
 
 /* ---- corrections ----------------------------------------------------------------------- */
@@ -239,7 +240,7 @@ const char *environment_kind_word(uint8_t kind)
 {
     static const char *const words[] = {"", "development", "test", "staging", "production"};
 
-    return kind < sizeof words / sizeof words[0] ? words[kind] : "";
+    return kind < COUNT(words) ? words[kind] : "";
 }
 
 /* ---- incidents ---- */

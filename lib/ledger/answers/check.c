@@ -2,6 +2,7 @@
 #include "ledger/answers/check.h"
 
 #include "base/fail.h"
+#include "base/text/text.h"
 #include "formats/event/event_types.h"
 #include "formats/event/level.h"
 #include "governance/eligibility/mismatch.h"
@@ -364,7 +365,7 @@ static enum tally_err read_proven(const struct entries *stored, const struct app
     /* A verifier that asks about the environment does not know the model that is deployed at
      * the endpoint, so the proof must also answer the question without it. */
     if (err == TALLY_OK && question.model != NULL &&
-        check_named(proving->asked->check.model) == NULL) {
+        text_or_null(proving->asked->check.model) == NULL) {
         question.model = NULL;
         err = status_find(&noted, &question, &unlimited);
     }

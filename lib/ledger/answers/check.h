@@ -11,12 +11,6 @@
 #include "ledger/storage/codec.h"
 #include "store/store.h"
 
-/* Return NULL for a string that the request omitted, which decodes as "". */
-static inline const char *check_named(const char *text)
-{
-    return text == NULL || text[0] == '\0' ? NULL : text;
-}
-
 /* The name of the endpoint's environment, in the entries' arena. TALLY_E_NOT_FOUND: the
  * endpoint is not registered. */
 TALLY_NODISCARD enum tally_err check_environment_of(const struct entries *entries,

@@ -12,8 +12,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/count.h"
 #include "base/fail.h"
 #include "base/text/decimal.h"
+#include "base/text/text.h"
 #include "governance/state/entry.h"
 #include "governance/state/serving.h"
 #include "ledger/answers/check.h"
@@ -71,8 +73,7 @@ const struct tally_answer *answer_copy(struct answer_copier *copier,
         &to->check.why, &to->check.warning, &to->check.environment, &to->check.version,
         &to->reason,    &to->model,         &to->base.subject,      &to->same_weights,
         &to->recipe,    &to->hosted};
-    for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++)
-        *texts[i] = answer_copy_text(copier, *texts[i]);
+    for (size_t i = 0; i < COUNT(texts); i++) *texts[i] = answer_copy_text(copier, *texts[i]);
     return to;
 }
 
@@ -176,7 +177,7 @@ static bool has_space(struct listing *listing)
 
 static bool wants_environment(const struct listing *listing, const char *environment)
 {
-    const char *wanted = check_named(listing->query->environment);
+    const char *wanted = text_or_null(listing->query->environment);
 
     return wanted == NULL || strcmp(wanted, environment) == 0;
 }
@@ -283,7 +284,7 @@ static enum tally_err add_endpoint(struct listing *listing, const char *name)
 /* `after` is NULL or a position among the endpoints. */
 static enum tally_err add_endpoints(struct listing *listing, const char *after)
 {
-    const char *only = check_named(listing->query->endpoint);
+    const char *only = text_or_null(listing->query->endpoint);
     const char *space = after == NULL ? NULL : strchr(after, ' ');
     char name[LIMIT_SUBJECT_SIZE + 1];
     uint64_t last = 0;
@@ -331,9 +332,9 @@ static enum tally_err add_alias(struct listing *listing, const char *text)
 static enum tally_err fill_page(struct listing *listing)
 {
     static const char models[] = "model/";
-    const char *after = check_named(listing->query->after);
-    const bool one_endpoint = check_named(listing->query->endpoint) != NULL;
-    const bool in_aliases = after != NULL && strncmp(after, models, strlen(models)) == 0;
+    const char *after = text_or_null(listing->query->after);
+    const bool one_endpoint = text_or_null(listing->query->endpoint) != NULL;
+    const bool in_aliases = after != NULL && text_begins(after, models);
     const enum tally_err err = in_aliases ? TALLY_OK : add_endpoints(listing, after);
 
     if (err != TALLY_OK || listing->full || one_endpoint) return err;
@@ -356,7 +357,7 @@ enum tally_err ledger_serving(struct store *store, struct arena *arena,
     if (err == TALLY_OK) err = arena_open(0, &listing.target.arena);
     if (err == TALLY_OK) err = arena_open(0, &listing.item.arena);
     /* An empty list for a mistyped name would look as if everything may run. */
-    if (err == TALLY_OK && check_named(query->environment) != NULL)
+    if (err == TALLY_OK && text_or_null(query->environment) != NULL)
         err = eligibility_environment(&listing.target, text_bytes(query->environment));
     if (err == TALLY_OK) err = fill_page(&listing);
     arena_close(listing.target.arena);
@@ -406,7 +407,7 @@ static enum tally_err list_one(struct store *store, const struct entries *entrie
 {
     static const struct served nothing = {.version = "", .name = ""};
     struct tally_live_endpoint *row = arena_zalloc(entries->arena, 1, sizeof *row);
-    const char *environment = check_named(query->environment);
+    const char *environment = text_or_null(query->environment);
     struct tally_question question = {.check.endpoint = query->endpoint};
     struct tally_answer answer;
     struct endpoint endpoint;
@@ -475,7 +476,7 @@ enum tally_err ledger_live(struct store *store, struct arena *arena,
     struct tally_serving_result page;
     enum tally_err err;
 
-    if (check_named(query->endpoint) != NULL)
+    if (text_or_null(query->endpoint) != NULL)
         return list_one(store, &entries, query, now_ms, ret_result);
     err = ledger_serving(store, arena, &all, now_ms, &page, diag);
     if (err == TALLY_OK) err = arena_open(0, &entries.arena);

@@ -2,7 +2,9 @@
  * thread. */
 #include <tally/effects.h>
 
+#include "base/count.h"
 #include "base/limits.h"
+#include "base/text/text.h"
 #include "crypto/hash.h"
 #include "governance/eligibility/eligibility.h"
 #include "governance/eligibility/mismatch.h"
@@ -273,11 +275,6 @@ static enum tally_err find_pair(const struct sides *sides, struct answer_pairs *
     return answer_pairs_find(pairs, &question, always);
 }
 
-static bool same_text(const char *a, const char *b)
-{
-    return a == NULL || b == NULL ? a == b : strcmp(a, b) == 0;
-}
-
 /* Copy the row's answer into the place's arena, with the warning about a mismatch that
  * 'tally status' adds. */
 static enum tally_err shown_answer(const struct sides *sides, const struct row *row,
@@ -306,7 +303,7 @@ static enum tally_err find_answers(const struct sides *sides, struct answer_pair
 
     item->answer = item->next_answer = NULL;
     if (rows[0].served != NULL && rows[1].served != NULL &&
-        rows[0].mismatch == rows[1].mismatch && same_text(rows[0].model, rows[1].model)) {
+        rows[0].mismatch == rows[1].mismatch && text_same(rows[0].model, rows[1].model)) {
         err = find_pair(sides, pairs, &rows[0], time_ms, false);
         if (err != TALLY_OK || !pair->computed || eligibility_same(&pair->before, &pair->after))
             return err;
@@ -542,7 +539,7 @@ enum tally_err ledger_effects(struct store *store, struct bytes event, uint64_t 
 
     search->store = store;
     if (options != NULL) search->comparison.options = *options;
-    for (size_t i = 0; i < sizeof arenas / sizeof *arenas && err == TALLY_OK; i++)
+    for (size_t i = 0; i < COUNT(arenas) && err == TALLY_OK; i++)
         err = arena_open(0, arenas[i]);
     if (err == TALLY_OK) {
         batch_if_signed(&decoded, signers, &batch);
@@ -550,7 +547,7 @@ enum tally_err ledger_effects(struct store *store, struct bytes event, uint64_t 
     }
     for (int i = 0; i < TRIES && err == TALLY_E_BUSY; i++)
         err = attempt(search, &batch, time_ms, arena, diag);
-    for (size_t i = 0; i < sizeof arenas / sizeof *arenas; i++) arena_close(*arenas[i]);
+    for (size_t i = 0; i < COUNT(arenas); i++) arena_close(*arenas[i]);
     if (err == TALLY_E_BUSY)
         tally_diag_set(diag, "the ledger kept changing while the event's effects were being "
                              "computed; try again");

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/count.h"
 #include "base/fail.h"
 #include "governance/state/subject.h"
 #include "ledger/ledger.h"
@@ -80,8 +81,8 @@ static enum tally_err read_node(void *ctx, uint32_t level, uint64_t index,
     struct ledger_nodes *nodes = source->nodes;
 
     /* A path has two nodes of a level at most. */
-    struct ledger_node *node = &nodes->slots[(index % 8 + UINT64_C(8) * level) %
-                                             (sizeof nodes->slots / sizeof nodes->slots[0])];
+    struct ledger_node *node =
+        &nodes->slots[(index % 8 + UINT64_C(8) * level) % (COUNT(nodes->slots))];
     if (!node->known || node->level != level || node->index != index) {
         node->known = false;
         const enum tally_err err = find_node(source, level, index, &node->hash);

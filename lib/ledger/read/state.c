@@ -1,4 +1,6 @@
 /* Queries of the state entries as of the last flush. */
+#include "base/count.h"
+#include "base/text/text.h"
 #include "formats/record/genesis.h"
 #include "governance/authority/in_force.h"
 #include "governance/authority/lapse.h"
@@ -184,7 +186,7 @@ static enum tally_err ask_lapsed(const struct entries *entries, const void *what
     struct lapses lapses;
     const enum tally_err err = lapses_find(entries, asked->service, asked->time_ms, &lapses);
 
-    _Static_assert(sizeof to->lapsed / sizeof to->lapsed[0] == DELEGATIONS_MAX, "all fit");
+    _Static_assert(COUNT(to->lapsed) == DELEGATIONS_MAX, "all fit");
     for (uint32_t i = 0; err == TALLY_OK && i < lapses.stored.count; i++) {
         if (lapses.of[i] == TALLY_LAPSE_NONE) continue;
         to->lapsed[to->lapsed_count] = lapses.stored.items[i].index;
@@ -199,7 +201,7 @@ enum tally_err ledger_read_lapsed(struct store *store, const char *subject, uint
     struct applied applied = {0};
 
     to->lapsed_count = 0;
-    if (!policy_subject_below(subject, "principal")) return TALLY_OK;
+    if (!text_is_below(subject, "principal")) return TALLY_OK;
     const enum tally_err err = ledger_read_applied(store, &applied, diag);
     const struct service_at asked = {subject,
                                      now_ms > applied.time_ms ? now_ms : applied.time_ms};

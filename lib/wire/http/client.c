@@ -6,6 +6,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/count.h"
 #include "base/fail.h"
 #include "base/text/inert.h"
 #include "base/text/text.h"
@@ -126,7 +127,7 @@ static enum tally_err decode(struct http_exchange *exchange, const char *encodin
 
     if (encoding == NULL || exchange->size == 0) return TALLY_OK;
     if (strcasestr(encoding, "gzip") != NULL) return gunzip(exchange);
-    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++) {
+    for (size_t i = 0; i < COUNT(others); i++) {
         if (strcasecmp(encoding, others[i]) != 0) continue;
         (void)snprintf(exchange->failure, sizeof exchange->failure,
                        "the reply is compressed with %s; serve it with gzip or uncompressed",
@@ -147,7 +148,7 @@ static bool parse_date(const char *text, time_t *ret_time)
     bool found = false;
 
     if (locale == (locale_t)0) return false;
-    for (size_t i = 0; !found && i < sizeof forms / sizeof forms[0]; i++) {
+    for (size_t i = 0; !found && i < COUNT(forms); i++) {
         struct tm parts = {0};
         const char *end = strptime_l(text, forms[i], &parts, locale);
 

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/count.h"
 #include "base/fail.h"
 #include "base/text/decimal.h"
 
@@ -97,7 +98,7 @@ static bool parse(const char *text, char ret_authority[HTTP_AUTHORITY_SIZE])
     struct http_url url;
     size_t skipped = 0;
 
-    for (size_t i = 0; i < sizeof schemes / sizeof schemes[0]; i++)
+    for (size_t i = 0; i < COUNT(schemes); i++)
         if (strncasecmp(text, schemes[i], strlen(schemes[i])) == 0)
             skipped = strlen(schemes[i]);
     text += skipped;

@@ -1,5 +1,7 @@
 #include "run/monitor/monitor.h"
 
+#include "base/count.h"
+
 void monitor_look(struct watch *watch, const struct node_status *status, uint64_t now_ms,
                   uint64_t wall_ms)
 {
@@ -253,7 +255,7 @@ static void put_health(struct text *to, const struct watch *watch,
             "1 if /readyz succeeds, otherwise 0.");
     put_head(to, trouble, "gauge",
              "1 for the main reason why this node rejects blocks or cannot lead, otherwise 0.");
-    for (size_t i = TALLY_TROUBLE_READ_ONLY; i < sizeof troubles / sizeof troubles[0]; i++)
+    for (size_t i = TALLY_TROUBLE_READ_ONLY; i < COUNT(troubles); i++)
         put_labelled(to, trouble, "reason", troubles[i], (size_t)watch->status.trouble == i);
     put_one(to, "tally_node_clock_timestamp_seconds", "gauge", metrics->wall_ms / 1000,
             "The time on this node's clock, in seconds since the Unix epoch.");

@@ -2,6 +2,7 @@
  * The certificates of a cluster often all expire on the same day. */
 #include <stdlib.h>
 
+#include "base/count.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
 #include "config/node_config.h"
@@ -125,7 +126,7 @@ uint64_t run_certificates_end(const struct run *run)
                                  run->config->client_tls.cert};
     uint64_t first_s = 0, end_s = 0;
 
-    for (size_t i = 0; i < sizeof files / sizeof files[0]; i++) {
+    for (size_t i = 0; i < COUNT(files); i++) {
         if (files[i] == NULL || pem_file_end(files[i], &end_s, NULL) != TALLY_OK) continue;
         if (first_s == 0 || end_s < first_s) first_s = end_s;
     }

@@ -7,6 +7,7 @@
 
 #include "base/alloc.h"
 #include "base/assert.h"
+#include "base/count.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
 #include "run/run_internal.h"
@@ -84,7 +85,7 @@ static bool take_outcomes(struct served_request *request, const struct rpc_respo
     for (uint32_t i = 0; i < request->events_count; i++) {
         const struct tally_outcome *from = &response->append.outcomes[i];
         struct node_answer_event *to = &request->known[i];
-        const size_t rules_max = sizeof to->failed_rules / sizeof to->failed_rules[0];
+        const size_t rules_max = COUNT(to->failed_rules);
 
         *to = (struct node_answer_event){.index = from->index,
                                          .time_ms = from->time_ms,

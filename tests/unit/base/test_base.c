@@ -9,13 +9,12 @@
 #include "base/arena.h"
 #include "base/buffer.h"
 #include "base/bytes.h"
+#include "base/count.h"
 #include "base/os/clock.h"
 #include "base/text/decimal.h"
 #include "base/text/lines.h"
 #include "base/text/text.h"
 #include "support/check_main.h"
-
-#define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 
 START_TEST(numbers_are_big_endian_and_come_back)
 {

@@ -193,7 +193,7 @@ START_TEST(shown_as_json)
     open_folder();
     write_all();
     ck_assert_msg(cli_run("adapter show --json d") == 0, "%s", cli_run_err);
-    for (size_t i = 0; i < CLI_COUNT(members); i++)
+    for (size_t i = 0; i < COUNT(members); i++)
         ck_assert_msg(printed(members[i]), "%s in %s", members[i], cli_run_out);
     close_folder();
 }
@@ -329,7 +329,7 @@ START_TEST(base_refused)
                 "--out=r %s d",
                 bases[_i].base),
         TALLY_E_INVALID);
-    for (size_t i = 0; i < CLI_COUNT(bases[_i].words); i++)
+    for (size_t i = 0; i < COUNT(bases[_i].words); i++)
         ck_assert_msg(strstr(cli_run_err, bases[_i].words[i]) != NULL, "%s: %s",
                       bases[_i].words[i], cli_run_err);
     ck_assert(fake.appends == 0 && !cli_run_exists("r.pending"));
@@ -406,7 +406,7 @@ static Suite *make_suite(void)
     tcase_add_test(all, nothing_steers_a_terminal);
     tcase_add_test(all, broken_weights);
     tcase_add_test(all, unusual_weights);
-    tcase_add_loop_test(all, base_refused, 0, (int)CLI_COUNT(bases));
+    tcase_add_loop_test(all, base_refused, 0, (int)COUNT(bases));
     tcase_add_test(all, base_told);
     tcase_add_test(all, code_in_the_configuration);
     tcase_add_test(all, no_adapter);

@@ -39,7 +39,7 @@ static void setup(void)
 
     cli_people_open();
     ledger_run_version(&ledger_cluster.run, NULL, NULL);
-    for (size_t i = 0; i < CLI_COUNT(before); i++) cli_as(before[i].who, 0, before[i].line);
+    for (size_t i = 0; i < COUNT(before); i++) cli_as(before[i].who, 0, before[i].line);
     policy_run_publish(&ledger_cluster.run, 1, policy_run_compile(&ledger_cluster.run, policy),
                        NULL);
     ck_assert_int_eq(ledger_flush(ledger_cluster.run.ledger, NULL), TALLY_OK);
@@ -180,7 +180,7 @@ START_TEST(options_of_level_4_are_refused)
         "set aside --subject=model/m/version/1 --file=report --for=m/1",
     };
 
-    for (size_t i = 0; i < CLI_COUNT(lines); i++) {
+    for (size_t i = 0; i < COUNT(lines); i++) {
         cli_as("everyone", TALLY_E_LEVEL, lines[i]);
         cli_must_say("needs feature level 4, but the ledger is at level 2");
     }

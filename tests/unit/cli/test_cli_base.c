@@ -178,14 +178,14 @@ int main(void)
     TCase *all = tcase_create("all");
 
     cli_shared_fixture(all, setup, team_close);
-    tcase_add_loop_test(all, register_finds_the_base, 0, (int)CLI_COUNT(registrations));
+    tcase_add_loop_test(all, register_finds_the_base, 0, (int)COUNT(registrations));
     tcase_add_test(all, register_reads_a_name_as_a_name);
-    tcase_add_loop_test(all, register_refuses, 0, (int)CLI_COUNT(refusals));
+    tcase_add_loop_test(all, register_refuses, 0, (int)COUNT(refusals));
     tcase_add_test(all, register_does_not_choose_between_two_names);
     tcase_add_test(all, check_says_that_it_compared_only_a_name);
     tcase_add_test(all, check_requires_that_the_answer_names_the_base);
     tcase_add_test(all, check_reads_a_path_that_exists);
-    tcase_add_loop_test(all, check_fails_without_the_directory, 0, (int)CLI_COUNT(missing));
+    tcase_add_loop_test(all, check_fails_without_the_directory, 0, (int)COUNT(missing));
     tcase_add_test(all, check_does_not_read_a_broken_path_as_a_name);
     suite_add_tcase(suite, all);
     return check_main(suite);

@@ -54,7 +54,7 @@ static void make_team(void)
     static const char *const roles[] = {"admin", "author", "evaluator", "approver", "deployer"};
 
     for (size_t i = 0; i < TEAM; i++)
-        for (size_t k = 0; k < CLI_COUNT(roles); k++)
+        for (size_t k = 0; k < COUNT(roles); k++)
             if (strcmp(team[i], roles[k]) != 0)
                 as("admin", 0, "role grant --principal=%s --role=%s", team[i], roles[k]);
     as("admin", 0, "principal suspend --principal=everyone --cause=departure");
@@ -73,7 +73,7 @@ static void reach(const char *trained, const char *first, const char *second)
 
     as(trained, 0, "register --model=m --version=%d --base=base/b --trained-on=d adapter",
        ++version);
-    for (size_t i = 0; i < CLI_COUNT(tests); i++)
+    for (size_t i = 0; i < COUNT(tests); i++)
         as(approves, 0,
            "evaluate --version=m/%d --category=%s --suite=s --tests=report --result=passed",
            version, tests[i]);
@@ -166,7 +166,7 @@ static Suite *make_suite(void)
     tcase_add_checked_fixture(all, setup, cli_people_close);
     tcase_add_loop_test(all, one_away, 0, TEAM);
     tcase_add_test(all, nobody_alone);
-    tcase_add_loop_test(all, inputs_in_order, 0, (int)CLI_COUNT(withdrawn));
+    tcase_add_loop_test(all, inputs_in_order, 0, (int)COUNT(withdrawn));
     suite_add_tcase(suite, all);
     return suite;
 }

@@ -52,7 +52,7 @@ static void setup(void)
     ck_assert_int_eq(mkdir("adapter", 0755), 0);
     weights_write_honest("adapter/adapter_model.safetensors");
     cli_run_write_text("adapter/adapter_config.json", "{\"peft_type\": \"LORA\", \"r\": 8}");
-    for (size_t i = 0; i < CLI_COUNT(before); i++) cli_as(before[i].who, 0, before[i].line);
+    for (size_t i = 0; i < COUNT(before); i++) cli_as(before[i].who, 0, before[i].line);
     policy_run_publish(&ledger_cluster.run, 1, policy_run_compile(&ledger_cluster.run, policy),
                        NULL);
     ck_assert_int_eq(ledger_flush(ledger_cluster.run.ledger, NULL), TALLY_OK);
@@ -177,7 +177,7 @@ START_TEST(a_named_trust_file_is_used_and_an_unverified_yes_is_announced)
 
     approve();
     cli_run_write_text("empty", "");
-    for (size_t i = 0; i < CLI_COUNT(options); i++) {
+    for (size_t i = 0; i < COUNT(options); i++) {
         ck_assert_int_eq(cli_run(CHECK " --cluster=u --trust=gone %s", options[i]),
                          TALLY_E_NOT_FOUND);
         ck_assert_int_ne(cli_run(CHECK " --cluster=u --trust=empty %s", options[i]), TALLY_OK);
@@ -187,7 +187,7 @@ START_TEST(a_named_trust_file_is_used_and_an_unverified_yes_is_announced)
     ask(TALLY_E_NOT_FOUND, CHECK " --quiet --copy=live");
     ck_assert_int_ne(access("live", F_OK), 0);
     ck_assert_int_eq(setenv("TALLY_TRUST", "", 1), 0);
-    for (size_t i = 0; i < CLI_COUNT(options); i++) {
+    for (size_t i = 0; i < COUNT(options); i++) {
         ck_assert_int_eq(cli_run(CHECK " --cluster=u %s", options[i]), TALLY_OK);
         ck_assert(strstr(cli_run_out, "no trust file") != NULL ||
                   strstr(cli_run_err, "the yes is unverified") != NULL);
@@ -406,12 +406,12 @@ static Suite *make_suite(void)
     tcase_add_test(all, a_named_trust_file_is_used_and_an_unverified_yes_is_announced);
     tcase_add_test(all, saved_roots);
     tcase_add_test(all, as_another_model);
-    tcase_add_loop_test(all, after, 0, CLI_COUNT(rows));
+    tcase_add_loop_test(all, after, 0, COUNT(rows));
     tcase_add_test(all, failed_in_one_suite);
     tcase_add_test(all, a_compromised_vote);
     tcase_add_test(all, status);
     tcase_add_test(all, status_of_many);
-    tcase_add_loop_test(all, no_answer, 0, CLI_COUNT(wrong));
+    tcase_add_loop_test(all, no_answer, 0, COUNT(wrong));
     suite_add_tcase(suite, all);
     return suite;
 }

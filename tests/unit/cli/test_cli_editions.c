@@ -162,8 +162,8 @@ static Suite *make_suite(void)
     TCase *all = tcase_create("all");
 
     tcase_add_checked_fixture(all, cli_people_open, cli_people_close);
-    tcase_add_loop_test(all, an_edition_for_each_level, 0, (int)CLI_COUNT(installed));
-    tcase_add_loop_test(all, advised_after_the_upgrade, 0, (int)CLI_COUNT(installed));
+    tcase_add_loop_test(all, an_edition_for_each_level, 0, (int)COUNT(installed));
+    tcase_add_loop_test(all, advised_after_the_upgrade, 0, (int)COUNT(installed));
     tcase_add_loop_test(all, advised_at_level_5, 0, 3);
     tcase_add_test(all, advised_within_a_level);
     tcase_add_test(all, a_file_above_the_level);

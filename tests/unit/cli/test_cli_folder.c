@@ -349,7 +349,7 @@ int main(void)
     tcase_add_test(differences, other_bytes);
     suite_add_tcase(suite, differences);
     tcase_add_checked_fixture(faults, begin, end);
-    tcase_add_loop_test(faults, pointer_refused, 0, (int)CLI_COUNT(registrations));
+    tcase_add_loop_test(faults, pointer_refused, 0, (int)COUNT(registrations));
     tcase_add_test(faults, pointer_compared);
     suite_add_tcase(suite, faults);
     tcase_add_checked_fixture(kinds, begin, end);

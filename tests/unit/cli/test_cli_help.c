@@ -4,6 +4,8 @@
 #include <stdarg.h>
 #include <string.h>
 
+#include "base/count.h"
+#include "base/text/text.h"
 #include "cli/cli_help.h"
 #include "client/build/workflow.h"
 #include "support/check_main.h"
@@ -86,7 +88,7 @@ START_TEST(all_summaries)
 END_TEST
 
 /* A command names a common option, says whether it is required, and does not describe it. */
-static void check_named(const struct cli_option *option, const char *begin, const char *end)
+static void text_or_null(const struct cli_option *option, const char *begin, const char *end)
 {
     const char *list = find(begin, "\n[Common options](#common-options):");
     const char *row =
@@ -110,7 +112,7 @@ static void check_reference(const struct cli_command *command, const char *begin
         const char *row = find(common ? cli_run_out : begin, "\n| `--%s%s", option->name,
                                option->argument == NULL ? "`" : "=");
 
-        if (common) check_named(option, begin, end);
+        if (common) text_or_null(option, begin, end);
         ck_assert_msg(row != NULL && row < end, "%s --%s", command->name, option->name);
         if (option->variable != NULL)
             ck_assert(find(row, "| `%s` |\n", option->variable) + strlen(option->variable) +
@@ -145,7 +147,7 @@ START_TEST(common_options_are_described_once)
     static const char *const pages[] = {"help options", "help --markdown", "man"};
     const struct cli_option *option = NULL;
 
-    for (size_t i = 0; i < CLI_COUNT(pages); i++) {
+    for (size_t i = 0; i < COUNT(pages); i++) {
         ck_assert_int_eq(cli_run("%s", pages[i]), 0);
         const char *first = find(cli_run_out, "print the result as JSON");
         ck_assert(first != NULL && find(first + 1, "print the result as JSON") == NULL);

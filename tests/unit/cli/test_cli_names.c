@@ -201,9 +201,9 @@ int main(void)
     TCase *report = tcase_create("report");
 
     cli_shared_fixture(all, setup, team_close);
-    tcase_add_loop_test(all, both_spellings_make_the_same_event, 0, (int)CLI_COUNT(spellings));
-    tcase_add_loop_test(all, register_accepts_every_spelling, 0, (int)CLI_COUNT(registrations));
-    tcase_add_loop_test(all, register_refuses_other_subjects, 0, (int)CLI_COUNT(refusals));
+    tcase_add_loop_test(all, both_spellings_make_the_same_event, 0, (int)COUNT(spellings));
+    tcase_add_loop_test(all, register_accepts_every_spelling, 0, (int)COUNT(registrations));
+    tcase_add_loop_test(all, register_refuses_other_subjects, 0, (int)COUNT(refusals));
     tcase_add_test(all, approval_accepts_the_subject_of_an_environment);
     tcase_add_test(all, an_alias_is_found_under_both_spellings);
     tcase_add_loop_test(all, override_has_two_names, 0, 2);
@@ -211,8 +211,7 @@ int main(void)
     tcase_add_test(all, the_table_of_signatures_omits_aliases);
     suite_add_tcase(suite, all);
     tcase_add_checked_fixture(report, report_story_open, report_story_close);
-    tcase_add_loop_test(report, both_spellings_make_the_same_report, 0,
-                        (int)CLI_COUNT(reports));
+    tcase_add_loop_test(report, both_spellings_make_the_same_report, 0, (int)COUNT(reports));
     tcase_add_test(report, pack_accepts_the_short_form);
     tcase_add_test(report, reports_refuse_other_subjects);
     suite_add_tcase(suite, report);

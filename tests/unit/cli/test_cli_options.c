@@ -41,7 +41,7 @@ static void check_duration(const struct cli_command *command, const struct cli_o
 {
     static const char *const words[] = {"time", "seconds", "minutes", "interval", "duration"};
 
-    for (size_t i = 0; option->type == CLI_NUMBER && i < CLI_COUNT(words); i++)
+    for (size_t i = 0; option->type == CLI_NUMBER && i < COUNT(words); i++)
         ck_assert_msg(strstr(option->name, words[i]) == NULL &&
                           (strstr(option->text, words[i]) == NULL || is(option->argument, "N")),
                       "%s --%s takes a time, but only as a number", command->name,
@@ -188,14 +188,13 @@ int main(void)
     TCase *report = tcase_create("report");
 
     tcase_add_test(table, no_option_refuses_a_duration);
-    tcase_add_loop_test(table, a_number_means_seconds, 0, (int)CLI_COUNT(timeouts));
+    tcase_add_loop_test(table, a_number_means_seconds, 0, (int)COUNT(timeouts));
     tcase_add_test(table, no_two_options_share_a_spelling);
     tcase_add_test(table, every_server_has_the_same_tls_options);
-    tcase_add_loop_test(table, released_spellings_keep_their_meaning, 0,
-                        (int)CLI_COUNT(released));
+    tcase_add_loop_test(table, released_spellings_keep_their_meaning, 0, (int)COUNT(released));
     suite_add_tcase(suite, table);
     tcase_add_checked_fixture(report, report_story_open, report_story_close);
-    tcase_add_loop_test(report, both_forms_make_the_same_report, 0, (int)CLI_COUNT(reports));
+    tcase_add_loop_test(report, both_forms_make_the_same_report, 0, (int)COUNT(reports));
     tcase_add_test(report, a_report_does_not_guess_the_direction_of_a_duration);
     suite_add_tcase(suite, report);
     return check_main(suite);

@@ -362,9 +362,9 @@ static Suite *make_suite(void)
     tcase_add_test(all, explain);
     tcase_add_test(all, check);
     tcase_add_test(all, one_away);
-    tcase_add_loop_test(all, level_4_case, 0, (int)CLI_COUNT(level_4_cases));
-    tcase_add_loop_test(all, check_one_rule, 0, (int)CLI_COUNT(checked_rules));
-    tcase_add_loop_test(all, compile_states_the_level, 0, (int)CLI_COUNT(levels));
+    tcase_add_loop_test(all, level_4_case, 0, (int)COUNT(level_4_cases));
+    tcase_add_loop_test(all, check_one_rule, 0, (int)COUNT(checked_rules));
+    tcase_add_loop_test(all, compile_states_the_level, 0, (int)COUNT(levels));
     suite_add_tcase(suite, all);
     return suite;
 }

@@ -126,8 +126,8 @@ int main(void)
     tcase_add_test(table, every_field_names_its_option);
     suite_add_tcase(suite, table);
     tcase_add_checked_fixture(ledger, setup, team_close);
-    tcase_add_loop_test(ledger, invalid_values, 0, (int)CLI_COUNT(invalid));
-    tcase_add_loop_test(ledger, a_denial_names_the_subject, 0, (int)CLI_COUNT(denials));
+    tcase_add_loop_test(ledger, invalid_values, 0, (int)COUNT(invalid));
+    tcase_add_loop_test(ledger, a_denial_names_the_subject, 0, (int)COUNT(denials));
     suite_add_tcase(suite, ledger);
     return check_main(suite);
 }

@@ -99,12 +99,12 @@ static const struct {
 
 START_TEST(whole_story)
 {
-    for (size_t i = 0; i < CLI_COUNT(story); i++) {
+    for (size_t i = 0; i < COUNT(story); i++) {
         cli_as(story[i].who, 0, story[i].line);
         ck_assert_msg(printed("allowed\nreceipt in ") && printed("event      "), "%s",
                       cli_run_out);
     }
-    ck_assert_uint_eq(ledger_cluster.appends, CLI_COUNT(story));
+    ck_assert_uint_eq(ledger_cluster.appends, COUNT(story));
 }
 END_TEST
 
@@ -443,12 +443,12 @@ static Suite *make_suite(void)
 
     tcase_add_checked_fixture(all, setup, cli_people_close);
     tcase_add_test(all, whole_story);
-    tcase_add_loop_test(all, recorded_part, 0, (int)CLI_COUNT(parts));
+    tcase_add_loop_test(all, recorded_part, 0, (int)COUNT(parts));
     tcase_add_test(all, evaluation);
     tcase_add_test(all, facts_stay);
     tcase_add_test(all, compromised_since);
     tcase_add_test(all, exported);
-    tcase_add_loop_test(all, refused, 0, (int)CLI_COUNT(wrong));
+    tcase_add_loop_test(all, refused, 0, (int)COUNT(wrong));
     tcase_add_test(all, denied);
     tcase_add_test(all, draft);
     tcase_add_test(all, once);

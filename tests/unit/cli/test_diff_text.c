@@ -124,10 +124,10 @@ static Suite *make_suite(void)
     Suite *suite = suite_create("diff_text");
     TCase *all = tcase_create("all");
 
-    tcase_add_loop_test(all, by_line, 0, CLI_COUNT(line_cases));
+    tcase_add_loop_test(all, by_line, 0, COUNT(line_cases));
     tcase_add_test(all, too_many_lines_are_replaced);
-    tcase_add_loop_test(all, by_key, 0, CLI_COUNT(key_cases));
-    tcase_add_loop_test(all, markers, 0, CLI_COUNT(visible_cases));
+    tcase_add_loop_test(all, by_key, 0, COUNT(key_cases));
+    tcase_add_loop_test(all, markers, 0, COUNT(visible_cases));
     suite_add_tcase(suite, all);
     return suite;
 }

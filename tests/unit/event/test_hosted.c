@@ -3,15 +3,15 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/count.h"
 #include "crypto/hash.h"
 #include "formats/event/hosted.h"
 #include "support/check_main.h"
 
-#define COUNT(table) (sizeof(table) / sizeof(table)[0])
-#define TUNED        "ft:gpt-4o-mini:acme::aBc"
-#define NOVA         "amazon.nova-pro-v1:0"
-#define ARN          "arn:aws:bedrock:us-east-1:123456789012:"
-#define PLACE        "/locations/us-central1/"
+#define TUNED "ft:gpt-4o-mini:acme::aBc"
+#define NOVA  "amazon.nova-pro-v1:0"
+#define ARN   "arn:aws:bedrock:us-east-1:123456789012:"
+#define PLACE "/locations/us-central1/"
 
 static struct hosted parse(const char *text)
 {

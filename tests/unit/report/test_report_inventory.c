@@ -100,7 +100,7 @@ static void expect_agreement(size_t uses_count)
                           out_text_in(use, "manifest_root"));
             json_t *answer = json_loads(cli_run_out, 0, NULL);
 
-            for (size_t m = 0; m < CLI_COUNT(members); m++)
+            for (size_t m = 0; m < COUNT(members); m++)
                 ck_assert_msg(json_equal(json_object_get(use, members[m][0]),
                                          json_object_get(answer, members[m][1])),
                               "%s of use %zu.%zu differs from: %.900s%.200s", members[m][0], i,
@@ -259,7 +259,7 @@ START_TEST(filters_select_models)
     AS("author", 0, "model create --model=scorer --owner=approver --risk-tier=high");
     AS("everyone", 0, INCIDENT "--incident=1 --about=model/c");
     cli_fleet_export();
-    for (size_t i = 0; i < CLI_COUNT(cases); i++) {
+    for (size_t i = 0; i < COUNT(cases); i++) {
         ck_assert_uint_le(ask(cases[i].options), 1);
         expect("0.model", cases[i].model);
     }

@@ -36,7 +36,7 @@ static void shorten_value(char *text, const char *value, const char *form)
     static const char *const hashes[] = {"HASH", "HEX", "ROOT", "SHA256"};
 
     if (form == NULL) return;
-    for (size_t i = 0; i < sizeof hashes / sizeof hashes[0]; i++)
+    for (size_t i = 0; i < COUNT(hashes); i++)
         if (strstr(form, hashes[i]) != NULL) return;
     redact_shorten(text, value, strstr(form, "FILE") != NULL || strstr(form, "DIR") != NULL);
 }

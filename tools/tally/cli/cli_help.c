@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/count.h"
 #include "base/text/text.h"
 
 /* ---- sections -------------------------------------------------------------------------- */
@@ -74,7 +75,7 @@ static const struct cli_section sections[] = {
 
 const struct cli_section *cli_section_at(size_t n)
 {
-    return n < CLI_COUNT(sections) ? &sections[n] : NULL;
+    return n < COUNT(sections) ? &sections[n] : NULL;
 }
 
 const struct cli_command *cli_section_command(const struct cli_section *section, size_t n)
@@ -96,16 +97,11 @@ const struct cli_command *cli_section_command(const struct cli_section *section,
 
 /* ---- common ---------------------------------------------------------------------------- */
 
-static bool same_text(const char *a, const char *b)
-{
-    return a == NULL || b == NULL ? a == b : strcmp(a, b) == 0;
-}
-
 static bool same_option(const struct cli_option *a, const struct cli_option *b)
 {
-    return same_text(a->name, b->name) && same_text(a->alias, b->alias) &&
-           same_text(a->argument, b->argument) && same_text(a->text, b->text) &&
-           same_text(a->variable, b->variable);
+    return text_same(a->name, b->name) && text_same(a->alias, b->alias) &&
+           text_same(a->argument, b->argument) && text_same(a->text, b->text) &&
+           text_same(a->variable, b->variable);
 }
 
 bool cli_is_common(const struct cli_option *option)
@@ -466,12 +462,12 @@ enum { MARKDOWN_WIDTH = 120, WORD_SIZE = 1024 };
  * option, or an environment variable. */
 static size_t code_size(const char *text)
 {
-    if (strncmp(text, "'tally", strlen("'tally")) == 0) {
+    if (text_begins(text, "'tally")) {
         const size_t size = 1 + strcspn(text + 1, "'\n");
 
         return text[size] == '\'' ? size + 1 : 0;
     }
-    const bool option = strncmp(text, "--", 2) == 0 && islower((unsigned char)text[2]);
+    const bool option = text_begins(text, "--") && islower((unsigned char)text[2]);
     if (!option && !(text[0] == '$' && isupper((unsigned char)text[1]))) return 0;
     size_t size = strcspn(text, " \n'");
     while (strchr(".,;:)", text[size - 1]) != NULL) size--;

@@ -107,8 +107,8 @@ const struct cli_command *cli_command_at(size_t n)
 {
     const size_t rows = workflow_rows_count();
 
-    if (n < CLI_COUNT(first)) return first[n];
-    n -= CLI_COUNT(first);
+    if (n < COUNT(first)) return first[n];
+    n -= COUNT(first);
     if (n < rows) return workflow_command(n);
-    return n - rows < CLI_COUNT(rest) ? rest[n - rows] : NULL;
+    return n - rows < COUNT(rest) ? rest[n - rows] : NULL;
 }

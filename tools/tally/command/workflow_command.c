@@ -219,7 +219,7 @@ static void print_row(FILE *out, const struct policy *policy, const char *name,
 
 const char *workflow_command_for(enum event_type type)
 {
-    for (size_t i = 0; i < CLI_COUNT(others); i++)
+    for (size_t i = 0; i < COUNT(others); i++)
         if (others[i].type == type) return others[i].name;
     for (size_t n = 0; workflow_row(n) != NULL; n++)
         if (workflow_row(n)->type == type) return workflow_row(n)->name;
@@ -231,7 +231,7 @@ void workflow_table(FILE *out, const struct policy *policy)
     (void)fputs("| command | event | subject | signed as | who may run it | signatures "
                 "|\n|---|---|---|---|---|---|\n",
                 out);
-    for (size_t i = 0; i < CLI_COUNT(others); i++)
+    for (size_t i = 0; i < COUNT(others); i++)
         print_row(out, policy, others[i].name, others[i].type);
     for (size_t n = 0; workflow_row(n) != NULL; n++)
         if (workflow_row(n)->alias_of == NULL)
@@ -484,14 +484,14 @@ static size_t make_options(const struct workflow *row, struct cli_option to[CLI_
     size_t count = 0;
 
     for (; workflow_option_at(row, count, &option); count++) {
-        ASSERT(count + CLI_COUNT(common) < CLI_OPTIONS_MAX);
+        ASSERT(count + COUNT(common) < CLI_OPTIONS_MAX);
         to[count] = option_of(event_type_info(row->type), count, &option);
     }
     if (role_may(ROLE_ADMIN, (uint32_t)row->type)) to[count++] = as_root;
     if (once_is_offered(row->type)) to[count++] = once;
-    ASSERT(count + CLI_COUNT(common) <= CLI_OPTIONS_MAX);
+    ASSERT(count + COUNT(common) <= CLI_OPTIONS_MAX);
     memcpy(to + count, common, sizeof common);
-    return count + CLI_COUNT(common);
+    return count + COUNT(common);
 }
 
 static void make_command(const struct workflow *row, struct cli_command *command,
@@ -522,7 +522,7 @@ static void make_command(const struct workflow *row, struct cli_command *command
             row->text[0] == '\0' ? "" : "\n\n", row->text),
         .examples = text_of("tally %s --key=alice %s", row->name, row->example),
         .exits = exits,
-        .exits_count = CLI_COUNT(exits),
+        .exits_count = COUNT(exits),
         .run = run_workflow,
     };
 }

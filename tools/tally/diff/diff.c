@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/fail.h"
+#include "base/text/text.h"
 #include "client/documents/documents_client.h"
 #include "client/read/history.h"
 #include "crypto/hash.h"
@@ -85,10 +86,10 @@ static enum tally_err compare_sources(struct cluster cluster, const struct diff_
     json_t *dossiers[] = {NULL, NULL};
     enum tally_err err = TALLY_OK;
 
-    if (strcmp(out_text_in(runs_on, "state"), "different") != 0) return TALLY_OK;
+    if (!out_is(runs_on, "state", "different")) return TALLY_OK;
     for (size_t i = 0; i < 2; i++)
-        if (strncmp(out_text_in(json_object_get(runs_on, sides[i].name), "version"), "model/",
-                    strlen("model/")) != 0)
+        if (!text_begins(out_text_in(json_object_get(runs_on, sides[i].name), "version"),
+                         "model/"))
             return TALLY_OK;
     for (size_t i = 0; i < 2 && err == TALLY_OK; i++) {
         sides[i].dossier = dossiers[i] = json_copy(json_object_get(runs_on, sides[i].name));

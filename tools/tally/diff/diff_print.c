@@ -30,16 +30,6 @@ struct printer {
     bool cut;              /* something of the current part was left out */
 };
 
-static bool is(const json_t *object, const char *key, const char *word)
-{
-    return strcmp(out_text_in(object, key), word) == 0;
-}
-
-static long long number_in(const json_t *object, const char *key)
-{
-    return json_integer_value(json_object_get(object, key));
-}
-
 /* Returns the second text of the row whose first is `word`, or else `word`. */
 static const char *look_up(const char *const rows[][2], size_t count, const char *word)
 {
@@ -65,7 +55,7 @@ static json_t *why_unknown(const json_t *diff, const json_t *part)
 
     return json_sprintf(
         "%s %s", out_text_in(json_object_get(diff, out_text_in(part, "side")), "version"),
-        look_up(reasons, CLI_COUNT(reasons), out_text_in(part, "reason")));
+        look_up(reasons, COUNT(reasons), out_text_in(part, "reason")));
 }
 
 /* ---- the summary --------------------------------------------------------------------- */
@@ -75,7 +65,7 @@ static size_t count_of(const json_t *changes, const char *change)
     size_t count = 0;
 
     for (size_t i = 0; i < json_array_size(changes); i++)
-        count += is(json_array_get(changes, i), "change", change);
+        count += out_is(json_array_get(changes, i), "change", change);
     return count;
 }
 
@@ -95,12 +85,12 @@ static json_t *files_summary(const json_t *diff)
     const char *label =
         json_object_get(diff, "runs_on") == NULL ? "files" : "files of the prompts";
 
-    if (is(files, "state", "same"))
+    if (out_is(files, "state", "same"))
         return json_sprintf("%s: %s", label,
                             json_object_get(diff, "runs_on") == NULL
                                 ? "both have the same files"
                                 : "identical");
-    if (is(files, "state", "unknown")) {
+    if (out_is(files, "state", "unknown")) {
         json_t *why = why_unknown(diff, files);
         json_t *summary =
             json_sprintf("files: cannot tell which files %s, because the file list of %s",
@@ -109,9 +99,9 @@ static json_t *files_summary(const json_t *diff)
         json_decref(why);
         return summary;
     }
-    for (size_t i = 0; i < CLI_COUNT(kinds); i++)
+    for (size_t i = 0; i < COUNT(kinds); i++)
         put_count(&text, count_of(changes, kinds[i]), kinds[i]);
-    put_count(&text, (size_t)number_in(files, "unchanged"), "identical");
+    put_count(&text, (size_t)out_number_in(files, "unchanged"), "identical");
     return json_sprintf("%s: %s", label, line[0] == '\0' ? "none" : line + strlen(", "));
 }
 
@@ -126,10 +116,10 @@ struct json_t *diff_source_summary(const struct json_t *diff)
     const char *from = out_text_in(json_object_get(runs_on, "from"), "version"),
                *to = out_text_in(json_object_get(runs_on, "to"), "version");
 
-    if (is(runs_on, "state", "unknown"))
+    if (out_is(runs_on, "state", "unknown"))
         return json_string("cannot tell which files the prompts run on");
     if (from[0] == '\0') return NULL;
-    if (is(runs_on, "state", "same"))
+    if (out_is(runs_on, "state", "same"))
         return json_sprintf("both run on %s, whose files stay in use", to);
     return json_sprintf(
         "it runs on %s instead of %s; %s", to, from,
@@ -143,7 +133,7 @@ struct json_t *diff_summary(const struct json_t *diff)
     const json_t *hosted = json_object_get(diff, "hosted");
     json_t *list = json_pack("[s]", out_text_in(json_object_get(diff, "weights"), "text"));
 
-    if (is(hosted, "state", "same"))
+    if (out_is(hosted, "state", "same"))
         (void)json_array_append_new(list, json_sprintf("hosted model: the same identifier, %s",
                                                        hosted_in(hosted, "to")));
     else if (hosted != NULL)
@@ -271,7 +261,7 @@ static void print_hunks(struct printer *printer, const json_t *hunks)
 
     json_array_foreach(hunks, i, hunk)
     {
-        long long from = number_in(hunk, "from_line"), to = number_in(hunk, "to_line");
+        long long from = out_number_in(hunk, "from_line"), to = out_number_in(hunk, "to_line");
 
         if (i > 0) say(printer, "", "...");
         if (json_object_get(hunk, "coarse") != NULL)
@@ -298,7 +288,7 @@ static void print_keys(struct printer *printer, const json_t *keys)
         const char *from = out_text_in(key, "from"), *to = out_text_in(key, "to");
 
         say(printer, "", "%s %s%s", out_text_in(key, "change"),
-            is(key, "key", "") ? "the whole value" : "key ", out_text_in(key, "key"));
+            out_is(key, "key", "") ? "the whole value" : "key ", out_text_in(key, "key"));
         if (from[0] != '\0') put_line(printer, 0, '-', bytes_of(from, strlen(from)));
         if (to[0] != '\0') put_line(printer, 0, '+', bytes_of(to, strlen(to)));
         print_hunks(printer, json_object_get(key, "hunks"));
@@ -314,7 +304,7 @@ static void print_content(struct printer *printer, const json_t *content)
         {"duplicate_keys", "a key occurs twice, so the file is compared by line"},
         {"invalid", "a version of the file is not valid JSON, so it is compared by line"},
         {"too_complex", "the file cannot be compared by key, so it is compared by line"}};
-    const char *note = look_up(notes, CLI_COUNT(notes), out_text_in(content, "json"));
+    const char *note = look_up(notes, COUNT(notes), out_text_in(content, "json"));
     const json_t *keys = json_object_get(content, "keys");
 
     if (keys == NULL || printer->form == DIFF_LINES) {
@@ -347,16 +337,16 @@ static void print_file(struct printer *printer, const json_t *file)
     const char *change = out_text_in(file, "change"), *path = out_text_in(file, "path");
 
     if (from != NULL && to != NULL)
-        say(printer, change, "%s (%lld -> %lld bytes)", path, number_in(from, "size"),
-            number_in(to, "size"));
+        say(printer, change, "%s (%lld -> %lld bytes)", path, out_number_in(from, "size"),
+            out_number_in(to, "size"));
     else
         say(printer, change, "%s (%lld bytes)", path,
-            number_in(to == NULL ? from : to, "size"));
-    if (is(content, "reason", "binary"))
+            out_number_in(to == NULL ? from : to, "size"));
+    if (out_is(content, "reason", "binary"))
         say(printer, "", "cannot show the file, because it is not text");
-    else if (is(content, "state", "unknown"))
+    else if (out_is(content, "state", "unknown"))
         say_unknown(printer, "", "cannot show the file, because its content in", content);
-    if (printer->form == DIFF_REVIEW && from == NULL && is(content, "state", "shown") &&
+    if (printer->form == DIFF_REVIEW && from == NULL && out_is(content, "state", "shown") &&
         strcmp(path, "README.md") == 0) {
         put_command(printer, "", "this is the model card; to see its lines", "");
         return;
@@ -392,7 +382,7 @@ static size_t count_differing(const json_t *changes, const char *key)
 
     json_array_foreach(changes, i, tensor)
     {
-        count += is(tensor, "change", "changed") &&
+        count += out_is(tensor, "change", "changed") &&
                  !json_equal(json_object_get(json_object_get(tensor, "from"), key),
                              json_object_get(json_object_get(tensor, "to"), key));
     }
@@ -414,10 +404,11 @@ static void print_tensors(struct printer *printer, const json_t *tensors)
     put_count(&counts, count_of(changes, "removed"), "removed");
     put_count(&counts, count_differing(changes, "shape"), "reshaped");
     put_count(&counts, count_differing(changes, "dtype"), "with another precision");
-    put_count(&counts, (size_t)number_in(tensors, "other_values"), "with other values only");
+    put_count(&counts, (size_t)out_number_in(tensors, "other_values"),
+              "with other values only");
     say(printer, "tensors", "%s; %lld in all",
         line[0] == '\0' ? "none of those listed differs" : line + strlen(", "),
-        number_in(tensors, "to_count"));
+        out_number_in(tensors, "to_count"));
     start_part(printer, TENSOR_ROWS_MAX);
     json_array_foreach(changes, i, tensor)
     {

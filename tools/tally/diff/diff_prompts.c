@@ -118,8 +118,7 @@ void diff_prompts_trim(const struct diff_side *from, const struct diff_side *to,
     json_t *changes = json_object_get(files, "changes");
 
     if (from->is_prompts == to->is_prompts ||
-        (strcmp(out_text_in(runs_on, "state"), "same") != 0 &&
-         json_object_get(runs_on, "files") == NULL))
+        (!out_is(runs_on, "state", "same") && json_object_get(runs_on, "files") == NULL))
         return;
     for (size_t i = json_array_size(changes); i > 0; i--)
         if (json_object_get(json_array_get(changes, i - 1), to->is_prompts ? "to" : "from") ==
@@ -131,6 +130,5 @@ void diff_prompts_settle(struct json_t *diff)
 {
     json_t *weights = json_object_get(json_object_get(diff, "runs_on"), "weights");
 
-    if (strcmp(out_text_in(weights, "state"), "same") == 0)
-        (void)json_object_set(diff, "weights", weights);
+    if (out_is(weights, "state", "same")) (void)json_object_set(diff, "weights", weights);
 }

@@ -12,6 +12,7 @@
 #include <sys/auxv.h>
 
 #include "artifact/object.h"
+#include "base/count.h"
 
 /* ---- keys ------------------------------------------------------------------------------ */
 
@@ -502,11 +503,6 @@ static void add_run(json_t *runs, const char *op, const struct lines *lines, siz
                             json_stringn_nocheck((const char *)text.data, text.size)));
 }
 
-static size_t smaller(size_t a, size_t b)
-{
-    return a < b ? a : b;
-}
-
 /* Edits whose contexts would touch share a hunk. */
 static json_t *hunks_of(const struct script *script)
 {
@@ -520,7 +516,7 @@ static json_t *hunks_of(const struct script *script)
         const bool ends = is_last || gap > (size_t)2 * CONTEXT_LINES;
 
         if (runs == NULL) {
-            const size_t before = smaller(edit.from, CONTEXT_LINES);
+            const size_t before = min_u64(edit.from, CONTEXT_LINES);
 
             runs = json_array();
             (void)json_array_append_new(
@@ -533,7 +529,7 @@ static json_t *hunks_of(const struct script *script)
         add_run(runs, "-", &script->from, edit.from, edit.from_end);
         add_run(runs, "+", &script->to, edit.to, edit.to_end);
         add_run(runs, " ", &script->from, edit.from_end,
-                edit.from_end + (ends ? smaller(gap, CONTEXT_LINES) : gap));
+                edit.from_end + (ends ? min_u64(gap, CONTEXT_LINES) : gap));
         if (ends) runs = NULL;
     }
     return hunks;

@@ -7,6 +7,7 @@
 
 #include "artifact/faults_internal.h"
 #include "artifact/weights/classify.h"
+#include "base/text/text.h"
 #include "crypto/hash.h"
 #include "diff/diff_prompts.h"
 #include "diff/diff_side.h"
@@ -28,7 +29,7 @@ static json_t *index_of(const struct diff_side *side, enum naming naming)
         const struct content_tensor_file *file = &side->tensors.files[i];
         const size_t prefix = naming == BY_NAME ? 0
                               : naming == BY_FOLDER
-                                  ? (size_t)(classify_name(file->path) - file->path)
+                                  ? (size_t)(text_last_segment(file->path) - file->path)
                                   : strlen(file->path);
 
         for (size_t k = 0; k < file->count; k++) {
@@ -211,7 +212,7 @@ static struct verdict with_equal_digests(struct changed changed, const json_t *f
                                 "cannot tell whether the weights differ: their "
                                 "registered digests are equal, but their files are not"};
     if (json_array_size(json_object_get(tensors, "changes")) > 0 ||
-        json_integer_value(json_object_get(tensors, "other_values")) > 0)
+        out_number_in(tensors, "other_values") > 0)
         return (struct verdict){"different",
                                 "different weights: the tensors are arranged differently"};
     return (struct verdict){

@@ -34,7 +34,7 @@ struct bytes builtin_policy_text(const char *name, uint32_t level)
 {
     const struct builtin_policy *found = NULL;
 
-    for (size_t i = 0; i < CLI_COUNT(builtin_policies); i++) {
+    for (size_t i = 0; i < COUNT(builtin_policies); i++) {
         if (strcmp(builtin_policies[i].name, name) != 0 ||
             builtin_policies[i].level_max < level)
             continue;
@@ -144,7 +144,7 @@ json_t *builtin_policy_newer(struct output *output, const struct history_policy 
 
     if (!policy->is_any) return NULL;
     (void)out_hex(policy->digest.bytes, digest);
-    for (size_t i = 0; i < CLI_COUNT(earlier); i++)
+    for (size_t i = 0; i < COUNT(earlier); i++)
         found |= strcmp(earlier[i].name, policy->policy.name) == 0 &&
                  strcmp(earlier[i].digest, digest) == 0;
     if (!found) return NULL;

@@ -762,7 +762,7 @@ static enum tally_err load_key(struct explain *explain)
 /* Returns whether the draft names a principal whose key can be looked up. */
 static bool has_actor(const struct json_t *draft)
 {
-    const char *actor = json_string_value(json_object_get(draft, "actor"));
+    const char *actor = out_text_or_null(draft, "actor");
 
     return actor != NULL && event_subject_kind(actor, NULL) == SUBJECT_PRINCIPAL;
 }
@@ -811,7 +811,7 @@ static enum tally_err take_state(void *context, struct ledger_replay *replay)
     enum tally_err err = TALLY_OK;
 
     if (explain->draft != NULL && explain->key.name[0] == '\0')
-        err = replay_key_of(replay, json_string_value(json_object_get(explain->draft, "actor")),
+        err = replay_key_of(replay, out_text_or_null(explain->draft, "actor"),
                             &explain->public_key, &explain->diag);
     if (err == TALLY_OK && explain->draft != NULL) {
         pubkey_wrap(pubkey_bytes(&explain->public_key), &wrapped);

@@ -55,11 +55,10 @@ static enum tally_err read_file(struct judge *judge, const char *path, struct me
         const json_t *item = json_array_get(to->list, i),
                      *value = json_object_get(item, "value");
 
-        to->items[i] =
-            (struct metric){out_text_in(item, "name"),
-                            out_text_in(item, "group"),
-                            {json_integer_value(json_object_get(value, "value")),
-                             (int32_t)json_integer_value(json_object_get(value, "exponent"))}};
+        to->items[i] = (struct metric){
+            out_text_in(item, "name"),
+            out_text_in(item, "group"),
+            {out_number_in(value, "value"), (int32_t)out_number_in(value, "exponent")}};
     }
     return TALLY_OK;
 }
@@ -161,11 +160,6 @@ static const char *value_of(const struct metrics *metrics, const struct threshol
                : "";
 }
 
-static const char *unless_empty(const char *text)
-{
-    return text[0] == '\0' ? NULL : text;
-}
-
 static json_t *nearest_json(const struct metrics *metrics, const struct threshold *threshold)
 {
     const struct metric *metric = nearest(metrics, threshold);
@@ -196,8 +190,8 @@ static void add_threshold(struct judge *judge, const struct policy_rule *rule,
         suite, "name", threshold->name, "group", threshold->group, "threshold",
         threshold_kind_name(threshold->kind), "limit",
         metric_number_print(threshold->limit, limit), "text", threshold_text(threshold, text),
-        "value", unless_empty(value_of(metrics, threshold, value)), "baseline",
-        relative && baseline != NULL ? unless_empty(value_of(baseline, threshold, before))
+        "value", text_or_null(value_of(metrics, threshold, value)), "baseline",
+        relative && baseline != NULL ? text_or_null(value_of(baseline, threshold, before))
                                      : NULL,
         "outcome",
         met && relative && baseline == NULL ? "not_judged" : threshold_outcome_name(outcome),
@@ -213,8 +207,8 @@ static void add_threshold(struct judge *judge, const struct policy_rule *rule,
 static bool is_for_model(const struct policy_match *match, const char *model)
 {
     for (uint32_t i = 0; i < match->subjects_count; i++)
-        if (policy_subject_below(model, match->subjects[i]) ||
-            policy_subject_below(match->subjects[i], model))
+        if (text_is_below(model, match->subjects[i]) ||
+            text_is_below(match->subjects[i], model))
             return true;
     return model[0] == '\0' || match->subjects_count == 0;
 }
@@ -372,7 +366,7 @@ static void print_threshold(struct output *output, const json_t *row)
 
 static bool have_same(const json_t *a, const json_t *b, const char *key)
 {
-    return strcmp(out_text_in(a, key), out_text_in(b, key)) == 0;
+    return out_is(a, key, out_text_in(b, key));
 }
 
 void policy_result_print(struct output *output, const json_t *judgement)
@@ -400,6 +394,6 @@ void policy_result_print(struct output *output, const json_t *judgement)
                  in_file ? "select it with --suite=" : "the nearest in the file is '", near,
                  in_file ? "" : "'");
     }
-    if (json_is_true(json_object_get(judgement, "passes")))
+    if (out_true_in(judgement, "passes"))
         out_line(output, NULL, "the result meets the thresholds that were judged");
 }

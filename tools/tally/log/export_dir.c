@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/count.h"
 #include "base/fail.h"
 #include "base/os/disk.h"
 #include "base/os/file.h"
@@ -143,7 +144,7 @@ static bool part_of_export(const char *name)
         ".",         "..",     "tile",       "chain",    "checkpoint",    "checkpoint.new",
         "documents", "latest", "restricted", "evidence", "snapshot.json", "server-state"};
 
-    for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++) {
+    for (size_t i = 0; i < COUNT(parts); i++) {
         if (strcmp(name, parts[i]) == 0) return true;
     }
     return file_belongs_to_volume(name) || file_is_temporary(name);

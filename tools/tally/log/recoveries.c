@@ -54,9 +54,8 @@ void recovery_notice_print(struct output *output, const json_t *notice)
         "warning: the ledger was recovered at %s from a snapshot of %lld records, so later "
         "records may be lost, including revocations; record them again, then run 'tally "
         "cluster acknowledge --ledger=%s --key=ADMIN'",
-        json_string_value(json_object_get(notice, "time")),
-        (long long)json_integer_value(json_object_get(notice, "size")),
-        json_string_value(json_object_get(notice, "subject")) + strlen("ledger/"));
+        out_text_or_null(notice, "time"), (long long)out_number_in(notice, "size"),
+        out_text_or_null(notice, "subject") + strlen("ledger/"));
 }
 
 /* ---- recoveries ------------------------------------------------------------------------ */
@@ -87,8 +86,8 @@ enum tally_err recoveries_learn(json_t *list, const struct event *event)
          i++) {
         json_t *recovery = json_array_get(list, i);
 
-        if (strcmp(out_text_in(recovery, "event_hash"),
-                   out_hex(event->recovery_acknowledged.recovery.bytes, hex)) == 0)
+        if (out_is(recovery, "event_hash",
+                   out_hex(event->recovery_acknowledged.recovery.bytes, hex)))
             failed |= json_object_set_new(recovery, "acknowledged", json_true());
     }
     return failed == 0 ? TALLY_OK : TALLY_E_NO_MEMORY;
@@ -119,10 +118,9 @@ const char *recoveries_text(const json_t *recovery, char to[RECOVERIES_TEXT_SIZE
     (void)snprintf(to, RECOVERIES_TEXT_SIZE,
                    "by the root keys at %s, from a snapshot of %lld records; later records may "
                    "have been lost%s; see record %lld",
-                   out_text_in(recovery, "time"),
-                   (long long)json_integer_value(json_object_get(recovery, "size")),
+                   out_text_in(recovery, "time"), (long long)out_number_in(recovery, "size"),
                    acknowledged == NULL ? "" : state,
-                   (long long)json_integer_value(json_object_get(recovery, "record")));
+                   (long long)out_number_in(recovery, "record"));
     return to;
 }
 

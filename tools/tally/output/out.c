@@ -42,13 +42,6 @@ enum tally_err out_json(struct output *output, struct json_t *object)
     return TALLY_OK;
 }
 
-const char *out_text_in(const struct json_t *object, const char *key)
-{
-    const char *text = json_string_value(json_object_get(object, key));
-
-    return text == NULL ? "" : text;
-}
-
 const char *out_decision(bool allowed, const uint16_t *failed_rules, size_t count, char *to,
                          size_t size)
 {

@@ -16,9 +16,6 @@ struct tally_subject_result;
  * through output_fail: TALLY_E_NO_MEMORY (also when `object` is NULL). */
 TALLY_NODISCARD enum tally_err out_json(struct output *output, struct json_t *object);
 
-/* Returns the string with this key, or "" if there is none. `object` may be NULL. */
-const char *out_text_in(const struct json_t *object, const char *key);
-
 /* Formats the decision on an event as "allowed" or "denied (name: text; ...)". Returns `to`. */
 const char *out_decision(bool allowed, const uint16_t *failed_rules, size_t count, char *to,
                          size_t size);

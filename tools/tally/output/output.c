@@ -6,6 +6,7 @@
 
 #include "base/os/clock.h"
 #include "base/text/redact.h"
+#include "base/text/text.h"
 
 /* ---- progress -------------------------------------------------------------------------- */
 
@@ -62,7 +63,7 @@ void progress_end(struct progress *progress)
  * value of an option is not "malformed data" either. */
 static bool says_little(enum tally_err err, const char *text)
 {
-    if (err == TALLY_E_MALFORMED) return strncmp(text, "--", 2) == 0;
+    if (err == TALLY_E_MALFORMED) return text_begins(text, "--");
     return err == TALLY_E_INVALID || err == TALLY_E_NOT_FOUND || err == TALLY_E_IO ||
            err == TALLY_E_CONFLICT || err == TALLY_E_SIGNERS;
 }

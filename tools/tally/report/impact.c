@@ -3,6 +3,7 @@
 #include <jansson.h>
 #include <stdlib.h>
 
+#include "crypto/hash.h"
 #include "governance/rules/subjects.h"
 #include "governance/state/code.h"
 #include "governance/state/data_files.h"
@@ -148,8 +149,7 @@ static enum tally_err add_answer(struct impact *impact, struct eligibility_quest
     struct eligibility eligibility;
 
     for (size_t i = 0; i < json_array_size(answers); i++)
-        if (strcmp(out_text_in(json_array_get(answers, i), "environment"), environment) == 0)
-            return TALLY_OK;
+        if (out_is(json_array_get(answers, i), "environment", environment)) return TALLY_OK;
     question.environment = text_bytes(environment);
     const enum tally_err err =
         replay_eligibility(impact->query.replay, &question, &eligibility, impact->query.diag);
@@ -343,11 +343,6 @@ static enum tally_err get_entry(void *context, const struct entry_key *key, stru
 
 /* ---- what a finding against the subject reaches ---- */
 
-static int compare_keys(const void *a, const void *b)
-{
-    return memcmp(a, b, sizeof(struct tally_hash));
-}
-
 static enum tally_err read_subject(struct impact *impact)
 {
     const char *subject = impact->query.subject;
@@ -364,7 +359,7 @@ static enum tally_err read_subject(struct impact *impact)
     if (err == TALLY_OK) err = data_files_get(&entries, subject, &impact->keys);
     if (err == TALLY_OK) err = hashes_add_all(impact->arena, &impact->keys, attached);
     if (err == TALLY_OK && impact->keys.count > 1)
-        qsort(impact->keys.items, impact->keys.count, sizeof *impact->keys.items, compare_keys);
+        qsort(impact->keys.items, impact->keys.count, sizeof *impact->keys.items, hash_compare);
     return err;
 }
 
@@ -378,7 +373,7 @@ static bool is_reached(const struct impact *impact, const struct provenance_item
                 json_object_get(impact->query.ran_code, item->subject) != NULL);
     for (uint32_t i = 0; i < registration->keys.count && impact->keys.count > 0; i++)
         if (bsearch(&registration->keys.items[i], impact->keys.items, impact->keys.count,
-                    sizeof *impact->keys.items, compare_keys) != NULL)
+                    sizeof *impact->keys.items, hash_compare) != NULL)
             return true;
     return false;
 }
@@ -647,7 +642,7 @@ static void add_node(struct graph *graph, const char *id, const char *role)
     const enum event_subject_kind kind = event_subject_kind(id, NULL);
     struct registration registration = {.index = 0};
 
-    if (known != NULL && strcmp(out_text_in(known, "role"), "between") != 0) return;
+    if (known != NULL && !out_is(known, "role", "between")) return;
     if (graph->err == TALLY_OK)
         graph->err = registration_get(&graph->impact->entries, id, &registration);
     const bool serving =

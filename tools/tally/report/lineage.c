@@ -27,7 +27,7 @@ const char *lineage_at_hash(const json_t *map, const struct tally_hash *hash)
 {
     char hex[OUT_HEX_SIZE];
 
-    return json_string_value(json_object_get(map, out_hex(hash->bytes, hex)));
+    return out_text_or_null(map, out_hex(hash->bytes, hex));
 }
 
 /* Returns whether a reference of this kind names an origin of a run or version. */

@@ -95,8 +95,7 @@ void report_documents_complete(const struct report_documents *documents, struct 
     for (size_t i = 0; i < json_array_size(list); i++) {
         const json_t *listed = json_array_get(list, i);
         struct tally_hash event;
-        struct event_document named = {.id.salted =
-                                           json_is_true(json_object_get(listed, "salted")),
+        struct event_document named = {.id.salted = out_true_in(listed, "salted"),
                                        .role = out_text_in(listed, "role")};
 
         if (!out_hash_in(listed, "hash", &named.id.hash) ||
@@ -128,7 +127,7 @@ enum tally_err report_open(struct output *output, const struct report_kind *kind
     report->clock_ms = clock_wall_ms();
     report->recoveries = json_array();
     if (report->recoveries == NULL) return TALLY_E_NO_MEMORY;
-    for (size_t i = 0; i < CLI_COUNT(report->maps); i++) {
+    for (size_t i = 0; i < COUNT(report->maps); i++) {
         report->maps[i] = json_object();
         if (report->maps[i] == NULL) return TALLY_E_NO_MEMORY;
     }
@@ -142,7 +141,7 @@ enum tally_err report_open(struct output *output, const struct report_kind *kind
 void report_close(struct report *report)
 {
     if (report->kind != NULL && report->kind->close != NULL) report->kind->close(report);
-    for (size_t i = 0; i < CLI_COUNT(report->maps); i++) json_decref(report->maps[i]);
+    for (size_t i = 0; i < COUNT(report->maps); i++) json_decref(report->maps[i]);
     for (size_t i = 0; i < REPORT_SCOPES; i++) json_decref(report->scopes[i].known);
     json_decref(report->keys);
     json_decref(report->filters);
@@ -350,7 +349,7 @@ static json_t *details(const struct replay_item *item)
     }
     if (item->event.type == EVENT_READER_REVOKED)
         list_serials(all, "serials", item->event.reading.revoked);
-    for (size_t i = 0; i < CLI_COUNT(names); i++) {
+    for (size_t i = 0; i < COUNT(names); i++) {
         json_t *value = json_object_get(event, names[i]);
 
         if (value != NULL) (void)json_object_set(all, names[i], value);
@@ -379,7 +378,7 @@ static void put_signers(const struct record *record, const json_t *keys, char to
     to[0] = '\0';
     for (uint32_t i = 0; i < record->event.signers_count && at < SIGNERS_SIZE; i++) {
         const char *id = out_hex(record->event.signers[i].key_id.bytes, hex);
-        const char *whose = json_string_value(json_object_get(keys, id));
+        const char *whose = out_text_or_null(keys, id);
 
         at += (size_t)snprintf(
             to + at, SIGNERS_SIZE - at, "%s%s:%s%s", i == 0 ? "" : " ",

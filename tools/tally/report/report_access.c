@@ -2,6 +2,7 @@
 #include <jansson.h>
 #include <string.h>
 
+#include "base/text/text.h"
 #include "client/read/delegations.h"
 #include "crypto/sign.h"
 #include "output/out.h"
@@ -209,12 +210,10 @@ static void end_delegations(struct report *report, const struct event *event)
     delegation_key(event->subject, NULL, prefix);
     json_object_foreach_safe(report->maps[0], next, name, number)
     {
-        const struct span *span =
-            strncmp(name, prefix, strlen(prefix)) == 0 ? span_at(report, name) : NULL;
+        const struct span *span = text_begins(name, prefix) ? span_at(report, name) : NULL;
 
         if (span != NULL && access->now_ms < span->until_ms &&
-            strcmp(out_text_in(span->row, "from_by"), event->principal_updated.responsible) !=
-                0)
+            !out_is(span->row, "from_by", event->principal_updated.responsible))
             end_span(report, name, "the responsible person changed");
     }
 }
@@ -321,7 +320,7 @@ static enum tally_err note_lapse(struct report *report, struct ledger_replay *re
 {
     struct delegation_standing standing;
 
-    if (strcmp(out_text_in(row, "what"), "delegation") != 0) return TALLY_OK;
+    if (!out_is(row, "what", "delegation")) return TALLY_OK;
     const enum tally_err err = delegations_standing(
         replay_entries(replay, &report->refusal), out_text_in(row, "principal"),
         report_number(json_object_get(row, "from_index")), report_now(report), &standing);
@@ -343,7 +342,7 @@ static enum tally_err access_state(struct report *report, struct ledger_replay *
     for (const struct span *span = access == NULL ? NULL : access->first;
          span != NULL && err == TALLY_OK; span = span->next) {
         err = note_lapse(report, replay, span->row);
-        const char *note = json_string_value(json_object_get(span->row, "note"));
+        const char *note = out_text_or_null(span->row, "note");
         const uint64_t index = report_number(json_object_get(span->row, "from_index"));
         struct tally_diag diag;
         bool compromised = false;

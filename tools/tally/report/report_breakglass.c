@@ -102,7 +102,7 @@ static enum tally_err add_emergency(struct report *report, struct arena *arena,
     const struct history_event *review = answer_to(all, opening, EVENT_BREAKGLASS_REVIEWED);
     json_t *payload = history_payload(opening, arena);
     json_t *found = review == NULL ? NULL : history_payload(&review->event, arena);
-    const char *finding = json_string_value(json_object_get(found, "finding"));
+    const char *finding = out_text_or_null(found, "finding");
     json_t *row = json_pack(
         "{s:s, s:s, s:o, s:s, s:s, s:o, s:O, s:o, s:o, s:o, s:o, s:s, s:s, s:o, s:o}",
         "incident", opening->subject, "environment", opening->environment, "opened",

@@ -257,7 +257,7 @@ static enum tally_err check_about(struct report *report, const struct replay_ite
     if (item->event.type != EVENT_INCIDENT_OPENED) return TALLY_OK;
     payload = report_payload(item);
     if (payload == NULL) return TALLY_E_NO_MEMORY;
-    about = json_string_value(json_object_get(payload, "about"));
+    about = out_text_or_null(payload, "about");
     if ((about != NULL && strcmp(about, report->subject) == 0) || refers(report, &item->event))
         err = lineage_note(report->maps[1], item->event.subject, "");
     json_decref(payload);

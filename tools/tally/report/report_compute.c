@@ -65,8 +65,8 @@ static void add(json_t *row, const char *name, uint64_t value)
 /* Returns value * 10^exponent, which is precise enough for a sum of estimates. */
 static double decimal_of(const json_t *decimal)
 {
-    const json_int_t exponent = json_integer_value(json_object_get(decimal, "exponent"));
-    double value = (double)json_integer_value(json_object_get(decimal, "value"));
+    const json_int_t exponent = out_number_in(decimal, "exponent");
+    double value = (double)out_number_in(decimal, "value");
 
     for (json_int_t i = 0; i < exponent && i < EXPONENT_MAX; i++) value *= 10;
     for (json_int_t i = 0; i > exponent && i > -EXPONENT_MAX; i--) value /= 10;
@@ -107,7 +107,7 @@ static enum tally_err run_ended(struct report *report, const struct replay_item 
 /* Adds the latest assessed figure, next to the sum over the runs. */
 static enum tally_err assessed(struct report *report, const struct replay_item *item)
 {
-    const char *base = json_string_value(json_object_get(report->maps[3], item->event.subject));
+    const char *base = out_text_or_null(report->maps[3], item->event.subject);
     json_t *payload, *row;
     uint64_t ratio;
 

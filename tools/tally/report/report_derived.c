@@ -125,11 +125,10 @@ static int add_cells(json_t *row, const json_t *view)
             json_object_get(row, "serving"),
             json_sprintf("%s:%s", out_text_in(each, "environment"), out_text_in(each, "name")));
     json_array_foreach(json_object_get(view, "answers"), i, each) status |=
-        json_array_append_new(json_object_get(row, "answers"),
-                              json_sprintf("%s:%s", out_text_in(each, "environment"),
-                                           json_is_true(json_object_get(each, "may_run"))
-                                               ? "yes"
-                                               : out_text_in(each, "reason")));
+        json_array_append_new(
+            json_object_get(row, "answers"),
+            json_sprintf("%s:%s", out_text_in(each, "environment"),
+                         out_true_in(each, "may_run") ? "yes" : out_text_in(each, "reason")));
     return status;
 }
 

@@ -30,7 +30,7 @@ static enum tally_err live_record(struct report *report, const struct replay_ite
     if (event->deployment.stopped) return TALLY_OK;
     json_t *payload = report_payload(item);
     if (payload == NULL) return TALLY_E_NO_MEMORY;
-    const char *claimed = json_string_value(json_object_get(payload, "claimed_version"));
+    const char *claimed = out_text_or_null(payload, "claimed_version");
     const int status = json_object_set_new(
         report->maps[CLAIMS], claim_key(event->subject, &event->deployment.manifest_root, key),
         json_string(claimed == NULL ? "" : claimed));
@@ -196,7 +196,7 @@ static enum tally_err add_target(struct report *report, struct ledger_replay *re
 
     if (served->count == endpoint_count(served, SERVED_ROLLOUT))
         err = add_line(report, replay, target, (struct line){.state = "nothing"});
-    for (size_t k = 0; k < CLI_COUNT(order); k++) {
+    for (size_t k = 0; k < COUNT(order); k++) {
         for (uint32_t i = 0; i < served->count && err == TALLY_OK; i++) {
             if (served->items[i].how != order[k]) continue;
             const struct line line = line_of(target, &served->items[i]);

@@ -434,7 +434,7 @@ static enum tally_err add_breach(struct report *report, struct duty duty,
                                  const struct history_event *item)
 {
     json_t *payload = history_payload(&item->event, report->arena);
-    const char *kind = json_string_value(json_object_get(payload, "kind"));
+    const char *kind = out_text_or_null(payload, "kind");
     char note[NOTE_SIZE];
 
     if (kind != NULL)

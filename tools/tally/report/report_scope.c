@@ -8,21 +8,14 @@
 #include <string.h>
 
 #include "base/count.h"
+#include "base/text/text.h"
 #include "output/out.h"
 #include "report/needs.h"
 #include "report/report.h"
 
-/* Is it this subject, or below it? */
-static bool is_below(const char *text, const char *subject)
-{
-    const size_t size = strlen(subject);
-
-    return strncmp(text, subject, size) == 0 && (text[size] == '\0' || text[size] == '/');
-}
-
 static bool belongs(const struct report_scope *scope, const char *text)
 {
-    return is_below(text, scope->subject) || json_object_get(scope->known, text) != NULL;
+    return text_is_below(text, scope->subject) || json_object_get(scope->known, text) != NULL;
 }
 
 /* Returns whether any string in the value belongs to the scope. */
@@ -47,12 +40,12 @@ static bool names(const struct report_scope *scope, const json_t *value)
 static bool is_about(const struct report_scope *scope, const struct replay_item *item)
 {
     const struct event *event = &item->event;
-    const bool of_model = is_below(scope->subject, "model");
+    const bool of_model = text_is_below(scope->subject, "model");
     bool about = belongs(scope, event->subject);
     json_t *payload;
 
     if (about) return true;
-    if (of_model && is_below(event->subject, "model")) return false; /* another model */
+    if (of_model && text_is_below(event->subject, "model")) return false; /* another model */
     if (!of_model && event->environment != NULL && event->environment[0] != '\0')
         return strcmp(event->environment, strchr(scope->subject, '/') + 1) == 0;
     if (item->record.event.cut) return true; /* its payload is unknown */
@@ -143,7 +136,7 @@ void report_scope_needs(struct report *report, struct needs *needs)
         const char *subject = report->scopes[i].subject;
 
         (void)snprintf(below, sizeof below, "%s/", subject);
-        for (size_t k = 0; k < CLI_COUNT(indexes) && subject[0] != '\0'; k++) {
+        for (size_t k = 0; k < COUNT(indexes) && subject[0] != '\0'; k++) {
             needs_query(needs, (struct mirror_query){indexes[k], .text = subject});
             needs_query(needs,
                         (struct mirror_query){indexes[k], .text = below, .prefix = true});
@@ -157,11 +150,11 @@ void report_scope_needs(struct report *report, struct needs *needs)
  * share. */
 static bool is_row_about(const struct report_scope *scope, const json_t *row)
 {
-    const char *environment = json_string_value(json_object_get(row, "environment"));
+    const char *environment = out_text_or_null(row, "environment");
     const char *key;
     json_t *member;
 
-    if (environment != NULL && is_below(scope->subject, "environment") &&
+    if (environment != NULL && text_is_below(scope->subject, "environment") &&
         strcmp(environment, strchr(scope->subject, '/') + 1) == 0)
         return true;
     json_object_foreach((json_t *)row, key, member)
@@ -174,7 +167,7 @@ static bool is_row_about(const struct report_scope *scope, const json_t *row)
 /* Rows that are records have their time; ISO 8601 sorts as text. */
 static bool is_row_inside(const struct report *report, const json_t *row)
 {
-    const char *time = json_string_value(json_object_get(row, "time"));
+    const char *time = out_text_or_null(row, "time");
     char from[OUT_TIME_SIZE], to[OUT_TIME_SIZE];
 
     return time == NULL ||

@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/text/text.h"
+
 /* In report->maps: endpoint -> [environment, whether a deployment was ever started];
  * "model@alias environment" -> [environment, model, alias]. */
 enum { ENDPOINTS, ALIASES };
@@ -81,11 +83,6 @@ static enum tally_err read_target(struct report *report, struct ledger_replay *r
     return keep_items(report, &target, 1, &ret_target->served);
 }
 
-static int compare_texts(const void *a, const void *b)
-{
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
 static enum tally_err visit_map(struct report *report, struct ledger_replay *replay, int map,
                                 report_target_visitor *visit)
 {
@@ -98,7 +95,7 @@ static enum tally_err visit_map(struct report *report, struct ledger_replay *rep
 
     if (keys == NULL) return TALLY_E_NO_MEMORY;
     json_object_foreach(report->maps[map], key, value) keys[count++] = key;
-    qsort(keys, count, sizeof *keys, compare_texts);
+    qsort(keys, count, sizeof *keys, text_compare);
     for (size_t i = 0; i < count && err == TALLY_OK; i++) {
         struct report_target target;
 

@@ -6,6 +6,7 @@
 
 #include "base/text/inert.h"
 #include "base/text/lines.h"
+#include "base/text/text.h"
 #include "client/build/notes.h"
 #include "client/build/register/model_card.h"
 #include "client/read/names.h"
@@ -20,7 +21,7 @@ static void add_text(json_t *view, const struct document *document)
     struct bytes text = bytes_of(document->data, (size_t)document->size);
 
     if (lines_utf8(&text, NULL) != TALLY_OK || memchr(text.data, 0, text.size) != NULL ||
-        strncmp((const char *)text.data, "%PDF-", strlen("%PDF-")) == 0)
+        text_begins((const char *)text.data, "%PDF-"))
         return;
     if (text.size > DOCUMENT_VIEW_TEXT_MAX) {
         text.size = DOCUMENT_VIEW_TEXT_MAX;
@@ -95,7 +96,7 @@ static void print_text(FILE *out, const char *label, const json_t *view, size_t 
         (void)fprintf(out, "%-*s|%s%.*s\n", width, n == 0 ? label : "",
                       line.size > 0 ? " " : "", (int)line.size, (const char *)line.data);
     }
-    if (rest.size > 0 || json_is_true(json_object_get(view, "truncated")))
+    if (rest.size > 0 || out_true_in(view, "truncated"))
         (void)fprintf(out, "%*sthe text continues: tally documents get %s\n", width, "",
                       out_text_in(view, "hash"));
 }
@@ -182,7 +183,7 @@ static void put_names(json_t *string, json_t *names)
 
     if (to == NULL) return;
     for (const char *at; (at = find_principal(text, from, principal)) != NULL;) {
-        const char *name = json_string_value(json_object_get(names, principal));
+        const char *name = out_text_or_null(names, principal);
 
         (void)fprintf(to, "%.*s%s", (int)(at - from), from, names_show(principal, name, shown));
         from = at + strlen(principal);

@@ -8,6 +8,7 @@
 
 #include "base/count.h"
 #include "base/fail.h"
+#include "base/text/text.h"
 #include "client/read/history.h"
 #include "crypto/hash.h"
 #include "diff/diff_prompts.h"
@@ -89,7 +90,7 @@ static bool take_line(const char **text, char line[LINE_SIZE])
     size_t size = 0;
 
     while (*at != '\0' && *at != '\n') {
-        if (strncmp(at, "<!--", strlen("<!--")) == 0) {
+        if (text_begins(at, "<!--")) {
             end = strstr(at, "-->");
             if (end == NULL) return false;
             at = end + strlen("-->");
@@ -123,12 +124,12 @@ bool dossier_card_is_template(const char *text)
     while (text[0] != '\0') {
         if (!take_line(&text, line)) return false;
         if (line[0] == '\0' || (in_list && is_list_item(line))) continue;
-        const bool is_placeholder = matches(placeholders, CLI_COUNT(placeholders), line);
+        const bool is_placeholder = matches(placeholders, COUNT(placeholders), line);
         const bool is_title = !titled && strncmp(line, "# ", 2) == 0;
 
-        in_list = matches(before_lists, CLI_COUNT(before_lists), line);
+        in_list = matches(before_lists, COUNT(before_lists), line);
         if (!is_placeholder && !is_title && !in_list && !is_heading(line) &&
-            !matches(sentences, CLI_COUNT(sentences), line))
+            !matches(sentences, COUNT(sentences), line))
             return false;
         count += is_placeholder;
         titled |= is_title;
@@ -183,7 +184,7 @@ static void compare_config(json_t *changes, const json_t *before, const json_t *
     (void)json_object_update(all, (json_t *)after);
     json_object_foreach(all, key, value)
     {
-        if (strcmp(key, "raw_digest") == 0 || strncmp(key, "base_", 5) == 0) continue;
+        if (strcmp(key, "raw_digest") == 0 || text_begins(key, "base_")) continue;
         add_change(changes, key, json_object_get(before, key), json_object_get(after, key));
     }
     json_decref(all);
@@ -223,8 +224,8 @@ static void add_inputs(json_t *changes, const json_t *items, const json_t *base,
 
 static bool same_member(const json_t *a, const json_t *b, const char *key)
 {
-    const char *left = json_string_value(json_object_get(a, key));
-    const char *right = json_string_value(json_object_get(b, key));
+    const char *left = out_text_or_null(a, key);
+    const char *right = out_text_or_null(b, key);
 
     return strcmp(left == NULL ? "" : left, right == NULL ? "" : right) == 0;
 }
@@ -241,8 +242,8 @@ static const json_t *verdict_of(const json_t *result)
 
 static void compare_result(json_t *changes, const json_t *before, const json_t *after)
 {
-    const char *suite = json_string_value(json_object_get(after, "suite"));
-    const char *kind = json_string_value(json_object_get(after, "kind"));
+    const char *suite = out_text_or_null(after, "suite");
+    const char *kind = out_text_or_null(after, "kind");
     json_t *metrics = json_object_get(after, "metrics"), *value = NULL;
     const char *name = NULL;
     char what[256];
@@ -464,7 +465,7 @@ static enum tally_err read_version(struct dossier_work *work, const struct histo
                   out_json_hex(artifact->manifest_root.bytes, TALLY_HASH_BYTES));
     dossier_set(work->dossier, "kind", dossier_word(&item->event, "kind", work->arena));
     if (event_is_hosted(&item->event)) dossier_set(work->dossier, "hosted", item->event.hosted);
-    if (json_is_true(json_object_get(payload, "pickle")))
+    if (out_true_in(payload, "pickle"))
         (void)json_object_set_new(work->dossier, "pickle", json_true());
     if (json_object_get(payload, "config") != NULL)
         (void)json_object_set(work->dossier, "config", json_object_get(payload, "config"));

@@ -44,7 +44,7 @@ static const char *state_for(const char *reason)
                                             {"data_withdrawn", "consent withdrawn"},
                                             {"evaluation_failed", "failed an evaluation"}};
 
-    for (size_t i = 0; i < CLI_COUNT(states); i++)
+    for (size_t i = 0; i < COUNT(states); i++)
         if (strcmp(states[i][0], reason) == 0) return states[i][1];
     return reason[0] == '\0' ? NULL : reason;
 }
@@ -60,8 +60,7 @@ struct walk {
 static json_t *find_input(const json_t *list, const char *subject)
 {
     for (size_t i = 0; i < json_array_size(list); i++)
-        if (strcmp(out_text_in(json_array_get(list, i), "subject"), subject) == 0)
-            return json_array_get(list, i);
+        if (out_is(json_array_get(list, i), "subject", subject)) return json_array_get(list, i);
     return NULL;
 }
 
@@ -298,8 +297,7 @@ static bool is_untraced(const struct newer *newer)
     const uint32_t kind = newer->own == NULL ? 0 : newer->own->version_registered.kind;
 
     for (size_t i = 0; i < json_array_size(newer->inputs); i++)
-        if (strcmp(out_text_in(json_array_get(newer->inputs, i), "kind"), "source") == 0)
-            return false;
+        if (out_is(json_array_get(newer->inputs, i), "kind", "source")) return false;
     return kind == REGISTRATION_MERGE || kind == REGISTRATION_QUANTISED;
 }
 

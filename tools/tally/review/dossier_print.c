@@ -13,16 +13,6 @@ enum { LINE_SIZE = 1024, TEXT_LINES_MAX = 40, VALUE_MAX = 300 };
 /* The label of a line that continues the previous one. */
 #define CONTINUED "           "
 
-static bool is(const json_t *object, const char *key, const char *text)
-{
-    return strcmp(out_text_in(object, key), text) == 0;
-}
-
-static long long number_in(const json_t *object, const char *key)
-{
-    return json_integer_value(json_object_get(object, key));
-}
-
 static void print_limits(struct output *output, const json_t *owner)
 {
     const json_t *list = json_object_get(owner, "limits");
@@ -47,9 +37,9 @@ static const char *inherited_text(const json_t *input, char to[LINE_SIZE])
     const json_t *way = json_object_get(input, "inherited");
     struct text text = text_begin(to, LINE_SIZE);
 
-    if (is(way, "how", "source"))
+    if (out_is(way, "how", "source"))
         text_put(&text, "; inherited from %s", out_text_in(way, "from"));
-    else if (is(way, "how", "derived"))
+    else if (out_is(way, "how", "derived"))
         text_put(&text, "; inherited, because %s is derived from it", out_text_in(way, "from"));
     else if (way != NULL)
         text_put(&text, "; inherited, because another record names it for the same content");
@@ -76,7 +66,7 @@ void dossier_print_inputs(struct output *output, const json_t *facts)
     if (json_array_size(data) == 0) out_line(output, "  data", "the version names no data set");
     for (size_t i = 0; i < json_array_size(data); i++)
         print_input(output, "  data", json_array_get(data, i));
-    if (!is(facts, "inputs_incomplete", ""))
+    if (!out_is(facts, "inputs_incomplete", ""))
         out_line(output, "  note", "%s", out_text_in(facts, "inputs_incomplete"));
 }
 
@@ -107,7 +97,7 @@ static void put_artifact(struct text *text, const json_t *result)
 
 static void print_run(struct output *output, const json_t *result)
 {
-    const json_int_t samples = json_integer_value(json_object_get(result, "samples"));
+    const json_int_t samples = out_number_in(result, "samples");
 
     if (samples != 0) out_line(output, "", "samples: %lld", (long long)samples);
     if (out_text_in(result, "measured_model")[0] != '\0')
@@ -132,8 +122,7 @@ static void print_result(struct output *output, const char *label, const json_t 
     {
         text_put(&text, "; %s %s", name, json_string_value(value));
     }
-    out_line(output, json_is_true(json_object_get(result, "blocks")) ? "  failure" : label,
-             "%s", line);
+    out_line(output, out_true_in(result, "blocks") ? "  failure" : label, "%s", line);
     print_run(output, result);
     if (out_text_in(result, "note")[0] != '\0')
         out_line(output, "", "%s", out_text_in(result, "note"));
@@ -162,7 +151,7 @@ void dossier_print_results(struct output *output, const json_t *facts, bool has_
 {
     const json_t *results = json_object_get(facts, "results"),
                  *others = json_object_get(facts, "other_results");
-    const json_int_t omitted = json_integer_value(json_object_get(facts, "results_omitted"));
+    const json_int_t omitted = out_number_in(facts, "results_omitted");
 
     if (json_array_size(results) == 0) out_line(output, "  result", "no result is recorded");
     for (size_t i = 0; i < json_array_size(results); i++)
@@ -170,7 +159,7 @@ void dossier_print_results(struct output *output, const json_t *facts, bool has_
     for (size_t i = 0; i < json_array_size(others); i++) {
         const json_t *other = json_array_get(others, i);
 
-        if (json_is_true(json_object_get(other, "blocks")) || !is_among_runs(facts, other))
+        if (out_true_in(other, "blocks") || !is_among_runs(facts, other))
             print_result(output, "  also", other, false);
     }
     if (omitted > 0)
@@ -188,8 +177,9 @@ static void print_attempt(struct output *output, const json_t *run, const json_t
     (void)json_object_del(plain, "blocks"); /* the results have a line for that */
     print_result(output, "  run", plain, false);
     json_decref(plain);
-    if (!is(run, "missed", "")) out_line(output, "", "a miss: %s", out_text_in(run, "missed"));
-    if (!is(run, "suite_digest", out_text_in(newest, "suite_digest")))
+    if (!out_is(run, "missed", ""))
+        out_line(output, "", "a miss: %s", out_text_in(run, "missed"));
+    if (!out_is(run, "suite_digest", out_text_in(newest, "suite_digest")))
         out_line(output, "", "its tests differ from those of the newest run");
     if (retracted != NULL)
         out_line(output, "", "retracted by %s at %s: %s", out_text_in(retracted, "by"),
@@ -202,11 +192,13 @@ static void print_suite(struct output *output, const json_t *facts, const json_t
     const json_t *runs = json_object_get(suite, "runs");
     const size_t count = json_array_size(runs);
     const json_t *newest = json_array_get(runs, count - 1);
-    const long long omitted = number_in(suite, "omitted"), misses = number_in(suite, "misses");
+    const long long omitted = out_number_in(suite, "omitted"),
+                    misses = out_number_in(suite, "misses");
 
     if (count == 1 && has_event(json_object_get(facts, "results"), newest) &&
         json_object_get(newest, "retracted") == NULL &&
-        (misses == 0 || is(newest, "outcome", "failed") || is(newest, "result", "failed")))
+        (misses == 0 || out_is(newest, "outcome", "failed") ||
+         out_is(newest, "result", "failed")))
         return;
     out_line(output, "  history", "%s %s: %lld run%s, %lld miss%s", out_text_in(suite, "kind"),
              out_text_in(suite, "suite"), (long long)count + omitted, count == 1 ? "" : "s",
@@ -218,20 +210,20 @@ static void print_suite(struct output *output, const json_t *facts, const json_t
 
 static void print_setback(struct output *output, const json_t *setback)
 {
-    const char *what = is(setback, "type", "request_withdrawn") ? "a request was withdrawn"
-                       : is(setback, "type", "approval_withdrawn")
+    const char *what = out_is(setback, "type", "request_withdrawn") ? "a request was withdrawn"
+                       : out_is(setback, "type", "approval_withdrawn")
                            ? "an approval was withdrawn"
                            : out_text_in(setback, "type");
     char line[LINE_SIZE];
     struct text text = text_begin(line, sizeof line);
 
-    if (!is(setback, "version", ""))
+    if (!out_is(setback, "version", ""))
         text_put(&text, "%s, with the same weights: ", out_text_in(setback, "version"));
     text_put(&text, "%s", what);
-    if (!is(setback, "environment", ""))
+    if (!out_is(setback, "environment", ""))
         text_put(&text, " for %s", out_text_in(setback, "environment"));
     text_put(&text, " by %s at %s", out_text_in(setback, "by"), out_text_in(setback, "time"));
-    if (!is(setback, "cause", "")) text_put(&text, ": %s", out_text_in(setback, "cause"));
+    if (!out_is(setback, "cause", "")) text_put(&text, ": %s", out_text_in(setback, "cause"));
     out_line(output, "  earlier", "%s", line);
 }
 
@@ -255,14 +247,14 @@ static void print_changed_inputs(struct output *output, const json_t *inputs)
     const json_t *items = json_object_get(inputs, "items");
     char inherited[LINE_SIZE];
 
-    if (is(inputs, "state", "same")) out_line(output, "  inputs", "the same are recorded");
+    if (out_is(inputs, "state", "same")) out_line(output, "  inputs", "the same are recorded");
     for (size_t i = 0; i < json_array_size(items); i++) {
         const json_t *input = json_array_get(items, i);
         json_t *change = dossier_input_change(input);
 
         if (change != NULL)
             out_line(output, "  changes", "%s%s", json_string_value(change),
-                     is(input, "change", "added") ? inherited_text(input, inherited) : "");
+                     out_is(input, "change", "added") ? inherited_text(input, inherited) : "");
         else if (json_object_get(input, "inherited") != NULL &&
                  !json_equal(json_object_get(input, "inherited"),
                              json_object_get(input, "was_inherited")))
@@ -270,7 +262,7 @@ static void print_changed_inputs(struct output *output, const json_t *inputs)
                      inherited_text(input, inherited));
         json_decref(change);
     }
-    if (!is(inputs, "reason", ""))
+    if (!out_is(inputs, "reason", ""))
         out_line(output, "  inputs", "cannot tell whether others differ: %s",
                  out_text_in(inputs, "reason"));
 }
@@ -294,25 +286,26 @@ static void print_keys(struct output *output, const json_t *part)
         out_line(output, "", "  %.*s: %.*s -> %.*s%s", VALUE_MAX, name, VALUE_MAX, from,
                  VALUE_MAX, to, cut ? " (shortened; see --json)" : "");
     }
-    if (number_in(part, "keys_omitted") > 0)
-        out_line(output, "", "  %lld more keys differ", number_in(part, "keys_omitted"));
+    if (out_number_in(part, "keys_omitted") > 0)
+        out_line(output, "", "  %lld more keys differ", out_number_in(part, "keys_omitted"));
 }
 
 static const char *name_of(const json_t *part)
 {
-    return is(part, "what", "hyper_parameters") ? "hyper-parameters"
-                                                : out_text_in(part, "what");
+    return out_is(part, "what", "hyper_parameters") ? "hyper-parameters"
+                                                    : out_text_in(part, "what");
 }
 
 static void print_part(struct output *output, const json_t *part)
 {
-    if (is(part, "state", "unknown")) {
+    if (out_is(part, "state", "unknown")) {
         out_line(output, "", "%s: %s -> %s", name_of(part),
                  value_in(part, "from", "(not recorded)"),
                  value_in(part, "to", "(not recorded)"));
-    } else if (is(part, "what", "hyper_parameters")) {
+    } else if (out_is(part, "what", "hyper_parameters")) {
         out_line(output, "", "the hyper-parameters differ%s%s",
-                 is(part, "reason", "") ? ":" : " as files, but ", out_text_in(part, "reason"));
+                 out_is(part, "reason", "") ? ":" : " as files, but ",
+                 out_text_in(part, "reason"));
         print_keys(output, part);
     } else {
         out_line(output, "", "%s: %s -> %s", name_of(part), value_in(part, "from", "(none)"),
@@ -331,11 +324,11 @@ static void print_parts(struct output *output, const json_t *training)
     for (size_t i = 0; i < json_array_size(parts); i++) {
         const json_t *part = json_array_get(parts, i);
 
-        if (is(part, "state", "same"))
+        if (out_is(part, "state", "same"))
             text_put(&same, "%s%s", same.at == 0 ? "" : ", ", name_of(part));
-        else if (is(part, "from", "") && is(part, "to", ""))
+        else if (out_is(part, "from", "") && out_is(part, "to", ""))
             text_put(&neither, "%s%s", neither.at == 0 ? "" : ", ", name_of(part));
-        else if (json_object_get(training, "from") == NULL && is(part, "from", ""))
+        else if (json_object_get(training, "from") == NULL && out_is(part, "from", ""))
             out_line(output, "", "%s: %s", name_of(part), out_text_in(part, "to"));
         else
             print_part(output, part);
@@ -359,7 +352,7 @@ static void print_training(struct output *output, const json_t *training)
     else if (from == NULL)
         out_line(output, "  training", "%s; %s", out_text_in(to, "subject"),
                  out_text_in(training, "reason"));
-    else if (is(from, "subject", out_text_in(to, "subject")))
+    else if (out_is(from, "subject", out_text_in(to, "subject")))
         out_line(output, "  training", "the same run, %s", out_text_in(to, "subject"));
     else
         out_line(output, "  training", "%s -> %s", out_text_in(from, "subject"),

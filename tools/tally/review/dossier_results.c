@@ -21,8 +21,8 @@ enum {
 
 void dossier_decimal(const json_t *decimal, char to[DOSSIER_DECIMAL_SIZE])
 {
-    const json_int_t value = json_integer_value(json_object_get(decimal, "value"));
-    const json_int_t exponent = json_integer_value(json_object_get(decimal, "exponent"));
+    const json_int_t value = out_number_in(decimal, "value");
+    const json_int_t exponent = out_number_in(decimal, "exponent");
     char digits[64];
     const int count =
         snprintf(digits, sizeof digits, "%lld", (long long)value) - (value < 0 ? 1 : 0);
@@ -50,7 +50,7 @@ static json_t *metrics_of(const json_t *payload)
     {
         if (json_object_get(metric, "group") != NULL) continue; /* only the overall values */
         dossier_decimal(json_object_get(metric, "value"), text);
-        dossier_set(metrics, json_string_value(json_object_get(metric, "name")), text);
+        dossier_set(metrics, out_text_or_null(metric, "name"), text);
     }
     return metrics;
 }
@@ -467,8 +467,7 @@ static void find_compared(struct runs *runs, const char *suite)
     for (size_t i = 0; i < json_array_size(results); i++) {
         const json_t *result = json_array_get(results, i);
 
-        if (strcmp(out_text_in(result, "kind"), runs->kind) == 0 &&
-            strcmp(out_text_in(result, "suite"), suite) == 0)
+        if (out_is(result, "kind", runs->kind) && out_is(result, "suite", suite))
             (void)out_hash_in(result, "suite_digest", &runs->compared);
     }
 }
@@ -593,9 +592,9 @@ void dossier_warn(const json_t *dossier, json_t *warnings)
 
     for (size_t i = 0; i < json_array_size(suites); i++) {
         const json_t *suite = json_array_get(suites, i);
-        const long long misses = json_integer_value(json_object_get(suite, "misses"));
+        const long long misses = out_number_in(suite, "misses");
 
-        if (!json_is_true(json_object_get(suite, "passed_after_misses"))) continue;
+        if (!out_true_in(suite, "passed_after_misses")) continue;
         (void)json_array_append_new(
             warnings,
             json_pack("{s:s, s:o}", "type", "passed_after_misses", "text",
@@ -673,8 +672,7 @@ static const char *newest_of(json_t *found)
 
     json_object_foreach(found, version, index)
     {
-        if (newest == NULL ||
-            json_integer_value(index) > json_integer_value(json_object_get(found, newest)))
+        if (newest == NULL || json_integer_value(index) > out_number_in(found, newest))
             newest = version;
     }
     return newest;

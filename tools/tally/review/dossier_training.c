@@ -205,7 +205,7 @@ static enum tally_err read_started(const struct dossier_work *work, struct run *
     const struct event *event = &run->started->event;
     json_t *payload = history_payload(event, work->arena);
     const json_t *seed = json_object_get(payload, "seed");
-    const long long count = json_integer_value(json_object_get(payload, "accelerators_count"));
+    const long long count = out_number_in(payload, "accelerators_count");
     const char *accelerator = out_text_in(payload, "accelerator");
 
     run->shown = json_object();
@@ -244,9 +244,8 @@ static json_t *merge_text(const json_t *merge)
     for (size_t i = 0; i < json_array_size(sources) && text != NULL; i++) {
         const json_t *source = json_array_get(sources, i),
                      *weight = json_object_get(source, "weight");
-        const struct decimal value = {
-            json_integer_value(json_object_get(weight, "value")),
-            (int32_t)json_integer_value(json_object_get(weight, "exponent"))};
+        const struct decimal value = {out_number_in(weight, "value"),
+                                      (int32_t)out_number_in(weight, "exponent")};
         char number[METRIC_NUMBER_SIZE];
         json_t *longer =
             json_sprintf("%s %s%s%s,", json_string_value(text), out_text_in(source, "version"),
@@ -316,7 +315,7 @@ static bool same_part(const struct run *a, const struct run *b, const char *what
 {
     if (strcmp(what, "code") == 0)
         return json_equal(json_object_get(a->roots, what), json_object_get(b->roots, what));
-    return strcmp(out_text_in(a->shown, what), out_text_in(b->shown, what)) == 0;
+    return out_is(a->shown, what, out_text_in(b->shown, what));
 }
 
 static enum tally_err compare_settings(const struct dossier_source *source,
@@ -391,7 +390,7 @@ static void add_missing(const struct dossier_source *source, const struct run *r
     if (state != NULL && strcmp(state, "restricted") != 0)
         dossier_append(training, "missing",
                        json_sprintf("the file of hyper-parameters (%s)", state));
-    for (size_t i = 0; i < CLI_COUNT(texts); i++)
+    for (size_t i = 0; i < COUNT(texts); i++)
         if (json_object_get(run->shown, texts[i][0]) == NULL)
             dossier_append(training, "missing", json_string(texts[i][1]));
 }
@@ -401,7 +400,7 @@ static bool has_state(const json_t *training, const char *state)
     const json_t *list = json_object_get(training, "parts");
 
     for (size_t i = 0; i < json_array_size(list); i++)
-        if (strcmp(out_text_in(json_array_get(list, i), "state"), state) == 0) return true;
+        if (out_is(json_array_get(list, i), "state", state)) return true;
     return false;
 }
 
@@ -441,7 +440,7 @@ static bool is_author(const struct search *search, const char *principal)
     if (principal[0] == '\0') return false;
     for (size_t i = 0; i < json_array_size(authors); i++)
         if (strcmp(json_string_value(json_array_get(authors, i)), principal) == 0) return true;
-    return strcmp(out_text_in(search->dossier, "registered_by"), principal) == 0 ||
+    return out_is(search->dossier, "registered_by", principal) ||
            strcmp(started->actor, principal) == 0 ||
            strcmp(started->on_behalf_of, principal) == 0;
 }
@@ -532,7 +531,7 @@ enum tally_err dossier_training_add(const struct dossier_source *source, const j
     json_t *training = json_pack("{s:o*, s:o*, s:[], s:[], s:[]}", "from", run_json(&old), "to",
                                  run_json(&new), "parts", "missing", "reproduced");
 
-    for (size_t i = 0; i < CLI_COUNT(parts) && new.started != NULL &&err == TALLY_OK; i++)
+    for (size_t i = 0; i < COUNT(parts) && new.started != NULL &&err == TALLY_OK; i++)
         err = add_part(source, &old, &new, parts[i], training);
     if (old.merge != NULL || new.merge != NULL)
         dossier_append(training, "parts",

@@ -109,10 +109,9 @@ static void print_entry(struct output *output, const json_t *list, const json_t 
     for (size_t i = 0; i < json_array_size(list); i++) {
         const json_t *other = json_array_get(list, i);
 
-        if (answers[0] == '\0' ? other == entry
-                               : strcmp(out_text_in(other, "event"), answers) == 0)
+        if (answers[0] == '\0' ? other == entry : out_is(other, "event", answers))
             (void)snprintf(name, sizeof name, "%s%lld", answers[0] == '\0' ? "" : "to ",
-                           (long long)json_integer_value(json_object_get(other, "index")));
+                           (long long)out_number_in(other, "index"));
     }
     out_line(output, answers[0] == '\0' ? "  question" : "  reply", "%s%s, by %s at %s%s%s",
              name, json_is_false(json_object_get(entry, "answered")) ? ", unanswered" : "",
@@ -126,7 +125,7 @@ static void print_entry(struct output *output, const json_t *list, const json_t 
 void request_discussion_print(struct output *output, const struct json_t *row, bool brief)
 {
     const json_t *list = json_object_get(row, "discussion");
-    const json_int_t unanswered = json_integer_value(json_object_get(row, "unanswered"));
+    const json_int_t unanswered = out_number_in(row, "unanswered");
 
     for (size_t i = 0; !brief && i < json_array_size(list); i++)
         print_entry(output, list, json_array_get(list, i));
@@ -167,9 +166,9 @@ void request_licences_print(struct output *output, const json_t *dossier)
 
     json_array_foreach(json_object_get(dossier, "licences"), i, item)
     {
-        const char *input = json_string_value(json_object_get(item, "input"));
-        const char *licence = json_string_value(json_object_get(item, "licence"));
-        const char *by = json_string_value(json_object_get(item, "stated_by"));
+        const char *input = out_text_or_null(item, "input");
+        const char *licence = out_text_or_null(item, "licence");
+        const char *by = out_text_or_null(item, "stated_by");
 
         if (licence == NULL)
             out_line(output, "  licence", "%s: none is recorded", input);
@@ -183,11 +182,6 @@ void request_licences_print(struct output *output, const json_t *dossier)
 
 /* ---- request metrics ------------------------------------------------------------------- */
 
-static const char *given(const char *text)
-{
-    return text[0] == '\0' ? NULL : text;
-}
-
 /* Add `metrics`, and `version_in_use` and `metrics_omitted` if they apply, to a request. */
 static void request_metrics_add(const struct tally_approval_metrics *metrics, json_t *row)
 {
@@ -200,9 +194,10 @@ static void request_metrics_add(const struct tally_approval_metrics *metrics, js
             list,
             json_pack("{s:s, s:s, s:s, s:s*, s:s*, s:s*, s:s*, s:s*, s:s*}", "category",
                       metric->category, "suite", metric->suite, "name", metric->name, "group",
-                      given(metric->group), "value", given(metric->value), "value_in_use",
-                      given(metric->value_in_use), "threshold", given(metric->threshold),
-                      "limit", given(metric->limit), "outcome", given(metric->outcome)));
+                      text_or_null(metric->group), "value", text_or_null(metric->value),
+                      "value_in_use", text_or_null(metric->value_in_use), "threshold",
+                      text_or_null(metric->threshold), "limit", text_or_null(metric->limit),
+                      "outcome", text_or_null(metric->outcome)));
     }
     (void)json_object_set_new(row, "metrics", list);
     if (metrics->version_in_use[0] != '\0')
@@ -268,7 +263,7 @@ void request_metrics_print(struct output *output, const json_t *row)
 {
     static const struct cells heading = {{"TEST", "METRIC", "VALUE", "IN USE", "THRESHOLD"}};
     const json_t *metrics = json_object_get(row, "metrics"), *metric = NULL;
-    const json_int_t omitted = json_integer_value(json_object_get(row, "metrics_omitted"));
+    const json_int_t omitted = out_number_in(row, "metrics_omitted");
     struct cells cells = {{""}};
     size_t widths[COLUMNS], i = 0;
 
@@ -344,7 +339,7 @@ static json_t *approvals_of(const struct tally_approval *request)
 /* Returns the text after `prefix`, or NULL if it does not start with `prefix`. */
 static const char *behind(const char *text, const char *prefix)
 {
-    return strncmp(text, prefix, strlen(prefix)) == 0 ? text + strlen(prefix) : NULL;
+    return text_begins(text, prefix) ? text + strlen(prefix) : NULL;
 }
 
 /* If the demand is a notice, put it into the row and return true. */
@@ -395,7 +390,7 @@ static enum tally_err warn_of_source(struct inbox *inbox, const json_t *diff, js
     const struct tally_answer *answer = NULL;
     struct tally_hash root;
 
-    if (runs_on == NULL || strcmp(out_text_in(runs_on, "state"), "same") == 0) return TALLY_OK;
+    if (runs_on == NULL || out_is(runs_on, "state", "same")) return TALLY_OK;
     if (json_object_get(diff, "from") != NULL)
         warn(row, "other_source", diff_source_summary(diff));
     if (behind(source, "model/") == NULL || strcmp(source, out_text_in(row, "version")) == 0 ||
@@ -492,11 +487,10 @@ static json_t *row_of(const struct tally_approval *request)
 /* Inserts a row in time order, because nodes return requests unordered. */
 static void insert(json_t *list, json_t *row)
 {
-    const char *time = json_string_value(json_object_get(row, "time"));
+    const char *time = out_text_or_null(row, "time");
     size_t at = json_array_size(list);
 
-    while (at > 0 && strcmp(time, json_string_value(json_object_get(
-                                      json_array_get(list, at - 1), "time"))) < 0)
+    while (at > 0 && strcmp(time, out_text_or_null(json_array_get(list, at - 1), "time")) < 0)
         at--;
     (void)json_array_insert_new(list, at, row);
 }

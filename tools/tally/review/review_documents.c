@@ -122,7 +122,7 @@ static void add_card(struct work *work, json_t *request)
     json_t *view = view_of(work, registered, MODEL_CARD_KIND);
 
     if (view == NULL) return;
-    if (strcmp(out_text_in(view, "state"), "present") == 0)
+    if (out_is(view, "state", "present"))
         (void)json_object_set_new(view, "proven", json_boolean(is_proven(work, registered)));
     if (json_object_get(view, "truncated") == NULL &&
         dossier_card_is_template(out_text_in(view, "text")))
@@ -201,7 +201,7 @@ enum tally_err review_documents_add(const struct review_source *source, struct j
     }
     json_array_foreach(json_object_get(facts, "other_results"), i, result)
     {
-        if (json_is_true(json_object_get(result, "blocks")))
+        if (out_true_in(result, "blocks"))
             add_all(&work, event_in(&work, result, "event"), result);
     }
     return work_end(&work) == TALLY_OK && asked != NULL

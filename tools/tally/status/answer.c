@@ -298,7 +298,7 @@ static const struct {
 
 const char *answer_remedy(const struct tally_answer *answer)
 {
-    for (size_t i = 0; i < CLI_COUNT(advice); i++)
+    for (size_t i = 0; i < COUNT(advice); i++)
         if (advice[i].code == answer->check.answer &&
             (advice[i].reason == NULL || strcmp(advice[i].reason, answer->reason) == 0))
             return advice[i].text;

@@ -98,7 +98,7 @@ static const char *cause_in(const json_t *notice)
     enum delegation_status status = DELEGATION_GIVER_SUSPENDED;
 
     while (status < DELEGATION_GIVER_NOT_PERMITTED &&
-           strcmp(out_text_in(notice, "status"), delegation_status_name(status)) != 0)
+           !out_is(notice, "status", delegation_status_name(status)))
         status++;
     return delegation_lapse_text(status);
 }
@@ -110,7 +110,7 @@ void delegations_print_notices(struct output *output, const json_t *notices)
         const char *service = out_text_in(notice, "principal"),
                    *giver = out_text_in(notice, "giver");
 
-        if (strcmp(out_text_in(notice, "status"), "active") == 0)
+        if (out_is(notice, "status", "active"))
             output_note(
                 output,
                 "a delegation to %s expires on %s; %s can renew it with 'tally delegation "

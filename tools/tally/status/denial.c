@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/count.h"
+#include "base/text/text.h"
 #include "client/read/delegations.h"
 #include "governance/policy/policy_text.h"
 #include "governance/rule_table/rules.h"
@@ -63,8 +64,8 @@ static const char *builtin_text(const struct event *event, uint16_t id,
     char subject[LIMIT_SUBJECT_SIZE + 1];
 
     if (event == NULL || !subject_of_rule(event, id, subject)) return text;
-    for (size_t i = 0; i < CLI_COUNT(nouns); i++) {
-        if (strncmp(text, nouns[i], strlen(nouns[i])) != 0) continue;
+    for (size_t i = 0; i < COUNT(nouns); i++) {
+        if (!text_begins(text, nouns[i])) continue;
         (void)snprintf(to, POLICY_TEXT_SIZE, "%s %s", subject, text + strlen(nouns[i]));
         return to;
     }

@@ -49,24 +49,22 @@ json_t *effects_json(const struct tally_effects *effects)
 
 static unsigned long long number_in(const json_t *object, const char *name)
 {
-    return (unsigned long long)json_integer_value(json_object_get(object, name));
+    return (unsigned long long)out_number_in(object, name);
 }
 
 bool effects_none(const json_t *effects)
 {
-    return json_is_true(json_object_get(effects, "complete")) &&
-           number_in(effects, "total") == 0;
+    return out_true_in(effects, "complete") && number_in(effects, "total") == 0;
 }
 
 void effects_print_answer(struct output *output, const char *when, const json_t *answer)
 {
-    const char *until = json_string_value(json_object_get(answer, "valid_until"));
+    const char *until = out_text_or_null(answer, "valid_until");
     const json_t *warning;
     size_t i;
 
     if (!json_is_object(answer)) return;
-    out_line(output, "", "%s %s%s%s: %s", when,
-             json_is_true(json_object_get(answer, "may_run")) ? "yes" : "no",
+    out_line(output, "", "%s %s%s%s: %s", when, out_true_in(answer, "may_run") ? "yes" : "no",
              until == NULL ? "" : " until ", until == NULL ? "" : until,
              out_text_in(answer, "why"));
     json_array_foreach(json_object_get(answer, "warnings"), i, warning) answer_print_warning(
@@ -75,7 +73,7 @@ void effects_print_answer(struct output *output, const char *when, const json_t 
 
 static void print_effect(struct output *output, const json_t *effect)
 {
-    const char *from = json_string_value(json_object_get(effect, "from"));
+    const char *from = out_text_or_null(effect, "from");
     const json_t *after = json_object_get(effect, "after");
 
     serving_print(output, out_text_in(effect, "effect"), effect);
@@ -91,7 +89,7 @@ void effects_print(struct output *output, const json_t *effects)
     const unsigned long long total = number_in(effects, "total");
     size_t i;
 
-    if (!json_is_true(json_object_get(effects, "known"))) {
+    if (!out_true_in(effects, "known")) {
         out_line(output, "effects",
                  "unknown, because the node did not report them; compare 'tally status' "
                  "before and after the event");
@@ -104,7 +102,7 @@ void effects_print(struct output *output, const json_t *effects)
     if (total > json_array_size(items))
         out_line(output, "effects", "%llu more are not listed; %llu of all %llu are a new no",
                  total - json_array_size(items), number_in(effects, "refused"), total);
-    if (!json_is_true(json_object_get(effects, "complete")))
+    if (!out_true_in(effects, "complete"))
         out_line(output, "effects",
                  "not all are known, because the node had no time to examine everything that "
                  "is serving; compare 'tally status' before and after the event");

@@ -32,7 +32,7 @@ const char *model_scope_version(const struct model_scope *scope, const struct ta
 {
     char hex[OUT_HEX_SIZE];
 
-    return json_string_value(json_object_get(scope->roots, out_hex(root->bytes, hex)));
+    return out_text_or_null(scope->roots, out_hex(root->bytes, hex));
 }
 
 /* Returns the version that has this artifact, if that version is in the scope. */
@@ -167,7 +167,7 @@ const char *model_scope_find(const struct model_scope *scope, const struct event
 {
     if (is_within(event->subject, scope->subject)) return event->subject;
     if (is_within(event->subject, "incident"))
-        return json_string_value(json_object_get(scope->incidents, event->subject));
+        return out_text_or_null(scope->incidents, event->subject);
     if (event->type == EVENT_DEPLOYMENT_STARTED)
         return is_within(event->deployment.version, scope->subject) ? event->deployment.version
                                                                     : NULL;

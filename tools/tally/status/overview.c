@@ -80,7 +80,7 @@ static int mark_row(json_t *row, uint64_t index, bool strict)
                                     json_pack("{s:s, s:o, s:o}", "type", MISMATCH_WARNING,
                                               "text", text, "index", out_json_number(index)));
     status |= json_object_set_new(row, "differs", json_true());
-    if (!strict || !json_is_true(json_object_get(row, "may_run"))) return status;
+    if (!strict || !out_true_in(row, "may_run")) return status;
     return status |
            json_object_update_new(
                row,
@@ -154,7 +154,7 @@ static json_t *sorted(const json_t *rows)
     size_t i;
 
     json_array_foreach(rows, i, row) status |=
-        json_array_append(json_is_true(json_object_get(row, "may_run")) ? good : bad, row);
+        json_array_append(out_true_in(row, "may_run") ? good : bad, row);
     status |= json_array_extend(bad, good);
     json_decref(good);
     if (status == 0) return bad;
@@ -172,9 +172,7 @@ static json_t *live_of(const json_t *rows)
 
     json_array_foreach(rows, i, row)
     {
-        if (json_is_true(json_object_get(row, "may_run")) &&
-            strcmp(out_text_in(row, "how"), "live") != 0)
-            continue;
+        if (out_true_in(row, "may_run") && !out_is(row, "how", "live")) continue;
         if (json_array_append(live, row) == 0) continue;
         json_decref(live);
         return NULL;

@@ -156,9 +156,9 @@ static enum tally_err set_recipe(struct workflow_run *run, const struct recipe_c
     json_t *suites = json_array();
     enum tally_err err = workflow_set(run, "suites", suites);
 
-    for (size_t i = 0; i < CLI_COUNT(values) && err == TALLY_OK; i++)
+    for (size_t i = 0; i < COUNT(values) && err == TALLY_OK; i++)
         err = set(run, run->fields, run->payload, values[i].name, values[i].text);
-    for (size_t i = 0; i < CLI_COUNT(lists) && err == TALLY_OK; i++)
+    for (size_t i = 0; i < COUNT(lists) && err == TALLY_OK; i++)
         err = set_list(run, lists[i].name, lists[i].kind, lists[i].texts);
     for (uint32_t i = 0; i < recipe->suites.count && err == TALLY_OK; i++) {
         if (thresholds_have_min_samples(&recipe->thresholds[i]))

@@ -152,9 +152,7 @@ static enum tally_err take_result(struct submit *submit, const struct tally_ask_
     submit->expects_denial = result->outcome.failed_rules_count > 0;
     if (result->why != NULL && result->why[0] != '\0') {
         output_note(submit->output, "%s", result->why);
-        submit->causes =
-            (const char *)arena_copy(submit->arena, bytes_of(result->why, strlen(result->why)))
-                .data;
+        submit->causes = arena_strdup(submit->arena, result->why);
     }
     tell_remarks(submit, result);
     return result->slip && !submit->options.record_denial ? refuse(submit, &result->outcome)

@@ -6,6 +6,7 @@
 #include "base/limits.h"
 #include "base/os/disk.h"
 #include "base/text/out_values.h"
+#include "base/text/text.h"
 #include "client/build/defaults/find.h"
 #include "client/build/discussion.h"
 #include "client/build/workflow.h"
@@ -246,7 +247,7 @@ static void tell_missing(struct workflow_run *run, const char *environment, uint
 /* The ledger would record a request that has already expired, and nobody could approve it. */
 static enum tally_err check_end(struct workflow_run *run)
 {
-    const json_int_t end_ms = json_integer_value(json_object_get(run->payload, "expires_ms"));
+    const json_int_t end_ms = out_number_in(run->payload, "expires_ms");
 
     if (end_ms == 0 || (uint64_t)end_ms > run->now_ms) return TALLY_OK;
     return context_failf(
@@ -286,12 +287,11 @@ static enum tally_err set_change(struct workflow_run *run,
             "--change: %s is not recorded; record it with 'tally change request'", subject);
     *ret_change = change;
     json_t *payload = history_payload(&change->event, run->arena);
-    const char *model = json_string_value(json_object_get(payload, "model"));
+    const char *model = out_text_or_null(payload, "model");
 
     if (model == NULL)
         err = context_fail(run->context, TALLY_E_NO_MEMORY, NULL);
-    else if (strncmp(run->subject, model, strlen(model)) != 0 ||
-             run->subject[strlen(model)] != '/')
+    else if (!text_begins(run->subject, model) || run->subject[strlen(model)] != '/')
         err = context_failf(run->context, TALLY_E_INVALID,
                             "--change: %s is about %s, which is not the model of %s", subject,
                             model, run->subject);
@@ -357,8 +357,7 @@ static bool is_repetition(struct workflow_run *run, const char *hex,
 /* Returns whether the request matches the options. */
 static bool is_meant(struct workflow_run *run, const struct tally_approval *row)
 {
-    const char *chosen =
-        json_string_value(json_object_get(run->payload, "request")); /* of --request */
+    const char *chosen = out_text_or_null(run->payload, "request"); /* of --request */
     char hex[OUT_HEX_SIZE];
 
     return !is_none(row->request) &&

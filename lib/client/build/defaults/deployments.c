@@ -3,6 +3,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "base/count.h"
 #include "base/text/out_values.h"
 #include "client/build/defaults/find.h"
 #include "client/command_context.h"
@@ -44,7 +45,7 @@ static enum tally_err name_deployment(struct workflow_run *run)
 
 enum tally_err find_started(struct workflow_run *run)
 {
-    const char *version = json_string_value(json_object_get(run->payload, "version"));
+    const char *version = out_text_or_null(run->payload, "version");
     const enum tally_err err = find_transition(run, version);
 
     return err == TALLY_OK ? name_deployment(run) : err;
@@ -92,7 +93,7 @@ static enum tally_err find_end_now(struct workflow_run *run)
 
 enum tally_err find_previous_segment(struct workflow_run *run)
 {
-    const char *kind = json_string_value(json_object_get(run->payload, "kind"));
+    const char *kind = out_text_or_null(run->payload, "kind");
     json_t *payload = NULL, *root = NULL;
     struct history history;
     enum tally_err err = find_end_now(run);
@@ -101,7 +102,7 @@ enum tally_err find_previous_segment(struct workflow_run *run)
     if (err != TALLY_OK || workflow_has(run, "previous_root")) return err;
     for (uint32_t i = history.count; i > 0 && root == NULL; i--) {
         payload = history_payload(&history.events[i - 1].event, run->arena);
-        const char *other = json_string_value(json_object_get(payload, "kind"));
+        const char *other = out_text_or_null(payload, "kind");
         if (other != NULL && strcmp(kind, other) == 0)
             root = json_incref(json_object_get(payload, "root"));
         json_decref(payload);
@@ -122,7 +123,7 @@ static bool same_alias(const struct workflow_run *run, const struct event *event
 enum tally_err find_alias(struct workflow_run *run)
 {
     static const enum event_type types[] = {EVENT_ALIAS_SET, EVENT_ALIAS_REMOVED, 0};
-    const char *version = json_string_value(json_object_get(run->payload, "version"));
+    const char *version = out_text_or_null(run->payload, "version");
     struct tally_diag diag = {""};
     const struct event *last = NULL;
     struct tally_hash root;
@@ -282,8 +283,8 @@ static const char observed[] = "observed";
 static bool fits(const struct workflow_run *run, const char *field, const char *version,
                  const struct tally_serving *item)
 {
-    const char *root = json_string_value(json_object_get(run->payload, field));
-    const char *name = json_string_value(json_object_get(run->payload, "deployment"));
+    const char *root = out_text_or_null(run->payload, field);
+    const char *name = out_text_or_null(run->payload, "deployment");
     char hex[OUT_HEX_SIZE], own[LIMIT_SUBJECT_SIZE + 1];
 
     return item->how == TALLY_SERVING_LIVE &&
@@ -361,7 +362,7 @@ enum tally_err take_version(struct workflow_run *run)
  * or NULL. */
 static const struct tally_serving *observation(const struct workflow_run *run)
 {
-    const char *root = json_string_value(json_object_get(run->payload, "manifest_root"));
+    const char *root = out_text_or_null(run->payload, "manifest_root");
     const struct tally_serving *found = NULL;
     char hex[OUT_HEX_SIZE];
 
@@ -468,7 +469,7 @@ static enum tally_err find_unchanged(struct workflow_run *run, const char *repli
 {
     const struct tally_serving_query query = {.endpoint = run->subject,
                                               .without_answers = true};
-    const char *root = json_string_value(json_object_get(run->payload, "manifest_root"));
+    const char *root = out_text_or_null(run->payload, "manifest_root");
     struct tally_diag diag = {""};
     char hex[OUT_HEX_SIZE];
     size_t same = 0, others = 0;
@@ -497,7 +498,7 @@ static enum tally_err find_unchanged(struct workflow_run *run, const char *repli
 
 enum tally_err find_observed(struct workflow_run *run)
 {
-    const char *replica = json_string_value(json_object_get(run->payload, "replica"));
+    const char *replica = out_text_or_null(run->payload, "replica");
     enum tally_err err = find_now(run);
 
     if (err == TALLY_OK && (replica != NULL || workflow_has(run, "stopped")))
@@ -553,7 +554,7 @@ enum tally_err find_uses(struct workflow_run *run)
 {
     static const enum event_type actions[] = {
         EVENT_DEPLOYMENT_ROLLED_BACK, EVENT_DEPLOYMENT_RETIRED, EVENT_VERSION_QUARANTINED};
-    const char *text = json_string_value(json_object_get(run->payload, "opening"));
+    const char *text = out_text_or_null(run->payload, "opening");
     struct tally_log_query query = {.subject = NULL};
     struct tally_diag diag = {""};
     struct history_event opened;
@@ -566,7 +567,7 @@ enum tally_err find_uses(struct workflow_run *run)
     enum tally_err err = history_event(run->cluster, &opening, run->arena, &opened, &diag);
     if (err != TALLY_OK) return cluster_refused(run->context, err, &diag);
     query.from = opened.index; /* it cannot be used before it was opened */
-    for (size_t i = 0; i < sizeof actions / sizeof actions[0]; i++) {
+    for (size_t i = 0; i < COUNT(actions); i++) {
         struct history history;
 
         query.type = actions[i];

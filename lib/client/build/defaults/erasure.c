@@ -49,7 +49,7 @@ static enum rank rank_of(const struct workflow_run *run, const struct event_docu
 static enum tally_err find_target(struct workflow_run *run, bool with_plain,
                                   const struct history_event **ret_found)
 {
-    const char *chosen = json_string_value(json_object_get(run->payload, "target"));
+    const char *chosen = out_text_or_null(run->payload, "target");
     struct find_choice choice = {0};
     enum rank best = RANK_DOCUMENT;
     char hex[OUT_HEX_SIZE];
@@ -151,7 +151,7 @@ enum tally_err find_committed(struct workflow_run *run)
 enum tally_err find_requested(struct workflow_run *run)
 {
     const struct tally_hash *hashes[LIMIT_REPEATED];
-    const char *request = json_string_value(json_object_get(run->payload, "request"));
+    const char *request = out_text_or_null(run->payload, "request");
     const struct history_event *found = NULL;
     struct tally_hash hash;
     struct history history;

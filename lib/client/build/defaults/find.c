@@ -1,5 +1,5 @@
-#include "base/text/text.h"
 #include "client/build/defaults/find.h"
+#include "base/text/text.h"
 
 #include <jansson.h>
 #include <stdio.h>
@@ -174,11 +174,6 @@ enum tally_err find_require_level(struct workflow_run *run, uint32_t level, cons
         OPTION_WORDS(run->context, option), level, now);
 }
 
-static int compare_texts(const void *a, const void *b)
-{
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
 enum tally_err find_set_hashes(struct workflow_run *run, const char *field,
                                const struct tally_hash *const *hashes, uint32_t count)
 {
@@ -192,7 +187,7 @@ enum tally_err find_set_hashes(struct workflow_run *run, const char *field,
     }
     if (hexes != NULL && sorted != NULL) {
         for (uint32_t i = 0; i < count; i++) sorted[i] = out_hex(hashes[i]->bytes, hexes[i]);
-        qsort(sorted, count, sizeof *sorted, compare_texts);
+        qsort(sorted, count, sizeof *sorted, text_compare);
         for (uint32_t i = 0; i < count; i++)
             (void)json_array_append_new(list, json_string(sorted[i]));
     }

@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/count.h"
 #include "base/os/disk.h"
 #include "base/text/out_values.h"
 #include "base/text/text.h"
@@ -47,7 +48,7 @@ static enum tally_err add_types(struct workflow_run *run, const char *word, json
     const char *names = word;
     bool found = false;
 
-    for (size_t i = 0; i < sizeof tasks / sizeof tasks[0]; i++)
+    for (size_t i = 0; i < COUNT(tasks); i++)
         if (strcmp(word, tasks[i][0]) == 0) names = tasks[i][1];
     for (size_t i = 0; i < EVENT_TYPES_COUNT; i++) {
         if (!workflow_word_in(names, event_types[i]->name)) continue;

@@ -38,7 +38,7 @@ struct member {
 /* The member `state` of an object, if a registrant may state it; otherwise CONTENT_DAMAGED. */
 static enum content_state contents_stated(const struct json_t *object)
 {
-    const char *word = json_string_value(json_object_get(object, "state"));
+    const char *word = out_text_or_null(object, "state");
 
     for (int state = CONTENT_WITHHELD; word != NULL && state <= CONTENT_BINARY; state++)
         if (strcmp(word, content_state_word((enum content_state)state)) == 0)
@@ -55,8 +55,8 @@ static enum content_state parse_tensor(const json_t *json, struct arena *arena,
     const json_t *dimensions = json_object_get(json, "shape");
     struct tally_hash description;
 
-    tensor->name = json_string_value(json_object_get(json, "name"));
-    tensor->dtype = json_string_value(json_object_get(json, "dtype"));
+    tensor->name = out_text_or_null(json, "name");
+    tensor->dtype = out_text_or_null(json, "dtype");
     if (tensor->name == NULL || tensor->dtype == NULL || !json_is_array(dimensions) ||
         json_array_size(dimensions) > TENSOR_RANK_MAX ||
         !out_hash_in(json, "data", &tensor->data))
@@ -90,7 +90,7 @@ static enum content_state parse_file(const json_t *json, struct arena *arena,
     struct content_tensor *tensors =
         arena_zalloc(arena, json_array_size(list), sizeof *tensors);
 
-    file->format = json_string_value(json_object_get(json, "format"));
+    file->format = out_text_or_null(json, "format");
     file->count = json_array_size(list);
     file->tensors = tensors;
     file->metadata = json_is_object(metadata) ? metadata : NULL;
@@ -321,7 +321,7 @@ static void parse(struct part *part)
     document_free(&part->document);
     if (part->json == NULL && json_error_code(&error) == json_error_out_of_memory)
         part->state = CONTENT_UNREADABLE;
-    else if (json_integer_value(json_object_get(part->json, "format")) != 1)
+    else if (out_number_in(part->json, "format") != 1)
         part->state = CONTENT_DAMAGED;
     else if (!json_is_object(json_object_get(part->json, "files")))
         part->state = contents_stated(part->json);
@@ -502,7 +502,7 @@ static bool withhold(struct taking *taking, char *pattern)
     bool found = false;
 
     if (size > 0 && pattern[size - 1] == '/') pattern[size - 1] = '\0';
-    if (strncmp(pattern, "./", 2) == 0) pattern += 2;
+    if (text_begins(pattern, "./")) pattern += 2;
     for (size_t i = 0; i < manifest->files_count; i++) {
         const struct tally_manifest_file *file = &manifest->files[i];
 

@@ -334,11 +334,6 @@ static enum tally_err list_files(struct workflow_run *run, const struct overlaps
     return overlaps->files.count >= OVERLAPS_LISTED_MAX ? commit_list(run) : TALLY_OK;
 }
 
-static int compare_texts(const void *a, const void *b)
-{
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
 /* If not all names fit, those that the user gave come first, and then those with findings. */
 static enum tally_err name_data_sets(struct workflow_run *run, const struct overlaps *overlaps)
 {
@@ -361,7 +356,7 @@ static enum tally_err name_data_sets(struct workflow_run *run, const struct over
                      "warning: a registration can name only %d data sets, so findings do not "
                      "pass between this one and %zu others that have some of its files",
                      LIMIT_REPEATED, json_object_size(overlaps->to_name) - count);
-    qsort(names, count, sizeof *names, compare_texts);
+    qsort(names, count, sizeof *names, text_compare);
     json_t *list = json_array();
 
     for (size_t i = 0; i < count; i++)

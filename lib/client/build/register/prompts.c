@@ -5,6 +5,7 @@
 
 #include "artifact/faults_internal.h"
 #include "artifact/formats/pickle.h"
+#include "base/count.h"
 #include "base/text/out_values.h"
 #include "client/build/defaults/find.h"
 #include "client/build/register/folder.h"
@@ -20,7 +21,7 @@ static enum tally_err check_options(const struct command_context *context)
     static const char *const others[] = {"base", "merges", "quantises",
                                          "run",  "kind",   "hosted"};
 
-    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++)
+    for (size_t i = 0; i < COUNT(others); i++)
         if (context_text(context, others[i]) != NULL)
             return context_failf(context, TALLY_E_INVALID,
                                  "--%s describes weights, which --prompts-for already names; "
@@ -124,7 +125,7 @@ static void take_digests(const json_t *artifact, struct weight_digests *digests)
 
     for (size_t i = 0; i < json_array_size(aliases); i++) {
         const json_t *alias = json_array_get(aliases, i);
-        const char *kind = json_string_value(json_object_get(alias, "kind"));
+        const char *kind = out_text_or_null(alias, "kind");
         const json_t *hex = json_object_get(alias, "digest");
 
         if ((strcmp(kind, EVENT_ALIAS_PRIMARY) == 0 ||

@@ -9,6 +9,7 @@
 #include "artifact/adapter.h"
 #include "artifact/kind.h"
 #include "artifact/location.h"
+#include "base/count.h"
 #include "base/limits.h"
 #include "base/os/disk.h"
 #include "base/text/out_values.h"
@@ -95,7 +96,7 @@ static void find_hint(const struct command_context *context, struct arena *arena
 
     *ret_view = adapter_nothing();
     if (directory == NULL) return;
-    for (size_t i = 0; i < sizeof suffixes / sizeof suffixes[0] && !ret_view->found; i++) {
+    for (size_t i = 0; i < COUNT(suffixes) && !ret_view->found; i++) {
         (void)snprintf(pattern, sizeof pattern, "%s%s/adapter_config.json", directory,
                        suffixes[i]);
         if (glob(pattern, 0, NULL, &found) != 0) continue;
@@ -286,7 +287,7 @@ static enum tally_err register_base(struct workflow_run *run,
         return TALLY_OK;
     }
     /* A program that puts base/ before an untrusted name must never make Tally read a path. */
-    if (strncmp(text, "base/", strlen("base/")) != 0 && is_directory(context, text))
+    if (!text_begins(text, "base/") && is_directory(context, text))
         return from_directory(run, text, ret_base);
     return refuse(context, run->arena);
 }
@@ -708,7 +709,7 @@ static enum tally_err set_refs(struct workflow_run *run, const char *base,
     enum tally_err err = add_base(run, base, refs);
 
     if (source != NULL) add_once(refs, find_ref("REL_MERGES", source->bytes));
-    for (size_t i = 0; err == TALLY_OK && i < sizeof inputs / sizeof inputs[0]; i++)
+    for (size_t i = 0; err == TALLY_OK && i < COUNT(inputs); i++)
         err = add_inputs(run, &inputs[i], refs);
     return find_set_refs(run, err, refs);
 }

@@ -4,6 +4,7 @@
 #include <time.h>
 
 #include "base/assert.h"
+#include "base/count.h"
 #include "crypto/hash.h"
 #include "governance/authority/compromise.h"
 #include "governance/authority/in_force.h"
@@ -456,7 +457,7 @@ static enum tally_err begin(struct asking *asking)
 
 typedef enum tally_err judge(struct asking *asking);
 static judge *const steps[] = {judge_artifact, judge_inputs, judge_results, judge_approval};
-enum { STEPS = sizeof steps / sizeof steps[0] };
+enum { STEPS = COUNT(steps) };
 
 static enum tally_err judge_all(struct asking *asking, size_t count)
 {

@@ -1,5 +1,6 @@
 #include "governance/rules/people/passkeys.h"
 
+#include "base/count.h"
 #include "formats/event/level.h"
 #include "governance/authority/policy_admins.h"
 #include "governance/rules/govern.h"
@@ -68,7 +69,7 @@ static const enum event_type signable[] = {
 
 bool passkeys_may_sign(enum event_type type)
 {
-    for (size_t i = 0; i < sizeof signable / sizeof signable[0]; i++)
+    for (size_t i = 0; i < COUNT(signable); i++)
         if (signable[i] == type) return true;
     return false;
 }

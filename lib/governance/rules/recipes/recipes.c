@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "base/text/text.h"
 #include "crypto/hash.h"
 #include "governance/eligibility/concerns.h"
 #include "governance/eligibility/requirements.h"
@@ -179,7 +180,7 @@ static enum tally_err judge_name(struct match *match, const char *subject, bool 
 
     *ret_named = false;
     *ret_other = NULL;
-    if (strncmp(subject, prefix, strlen(prefix)) != 0 ||
+    if (!text_begins(subject, prefix) ||
         !recipe_patterns_match(&match->recipe->datasets, match->model,
                                subject + strlen(prefix)))
         return TALLY_OK;
@@ -642,7 +643,7 @@ static enum tally_err check_answer(struct match *match)
     return TALLY_OK;
 }
 
-static enum tally_err check_named(struct match *match)
+static enum tally_err text_or_null(struct match *match)
 {
     const char *path =
         inquiry_text(&match->inquiry, RECIPE_PREFIX "%s", match->event->transition.recipe);
@@ -674,7 +675,7 @@ enum tally_err recipes_gather(const struct govern *govern, const struct event *e
         return TALLY_OK;
     struct match match = match_of(govern, event, facts);
     if (event->type == EVENT_RECIPE_PROPOSED) return match_end(&match, check_proposal(&match));
-    return match_end(&match, answers ? check_answer(&match) : check_named(&match));
+    return match_end(&match, answers ? check_answer(&match) : text_or_null(&match));
 }
 
 /* ---- the policy's view ---- */

@@ -321,7 +321,7 @@ const struct cli_command command_audit = {
     .name = "audit",
     .arguments = "",
     .options = options_table,
-    .options_count = CLI_COUNT(options_table),
+    .options_count = COUNT(options_table),
     .summary = "verify a whole log: its encoding, Merkle tree, signatures and decisions",
     .description =
         "Verifies the log independently of the nodes. It reads from the first record or, with "
@@ -345,7 +345,7 @@ const struct cli_command command_audit = {
                 "tally audit --from-log=tls+tcp://10.0.0.1:7500 --ca=nodes.pem "
                 "--trust=acme.trust --json",
     .exits = exits,
-    .exits_count = CLI_COUNT(exits),
+    .exits_count = COUNT(exits),
     .run = run,
 };
 
@@ -356,7 +356,7 @@ const struct cli_command command_snapshot_status = {
     .arguments_min = 1,
     .arguments_max = 1,
     .options = status_options,
-    .options_count = CLI_COUNT(status_options),
+    .options_count = COUNT(status_options),
     .summary = "verify a snapshot and show the time of its newest record",
     .description =
         "Audits the snapshot in DIR as 'tally audit' does: it checks the encoding, hashes, "
@@ -367,6 +367,6 @@ const struct cli_command command_snapshot_status = {
         "unconfirmed.",
     .examples = "tally snapshot status acme-snapshot --trust=ledger.trust",
     .exits = exits,
-    .exits_count = CLI_COUNT(exits),
+    .exits_count = COUNT(exits),
     .run = run,
 };

@@ -78,7 +78,7 @@ const struct cli_command command_export = {
     .arguments_min = 1,
     .arguments_max = 1,
     .options = options,
-    .options_count = CLI_COUNT(options),
+    .options_count = COUNT(options),
     .summary = "export the log of a running ledger to files that others can verify",
     .description =
         "Writes the newest published checkpoint, every record that it covers and the Merkle "
@@ -95,6 +95,6 @@ const struct cli_command command_export = {
                 "--trust=acme.trust acme-log\n"
                 "tally audit --from-log=acme-log --trust=acme.trust",
     .exits = exits,
-    .exits_count = CLI_COUNT(exits),
+    .exits_count = COUNT(exits),
     .run = run,
 };

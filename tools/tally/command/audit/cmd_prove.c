@@ -239,7 +239,7 @@ const struct cli_command command_prove = {
     .name = "prove",
     .arguments = "",
     .options = prove_options,
-    .options_count = CLI_COUNT(prove_options),
+    .options_count = COUNT(prove_options),
     .summary = "fetch an inclusion proof for a record under the latest checkpoint",
     .description =
         "The proof has the same format as a receipt from 'tally append', and 'tally verify' "
@@ -255,6 +255,6 @@ const struct cli_command command_prove = {
                 "--trust=acme.trust --out=12.tlog-proof\n"
                 "tally prove --trust=acme.trust --refresh=12.tlog-proof",
     .exits = prove_exits,
-    .exits_count = CLI_COUNT(prove_exits),
+    .exits_count = COUNT(prove_exits),
     .run = run_prove,
 };

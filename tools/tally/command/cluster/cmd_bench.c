@@ -382,7 +382,7 @@ const struct cli_command command_bench = {
     .name = "bench",
     .arguments = "",
     .options = options,
-    .options_count = CLI_COUNT(options),
+    .options_count = COUNT(options),
     .summary = "measure a cluster's throughput, latency and disk writes",
     .description =
         "Appends real, signed events for the given time. The events stay in the ledger "
@@ -395,6 +395,6 @@ const struct cli_command command_bench = {
     .examples =
         "tally bench --key=alice --clients=8 --batch=64 --duration=10s --disk=/var/lib/tally",
     .exits = exits,
-    .exits_count = CLI_COUNT(exits),
+    .exits_count = COUNT(exits),
     .run = run,
 };

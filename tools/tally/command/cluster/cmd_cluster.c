@@ -364,7 +364,7 @@ const struct cli_command command_cluster_status = {
     .name = "cluster status",
     .arguments = "",
     .options = options,
-    .options_count = CLI_COUNT(options),
+    .options_count = COUNT(options),
     .summary = "show whether the ledger accepts events, and the state of each node",
     .description = "Queries the nodes of --cluster and all other members. The first line of "
                    "the output shows whether "
@@ -376,7 +376,7 @@ const struct cli_command command_cluster_status = {
         "tally cluster status --cluster=tls+tcp://10.0.0.1:7500,tls+tcp://10.0.1.1:7500 "
         "--ca=nodes.pem",
     .exits = exits,
-    .exits_count = CLI_COUNT(exits),
+    .exits_count = COUNT(exits),
     .run = run,
 };
 
@@ -400,7 +400,7 @@ const struct cli_command command_cluster_watch = {
     .name = "cluster watch",
     .arguments = "",
     .options = watch_options,
-    .options_count = CLI_COUNT(watch_options),
+    .options_count = COUNT(watch_options),
     .summary = "show the cluster status continuously",
     .description =
         "Polls the nodes once a second. On a terminal, the command displays the output of "
@@ -409,6 +409,6 @@ const struct cli_command command_cluster_watch = {
     .examples = "tally cluster watch\n"
                 "tally cluster watch --json | while read -r line; do notify \"$line\"; done",
     .exits = watch_exits,
-    .exits_count = CLI_COUNT(watch_exits),
+    .exits_count = COUNT(watch_exits),
     .run = run_watch,
 };

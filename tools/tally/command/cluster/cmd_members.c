@@ -277,7 +277,7 @@ const struct cli_command command_cluster_add = {
     .arguments = "[LINE]",
     .arguments_max = 1,
     .options = add_options,
-    .options_count = CLI_COUNT(add_options),
+    .options_count = COUNT(add_options),
     .summary = "add a node to the cluster as a learner",
     .description = "LINE is the line that 'tallyd setup' printed on the new node. The command "
                    "records a ledger.member_changed event and waits until the new membership "
@@ -292,7 +292,7 @@ const struct cli_command command_cluster_add = {
         "--node=n4.key.pub --site=berlin --peer-url=tls+tcp://10.0.3.1:7400 "
         "--client-url=tls+tcp://10.0.3.1:7500 --ack=committed",
     .exits = exits,
-    .exits_count = CLI_COUNT(exits),
+    .exits_count = COUNT(exits),
     .run = run_add,
 };
 const struct cli_command command_cluster_promote = {
@@ -301,7 +301,7 @@ const struct cli_command command_cluster_promote = {
     .arguments_min = 1,
     .arguments_max = 1,
     .options = change_options,
-    .options_count = CLI_COUNT(change_options),
+    .options_count = COUNT(change_options),
     .summary = "promote a learner to a voter once it has caught up",
     .description = "Waits until the learner is at most 64 blocks behind the leader, and prints "
                    "its progress. Then records a ledger.member_changed event and waits until "
@@ -309,7 +309,7 @@ const struct cli_command command_cluster_promote = {
     .examples = "tally cluster promote n4 --cluster=tls+tcp://10.0.0.1:7500 --ca=nodes.pem "
                 "--key=admin --ack=committed",
     .exits = exits,
-    .exits_count = CLI_COUNT(exits),
+    .exits_count = COUNT(exits),
     .run = run_promote,
 };
 const struct cli_command command_cluster_remove = {
@@ -318,7 +318,7 @@ const struct cli_command command_cluster_remove = {
     .arguments_min = 1,
     .arguments_max = 1,
     .options = remove_options,
-    .options_count = CLI_COUNT(remove_options),
+    .options_count = COUNT(remove_options),
     .summary = "remove a member permanently",
     .description =
         "Records a ledger.member_changed event and waits until the change takes effect. The "
@@ -330,6 +330,6 @@ const struct cli_command command_cluster_remove = {
     .examples = "tally cluster remove n2 --cluster=tls+tcp://10.0.0.1:7500 --ca=nodes.pem "
                 "--key=admin --ack=committed",
     .exits = exits,
-    .exits_count = CLI_COUNT(exits),
+    .exits_count = COUNT(exits),
     .run = run_remove,
 };

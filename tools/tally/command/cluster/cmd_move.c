@@ -179,7 +179,7 @@ const struct cli_command command_cluster_move = {
     .arguments_min = 1,
     .arguments_max = 1,
     .options = options,
-    .options_count = CLI_COUNT(options),
+    .options_count = COUNT(options),
     .summary = "change a member's address",
     .description =
         "Records a ledger.member_changed event and waits until the change takes effect. The "
@@ -190,6 +190,6 @@ const struct cli_command command_cluster_move = {
         "The command is idempotent: if the ledger already has these URLs, it records nothing.",
     .examples = "tally cluster move n3 --address=10.0.5.1 --key=alice --with=bob",
     .exits = exits,
-    .exits_count = CLI_COUNT(exits),
+    .exits_count = COUNT(exits),
     .run = run,
 };

@@ -504,7 +504,7 @@ const struct cli_command command_cluster_recover = {
     .arguments_min = 1,
     .arguments_max = LIMIT_VOTERS,
     .options = options,
-    .options_count = CLI_COUNT(options),
+    .options_count = COUNT(options),
     .summary = "continue the ledger on new nodes from a snapshot, after losing a majority",
     .description =
         "Each LINE is what 'tallyd setup' printed on a new node. The command needs no running "
@@ -527,6 +527,6 @@ const struct cli_command command_cluster_recover = {
                 "tally cluster recover --snapshot=acme-snapshot --key=r1 --with=r2.pub "
                 "$(cat lines)",
     .exits = exits,
-    .exits_count = CLI_COUNT(exits),
+    .exits_count = COUNT(exits),
     .run = run,
 };

@@ -291,7 +291,7 @@ const struct cli_command command_cluster_upgrade = {
     .name = "cluster upgrade",
     .arguments = "",
     .options = options,
-    .options_count = CLI_COUNT(options),
+    .options_count = COUNT(options),
     .summary = "upgrade the ledger to the next feature level",
     .description =
         "A newer tallyd keeps applying the rules of the ledger's current feature level until "
@@ -307,6 +307,6 @@ const struct cli_command command_cluster_upgrade = {
                 "tally cluster upgrade --cluster=$TALLY_CLUSTER --ca=nodes.pem --key=admin "
                 "--with=admin2 --ack=committed",
     .exits = exits,
-    .exits_count = CLI_COUNT(exits),
+    .exits_count = COUNT(exits),
     .run = run,
 };

@@ -135,7 +135,7 @@ const struct cli_command command_documents_get = {
     .arguments_min = 1,
     .arguments_max = 1,
     .options = options,
-    .options_count = CLI_COUNT(options),
+    .options_count = COUNT(options),
     .summary = "read a document from the document store and verify it",
     .description =
         "HASH is the digest or the commitment that an event records; 'tally get' shows it. "
@@ -144,6 +144,6 @@ const struct cli_command command_documents_get = {
         "is not given.",
     .examples = "tally documents get HASH --out=report.pdf",
     .exits = exits,
-    .exits_count = CLI_COUNT(exits),
+    .exits_count = COUNT(exits),
     .run = run,
 };

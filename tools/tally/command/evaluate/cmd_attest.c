@@ -610,7 +610,7 @@ const struct cli_command command_attest = {
     .arguments_min = 1,
     .arguments_max = 1,
     .options = options,
-    .options_count = CLI_COUNT(options),
+    .options_count = COUNT(options),
     .summary = "record a document or a signed statement about a subject",
     .description =
         "Records an attestation.attached event with the SHA-256 of FILE, its kind and a "
@@ -641,6 +641,6 @@ const struct cli_command command_attest = {
                 "--subject=model/credit-scorer/version/7 --kind=model-card "
                 "--out=card.tlog-proof README.md",
     .exits = exits,
-    .exits_count = CLI_COUNT(exits),
+    .exits_count = COUNT(exits),
     .run = run,
 };

@@ -99,7 +99,7 @@ const struct cli_command command_append = {
     .arguments_min = 1,
     .arguments_max = 1,
     .options = options,
-    .options_count = CLI_COUNT(options),
+    .options_count = COUNT(options),
     .summary = "sign and record an event from a JSON file, and save its receipt",
     .description =
         "EVENT.json contains a subject and one payload. Field names are those of "
@@ -118,6 +118,6 @@ const struct cli_command command_append = {
     .examples = "tally append --cluster=tls+tcp://10.0.0.1:7500 --ca=nodes.pem --key=alice "
                 "--trust=acme.trust --out=model.tlog-proof model.json",
     .exits = exits,
-    .exits_count = CLI_COUNT(exits),
+    .exits_count = COUNT(exits),
     .run = run,
 };

@@ -137,7 +137,7 @@ const struct cli_command command_events = {
     .name = "events",
     .arguments = "",
     .options = events_options,
-    .options_count = CLI_COUNT(events_options),
+    .options_count = COUNT(events_options),
     .summary = "list the event types",
     .description =
         "Prints the number and name of each event type, the form of its subject, and who may "
@@ -145,7 +145,7 @@ const struct cli_command command_events = {
         "evaluate yet. The rule type_closed denies events of such a type.",
     .examples = "tally events",
     .exits = events_exits,
-    .exits_count = CLI_COUNT(events_exits),
+    .exits_count = COUNT(events_exits),
     .run = run_events,
 };
 
@@ -188,16 +188,13 @@ static void print_fields(struct cli *cli, const json_t *fields)
     json_array_foreach(fields, i, field)
     {
         const json_t *names = json_object_get(field, "values");
-        const bool list = json_is_true(json_object_get(field, "list"));
+        const bool list = out_true_in(field, "list");
 
-        (void)fprintf(cli->output->out, "  %-36s %s%s%s: %s\n",
-                      json_string_value(json_object_get(field, "name")),
-                      json_is_true(json_object_get(field, "required")) ? "" : "[",
-                      json_string_value(json_object_get(field, "form")),
-                      json_is_true(json_object_get(field, "required"))
-                          ? (list ? ", ..." : "")
-                          : (list ? ", ...]" : "]"),
-                      json_string_value(json_object_get(field, "text")));
+        (void)fprintf(
+            cli->output->out, "  %-36s %s%s%s: %s\n", out_text_or_null(field, "name"),
+            out_true_in(field, "required") ? "" : "[", out_text_or_null(field, "form"),
+            out_true_in(field, "required") ? (list ? ", ..." : "") : (list ? ", ...]" : "]"),
+            out_text_or_null(field, "text"));
         if (names == NULL) continue;
         (void)fprintf(cli->output->out, "  %-36s %s\n", "",
                       joined(names, " ", values, sizeof values));
@@ -214,14 +211,11 @@ static void print_refs(struct cli *cli, const json_t *refs)
     {
         const json_t *types = json_object_get(ref, "names");
 
-        out_line(cli->output, "refs", "%s%s: %s%s%s%s",
-                 json_string_value(json_object_get(ref, "rel")),
-                 json_is_true(json_object_get(ref, "required")) ? ", required" : "",
-                 json_string_value(json_object_get(ref, "text")),
-                 json_array_size(types) > 0 ? ", of type " : "",
+        out_line(cli->output, "refs", "%s%s: %s%s%s%s", out_text_or_null(ref, "rel"),
+                 out_true_in(ref, "required") ? ", required" : "",
+                 out_text_or_null(ref, "text"), json_array_size(types) > 0 ? ", of type " : "",
                  json_array_size(types) > 0 ? joined(types, " or ", names, sizeof names) : "",
-                 json_is_true(json_object_get(ref, "same_subject")) ? ", with the same subject"
-                                                                    : "");
+                 out_true_in(ref, "same_subject") ? ", with the same subject" : "");
     }
 }
 
@@ -242,8 +236,8 @@ static void print_description(struct cli *cli, const struct event_type_info *inf
         out_line(cli->output, "subject", "%s", event_subject_form(info->subject));
     else
         out_line(cli->output, "subject", "%s; it must be %s", event_subject_form(info->subject),
-                 json_string_value(json_object_get(json, "subject_must_be")));
-    out_line(cli->output, "effect", "%s%s", json_string_value(json_object_get(json, "effect")),
+                 out_text_or_null(json, "subject_must_be"));
+    out_line(cli->output, "effect", "%s%s", out_text_or_null(json, "effect"),
              info->head == HEAD_STAYS
                  ? ""
                  : "; the event becomes the subject's head (its latest change)");
@@ -256,7 +250,7 @@ static void print_description(struct cli *cli, const struct event_type_info *inf
                  info->artifact);
     print_refs(cli, json_object_get(json, "refs"));
     out_line(cli->output, "payload", "%s (fields in brackets are optional)",
-             json_string_value(json_object_get(json, "payload")));
+             out_text_or_null(json, "payload"));
     print_fields(cli, json_object_get(json, "fields"));
     if (example != NULL)
         (void)fprintf(cli->output->out, "\nExample for 'tally append':\n%s\n", example);
@@ -309,7 +303,7 @@ const struct cli_command command_events_describe = {
     .arguments_min = 1,
     .arguments_max = 1,
     .options = describe_options,
-    .options_count = CLI_COUNT(describe_options),
+    .options_count = COUNT(describe_options),
     .summary = "describe an event type and its fields, with an example",
     .description =
         "Prints the fields of an event type, who may append it, and an example. To use the "
@@ -317,7 +311,7 @@ const struct cli_command command_events_describe = {
         "They appear in refs, in expected_head and in the fields that refer to events.",
     .examples = "tally events describe version.registered",
     .exits = type_exits,
-    .exits_count = CLI_COUNT(type_exits),
+    .exits_count = COUNT(type_exits),
     .run = run_describe,
 };
 
@@ -340,7 +334,7 @@ const struct cli_command command_schema = {
     .arguments_min = 1,
     .arguments_max = 1,
     .options = describe_options,
-    .options_count = CLI_COUNT(describe_options),
+    .options_count = COUNT(describe_options),
     .summary = "print the JSON Schema of an event type",
     .description = "The schema (draft 2020-12) describes the EVENT.json file that 'tally "
                    "append' reads. The output is the same with and without --json. Fields that "
@@ -348,6 +342,6 @@ const struct cli_command command_schema = {
                    "between fields, but 'tally append' checks all of them.",
     .examples = "tally schema evaluation.recorded",
     .exits = type_exits,
-    .exits_count = CLI_COUNT(type_exits),
+    .exits_count = COUNT(type_exits),
     .run = run_schema,
 };

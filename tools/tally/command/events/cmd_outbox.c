@@ -220,7 +220,7 @@ const struct cli_command command_outbox = {
     .arguments_min = 1,
     .arguments_max = 1,
     .options = options,
-    .options_count = CLI_COUNT(options),
+    .options_count = COUNT(options),
     .summary = "list or send the events that are queued in a service's outbox",
     .description = "A service that uses tally/service.h or the Python package queues its "
                    "events in an outbox file while the ledger is unreachable, and sends them "
@@ -233,6 +233,6 @@ const struct cli_command command_outbox = {
                 "tally outbox --send --cluster=tls+tcp://10.0.0.1:7500 --ca=nodes.pem "
                 "--trust=acme.trust outbox",
     .exits = exits,
-    .exits_count = CLI_COUNT(exits),
+    .exits_count = COUNT(exits),
     .run = run,
 };

@@ -200,7 +200,7 @@ const struct cli_command command_sign = {
     .arguments_min = 1,
     .arguments_max = 1,
     .options = options,
-    .options_count = CLI_COUNT(options),
+    .options_count = COUNT(options),
     .summary = "add a signature to an event that several keys must sign",
     .description = "'tally append' creates a .pending file for an event that lists several "
                    "required_signers. Each signer runs this command on that file, on their own "
@@ -211,6 +211,6 @@ const struct cli_command command_sign = {
                    "confirmation, so run it with --dry-run first.",
     .examples = "tally sign --key=bob approval.tlog-proof.pending",
     .exits = exits,
-    .exits_count = CLI_COUNT(exits),
+    .exits_count = COUNT(exits),
     .run = run,
 };

@@ -55,7 +55,7 @@ const struct cli_command command_check = {
     .arguments = "[DIR]",
     .arguments_max = 1,
     .options = options,
-    .options_count = CLI_COUNT(options),
+    .options_count = COUNT(options),
     .summary = "check whether an artifact may run in an environment",
     .description =
         "Checks whether the artifact (a model's files) in DIR may currently run in an "
@@ -102,6 +102,6 @@ const struct cli_command command_check = {
         "tally check --endpoint=scoring --base=./llama --strict ./credit-scorer-lora\n"
         "tally check --environment=production --version=credit-scorer/7 --quiet",
     .exits = exits,
-    .exits_count = CLI_COUNT(exits),
+    .exits_count = COUNT(exits),
     .run = run,
 };

@@ -95,7 +95,7 @@ const struct cli_command command_diff = {
     .arguments_min = 1,
     .arguments_max = 2,
     .options = options,
-    .options_count = CLI_COUNT(options),
+    .options_count = COUNT(options),
     .summary = "show everything that differs between two registered versions",
     .description =
         "OLD and NEW have the form MODEL/VERSION. Without OLD, everything is shown as "
@@ -112,6 +112,6 @@ const struct cli_command command_diff = {
         "are verified against them.",
     .examples = "tally diff support/1 support/2\ntally diff --lines support/1 support/2",
     .exits = exits,
-    .exits_count = CLI_COUNT(exits),
+    .exits_count = COUNT(exits),
     .run = run,
 };

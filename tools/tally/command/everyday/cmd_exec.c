@@ -148,7 +148,7 @@ static enum tally_err open_supervisor(struct exec *exec)
     const struct supervisor_options options = {
         .argv = argv,
         .variables = variables,
-        .variables_count = CLI_COUNT(variables) - (cli_text(cli, "key") == NULL ? 1 : 0),
+        .variables_count = COUNT(variables) - (cli_text(cli, "key") == NULL ? 1 : 0),
         .grace_ms = cli_duration_ms(cli, "grace", GRACE_S),
         .lease_ms = lease_ms(cli)};
     struct tally_diag diag = {""};
@@ -288,7 +288,7 @@ const struct cli_command command_exec = {
     .arguments_max = 1,
     .takes_program = true,
     .options = options,
-    .options_count = CLI_COUNT(options),
+    .options_count = COUNT(options),
     .summary = "run a server for as long as its artifact may run",
     .description =
         "Checks the artifact in DIR as 'tally check' does, starts COMMAND if the answer is "
@@ -312,6 +312,6 @@ const struct cli_command command_exec = {
                 "--model checked/model.gguf\n"
                 "tally exec --endpoint=chat --key=replica.key --grace=30s ./model -- ./serve",
     .exits = exits,
-    .exits_count = CLI_COUNT(exits),
+    .exits_count = COUNT(exits),
     .run = run,
 };

@@ -53,9 +53,7 @@ static void print_facts(struct cli *cli, const json_t *facts, bool has_table)
     out_line(cli->output, "  artifact", "%s, %s%s%s%s", out_text_in(facts, "manifest_root"),
              out_text_in(facts, "kind"), config == NULL ? "" : " ",
              out_text_in(config, "method"),
-             json_is_true(json_object_get(facts, "pickle"))
-                 ? "; a file can run code when it is loaded"
-                 : "");
+             out_true_in(facts, "pickle") ? "; a file can run code when it is loaded" : "");
     print_authors(cli, facts);
     dossier_print_inputs(cli->output, facts);
     request_licences_print(cli->output, facts);
@@ -101,13 +99,13 @@ static void warn_of_unseen(struct cli *cli, const json_t *diff, const char *whos
     const json_t *files = json_object_get(diff, "files"), *file = NULL;
     size_t i = 0, count = 0;
 
-    if (strcmp(out_text_in(files, "state"), "unknown") == 0)
+    if (out_is(files, "state", "unknown"))
         out_line(cli->output, "  warning", "this review cannot show which files%s change",
                  whose);
     json_array_foreach(json_object_get(files, "changes"), i, file)
     {
         count += json_object_get(file, "metadata") == NULL &&
-                 strcmp(out_text_in(json_object_get(file, "content"), "state"), "unknown") == 0;
+                 out_is(json_object_get(file, "content"), "state", "unknown");
     }
     if (count > 0)
         out_line(cli->output, "  warning",
@@ -156,20 +154,18 @@ static void print_purpose(struct cli *cli, const json_t *row)
     dossier_print_documents(cli->output, "  attached ", row);
     if (card == NULL) {
         out_line(cli->output, "  card", "the registration names no model card");
-    } else if (json_is_true(json_object_get(card, "template")) &&
-               json_is_true(json_object_get(card, "proven"))) {
+    } else if (out_true_in(card, "template") && out_true_in(card, "proven")) {
         out_line(cli->output, "  card", "README.md is a template with unfilled sections");
     } else if (json_object_get(card, "proven") == NULL) {
         document_view_print(cli->output->out, "  card     ", card, TEXT_LINES_MAX);
     } else {
         out_line(cli->output, "  card", "%s",
-                 json_is_true(json_object_get(card, "proven"))
+                 out_true_in(card, "proven")
                      ? "README.md, verified as a file of the artifact"
                      : "named by the registration, but not verified as a file of the artifact");
         document_view_print(cli->output->out, CONTINUED, card, TEXT_LINES_MAX);
     }
-    if (strcmp(out_text_in(reason, "state"), "missing") == 0 ||
-        strcmp(out_text_in(card, "state"), "missing") == 0)
+    if (out_is(reason, "state", "missing") || out_is(card, "state", "missing"))
         out_line(cli->output, "  note",
                  "the author may use another document store; ask them to run 'tally documents "
                  "upload', or name the team's store with --documents or " DOCUMENTS_VARIABLE);
@@ -181,7 +177,7 @@ static void print_comment_of(struct cli *cli, json_t *comments, const json_t *ev
     for (size_t i = 0; i < json_array_size(comments); i++) {
         const json_t *item = json_array_get(comments, i);
 
-        if (strcmp(out_text_in(item, "event"), out_text_in(event, "event")) != 0) continue;
+        if (!out_is(item, "event", out_text_in(event, "event"))) continue;
         document_view_print(cli->output->out, CONTINUED, json_object_get(item, "comment"),
                             TEXT_LINES_MAX);
         (void)json_array_remove(comments, i);
@@ -230,7 +226,7 @@ static void print_page(struct cli *cli, const json_t *row)
     size_t i = 0;
 
     print_asked(cli, row);
-    if (json_is_true(json_object_get(row, "renewal")))
+    if (out_true_in(row, "renewal"))
         out_line(cli->output, "  renewal",
                  "the version is already approved there; this replaces that approval");
     print_warnings(cli, row);
@@ -256,7 +252,7 @@ static void print_page(struct cli *cli, const json_t *row)
                  lacks[0] == '\0' ? "" : ": ", lacks);
         lacks_more |= lacks[0] != '\0';
     }
-    if (json_is_true(json_object_get(row, "ready")))
+    if (out_true_in(row, "ready"))
         out_line(cli->output, "  next", "no approval is missing%s: tally promote %s",
                  lacks_more ? "; once the other requirements are met" : "",
                  out_text_in(row, "options"));
@@ -273,7 +269,7 @@ static void print_stuck(struct cli *cli, const json_t *row)
     print_asked(cli, row);
     out_line(cli->output, "  stuck", "%s; the request cannot be completed",
              out_text_in(row, "why"));
-    if (json_is_true(json_object_get(row, "again")))
+    if (out_true_in(row, "again"))
         out_line(cli->output, "  next", "request again: tally request %s",
                  out_text_in(row, "options"));
     else
@@ -284,7 +280,7 @@ static void print_stuck(struct cli *cli, const json_t *row)
 /* Prints a request as an entry of a list. */
 static void print_brief(struct cli *cli, const json_t *row)
 {
-    const json_int_t missing = json_integer_value(json_object_get(row, "approvals_missing"));
+    const json_int_t missing = out_number_in(row, "approvals_missing");
 
     print_asked(cli, row);
     print_warnings(cli, row);
@@ -308,7 +304,7 @@ static void request_print_all(struct cli *cli, const struct review_query *query,
     const json_t *requests = json_object_get(review, "requests"), *item = NULL;
     const json_t *others = json_object_get(review, "others"),
                  *stuck = json_object_get(review, "stuck");
-    const json_int_t hidden = json_integer_value(json_object_get(review, "hidden"));
+    const json_int_t hidden = out_number_in(review, "hidden");
     size_t i = 0;
 
     document_view_rename(review, json_object_get(review, "names"));
@@ -448,7 +444,7 @@ const struct cli_command command_pending = {
     .name = "pending",
     .arguments = "",
     .options = options,
-    .options_count = CLI_COUNT(options),
+    .options_count = COUNT(options),
     .summary = "list the approval requests and tasks that are waiting for you",
     .description =
         "The command lists the open approval requests, followed by the emergencies that have "
@@ -472,6 +468,6 @@ const struct cli_command command_pending = {
     .examples =
         "tally pending --key=alice\ntally pending --key=alice --version=credit-scorer/7",
     .exits = exits,
-    .exits_count = CLI_COUNT(exits),
+    .exits_count = COUNT(exits),
     .run = run,
 };

@@ -263,7 +263,7 @@ const struct cli_command command_get = {
     .name = "get",
     .arguments = "",
     .options = get_options,
-    .options_count = CLI_COUNT(get_options),
+    .options_count = COUNT(get_options),
     .summary = "show one record, or the current state of a subject",
     .description = "The output is an unverified response from a node. To verify a record, use "
                    "'tally prove' and 'tally verify'.",
@@ -271,7 +271,7 @@ const struct cli_command command_get = {
                 "tally get --cluster=tls+tcp://10.0.0.1:7500 --ca=nodes.pem "
                 "--subject=model/credit-scorer/version/7",
     .exits = read_exits,
-    .exits_count = CLI_COUNT(read_exits),
+    .exits_count = COUNT(read_exits),
     .run = run_get,
 };
 
@@ -481,7 +481,7 @@ static enum tally_err check_complete(struct cli *cli)
     /* An invalid subject has no records, so proving that would be misleading. */
     if (event_subject_kind(subject, &fault) == SUBJECT_NONE)
         return cli_failf(cli, TALLY_E_INVALID, "--subject=%s: %s", subject, fault);
-    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++) {
+    for (size_t i = 0; i < COUNT(others); i++) {
         if (cli_text(cli, others[i]) != NULL)
             return cli_failf(cli, TALLY_E_INVALID, "--complete cannot be used with --%s",
                              others[i]);
@@ -563,7 +563,7 @@ const struct cli_command command_log = {
     .name = "log",
     .arguments = "",
     .options = log_options,
-    .options_count = CLI_COUNT(log_options),
+    .options_count = COUNT(log_options),
     .summary = "list records in order",
     .description =
         "Denied events are listed too. The output is an unverified response from a node; to "
@@ -573,6 +573,6 @@ const struct cli_command command_log = {
                 "--subject=model/credit-scorer --follow\n"
                 "tally log --subject=model/credit-scorer/version/7 --complete",
     .exits = log_exits,
-    .exits_count = CLI_COUNT(log_exits),
+    .exits_count = COUNT(log_exits),
     .run = run_log,
 };

@@ -111,7 +111,7 @@ const struct cli_command command_register = {
     .arguments = "[DIR]",
     .arguments_max = 1,
     .options = options,
-    .options_count = CLI_COUNT(options),
+    .options_count = COUNT(options),
     .summary = "register an adapter or model directory as a version of a model",
     .description =
         "Computes the manifest root of DIR, inspects the files as 'tally adapter show' does, "
@@ -145,6 +145,6 @@ const struct cli_command command_register = {
                 "--trust=acme.trust --model=credit-scorer --version=7 "
                 "--base=base/tiny-llama-1.1b --out=v7.tlog-proof ./credit-scorer-lora",
     .exits = exits,
-    .exits_count = CLI_COUNT(exits),
+    .exits_count = COUNT(exits),
     .run = run,
 };

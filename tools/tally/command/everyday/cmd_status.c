@@ -41,14 +41,9 @@ static enum tally_err take_files(struct cli *cli, struct tally_hash *ret_weights
     return TALLY_OK;
 }
 
-static const char *text_in(const json_t *row, const char *name)
-{
-    return json_string_value(json_object_get(row, name));
-}
-
 static bool may_run(const json_t *row)
 {
-    return json_is_true(json_object_get(row, "may_run"));
+    return out_true_in(row, "may_run");
 }
 
 static void print(struct cli *cli, const json_t *rows)
@@ -59,14 +54,14 @@ static void print(struct cli *cli, const json_t *rows)
     json_array_foreach(rows, i, row)
     {
         serving_print(cli->output, may_run(row) ? "yes" : "no", row);
-        if (!may_run(row)) out_line(cli->output, "", "%s", text_in(row, "why"));
+        if (!may_run(row)) out_line(cli->output, "", "%s", out_text_or_null(row, "why"));
         json_array_foreach(json_object_get(row, "warnings"), k, warning)
         {
-            answer_print_warning(cli->output, "", "but ", text_in(warning, "type"),
-                                 text_in(warning, "text"));
+            answer_print_warning(cli->output, "", "but ", out_text_or_null(warning, "type"),
+                                 out_text_or_null(warning, "text"));
         }
-        if (text_in(row, "valid_until") != NULL)
-            out_line(cli->output, "", "until %s", text_in(row, "valid_until"));
+        if (out_text_or_null(row, "valid_until") != NULL)
+            out_line(cli->output, "", "until %s", out_text_or_null(row, "valid_until"));
     }
 }
 
@@ -80,10 +75,11 @@ static void tell_newer(struct cli *cli, const json_t *newer)
     cli_note(cli,
              "policy/%s is an earlier edition than the one installed with this program; run "
              "'tally policy publish --policy=%s' to publish the installed edition, in which:",
-             text_in(newer, "policy"), text_in(newer, "policy"));
+             out_text_or_null(newer, "policy"), out_text_or_null(newer, "policy"));
     json_array_foreach(rules, i, rule)
     {
-        cli_note(cli, "  %s is %s", text_in(rule, "rule"), text_in(rule, "change"));
+        cli_note(cli, "  %s is %s", out_text_or_null(rule, "rule"),
+                 out_text_or_null(rule, "change"));
         json_array_foreach(json_object_get(rule, "asks"), k, ask)
             cli_note(cli, "    %s", json_string_value(ask));
     }
@@ -110,7 +106,7 @@ static void tell_mismatches(struct cli *cli, const json_t *rows)
     size_t i, count = 0;
     json_t *row;
 
-    json_array_foreach(rows, i, row) count += json_is_true(json_object_get(row, "differs"));
+    json_array_foreach(rows, i, row) count += out_true_in(row, "differs");
     if (count > 0)
         cli_note(
             cli,
@@ -128,9 +124,9 @@ static void advise(struct cli *cli, const json_t *rows, size_t count)
     for (size_t i = 0; i < count; i++) {
         const json_t *row = json_array_get(rows, i);
 
-        if (json_integer_value(json_object_get(row, "status")) == TALLY_E_WARNING)
+        if (out_number_in(row, "status") == TALLY_E_WARNING)
             warned++;
-        else if (strcmp(out_text_in(row, "how"), "observed") == 0)
+        else if (out_is(row, "how", "observed"))
             observed++;
     }
     if (count > warned)
@@ -162,8 +158,8 @@ static enum tally_err tell(struct cli *cli, json_t *overview)
     if (err != TALLY_OK) return err;
     json_array_foreach(duties, i, duty) cli_note(
         cli, "%s %s: the response to %s of %s; run 'tally pending' for the command to use",
-        json_is_true(json_object_get(duty, "late")) ? "overdue since" : "due by",
-        text_in(duty, "due"), text_in(duty, "event"), text_in(duty, "subject"));
+        out_true_in(duty, "late") ? "overdue since" : "due by", out_text_or_null(duty, "due"),
+        out_text_or_null(duty, "event"), out_text_or_null(duty, "subject"));
     recovery_notice_print(cli->output, json_object_get(overview, "unacknowledged_recovery"));
     delegations_print_notices(cli->output, json_object_get(overview, "delegations_at_risk"));
     tell_newer(cli, json_object_get(overview, "newer_policy"));
@@ -175,7 +171,7 @@ static enum tally_err tell(struct cli *cli, json_t *overview)
     tell_mismatches(cli, rows);
     if (bad == 0) return TALLY_OK;
     advise(cli, rows, bad);
-    return (enum tally_err)json_integer_value(json_object_get(first, "status"));
+    return (enum tally_err)out_number_in(first, "status");
 }
 
 static enum tally_err run(struct cli *cli)
@@ -246,7 +242,7 @@ const struct cli_command command_status = {
     .name = "status",
     .arguments = "",
     .options = options,
-    .options_count = CLI_COUNT(options),
+    .options_count = COUNT(options),
     .summary = "list the serving artifacts and whether each may run",
     .description =
         "Lists every live version, rollout, observed artifact and alias of an environment, "
@@ -267,6 +263,6 @@ const struct cli_command command_status = {
         "expires within 14 days or whose giver could no longer grant it.",
     .examples = "tally status --environment=production",
     .exits = exits,
-    .exits_count = CLI_COUNT(exits),
+    .exits_count = COUNT(exits),
     .run = run,
 };

@@ -514,7 +514,7 @@ static enum tally_err check_options(struct cli *cli)
     static const char *const present[] = {"max-age", "model",  "version",    "root",
                                           "base",    "hosted", "any-prompt", "strict"};
 
-    for (size_t i = 0; i < CLI_COUNT(present); i++) {
+    for (size_t i = 0; i < COUNT(present); i++) {
         if (cli_flag(cli, present[i]))
             return cli_failf(cli, TALLY_E_INVALID, "--%s requires --environment or --endpoint",
                              present[i]);
@@ -664,7 +664,7 @@ const struct cli_command command_verify = {
     .arguments = "[PROOF [DIR]]",
     .arguments_max = 2,
     .options = options,
-    .options_count = CLI_COUNT(options),
+    .options_count = COUNT(options),
     .summary = "verify a receipt, a status proof, an evidence pack or a fork proof, offline",
     .description =
         "Verifies a receipt and prints the event, its actor, its time, the decision and the "
@@ -692,6 +692,6 @@ const struct cli_command command_verify = {
                 "tally verify --trust=acme.trust --environment=production --max-age=10m "
                 "scorer.status ./credit-scorer-lora",
     .exits = exits,
-    .exits_count = CLI_COUNT(exits),
+    .exits_count = COUNT(exits),
     .run = run,
 };

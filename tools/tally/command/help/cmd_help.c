@@ -43,7 +43,7 @@ static const struct cli_option common[] = {
 
 const struct cli_option *cli_common_at(size_t n)
 {
-    return n < CLI_COUNT(common) ? &common[n] : NULL;
+    return n < COUNT(common) ? &common[n] : NULL;
 }
 
 /* ---- cmd help -------------------------------------------------------------------------- */
@@ -70,7 +70,7 @@ static void print_rule(const struct rule_info *rule, FILE *out)
     struct text text = text_begin(line, sizeof line);
 
     text_put(&text, "**%u %s**: %s", rule->number, rule->name, rule->text);
-    for (size_t i = 0; i < CLI_COUNT(rule->unless) && rule->unless[i] != 0; i++)
+    for (size_t i = 0; i < COUNT(rule->unless) && rule->unless[i] != 0; i++)
         text_put(&text, "%s %u", i == 0 ? " (unless" : " or", rule->unless[i]);
     if (rule->unless[0] != 0) text_put(&text, " fails)");
     if (rule->since > 0) text_put(&text, "; since feature level %u", rule->since);
@@ -163,7 +163,7 @@ const struct cli_command command_help = {
     .arguments = "[COMMAND | options | rules [RULE]]",
     .arguments_max = 2,
     .options = help_options,
-    .options_count = CLI_COUNT(help_options),
+    .options_count = COUNT(help_options),
     .summary = "describe the commands, or the rules that can deny an event",
     .description = "Without arguments, lists the commands by task. With a command, describes "
                    "its options and exit statuses. With the first word of several commands, "
@@ -179,7 +179,7 @@ const struct cli_command command_help = {
                 "tally help --signatures=default.yaml\n"
                 "tally help --markdown >cli.md",
     .exits = help_exits,
-    .exits_count = CLI_COUNT(help_exits),
+    .exits_count = COUNT(help_exits),
     .run = run_help,
 };
 
@@ -212,7 +212,7 @@ const struct cli_command command_version = {
     .name = "version",
     .arguments = "",
     .options = version_options,
-    .options_count = CLI_COUNT(version_options),
+    .options_count = COUNT(version_options),
     .summary = "print the version of this program",
     .description = "Prints the version of the tally program and the commit from which it was "
                    "built. 'tally cluster status' shows the same for each node.",

@@ -98,7 +98,7 @@ const struct cli_command command_delegation_list = {
     .name = "delegation list",
     .arguments = "",
     .options = options,
-    .options_count = CLI_COUNT(options),
+    .options_count = COUNT(options),
     .summary = "list the delegations to services and robots",
     .description =
         "Shows each delegation with its giver, scope, event types and expiry. Its status is "

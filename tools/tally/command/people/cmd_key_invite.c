@@ -2,6 +2,7 @@
 #include <jansson.h>
 #include <string.h>
 
+#include "base/text/text.h"
 #include "client/build/workflow.h"
 #include "command/commands.h"
 #include "crypto/keys/keyfile.h"
@@ -16,7 +17,7 @@ static bool is_ip_address(const char *host)
 {
     const char *dot = strrchr(host, '.'), *last = dot == NULL ? host : dot + 1;
 
-    return strchr(host, ':') != NULL || strncmp(last, "0x", 2) == 0 ||
+    return strchr(host, ':') != NULL || text_begins(last, "0x") ||
            (last[0] != '\0' && strspn(last, "0123456789") == strlen(last));
 }
 
@@ -92,7 +93,7 @@ const struct cli_command command_key_invite = {
     .arguments_min = 1,
     .arguments_max = 1,
     .options = invite_options,
-    .options_count = CLI_COUNT(invite_options),
+    .options_count = COUNT(invite_options),
     .summary = "print a link at which a person creates a passkey",
     .description =
         "URL is the address at which the person opens the console. A passkey works only at the "
@@ -104,7 +105,7 @@ const struct cli_command command_key_invite = {
         "administrator has enrolled that file with 'tally key enrol'.",
     .examples = "tally key invite --principal=p7f3 https://console.acme.example:7700/",
     .exits = invite_exits,
-    .exits_count = CLI_COUNT(invite_exits),
+    .exits_count = COUNT(invite_exits),
     .run = run_invite,
 };
 
@@ -170,7 +171,7 @@ const struct cli_command command_key_show = {
     .arguments_min = 1,
     .arguments_max = 1,
     .options = show_options,
-    .options_count = CLI_COUNT(show_options),
+    .options_count = COUNT(show_options),
     .summary = "print the type and id of the key in a public key file",
     .description =
         "The code is the start of the key id, in groups that are easy to read aloud. Before "
@@ -178,6 +179,6 @@ const struct cli_command command_key_show = {
         "brought the file. For a passkey, also check that the origin is your console's.",
     .examples = "tally key show p7f3.pub",
     .exits = show_exits,
-    .exits_count = CLI_COUNT(show_exits),
+    .exits_count = COUNT(show_exits),
     .run = run_show,
 };

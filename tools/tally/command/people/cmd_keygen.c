@@ -235,7 +235,7 @@ const struct cli_command command_keygen = {
     .name = "keygen",
     .arguments = "",
     .options = options,
-    .options_count = CLI_COUNT(options),
+    .options_count = COUNT(options),
     .summary = "generate a signing key for a person or a service",
     .description = "Writes the secret key to FILE with mode 0600, and the public key to "
                    "FILE.pub. The public key is registered in the genesis "
@@ -249,7 +249,7 @@ const struct cli_command command_keygen = {
                 "tally keygen --name=carol --out=carol --ssh-agent=id_ed25519.pub\n"
                 "tally keygen --name=ci --out=ci --signer=vault --uri=transit/ci/1",
     .exits = exits,
-    .exits_count = CLI_COUNT(exits),
+    .exits_count = COUNT(exits),
     .run = run,
 };
 
@@ -353,13 +353,13 @@ const struct cli_command command_key_passphrase = {
     .arguments_min = 1,
     .arguments_max = 1,
     .options = passphrase_options,
-    .options_count = CLI_COUNT(passphrase_options),
+    .options_count = COUNT(passphrase_options),
     .summary = "add, change or remove the passphrase of a key file",
     .description = "Replaces FILE atomically. The key itself does not change, so the command "
                    "records nothing. The current passphrase is read from the file "
                    "$TALLY_PASSPHRASE_FILE, or else from the terminal.",
     .examples = "tally key passphrase alice",
     .exits = passphrase_exits,
-    .exits_count = CLI_COUNT(passphrase_exits),
+    .exits_count = COUNT(passphrase_exits),
     .run = run_passphrase,
 };

@@ -65,14 +65,14 @@ const struct cli_command command_policy_compile = {
     .arguments_min = 1,
     .arguments_max = 1,
     .options = compile_options,
-    .options_count = CLI_COUNT(compile_options),
+    .options_count = COUNT(compile_options),
     .summary = "compile a YAML policy into the encoding that the ledger stores",
     .description = "Writes the encoded policy and prints its digest, by which every decision "
                    "and every approval refers to the policy. The encoding is canonical: equal "
                    "policies have the same encoding, regardless of the order of their rules.",
     .examples = "tally policy compile --out=default.policy share/tally/policies/default.yaml",
     .exits = compile_exits,
-    .exits_count = CLI_COUNT(compile_exits),
+    .exits_count = COUNT(compile_exits),
     .run = run_compile,
 };
 
@@ -307,7 +307,7 @@ const struct cli_command command_policy_test = {
     .arguments_min = 2,
     .arguments_max = 2,
     .options = test_options,
-    .options_count = CLI_COUNT(test_options),
+    .options_count = COUNT(test_options),
     .summary = "run test cases against a policy",
     .description = "CASES is a YAML file that defines people and test cases. Each case gives "
                    "an event, the facts that the policy evaluates, whether the event should be "
@@ -316,6 +316,6 @@ const struct cli_command command_policy_test = {
                    "have failed but did not, and '+' marks a rule that failed unexpectedly.",
     .examples = "tally policy test default.yaml default.cases.yaml",
     .exits = test_exits,
-    .exits_count = CLI_COUNT(test_exits),
+    .exits_count = COUNT(test_exits),
     .run = run_test,
 };

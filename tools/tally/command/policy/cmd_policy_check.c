@@ -284,7 +284,7 @@ static enum tally_err judge_result(struct report *report)
     if (options.report != NULL)
         return policy_result_judge(&cli->context, &report->load->file.policy, &options,
                                    &report->result);
-    for (size_t i = 0; i < CLI_COUNT(dependent); i++)
+    for (size_t i = 0; i < COUNT(dependent); i++)
         if (cli_text(cli, dependent[i]) != NULL)
             return cli_failf(cli, TALLY_E_INVALID,
                              "--%s requires --report=FILE, the result to judge", dependent[i]);
@@ -413,7 +413,7 @@ const struct cli_command command_policy_check = {
     .arguments_min = 1,
     .arguments_max = 1,
     .options = options,
-    .options_count = CLI_COUNT(options),
+    .options_count = COUNT(options),
     .summary = "find ineffective rules, unsatisfiable rules and lock-outs in a policy",
     .description =
         "Examines every combination of event type, subject, environment, tier, kind, data "
@@ -430,6 +430,6 @@ const struct cli_command command_policy_check = {
     .examples = "tally policy check --persons=persons.yaml default.yaml\n"
                 "tally policy check --report=results.json acme.yaml",
     .exits = exits,
-    .exits_count = CLI_COUNT(exits),
+    .exits_count = COUNT(exits),
     .run = run,
 };

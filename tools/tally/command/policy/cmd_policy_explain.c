@@ -176,7 +176,7 @@ const struct cli_command command_policy_explain = {
     .arguments = "[POLICY CASES]",
     .arguments_max = 2,
     .options = options,
-    .options_count = CLI_COUNT(options),
+    .options_count = COUNT(options),
     .summary = "explain why an event is allowed or denied",
     .description =
         "Explains the decision on the cases in a file, on a record of a ledger (--index), or "
@@ -194,6 +194,6 @@ const struct cli_command command_policy_explain = {
                 "tally policy explain --index=1234 --from-log=acme-log --trust=acme.trust\n"
                 "tally policy explain --dry-run=event.json --key=alice.pub --from-log=acme-log",
     .exits = exits,
-    .exits_count = CLI_COUNT(exits),
+    .exits_count = COUNT(exits),
     .run = run,
 };

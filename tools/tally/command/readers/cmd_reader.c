@@ -259,7 +259,7 @@ const struct cli_command command_reader_restrict = {
     .name = "reader restrict",
     .arguments = "",
     .options = restrict_options,
-    .options_count = CLI_COUNT(restrict_options),
+    .options_count = COUNT(restrict_options),
     .summary = "record in the ledger which authorities' readers may read it",
     .description =
         "Records a reading.changed event with the authorities' certificates and revocations. "
@@ -273,7 +273,7 @@ const struct cli_command command_reader_restrict = {
     .examples = "tally reader restrict --key=alice --with=bob\n"
                 "tally reader restrict --authority=readers,readers2 --key=alice --with=bob",
     .exits = exits,
-    .exits_count = CLI_COUNT(exits),
+    .exits_count = COUNT(exits),
     .run = run_restrict,
 };
 
@@ -282,7 +282,7 @@ const struct cli_command command_reader_open = {
     .name = "reader open",
     .arguments = "",
     .options = open_options,
-    .options_count = CLI_COUNT(open_options),
+    .options_count = COUNT(open_options),
     .summary = "end the ledger's restriction of reading",
     .description =
         "Records a reading.changed event, after which anyone who reaches a node can read the "
@@ -291,7 +291,7 @@ const struct cli_command command_reader_open = {
         "The signers must be administrators who could together publish a policy.",
     .examples = "tally reader open --key=alice --with=bob",
     .exits = exits,
-    .exits_count = CLI_COUNT(exits) - 1, /* the last one applies only to a restriction */
+    .exits_count = COUNT(exits) - 1, /* the last one applies only to a restriction */
     .run = run_open,
 };
 
@@ -593,7 +593,7 @@ const struct cli_command command_reader_init = {
     .name = "reader init",
     .arguments = "",
     .options = plain_options,
-    .options_count = CLI_COUNT(plain_options),
+    .options_count = COUNT(plain_options),
     .summary = "create a certificate authority for the readers of a ledger",
     .description =
         "Creates a directory with the authority's key, its certificate readers.ca and its "
@@ -601,7 +601,7 @@ const struct cli_command command_reader_init = {
         "authority's readers. 'tally setup --restrict-reading' does both for a new ledger.",
     .examples = "tally reader init",
     .exits = init_exits,
-    .exits_count = CLI_COUNT(init_exits),
+    .exits_count = COUNT(init_exits),
     .run = run_init,
 };
 
@@ -633,7 +633,7 @@ const struct cli_command command_reader_issue = {
     .arguments_min = 1,
     .arguments_max = 1,
     .options = issue_options,
-    .options_count = CLI_COUNT(issue_options),
+    .options_count = COUNT(issue_options),
     .summary = "issue a certificate with which a person or a service reads the ledger",
     .description =
         "Writes a certificate and its private key to one file with mode 0600. The "
@@ -644,7 +644,7 @@ const struct cli_command command_reader_issue = {
     .examples = "tally reader issue alice --access=full\ntally reader issue serving "
                 "--access=gate --valid=90d",
     .exits = issue_exits,
-    .exits_count = CLI_COUNT(issue_exits),
+    .exits_count = COUNT(issue_exits),
     .run = run_issue,
 };
 
@@ -686,7 +686,7 @@ const struct cli_command command_reader_revoke = {
     .arguments_min = 1,
     .arguments_max = 1,
     .options = revoke_options,
-    .options_count = CLI_COUNT(revoke_options),
+    .options_count = COUNT(revoke_options),
     .summary = "revoke the certificates of a reader",
     .description = "Adds every certificate that was issued to NAME to the authority's "
                    "readers.crl. With --key, it also records a reader.revoked event, for which "
@@ -696,7 +696,7 @@ const struct cli_command command_reader_revoke = {
                    "each node instead. A node reads it within a second.",
     .examples = "tally reader revoke carol --key=alice",
     .exits = revoke_exits,
-    .exits_count = CLI_COUNT(revoke_exits),
+    .exits_count = COUNT(revoke_exits),
     .run = run_revoke,
 };
 
@@ -706,13 +706,13 @@ const struct cli_command command_reader_list = {
     .name = "reader list",
     .arguments = "",
     .options = plain_options,
-    .options_count = CLI_COUNT(plain_options),
+    .options_count = COUNT(plain_options),
     .summary = "list the reader certificates that an authority has issued",
     .description =
         "Prints whether each certificate is valid, expired or revoked, and its name, access "
         "level, serial number and expiry. The oldest certificate comes first.",
     .examples = "tally reader list",
     .exits = list_exits,
-    .exits_count = CLI_COUNT(list_exits),
+    .exits_count = COUNT(list_exits),
     .run = run_list,
 };

@@ -296,7 +296,7 @@ const struct cli_command command_reader_renew = {
     .arguments = "[NAME...]",
     .arguments_max = CLI_ARGUMENTS_MAX,
     .options = options,
-    .options_count = CLI_COUNT(options),
+    .options_count = COUNT(options),
     .summary = "renew the reader certificates that expire soon",
     .description =
         "Issues a new key and certificate, with the same name and access level, to each NAME, "
@@ -310,6 +310,6 @@ const struct cli_command command_reader_renew = {
         "the ledger of $TALLY_CLUSTER records only other authorities.",
     .examples = "tally reader renew\ntally reader renew serving --valid=90d --out=/etc/tally",
     .exits = exits,
-    .exits_count = CLI_COUNT(exits),
+    .exits_count = COUNT(exits),
     .run = run,
 };

@@ -247,14 +247,14 @@ const struct cli_command command_recipe_show = {
     .name = "recipe show",
     .arguments = "",
     .options = options,
-    .options_count = CLI_COUNT(options),
+    .options_count = COUNT(options),
     .summary = "show the terms of a recipe, and who approved it",
     .description =
         "The output is a node's unverified response. It lists every recorded approval. "
         "Whether an approval still counts is decided each time the recipe is used.",
     .examples = "tally recipe show --recipe=customer-lora",
     .exits = exits,
-    .exits_count = CLI_COUNT(exits),
+    .exits_count = COUNT(exits),
     .run = run,
 };
 
@@ -262,7 +262,7 @@ const struct cli_command command_recipe_list = {
     .name = "recipe list",
     .arguments = "",
     .options = options + 1,
-    .options_count = CLI_COUNT(options) - 1,
+    .options_count = COUNT(options) - 1,
     .summary = "list the recipes, including withdrawn and expired ones",
     .description =
         "A recipe is open until it expires or is withdrawn. The policy decides how many "

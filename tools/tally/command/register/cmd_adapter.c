@@ -133,7 +133,7 @@ const struct cli_command command_adapter_root = {
     .arguments_min = 1,
     .arguments_max = 1,
     .options = options,
-    .options_count = CLI_COUNT(options),
+    .options_count = COUNT(options),
     .summary = "print the manifest root, the hash that identifies a directory",
     .description =
         "The manifest root covers the path, size and SHA-256 of every regular file "
@@ -145,6 +145,6 @@ const struct cli_command command_adapter_root = {
         "takes.",
     .examples = "tally adapter root --files ./credit-scorer-lora",
     .exits = exits,
-    .exits_count = CLI_COUNT(exits),
+    .exits_count = COUNT(exits),
     .run = run,
 };

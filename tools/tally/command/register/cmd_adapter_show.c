@@ -238,7 +238,7 @@ const struct cli_command command_adapter_show = {
     .arguments_min = 1,
     .arguments_max = 1,
     .options = options,
-    .options_count = CLI_COUNT(options),
+    .options_count = COUNT(options),
     .summary = "inspect an adapter directory, offline",
     .description =
         "Prints the manifest root of DIR, the adapter's configuration, the headers of its "
@@ -255,6 +255,6 @@ const struct cli_command command_adapter_show = {
     .examples = "tally adapter show ./credit-scorer-lora\n"
                 "tally adapter show --json ./credit-scorer-lora",
     .exits = exits,
-    .exits_count = CLI_COUNT(exits),
+    .exits_count = COUNT(exits),
     .run = run,
 };

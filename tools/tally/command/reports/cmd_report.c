@@ -76,7 +76,7 @@ static enum tally_err take_subject(struct cli *cli, struct report *report)
     enum event_subject_kind kind = SUBJECT_VERSION;
     size_t count = 0;
 
-    for (size_t i = 0; i < CLI_COUNT(kinds); i++) {
+    for (size_t i = 0; i < COUNT(kinds); i++) {
         const char *name = event_subject_word(kinds[i]);
 
         if (cli_text_if_any(cli, name) == NULL) continue;
@@ -144,7 +144,7 @@ static enum tally_err take_filters(struct cli *cli, struct report *report)
     report->filters = json_pack("{s:s*, s:o*}", "owner", owner == NULL ? NULL : subject,
                                 "attention", cli_flag(cli, "attention") ? json_true() : NULL);
     if (report->filters == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
-    for (size_t i = 0; i < CLI_COUNT(names); i++) {
+    for (size_t i = 0; i < COUNT(names); i++) {
         const char *text = cli_text(cli, names[i]);
 
         if (text != NULL &&
@@ -251,7 +251,7 @@ static const struct report_kind *kind_of(const struct cli *cli)
         &report_compute, &report_live,     &report_overdue, &report_breakglass,
         &report_pack,    &report_inventory};
 
-    for (size_t i = 0; i < CLI_COUNT(kinds); i++)
+    for (size_t i = 0; i < COUNT(kinds); i++)
         if (strcmp(kinds[i]->command, cli->command->name) == 0) return kinds[i];
     UNREACHABLE("every command has its kind");
 }
@@ -514,12 +514,12 @@ static const struct cli_exit exits[] = {
         .name = "report " word,                                                                \
         .arguments = "",                                                                       \
         .options = (table),                                                                    \
-        .options_count = CLI_COUNT(table),                                                     \
+        .options_count = COUNT(table),                                                         \
         .summary = (line),                                                                     \
         .description = text PASS,                                                              \
         .examples = "tally report " word " --from-log=acme-log --trust=acme.trust" example,    \
         .exits = exits,                                                                        \
-        .exits_count = CLI_COUNT(exits),                                                       \
+        .exits_count = COUNT(exits),                                                           \
         .run = run,                                                                            \
     }
 

@@ -291,9 +291,9 @@ static enum tally_err sandbox_samples_write(const char *directory, struct tally_
 {
     enum tally_err err = make_folder(directory, "sample-results", diag);
 
-    for (size_t i = 0; err == TALLY_OK && i < sizeof samples / sizeof samples[0]; i++)
+    for (size_t i = 0; err == TALLY_OK && i < COUNT(samples); i++)
         err = write_sample(&samples[i], directory, diag);
-    for (size_t i = 0; err == TALLY_OK && i < sizeof texts / sizeof texts[0]; i++)
+    for (size_t i = 0; err == TALLY_OK && i < COUNT(texts); i++)
         err = write_text(directory, texts[i].path, texts[i].text, diag);
     return err == TALLY_OK ? write_policy(directory, diag) : err;
 }
@@ -331,8 +331,7 @@ static bool read_url(const struct sandbox *sandbox, char ret_url[SANDBOX_CONSOLE
 
     if (log == NULL) return false;
     while (!found && fgets(ret_url, SANDBOX_CONSOLE_SIZE, log) != NULL)
-        found = strncmp(ret_url, "http://", strlen("http://")) == 0 &&
-                strchr(ret_url, '\n') != NULL;
+        found = text_begins(ret_url, "http://") && strchr(ret_url, '\n') != NULL;
     (void)fclose(log);
     ret_url[found ? strcspn(ret_url, "\n") : 0] = '\0';
     return found;
@@ -412,7 +411,7 @@ static enum tally_err set_up_ledger(const struct start *start)
 
     if (err != TALLY_OK) return cli_fail(start->node.sandbox.cli, TALLY_E_IO, &diag);
     text_put(&text, "setup --name=sandbox --policy=policy.yaml --people=");
-    for (size_t i = 0; i < CLI_COUNT(people); i++)
+    for (size_t i = 0; i < COUNT(people); i++)
         text_put(&text, "%s%s:%s+%s", i == 0 ? "" : ",", people[i].name, people[i].roles[0],
                  people[i].roles[1]);
     text_put(&text, " %.*s", (int)strcspn((char *)output, " \n"), (char *)output);
@@ -495,7 +494,7 @@ static void print_description(const struct start *start)
     char line[LINE_SIZE];
     struct text text = text_begin(line, sizeof line);
 
-    for (size_t i = 0; i < CLI_COUNT(people); i++)
+    for (size_t i = 0; i < COUNT(people); i++)
         text_put(&text, "%s%s (%s, %s)", i == 0 ? "" : ", ", people[i].name, people[i].roles[0],
                  people[i].roles[1]);
     out_line(&to_stderr, NULL,
@@ -535,7 +534,7 @@ static enum tally_err print_json(const struct start *start)
                          "cannot print the directory's path as JSON, because it is not UTF-8; "
                          "choose another with --dir");
     json_t *list = json_array();
-    for (size_t i = 0; i < CLI_COUNT(people); i++)
+    for (size_t i = 0; i < COUNT(people); i++)
         (void)json_array_append_new(
             list, json_pack("{s:s, s:[s, s], s:s}", "name", people[i].name, "roles",
                             people[i].roles[0], people[i].roles[1], "key",
@@ -616,7 +615,7 @@ const struct cli_command command_sandbox_start = {
     .name = "sandbox start",
     .arguments = "",
     .options = start_options,
-    .options_count = CLI_COUNT(start_options),
+    .options_count = COUNT(start_options),
     .summary = "start a throw-away local ledger for trying Tally",
     .description =
         "Creates a directory, starts one node on a random loopback address, and returns when "
@@ -648,7 +647,7 @@ const struct cli_command command_sandbox_start = {
                 "tally check --environment=production adapter\n"
                 "tally sandbox stop",
     .exits = start_exits,
-    .exits_count = CLI_COUNT(start_exits),
+    .exits_count = COUNT(start_exits),
     .run = run_start,
 };
 
@@ -687,7 +686,7 @@ const struct cli_command command_sandbox_stop = {
     .name = "sandbox stop",
     .arguments = "",
     .options = stop_options,
-    .options_count = CLI_COUNT(stop_options),
+    .options_count = COUNT(stop_options),
     .summary = "stop a sandbox and remove its directory",
     .description =
         "Stops the sandbox's node and server, and removes the sandbox directory "
@@ -696,6 +695,6 @@ const struct cli_command command_sandbox_stop = {
         "only after checking that it belongs to this sandbox.",
     .examples = "tally sandbox stop\ntally sandbox stop --dir=./trial",
     .exits = stop_exits,
-    .exits_count = CLI_COUNT(stop_exits),
+    .exits_count = COUNT(stop_exits),
     .run = run_stop,
 };

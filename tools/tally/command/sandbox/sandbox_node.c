@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "base/count.h"
 #include "base/os/clock.h"
 #include "crypto/secret.h"
 
@@ -23,7 +24,7 @@ enum tally_err sandbox_node_check_signals(const struct sandbox_node *node)
     sigset_t pending;
 
     (void)sigpending(&pending);
-    for (size_t i = 0; i < CLI_COUNT(interrupts); i++)
+    for (size_t i = 0; i < COUNT(interrupts); i++)
         if (sigismember(&pending, interrupts[i]) == 1)
             return cli_failf(node->sandbox.cli, TALLY_E_IO, "a signal interrupted the command");
     return TALLY_OK;
@@ -66,7 +67,7 @@ void sandbox_node_block_signals(sigset_t *ret_before)
     sigset_t blocked;
 
     (void)sigemptyset(&blocked);
-    for (size_t i = 0; i < CLI_COUNT(interrupts); i++) {
+    for (size_t i = 0; i < COUNT(interrupts); i++) {
         struct sigaction action;
 
         /* A blocked signal becomes pending even if it is ignored, as SIGHUP is under nohup. */
@@ -89,7 +90,7 @@ static enum tally_err choose_urls(struct sandbox_node *node,
     char *const urls[] = {ret_peer_url, node->url};
     int sockets[] = {-1, -1}, error = 0;
 
-    for (size_t i = 0; error == 0 && i < CLI_COUNT(urls); i++) {
+    for (size_t i = 0; error == 0 && i < COUNT(urls); i++) {
         struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(host)};
         socklen_t size = sizeof address;
         char text[INET_ADDRSTRLEN];
@@ -102,7 +103,7 @@ static enum tally_err choose_urls(struct sandbox_node *node,
                        inet_ntop(AF_INET, &address.sin_addr, text, sizeof text),
                        ntohs(address.sin_port));
     }
-    for (size_t i = 0; i < CLI_COUNT(sockets); i++)
+    for (size_t i = 0; i < COUNT(sockets); i++)
         if (sockets[i] >= 0) (void)close(sockets[i]);
     if (error == 0) return TALLY_OK;
     return cli_failf(

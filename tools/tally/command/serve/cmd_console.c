@@ -1,6 +1,7 @@
 /* `tally console`: the preset of the server that serves the web console. */
 #include <string.h>
 
+#include "base/text/text.h"
 #include "command/commands.h"
 #include "command/serve/server_options.h"
 #include "server/console/pages.h"
@@ -27,8 +28,7 @@ static enum tally_err check_options(struct cli *cli, const struct server_setting
         return cli_failf(cli, TALLY_E_INVALID,
                          "--tls-cert and --tls-key must be given together");
     if (linkers != NULL && web->certificate == NULL &&
-        (web->public_url == NULL ||
-         strncmp(web->public_url, "https://", strlen("https://")) != 0))
+        (web->public_url == NULL || !text_begins(web->public_url, "https://")))
         return cli_failf(cli, TALLY_E_INVALID,
                          "--links-by requires --tls-cert and --tls-key, or an https "
                          "--public-url, because browsers store "
@@ -132,7 +132,7 @@ const struct cli_command command_console = {
     .name = "console",
     .arguments = "",
     .options = options,
-    .options_count = CLI_COUNT(options),
+    .options_count = COUNT(options),
     .summary = "serve a web console for the ledger",
     .description =
         "Prints the URL of the console and serves it until you press Ctrl-C. The console shows "
@@ -156,6 +156,6 @@ const struct cli_command command_console = {
                 "--proxy-secret-file=proxy.secret\n"
                 "tally console --save-verifier=verifier.html",
     .exits = exits,
-    .exits_count = CLI_COUNT(exits),
+    .exits_count = COUNT(exits),
     .run = run,
 };

@@ -69,7 +69,7 @@ const struct cli_command command_console_link = {
     .arguments_min = 1,
     .arguments_max = 1,
     .options = options,
-    .options_count = CLI_COUNT(options),
+    .options_count = COUNT(options),
     .summary = "create an access link for a console",
     .description = "Prints a signed URL. Anyone who opens the URL can read that console until "
                    "the link expires, so send it as carefully as a password. The command works "
@@ -79,6 +79,6 @@ const struct cli_command command_console_link = {
     .examples = "tally console link --key=alice --for=carol --until=30d "
                 "https://console.acme.example:7700/",
     .exits = exits,
-    .exits_count = CLI_COUNT(exits),
+    .exits_count = COUNT(exits),
     .run = run,
 };

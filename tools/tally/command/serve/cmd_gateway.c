@@ -31,7 +31,7 @@ static enum tally_err check_needs(struct cli *cli)
     if (cli_text(cli, "cluster") == NULL)
         return cli_failf(cli, TALLY_E_INVALID,
                          "no nodes are specified; pass --cluster=URL or set $TALLY_CLUSTER");
-    for (size_t i = 0; i < CLI_COUNT(needs); i++)
+    for (size_t i = 0; i < COUNT(needs); i++)
         if (cli_text(cli, needs[i][0]) != NULL && cli_text(cli, needs[i][1]) == NULL)
             return cli_failf(cli, TALLY_E_INVALID, "--%s requires --%s", needs[i][0],
                              needs[i][1]);
@@ -97,7 +97,7 @@ static enum tally_err check_sidecar(struct cli *cli)
                          "--key requires a loopback address, but --listen is %s; other "
                          "machines can sign for themselves with /v1/drafts and /v1/batches",
                          listen_of(cli).address);
-    for (size_t i = 0; i < CLI_COUNT(excluded); i++)
+    for (size_t i = 0; i < COUNT(excluded); i++)
         if (cli_text(cli, excluded[i]) != NULL)
             return cli_failf(cli, TALLY_E_INVALID,
                              "--key cannot be used with --%s, because only local callers with "
@@ -241,7 +241,7 @@ const struct cli_command command_gateway = {
     .name = "gateway",
     .arguments = "",
     .options = options,
-    .options_count = CLI_COUNT(options),
+    .options_count = COUNT(options),
     .summary = "serve the ledger as a JSON API over HTTP",
     .description =
         "Prints the URL of the API and serves it until you press Ctrl-C. Programs "
@@ -258,6 +258,6 @@ const struct cli_command command_gateway = {
                 "tally gateway --tokens=gateway.tokens --key=ci --state=gateway-state\n"
                 "tally gateway --openapi",
     .exits = exits,
-    .exits_count = CLI_COUNT(exits),
+    .exits_count = COUNT(exits),
     .run = run,
 };

@@ -92,7 +92,7 @@ const struct cli_command command_gateway_token = {
     .name = "gateway token",
     .arguments = "",
     .options = options,
-    .options_count = CLI_COUNT(options),
+    .options_count = COUNT(options),
     .summary = "create or revoke a bearer token for the gateway",
     .description = "Prints a new token, and adds its hash to the token file. The token is not "
                    "stored, so it cannot be "
@@ -101,6 +101,6 @@ const struct cli_command command_gateway_token = {
                 ">serving.token\n"
                 "tally gateway token --tokens=gateway.tokens --name=serving --revoke",
     .exits = exits,
-    .exits_count = CLI_COUNT(exits),
+    .exits_count = COUNT(exits),
     .run = run,
 };

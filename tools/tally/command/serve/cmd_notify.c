@@ -122,7 +122,7 @@ const struct cli_command command_notify = {
     .name = "notify",
     .arguments = "",
     .options = options,
-    .options_count = CLI_COUNT(options),
+    .options_count = COUNT(options),
     .summary = "send messages about requests, findings and deadlines to webhooks and commands",
     .description =
         "The command verifies the log as it grows, and sends messages about approval requests, "
@@ -142,6 +142,6 @@ const struct cli_command command_notify = {
                 "tally notify --config=notify.yaml --test=chat\n"
                 "tally notify --config=notify.yaml",
     .exits = exits,
-    .exits_count = CLI_COUNT(exits),
+    .exits_count = COUNT(exits),
     .run = run,
 };

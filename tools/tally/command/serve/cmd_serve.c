@@ -19,7 +19,7 @@ static enum tally_err print_parts(struct cli *cli, const struct server_settings 
                  {"notify", settings->notifier != NULL}};
     json_t *object = json_object();
 
-    for (size_t i = 0; i < CLI_COUNT(parts); i++) {
+    for (size_t i = 0; i < COUNT(parts); i++) {
         (void)json_object_set_new(object, parts[i].name, json_boolean(parts[i].enabled));
         if (!cli_flag(cli, "json"))
             out_line(cli->output, parts[i].name, "%s", parts[i].enabled ? "on" : "off");
@@ -89,7 +89,7 @@ const struct cli_command command_serve = {
     .name = "serve",
     .arguments = "",
     .options = options,
-    .options_count = CLI_COUNT(options),
+    .options_count = COUNT(options),
     .summary = "serve the console, the HTTP API, documents, tiles and notifications",
     .description =
         "Prints the server's URL, and serves all parts on one port. The server keeps a "
@@ -101,6 +101,6 @@ const struct cli_command command_serve = {
     .examples = "tally serve --config=server.yaml --check\n"
                 "tally serve --config=server.yaml",
     .exits = exits,
-    .exits_count = CLI_COUNT(exits),
+    .exits_count = COUNT(exits),
     .run = run,
 };

@@ -86,7 +86,7 @@ const struct cli_command command_tiles = {
     .arguments_min = 1,
     .arguments_max = 1,
     .options = options,
-    .options_count = CLI_COUNT(options),
+    .options_count = COUNT(options),
     .summary = "serve the log over HTTP to auditors and witnesses",
     .description =
         "Copies the log to DIR as it grows, prints the server's URL, and serves the copy in "
@@ -104,6 +104,6 @@ const struct cli_command command_tiles = {
                 "tally tiles --listen=0.0.0.0:7900 --tls-cert=log.crt "
                 "--tls-key=log.key --token-file=log.token log",
     .exits = exits,
-    .exits_count = CLI_COUNT(exits),
+    .exits_count = COUNT(exits),
     .run = run,
 };

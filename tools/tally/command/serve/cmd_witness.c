@@ -100,7 +100,7 @@ const struct cli_command command_witness_init = {
     .arguments_min = 1,
     .arguments_max = 1,
     .options = init_options,
-    .options_count = CLI_COUNT(init_options),
+    .options_count = COUNT(init_options),
     .summary = "create an auditor's witness for a ledger",
     .description =
         "Creates DIR with a new secret key and the witness's state, and prints the line that "
@@ -109,7 +109,7 @@ const struct cli_command command_witness_init = {
         "could cosign two histories. If DIR is lost, create a new witness with a new key.",
     .examples = "tally witness init --name=audit.example/witness --trust=acme.trust witness",
     .exits = init_exits,
-    .exits_count = CLI_COUNT(init_exits),
+    .exits_count = COUNT(init_exits),
     .run = run_init,
 };
 
@@ -124,13 +124,13 @@ const struct cli_command command_witness_status = {
     .arguments_min = 1,
     .arguments_max = 1,
     .options = status_options,
-    .options_count = CLI_COUNT(status_options),
+    .options_count = COUNT(status_options),
     .summary = "show what a witness has audited and cosigned, and why it stopped",
     .description = "Reads the state in DIR, whether or not the witness is running, and changes "
                    "nothing. The exit status is 0 even if the witness has stopped signing.",
     .examples = "tally witness status witness",
     .exits = status_exits,
-    .exits_count = CLI_COUNT(status_exits),
+    .exits_count = COUNT(status_exits),
     .run = run_status,
 };
 
@@ -177,7 +177,7 @@ const struct cli_command command_witness_accept = {
     .arguments_min = 1,
     .arguments_max = 1,
     .options = accept_options,
-    .options_count = CLI_COUNT(accept_options),
+    .options_count = COUNT(accept_options),
     .summary = "let a witness continue after a disaster recovery of the ledger",
     .description =
         "A witness stops signing when the root keys hand the ledger to new members, because "
@@ -189,7 +189,7 @@ const struct cli_command command_witness_accept = {
     .examples = "tally witness status witness\n"
                 "tally witness accept --recovery=ID witness",
     .exits = accept_exits,
-    .exits_count = CLI_COUNT(accept_exits),
+    .exits_count = COUNT(accept_exits),
     .run = run_accept,
 };
 
@@ -280,7 +280,7 @@ const struct cli_command command_witness_run = {
     .arguments_min = 1,
     .arguments_max = 1,
     .options = run_options,
-    .options_count = CLI_COUNT(run_options),
+    .options_count = COUNT(run_options),
     .summary = "copy and audit a log as it grows, cosign its checkpoints, and send alerts",
     .description =
         "Copies the log to DIR, verifies every signature and decision as 'tally audit' does, "
@@ -299,6 +299,6 @@ const struct cli_command command_witness_run = {
                 "tally witness run --watch=model/scorer,principal/alice "
                 "--exec=/usr/local/bin/page-me witness",
     .exits = run_exits,
-    .exits_count = CLI_COUNT(run_exits),
+    .exits_count = COUNT(run_exits),
     .run = run,
 };

@@ -183,7 +183,7 @@ const struct cli_command command_genesis_new = {
     .name = "genesis new",
     .arguments = "",
     .options = new_options,
-    .options_count = CLI_COUNT(new_options),
+    .options_count = COUNT(new_options),
     .summary = "create an unsigned genesis with the members, root keys and initial principals",
     .description = "The genesis is the first record of a ledger. This command builds it from a "
                    "YAML file such as:\n\n"
@@ -208,7 +208,7 @@ const struct cli_command command_genesis_new = {
                    "down then delays receipts, but not the recording of events.",
     .examples = "tally genesis new --config=genesis.yaml --stolen-keys=1 --out=genesis",
     .exits = new_exits,
-    .exits_count = CLI_COUNT(new_exits),
+    .exits_count = COUNT(new_exits),
     .run = run_new,
 };
 
@@ -265,14 +265,14 @@ const struct cli_command command_genesis_sign = {
     .arguments_min = 1,
     .arguments_max = 1,
     .options = sign_options,
-    .options_count = CLI_COUNT(sign_options),
+    .options_count = COUNT(sign_options),
     .summary = "sign a genesis with one root key, on the key owner's machine",
     .description = "Adds the signature of --key to FILE, and prints a summary of the genesis "
                    "and the root keys that have not signed yet. Every root key must sign "
                    "before the genesis can be sealed.",
     .examples = "tally genesis sign --key=root genesis",
     .exits = sign_exits,
-    .exits_count = CLI_COUNT(sign_exits),
+    .exits_count = COUNT(sign_exits),
     .run = run_sign,
 };
 
@@ -367,7 +367,7 @@ const struct cli_command command_genesis_seal = {
     .arguments_min = 1,
     .arguments_max = 1,
     .options = seal_options,
-    .options_count = CLI_COUNT(seal_options),
+    .options_count = COUNT(seal_options),
     .summary = "finalise a fully signed genesis and write the trust file",
     .description =
         "Writes the sealed genesis file and the trust file. The genesis becomes record 0 of "
@@ -375,6 +375,6 @@ const struct cli_command command_genesis_seal = {
         "file and rely on it completely, so give it to them over a channel that they trust.",
     .examples = "tally genesis seal --key=root --out=acme.genesis --trust=acme.trust genesis",
     .exits = seal_exits,
-    .exits_count = CLI_COUNT(seal_exits),
+    .exits_count = COUNT(seal_exits),
     .run = run_seal,
 };

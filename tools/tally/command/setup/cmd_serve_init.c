@@ -114,7 +114,7 @@ const struct cli_command command_serve_init = {
     .name = "serve init",
     .arguments = "",
     .options = options,
-    .options_count = CLI_COUNT(options),
+    .options_count = COUNT(options),
     .summary = "write the configuration of a server for an existing ledger",
     .description =
         "Creates a folder with the configuration server.yaml and the files that it names, and "
@@ -124,6 +124,6 @@ const struct cli_command command_serve_init = {
     .examples = "tally serve init --server=https://tally.acme.example/ --tls-cert=https.crt "
                 "--tls-key=https.key --links-by=alice.pub,bob.pub",
     .exits = exits,
-    .exits_count = CLI_COUNT(exits),
+    .exits_count = COUNT(exits),
     .run = run,
 };

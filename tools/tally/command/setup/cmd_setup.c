@@ -595,7 +595,7 @@ const struct cli_command command_setup = {
     .arguments_min = 1,
     .arguments_max = LIMIT_VOTERS,
     .options = options,
-    .options_count = CLI_COUNT(options),
+    .options_count = COUNT(options),
     .summary = "create a ledger from the lines that 'tallyd setup' printed on its nodes",
     .description =
         "Writes these files to the current directory: ledger.genesis for the nodes, "
@@ -609,6 +609,6 @@ const struct cli_command command_setup = {
         "write a genesis configuration instead (see 'tally help genesis new').",
     .examples = "tally setup --name=acme --people=alice:admin,bob:admin $(cat lines)",
     .exits = exits,
-    .exits_count = CLI_COUNT(exits),
+    .exits_count = COUNT(exits),
     .run = run,
 };

@@ -414,7 +414,7 @@ const struct cli_command command_trust_update = {
     .name = "trust update",
     .arguments = "",
     .options = update_options,
-    .options_count = CLI_COUNT(update_options),
+    .options_count = COUNT(update_options),
     .summary = "update a trust file to the current members, node keys and root keys",
     .description =
         "Audits the whole log as 'tally audit' does, follows each membership change, and "
@@ -429,7 +429,7 @@ const struct cli_command command_trust_update = {
     .examples = "tally trust update --trust=acme.trust --from-log=acme-log\n"
                 "tally trust update --expires=400d",
     .exits = update_exits,
-    .exits_count = CLI_COUNT(update_exits),
+    .exits_count = COUNT(update_exits),
     .run = run_update,
 };
 
@@ -464,7 +464,7 @@ const struct cli_command command_trust = {
     .name = "trust",
     .arguments = "",
     .options = options,
-    .options_count = CLI_COUNT(options),
+    .options_count = COUNT(options),
     .summary = "create a new trust file from a log (for the ledger's operator)",
     .description =
         "Audits the whole log as 'tally audit' does, and writes a trust file with the members "
@@ -478,6 +478,6 @@ const struct cli_command command_trust = {
         "trust update', which requires signatures from the members already in the trust file.",
     .examples = "tally trust --old=acme.trust --from-log=acme-log --out=acme-2.trust",
     .exits = exits,
-    .exits_count = CLI_COUNT(exits),
+    .exits_count = COUNT(exits),
     .run = run,
 };

@@ -70,7 +70,7 @@ const struct cli_command command_trust_documents = {
     .arguments = "[URL]",
     .arguments_max = 1,
     .options = options,
-    .options_count = CLI_COUNT(options),
+    .options_count = COUNT(options),
     .summary = "name the server that stores the documents in a trust file",
     .description =
         "Commands that use the file then store and read documents on the server at URL, unless "
@@ -79,6 +79,6 @@ const struct cli_command command_trust_documents = {
         "and earlier ignore the line that it adds.",
     .examples = "tally trust documents --trust=acme.trust https://tally.example/",
     .exits = exits,
-    .exits_count = CLI_COUNT(exits),
+    .exits_count = COUNT(exits),
     .run = run,
 };

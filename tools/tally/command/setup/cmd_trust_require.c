@@ -82,7 +82,7 @@ const struct cli_command command_trust_require = {
     .name = "trust require",
     .arguments = "",
     .options = options,
-    .options_count = CLI_COUNT(options),
+    .options_count = COUNT(options),
     .summary = "make a trust file require verified answers",
     .description =
         "Adds the line '" TRUST_REQUIRE_LINE "' to a trust file. A check that uses the file "
@@ -93,6 +93,6 @@ const struct cli_command command_trust_require = {
         "of release 8c4dfcb and earlier ignore the line.",
     .examples = "tally trust require --trust=acme.trust",
     .exits = exits,
-    .exits_count = CLI_COUNT(exits),
+    .exits_count = COUNT(exits),
     .run = run,
 };

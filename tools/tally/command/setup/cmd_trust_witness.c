@@ -257,7 +257,7 @@ const struct cli_command command_trust_witness = {
     .name = "trust witness",
     .arguments = "",
     .options = options,
-    .options_count = CLI_COUNT(options),
+    .options_count = COUNT(options),
     .summary = "add, remove or list the outside witnesses of a trust file",
     .description = "Changes the outside witnesses and the log's URL in a trust file, and "
                    "prints the result. "
@@ -274,6 +274,6 @@ const struct cli_command command_trust_witness = {
                 "--url=https://witness.example --log-url=https://log.acme.example\n"
                 "tally trust witness --trust=acme.trust --remove=auditor",
     .exits = exits,
-    .exits_count = CLI_COUNT(exits),
+    .exits_count = COUNT(exits),
     .run = run,
 };

@@ -7,6 +7,7 @@
 
 #include "base/os/clock.h"
 #include "base/os/file.h"
+#include "base/text/text.h"
 #include "command/commands.h"
 #include "command/options.h"
 #include "command/sandbox/sandbox_node.h"
@@ -50,7 +51,7 @@ static void forget_variables(void)
         const char *entry = environ[i];
 
         (void)snprintf(name, sizeof name, "%.*s", (int)strcspn(entry, "="), entry);
-        if (strncmp(name, "TALLY_", 6) != 0 || unsetenv(name) != 0 || environ[i] == entry) i++;
+        if (!text_begins(name, "TALLY_") || unsetenv(name) != 0 || environ[i] == entry) i++;
     }
 }
 
@@ -85,7 +86,7 @@ static enum tally_err set_up(struct drill *drill)
 
     if (err == TALLY_OK) err = sandbox_create(&node->sandbox, cli_text(drill->cli, "dir"));
     forget_variables();
-    for (size_t i = 0; i < CLI_COUNT(lines) && err == TALLY_OK; i++)
+    for (size_t i = 0; i < COUNT(lines) && err == TALLY_OK; i++)
         err = sandbox_node_run(node, node->tally, lines[i]);
     if (err == TALLY_OK && setenv("TALLY_CERT", "reader.pem", 1) != 0)
         err = cli_fail(drill->cli, TALLY_E_NO_MEMORY, NULL);
@@ -350,7 +351,7 @@ const struct cli_command command_snapshot_drill = {
     .arguments_min = 1,
     .arguments_max = 1,
     .options = options,
-    .options_count = CLI_COUNT(options),
+    .options_count = COUNT(options),
     .summary = "prove that a snapshot can be recovered, without the root keys",
     .description =
         "Audits and recovers the snapshot as 'tally cluster recover' does, and fails as 'tally "
@@ -364,6 +365,6 @@ const struct cli_command command_snapshot_drill = {
         "directory needs room for two copies of the log, a node's database, and 640 MiB.",
     .examples = "tally snapshot drill acme-snapshot --trust=ledger.trust",
     .exits = exits,
-    .exits_count = CLI_COUNT(exits),
+    .exits_count = COUNT(exits),
     .run = run,
 };

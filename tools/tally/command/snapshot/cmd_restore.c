@@ -124,7 +124,7 @@ const struct cli_command command_snapshot_restore = {
     .arguments_min = 1,
     .arguments_max = 1,
     .options = options,
-    .options_count = CLI_COUNT(options),
+    .options_count = COUNT(options),
     .summary = "put a server's state and the documents back from a snapshot",
     .description =
         "Audits the snapshot, and fills the folders of a stopped server with the documents, "
@@ -137,6 +137,6 @@ const struct cli_command command_snapshot_restore = {
         "until you run 'tally documents purge'.",
     .examples = "tally snapshot restore acme-snapshot --server-config=server.yaml",
     .exits = exits,
-    .exits_count = CLI_COUNT(exits),
+    .exits_count = COUNT(exits),
     .run = run,
 };

@@ -297,7 +297,7 @@ const struct cli_command command_snapshot_save = {
     .arguments_min = 1,
     .arguments_max = 1,
     .options = options,
-    .options_count = CLI_COUNT(options),
+    .options_count = COUNT(options),
     .summary = "save the whole ledger to a directory, or update an earlier snapshot",
     .description =
         "A snapshot is an export (see 'tally help export') from which 'tally cluster recover' "
@@ -312,6 +312,6 @@ const struct cli_command command_snapshot_save = {
     .examples = "tally snapshot save acme-snapshot --strict\n"
                 "tally snapshot save acme-snapshot --strict --server-config=server.yaml",
     .exits = exits,
-    .exits_count = CLI_COUNT(exits),
+    .exits_count = COUNT(exits),
     .run = run,
 };

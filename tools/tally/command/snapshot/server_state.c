@@ -8,6 +8,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "base/count.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/os/disk.h"
@@ -178,7 +179,7 @@ static enum tally_err save_log(const char *from, const char *to, struct tally_di
     enum tally_err err = check_has_run(from, diag);
 
     if (err == TALLY_OK) err = state_folder_create(to, diag);
-    for (size_t i = 0; i < sizeof parts / sizeof parts[0] && err == TALLY_OK; i++)
+    for (size_t i = 0; i < COUNT(parts) && err == TALLY_OK; i++)
         err = walk(&(struct walk){.to = to, .skipped = "state"}, from, parts[i], diag);
     return err;
 }

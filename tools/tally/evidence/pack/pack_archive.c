@@ -159,7 +159,7 @@ enum tally_err pack_archive_write(const char *directory, int *ret_fd, size_t *re
     archive.central = open_memstream(&central, &size);
     enum tally_err err =
         archive.central == NULL ? TALLY_E_NO_MEMORY : put_file(&archive, PACK_PAGE);
-    for (size_t i = 0; i < CLI_COUNT(folders) && err == TALLY_OK; i++)
+    for (size_t i = 0; i < COUNT(folders) && err == TALLY_OK; i++)
         err = put_folder(&archive, folders[i]);
     if (archive.central != NULL) (void)fclose(archive.central);
     if (err == TALLY_OK) err = put_end(&archive, bytes_of(central, size));
@@ -195,7 +195,7 @@ static const char *folder_of(const char *name)
     static const char plain[] = "abcdefghijklmnopqrstuvwxyz0123456789._@-";
 
     if (strcmp(name, PACK_PAGE) == 0) return "";
-    for (size_t i = 0; i < CLI_COUNT(folders); i++) {
+    for (size_t i = 0; i < COUNT(folders); i++) {
         const size_t size = strlen(folders[i]);
 
         if (strncmp(name, folders[i], size) != 0 || name[size] != '/') continue;

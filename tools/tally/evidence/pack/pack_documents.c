@@ -8,6 +8,7 @@
 
 #include "base/assert.h"
 #include "base/count.h"
+#include "base/text/text.h"
 #include "crypto/hash.h"
 #include "formats/event/erasure_index.h"
 #include "ledger/replay/replay.h"
@@ -219,7 +220,7 @@ static enum tally_err find_file(struct reading *reading, const struct pack_docum
     char stem[PACK_STEM_SIZE], name[PACK_PATH_SIZE], path[PATH_SIZE];
 
     (void)pack_document_stem(&document->file->id, stem);
-    for (size_t i = 0; i < CLI_COUNT(extensions); i++) {
+    for (size_t i = 0; i < COUNT(extensions); i++) {
         (void)snprintf(name, sizeof name, "%s%s", stem, extensions[i]);
         if (disk_exists(full_path(reading, name, path)))
             return read_file(reading, document, stem, name);
@@ -236,7 +237,7 @@ static enum tally_err refuse_file(const struct pack_folder *folder, const char *
         const struct pack_document *document = &folder->pack->documents[i];
 
         (void)pack_document_stem(&document->file->id, stem);
-        if (strncmp(name, stem, strlen(stem)) != 0 || document->file->path != NULL) continue;
+        if (!text_begins(name, stem) || document->file->path != NULL) continue;
         if (document->erased_by != 0)
             return pack_fault(folder->faults, name, TALLY_E_MISMATCH,
                               "record %llu reports the erasure of this document; remove it",

@@ -397,8 +397,7 @@ static enum tally_err compare_documents(struct check *check)
     }
     for (uint32_t i = 0; i < pack->documents_count; i++) {
         const struct pack_file *file = pack->documents[i].file;
-        const char *path =
-            json_string_value(json_object_get(linked, pack_document_stem(&file->id, stem)));
+        const char *path = out_text_or_null(linked, pack_document_stem(&file->id, stem));
 
         if (file->path != NULL || path == NULL) continue;
         err = pack_fault(check->faults, path, TALLY_E_NOT_FOUND, "the file is missing");
@@ -622,7 +621,7 @@ static enum tally_err tell(const struct check *check, enum tally_err err)
         print_text(check);
     }
     json_array_foreach(check->faults, i, fault)
-        output_note(check->output, "%s", json_string_value(json_object_get(fault, "message")));
+        output_note(check->output, "%s", out_text_or_null(fault, "message"));
     return err;
 }
 

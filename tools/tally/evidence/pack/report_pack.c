@@ -416,9 +416,8 @@ static enum tally_err pack_write_page(struct report *report, const char *out)
     if (err == TALLY_OK) err = pack_read_attachments(folder);
     if (err == TALLY_OK) err = add_documents(report, &folder);
     if (json_array_size(faults) > 0)
-        tally_diag_set(
-            &report->refusal, "%s",
-            json_string_value(json_object_get(json_array_get(faults, 0), "message")));
+        tally_diag_set(&report->refusal, "%s",
+                       out_text_or_null(json_array_get(faults, 0), "message"));
     json_decref(faults);
     if (err == TALLY_OK) note_expired(report, &pack);
     if (err == TALLY_OK) err = pack_page(report->output, &pack, &page);

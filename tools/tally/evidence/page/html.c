@@ -4,6 +4,8 @@
 #include <stdint.h>
 #include <string.h>
 
+#include "base/count.h"
+
 /* Decodes the character at *at and advances past it; returns 0 at the end. Each byte of invalid
  * UTF-8 becomes U+FFFD. */
 static uint32_t next(const char **at)
@@ -35,7 +37,7 @@ static bool hides(uint32_t character)
         {0xe0000, 0xe0fff},
     };
 
-    for (size_t i = 0; i < sizeof ranges / sizeof ranges[0]; i++)
+    for (size_t i = 0; i < COUNT(ranges); i++)
         if (character >= ranges[i][0] && character <= ranges[i][1]) return true;
     return false;
 }

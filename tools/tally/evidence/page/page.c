@@ -100,7 +100,7 @@ static enum tally_err learn(struct page *page, uint32_t position)
             .compromised_since = item->event.type == EVENT_KEY_REVOKED
                                      ? item->event.key_revoked.compromised_since
                                      : 0,
-            .subject = (const char *)arena_copy(arena, bytes_of(subject, strlen(subject))).data,
+            .subject = arena_strdup(arena, subject),
 
         };
         if (event->subject == NULL || learn_hashes(page, position, item) != 0)
@@ -162,8 +162,7 @@ void page_mark(struct page *page, uint64_t index)
 
 void page_rules(struct page *page, const json_t *row)
 {
-    for (const char *c = json_string_value(json_object_get(row, "failed_rules")); *c != '\0';
-         c++)
+    for (const char *c = out_text_or_null(row, "failed_rules"); *c != '\0'; c++)
         (void)fputs(*c == ' ' ? ", " : (const char[]){*c, '\0'}, page->to);
 }
 
@@ -207,8 +206,8 @@ static void put_signers(struct page *page, const struct replay_item *item)
     (void)fputs("<p class=signed>Signed by ", page->to);
     for (uint32_t i = 0; i < record->event.signers_count; i++) {
         const struct record_signer *signer = &record->event.signers[i];
-        const char *whose = json_string_value(
-            json_object_get(page->names.keys, out_hex(signer->key_id.bytes, hex)));
+        const char *whose =
+            out_text_or_null(page->names.keys, out_hex(signer->key_id.bytes, hex));
 
         if (i > 0) (void)fputs(", ", page->to);
         page_actor(page, whose == NULL ? hex : whose);

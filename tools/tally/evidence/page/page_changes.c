@@ -28,16 +28,6 @@ struct view {
     bool cut;
 };
 
-static bool is(const json_t *object, const char *key, const char *word)
-{
-    return strcmp(out_text_in(object, key), word) == 0;
-}
-
-static long long number_in(const json_t *object, const char *key)
-{
-    return json_integer_value(json_object_get(object, key));
-}
-
 static void put_word(FILE *to, const char *before, const char *word, const char *after)
 {
     (void)fputs(before, to);
@@ -58,8 +48,8 @@ static void put_unknown(const struct view *view, const json_t *part)
                                              {"incomplete", "does not cover all weights"}};
     const char *reason = "cannot be read";
 
-    for (size_t i = 0; i < CLI_COUNT(reasons); i++)
-        if (is(part, "reason", reasons[i][0])) reason = reasons[i][1];
+    for (size_t i = 0; i < COUNT(reasons); i++)
+        if (out_is(part, "reason", reasons[i][0])) reason = reasons[i][1];
     put_word(view->to, " of ",
              out_text_in(json_object_get(view->diff, out_text_in(part, "side")), "version"),
              " ");
@@ -116,7 +106,7 @@ static void put_hunks(struct view *view, const json_t *hunks)
 {
     for (size_t i = 0; i < json_array_size(hunks); i++) {
         const json_t *hunk = json_array_get(hunks, i), *runs = json_object_get(hunk, "runs");
-        long long from = number_in(hunk, "from_line"), to = number_in(hunk, "to_line");
+        long long from = out_number_in(hunk, "from_line"), to = out_number_in(hunk, "to_line");
 
         if (i > 0) put_remark(view, "\xe2\x80\xa6", "");
         if (json_object_get(hunk, "coarse") != NULL)
@@ -140,7 +130,7 @@ static void put_keys(struct view *view, const json_t *keys)
         const json_t *key = json_array_get(keys, i);
         const char *from = out_text_in(key, "from"), *to = out_text_in(key, "to");
 
-        put_remark(view, is(key, "key", "") ? "The whole value" : "Key ",
+        put_remark(view, out_is(key, "key", "") ? "The whole value" : "Key ",
                    out_text_in(key, "key"));
         if (from[0] != '\0') put_line(view, 0, '-', from, strlen(from));
         if (to[0] != '\0') put_line(view, 0, '+', to, strlen(to));
@@ -170,18 +160,19 @@ static void end_block(struct view *view)
 /* Keys are shown only if they account for every difference. */
 static void put_content(struct view *view, const json_t *content)
 {
-    if (is(content, "state", "unknown")) {
+    if (out_is(content, "state", "unknown")) {
         (void)fputs("<p class=hint>Cannot show the content, because the file", view->to);
         put_unknown(view, content);
         (void)fputs("</p>\n", view->to);
     }
-    if (json_array_size(json_object_get(content, "hunks")) == 0 && is(content, "new_text", ""))
+    if (json_array_size(json_object_get(content, "hunks")) == 0 &&
+        out_is(content, "new_text", ""))
         return;
     begin_block(view);
-    if (!is(content, "new_text", "")) {
+    if (!out_is(content, "new_text", "")) {
         put_remark(view, "Any line of the new text may be a change.", "");
         (void)put_lines(view, 1, '?', out_text_in(content, "new_text"));
-    } else if (is(content, "json", "keys")) {
+    } else if (out_is(content, "json", "keys")) {
         put_keys(view, json_object_get(content, "keys"));
     } else {
         put_hunks(view, json_object_get(content, "hunks"));
@@ -191,14 +182,14 @@ static void put_content(struct view *view, const json_t *content)
 
 static void put_metadata(struct view *view, const json_t *metadata)
 {
-    if (is(metadata, "state", "unknown")) {
+    if (out_is(metadata, "state", "unknown")) {
         (void)fputs("<p class=hint>Cannot compare the headers, because the metadata", view->to);
         put_unknown(view, metadata);
         (void)fputs("</p>\n", view->to);
     }
     if (json_array_size(json_object_get(metadata, "keys")) == 0) return;
     (void)fputs("<p class=hint>Its metadata, as the author states it", view->to);
-    if (!is(metadata, "compared_with", ""))
+    if (!out_is(metadata, "compared_with", ""))
         put_word(view->to, ", compared with that of ", out_text_in(metadata, "compared_with"),
                  "");
     (void)fputs(":</p>\n", view->to);
@@ -229,15 +220,16 @@ static void put_all_files(struct view *view)
     const bool of_prompts = json_object_get(view->diff, "runs_on") != NULL;
 
     (void)fprintf(view->to, "<dt>Files%s</dt><dd>", of_prompts ? " of the prompts" : "");
-    if (is(files, "state", "same")) {
+    if (out_is(files, "state", "same")) {
         (void)fputs(of_prompts ? "Identical." : "Both versions have the same files.", view->to);
-    } else if (is(files, "state", "unknown")) {
+    } else if (out_is(files, "state", "unknown")) {
         (void)fputs("Cannot tell which files differ, because the file list", view->to);
         put_unknown(view, files);
     } else {
-        (void)fprintf(
-            view->to, "%zu added, changed or removed, as listed below; %lld identical.",
-            json_array_size(json_object_get(files, "changes")), number_in(files, "unchanged"));
+        (void)fprintf(view->to,
+                      "%zu added, changed or removed, as listed below; %lld identical.",
+                      json_array_size(json_object_get(files, "changes")),
+                      out_number_in(files, "unchanged"));
     }
     (void)fputs("</dd>\n</dl>\n", view->to);
     put_files(view, json_object_get(files, "changes"));
@@ -272,7 +264,7 @@ static void put_weights(const struct view *view, const json_t *weights)
             view->to,
             "<dd>Tensors: %zu added, removed or with another shape or precision; %lld "
             "with other values only.",
-            count, number_in(tensors, "other_values"));
+            count, out_number_in(tensors, "other_values"));
     }
     (void)fputs("</dd>\n", view->to);
     for (size_t i = 0; i < count && i < TENSORS_MAX; i++) {
@@ -292,9 +284,9 @@ static void put_weights(const struct view *view, const json_t *weights)
 
 static void put_pair(FILE *to, const json_t *pair, const char *absent)
 {
-    put_word(to, "", is(pair, "from", "") ? absent : out_text_in(pair, "from"),
+    put_word(to, "", out_is(pair, "from", "") ? absent : out_text_in(pair, "from"),
              " \xe2\x86\x92 ");
-    html_word(to, is(pair, "to", "") ? absent : out_text_in(pair, "to"));
+    html_word(to, out_is(pair, "to", "") ? absent : out_text_in(pair, "to"));
 }
 
 static void put_inputs(FILE *to, const json_t *items)
@@ -305,7 +297,8 @@ static void put_inputs(FILE *to, const json_t *items)
     for (size_t i = 0; i < json_array_size(items); i++) {
         const json_t *input = json_array_get(items, i),
                      *inherited = json_object_get(input, "inherited");
-        const bool kept = is(input, "change", "kept"), added = is(input, "change", "added");
+        const bool kept = out_is(input, "change", "kept"),
+                   added = out_is(input, "change", "added");
 
         if (kept && (inherited == NULL ||
                      json_equal(inherited, json_object_get(input, "was_inherited"))))
@@ -318,7 +311,7 @@ static void put_inputs(FILE *to, const json_t *items)
                  out_text_in(input, "subject"), "");
         if ((added || kept) && inherited != NULL)
             put_word(to, ", inherited through ", out_text_in(inherited, "from"), "");
-        if (!is(input, "reason", ""))
+        if (!out_is(input, "reason", ""))
             put_word(to, ". The version may still depend on it: ", out_text_in(input, "reason"),
                      "");
         (void)fputs(".</dd>\n", to);
@@ -329,18 +322,18 @@ static void put_inputs(FILE *to, const json_t *items)
 static void put_part(FILE *to, const json_t *part)
 {
     const json_t *keys = json_object_get(part, "keys");
-    const bool is_settings = is(part, "what", "hyper_parameters");
+    const bool is_settings = out_is(part, "what", "hyper_parameters");
 
     put_word(to, "<dd>", is_settings ? "hyper-parameters" : out_text_in(part, "what"), ": ");
-    if (is(part, "state", "same"))
+    if (out_is(part, "state", "same"))
         (void)fputs("the same", to);
-    else if (is_settings && is(part, "state", "different"))
+    else if (is_settings && out_is(part, "state", "different"))
         (void)fputs("different files", to);
-    else if (is(part, "from", "") && is(part, "to", ""))
+    else if (out_is(part, "from", "") && out_is(part, "to", ""))
         (void)fputs("not recorded", to);
     else
         put_pair(to, part, "not recorded");
-    if (is(part, "state", "different") && !is(part, "reason", ""))
+    if (out_is(part, "state", "different") && !out_is(part, "reason", ""))
         put_word(to, "; ", out_text_in(part, "reason"), "");
     (void)fputs("</dd>\n", to);
     for (size_t i = 0; i < json_array_size(keys); i++) {
@@ -348,9 +341,9 @@ static void put_part(FILE *to, const json_t *part)
         put_pair(to, json_array_get(keys, i), "(absent)");
         (void)fputs("</dd>\n", to);
     }
-    if (number_in(part, "keys_omitted") > 0)
+    if (out_number_in(part, "keys_omitted") > 0)
         (void)fprintf(to, "<dd class=hint>and %lld more</dd>\n",
-                      number_in(part, "keys_omitted"));
+                      out_number_in(part, "keys_omitted"));
 }
 
 static void put_training(FILE *to, const json_t *training)
@@ -363,7 +356,7 @@ static void put_training(FILE *to, const json_t *training)
     if (!both)
         put_word(to, "<dd>Cannot compare: ", out_text_in(training, "reason"), ".</dd>\n");
     for (size_t i = 0; i < json_array_size(parts); i++)
-        if (both || is(json_array_get(parts, i), "what", "merge"))
+        if (both || out_is(json_array_get(parts, i), "what", "merge"))
             put_part(to, json_array_get(parts, i));
 }
 
@@ -396,7 +389,7 @@ static enum tally_err put_diff(struct page *page, const char *from)
     put_weights(&view, json_object_get(diff, "weights"));
     if (hosted != NULL) {
         (void)fputs("<dt>Hosted model</dt><dd>", page->to);
-        if (is(hosted, "state", "same"))
+        if (out_is(hosted, "state", "same"))
             put_word(page->to, "The same identifier, ", out_text_in(hosted, "to"), "");
         else
             put_pair(page->to, hosted, "none");

@@ -218,12 +218,11 @@ static const struct page_requirement part11[] = {
 
 const struct page_edition page_edition_1 = {
     .sentences = sentences,
-    .sentences_count = CLI_COUNT(sentences),
+    .sentences_count = COUNT(sentences),
     .tables = {{"AI Act: Regulation (EU) 2024/1689, as published on 12 July 2024", ai_act,
-                CLI_COUNT(ai_act)},
-               {"SOC 2: the AICPA's Trust Services Criteria", soc2, CLI_COUNT(soc2)},
-               {"21 CFR Part 11: electronic records and signatures", part11,
-                CLI_COUNT(part11)}},
+                COUNT(ai_act)},
+               {"SOC 2: the AICPA's Trust Services Criteria", soc2, COUNT(soc2)},
+               {"21 CFR Part 11: electronic records and signatures", part11, COUNT(part11)}},
     .texts =
         {
             .lead =

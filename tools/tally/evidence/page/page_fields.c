@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/count.h"
+#include "base/text/out_values.h"
 #include "client/build/workflow.h"
 #include "evidence/page/html.h"
 #include "evidence/page/page.h"
@@ -44,7 +45,7 @@ void page_word(FILE *to, const char *word)
 
     (void)snprintf(plain, sizeof plain, "%s", word);
     for (char *c = plain; *c != '\0'; c++) *c = (char)tolower((unsigned char)*c);
-    for (size_t i = 0; i < CLI_COUNT(spellings); i++) {
+    for (size_t i = 0; i < COUNT(spellings); i++) {
         if (strcmp(plain, spellings[i][0]) != 0) continue;
         (void)fputs(spellings[i][1], to);
         return;
@@ -62,7 +63,7 @@ static void put_label(FILE *to, const char *name)
         {"_max", "maximum "}};
     size_t size = strlen(name);
 
-    for (size_t i = 0; i < CLI_COUNT(suffixes); i++) {
+    for (size_t i = 0; i < COUNT(suffixes); i++) {
         if (!workflow_ends(name, suffixes[i][0])) continue;
         (void)fputs(suffixes[i][1], to);
         size -= strlen(suffixes[i][0]);
@@ -128,7 +129,7 @@ static void put_duration(FILE *to, uint64_t time_ms)
                  {1, "millisecond"}};
 
     if (time_ms == 0) (void)fputs("none", to);
-    for (size_t i = 0; i < CLI_COUNT(units); i++) {
+    for (size_t i = 0; i < COUNT(units); i++) {
         if (time_ms < units[i].ms) continue;
         page_amount(to, time_ms / units[i].ms, units[i].name);
         time_ms %= units[i].ms;
@@ -185,16 +186,15 @@ static void put_enum(FILE *to, const struct event_message *message,
 
 static void put_decimal(FILE *to, const json_t *decimal)
 {
-    page_decimal(to, json_integer_value(json_object_get(decimal, "value")),
-                 json_integer_value(json_object_get(decimal, "exponent")));
+    page_decimal(to, out_number_in(decimal, "value"), out_number_in(decimal, "exponent"));
 }
 
 /* "auc for sex=female: 0.93" */
 static void put_metric(FILE *to, const json_t *metric)
 {
-    const char *group = json_string_value(json_object_get(metric, "group"));
+    const char *group = out_text_or_null(metric, "group");
 
-    html_word(to, json_string_value(json_object_get(metric, "name")));
+    html_word(to, out_text_or_null(metric, "name"));
     if (group != NULL) {
         (void)fputs(" for ", to);
         html_word(to, group);

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/text/out_values.h"
 #include "crypto/hash.h"
 #include "evidence/page/html.h"
 #include "evidence/page/page.h"
@@ -61,12 +62,10 @@ static const struct node *node_of(struct picture *picture, const char *subject, 
 
     if (known == NULL && picture->rows[column] < ROWS_MAX) {
         number = picture->nodes_count++;
-        picture->nodes[number] = (struct node){
-            .subject = (const char *)arena_copy(picture->page->names.arena,
-                                                bytes_of(subject, strlen(subject)))
-                           .data,
-            .column = column,
-            .row = picture->rows[column]++};
+        picture->nodes[number] =
+            (struct node){.subject = arena_strdup(picture->page->names.arena, subject),
+                          .column = column,
+                          .row = picture->rows[column]++};
     } else if (known == NULL) {
         picture->hidden[column]++;
     } else {
@@ -132,10 +131,10 @@ static void add_deployment(struct picture *picture, const struct event *event)
     if (event->type == EVENT_DEPLOYMENT_STARTED)
         (void)json_object_set_new(picture->brought, key,
                                   json_string(event->deployment.version));
-    version = json_string_value(json_object_get(picture->brought, key));
+    version = out_text_or_null(picture->brought, key);
     if (event->type == EVENT_DEPLOYMENT_ROLLED_BACK)
-        version = json_string_value(json_object_get(
-            picture->page->roots, out_hex(event->deployment.to_root.bytes, hex)));
+        version = out_text_or_null(picture->page->roots,
+                                   out_hex(event->deployment.to_root.bytes, hex));
     if (event->type != EVENT_DEPLOYMENT_STARTED && version != NULL)
         lead(picture, version, event->subject);
 }

@@ -530,7 +530,7 @@ static void put_environment(struct page *page)
         {"Emergency access", EVENT_BREAKGLASS_OPENED},
     };
 
-    for (size_t k = 0; k < CLI_COUNT(totals); k++) {
+    for (size_t k = 0; k < COUNT(totals); k++) {
         uint32_t count = 0, automatic = 0;
 
         for (uint32_t i = 0; i < page->pack->count; i++) {
@@ -666,7 +666,7 @@ void page_recoveries(struct page *page)
                       "<p class=denied>Records may have been lost: the ledger was recovered "
                       "from a snapshot on %.10s %.8s UTC, in record ",
                       time, time + strlen("2026-12-19T"));
-        page_number(page, (uint64_t)json_integer_value(json_object_get(recovery, "record")));
+        page_number(page, (uint64_t)out_number_in(recovery, "record"));
         (void)fputs(". Records that were made between the snapshot and that time are in "
                     "neither the ledger nor this pack, and no proof covers them.</p>\n",
                     page->to);

@@ -164,7 +164,7 @@ void page_actor(struct page *page, const char *actor)
     FILE *to = page->to;
     static const char people[] = "principal/";
     const size_t size = sizeof people - 1;
-    const char *name = json_string_value(json_object_get(page->people, actor));
+    const char *name = out_text_or_null(page->people, actor);
 
     if (name != NULL) {
         html_word(to, name);
@@ -217,7 +217,7 @@ static bool is_told(const struct page_words *words, const char *name)
 void page_hash(struct page *page, const char *hex, const char *about)
 {
     const json_t *position = json_object_get(page->hashes, hex);
-    const char *owner = json_string_value(json_object_get(page->roots, hex));
+    const char *owner = out_text_or_null(page->roots, hex);
     const json_t *policy = json_object_get(page->policies, hex);
 
     if (position != NULL) {
@@ -243,7 +243,7 @@ static bool is_hash(const char *text)
 static bool put_decimal(FILE *to, const json_t *object)
 {
     const json_t *value = json_object_get(object, "value");
-    const json_int_t exponent = json_integer_value(json_object_get(object, "exponent"));
+    const json_int_t exponent = out_number_in(object, "exponent");
     char digits[64];
 
     if (!json_is_integer(value) || exponent < -18) return false;
@@ -327,13 +327,13 @@ static void put_refs(struct page *page, const json_t *refs)
 
     json_array_foreach((json_t *)refs, i, ref)
     {
-        const char *rel = json_string_value(json_object_get(ref, "rel"));
+        const char *rel = out_text_or_null(ref, "rel");
 
         if (i > 0) (void)fputs("; ", page->to);
         for (const char *c = rel + strlen("REL_"); *c != '\0'; c++)
             (void)fputc(*c == '_' ? ' ' : tolower((unsigned char)*c), page->to);
         (void)fputc(' ', page->to);
-        page_hash(page, json_string_value(json_object_get(ref, "event_hash")), "");
+        page_hash(page, out_text_or_null(ref, "event_hash"), "");
     }
 }
 

@@ -138,11 +138,6 @@ enum tally_err reconcile_check(struct output *output, const struct inventory *in
     return err == TALLY_OK ? err : output_fail(output, err, &diag);
 }
 
-static const char *text_at(const json_t *object, const char *key)
-{
-    return json_string_value(json_object_get(object, key));
-}
-
 void reconcile_print(struct output *output, const struct reconciliation *comparison)
 {
     char line[256] = "";
@@ -151,15 +146,16 @@ void reconcile_print(struct output *output, const struct reconciliation *compari
 
     json_array_foreach(comparison->listed, i, one)
     {
-        const char *state = text_at(one, "state");
+        const char *state = out_text_or_null(one, "state");
 
-        if (text_at(one, "role") == NULL)
-            out_line(output, state, "%s: no allowed event names it", text_at(one, "hash"));
+        if (out_text_or_null(one, "role") == NULL)
+            out_line(output, state, "%s: no allowed event names it",
+                     out_text_or_null(one, "hash"));
         else if (strcmp(state, words[STORED_ERASED]) != 0)
-            out_line(output, state, "%s: %s in record %lld, %s of %s", text_at(one, "hash"),
-                     text_at(one, "role"),
-                     (long long)json_integer_value(json_object_get(one, "index")),
-                     text_at(one, "event"), text_at(one, "subject"));
+            out_line(output, state, "%s: %s in record %lld, %s of %s",
+                     out_text_or_null(one, "hash"), out_text_or_null(one, "role"),
+                     (long long)out_number_in(one, "index"), out_text_or_null(one, "event"),
+                     out_text_or_null(one, "subject"));
     }
     for (i = 0; i < STORED_STATES; i++)
         if (i == STORED_INTACT || comparison->counts[i] > 0)

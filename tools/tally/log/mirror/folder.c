@@ -11,12 +11,14 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/count.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/os/disk.h"
 #include "base/os/file.h"
 #include "base/os/own_file.h"
 #include "base/os/state_folder.h"
+#include "base/text/text.h"
 #include "log/export/exporter.h"
 
 /* ---- path ------------------------------------------------------------------------------ */
@@ -41,7 +43,7 @@ bool tiles_path_parse(const char *path, int *ret_level, uint64_t *ret_index,
 {
     char canonical[TILES_PATH_SIZE];
 
-    if (strncmp(path, "tile/", strlen("tile/")) != 0) return false;
+    if (!text_begins(path, "tile/")) return false;
     const char *level = path + strlen("tile/"), *index = strchr(level, '/');
     if (index == NULL) return false;
     const char *partial = index + strcspn(index, ".");
@@ -486,7 +488,7 @@ enum tally_err tile_folder_set_aside(struct tile_folder *folder, const char *nam
     (void)mkdirat(folder->fd, path, 0755);
     (void)pthread_mutex_lock(&folder->writing);
     (void)pthread_mutex_lock(&folder->reading);
-    for (size_t i = 0; i < sizeof parts / sizeof *parts && error == 0; i++) {
+    for (size_t i = 0; i < COUNT(parts) && error == 0; i++) {
         (void)snprintf(path, sizeof path, LOST "/%s/%s", name, parts[i]);
         if (renameat(folder->fd, parts[i], folder->fd, path) != 0 &&
             faccessat(folder->fd, parts[i], F_OK, 0) == 0)

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/alloc.h"
+#include "base/count.h"
 #include "base/os/clock.h"
 #include "base/os/watched_file.h"
 #include "log/cluster.h"
@@ -305,7 +306,7 @@ enum tally_err follower_start(struct mirror *mirror, const struct follower_optio
     follower->nodes = TALLY_E_BUSY;
     tally_diag_set(&follower->nodes_diag,
                    "the server has not copied the log from the nodes yet");
-    for (size_t i = 0; i < sizeof runs / sizeof *runs; i++) {
+    for (size_t i = 0; i < COUNT(runs); i++) {
         if (pthread_create(&follower->threads[i], NULL, runs[i], follower) != 0) {
             follower_close(follower);
             return TALLY_E_NO_MEMORY;

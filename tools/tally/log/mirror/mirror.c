@@ -15,6 +15,7 @@
 #include "base/os/clock.h"
 #include "base/os/file.h"
 #include "base/os/scratch.h"
+#include "base/text/text.h"
 #include "crypto/hash.h"
 #include "governance/state/subject.h"
 #include "ledger/replay/saved.h"
@@ -108,7 +109,7 @@ void mirror_sweep(void)
         char path[DISK_PATH_MAX];
         struct stat status;
 
-        if (strncmp(entry->d_name, TEMPORARY, strlen(TEMPORARY)) != 0 ||
+        if (!text_begins(entry->d_name, TEMPORARY) ||
             snprintf(path, sizeof path, "%s/%s", scratch_directory(), entry->d_name) >=
                 (int)sizeof path)
             continue;

@@ -21,7 +21,7 @@ static enum tally_err read_word(const json_t *values, const char *prefix, const 
                                 const char *const words[3], uint32_t *ret_number,
                                 struct tally_diag *diag)
 {
-    const char *text = json_string_value(json_object_get(values, name));
+    const char *text = out_text_or_null(values, name);
 
     *ret_number = 0;
     for (uint32_t i = 0; text != NULL && i < 3 && words[i] != NULL; i++)
@@ -43,13 +43,12 @@ enum tally_err model_filter_read(const json_t *values, const char *prefix,
 
     if (err == TALLY_OK) err = read_word(values, prefix, "serving", servings, &serving, diag);
     if (err == TALLY_OK) err = read_word(values, prefix, "incidents", states, &incidents, diag);
-    *ret_filter =
-        (struct model_filter){.name = json_string_value(json_object_get(values, "name")),
-                              .owner = json_string_value(json_object_get(values, "owner")),
-                              .tier = tier,
-                              .serving = serving,
-                              .incidents = incidents,
-                              .attention = json_is_true(json_object_get(values, "attention"))};
+    *ret_filter = (struct model_filter){.name = out_text_or_null(values, "name"),
+                                        .owner = out_text_or_null(values, "owner"),
+                                        .tier = tier,
+                                        .serving = serving,
+                                        .incidents = incidents,
+                                        .attention = out_true_in(values, "attention")};
     return err;
 }
 
@@ -365,7 +364,7 @@ const json_t *model_inventory_person(const json_t *item, const char *principal)
 
     json_array_foreach(json_object_get(item, "people"), i, person)
     {
-        if (strcmp(out_text_in(person, "principal"), principal) == 0) return person;
+        if (out_is(person, "principal", principal)) return person;
     }
     return NULL;
 }

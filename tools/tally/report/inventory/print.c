@@ -87,10 +87,10 @@ static void of_use(FILE *to, const struct row *row, const struct column *column)
 static void problem(FILE *to, const struct row *row, const struct column *column)
 {
     (void)column;
-    if (!json_is_true(json_object_get(row->use, "serving"))) return;
-    if (!json_is_true(json_object_get(row->use, "may_run")))
+    if (!out_true_in(row->use, "serving")) return;
+    if (!out_true_in(row->use, "may_run"))
         (void)fputs("SERVES BUT MAY NOT RUN", to);
-    else if (json_is_true(json_object_get(row->use, "differs")))
+    else if (out_true_in(row->use, "differs"))
         (void)fputs("ENDPOINT DIFFERS", to);
 }
 
@@ -99,7 +99,7 @@ static void purpose(FILE *to, const struct row *row, const struct column *column
     const json_t *view = json_object_get(row->item, "purpose");
 
     put_member(to, column, row->item);
-    if (json_is_true(json_object_get(view, "truncated"))) (void)fputs(" [truncated]", to);
+    if (out_true_in(view, "truncated")) (void)fputs(" [truncated]", to);
 }
 
 static void put_name(FILE *to, const struct row *row, const char *principal)
@@ -136,11 +136,11 @@ static void inputs(FILE *to, const struct row *row, const struct column *column)
 
     json_array_foreach(json_object_get(row->use, "inputs"), i, input)
     {
-        const bool by_others = strcmp(out_text_in(input, "link"), "by_others") == 0;
+        const bool by_others = out_is(input, "link", "by_others");
         const json_t *licences = json_object_get(input, "licences");
 
         if (by_others != (column->member == NULL) ||
-            (!by_others && strcmp(out_text_in(input, "kind"), column->member) != 0))
+            (!by_others && !out_is(input, "kind", column->member)))
             continue;
         separate(to);
         if (column->part == NULL || json_array_size(licences) == 0)
@@ -162,7 +162,7 @@ static void suites(FILE *to, const struct row *row, const struct column *column)
 
     json_array_foreach(json_object_get(row->use, "evaluations"), i, each)
     {
-        if (strcmp(out_text_in(each, "result"), column->member) != 0) continue;
+        if (!out_is(each, "result", column->member)) continue;
         separate(to);
         (void)fputs(out_text_in(each, "suite"), to);
     }
@@ -242,14 +242,14 @@ static const struct column columns[] = {
 void model_inventory_csv_header(FILE *out)
 {
     (void)fputs("\xef\xbb\xbf", out);
-    for (size_t i = 0; i < CLI_COUNT(columns); i++)
+    for (size_t i = 0; i < COUNT(columns); i++)
         (void)fprintf(out, "%s%s", i == 0 ? "" : ",", columns[i].name);
     (void)fputs("\r\n", out);
 }
 
 static enum tally_err write_row(FILE *out, const struct row *row)
 {
-    for (size_t i = 0; i < CLI_COUNT(columns); i++) {
+    for (size_t i = 0; i < COUNT(columns); i++) {
         char *text = NULL;
         size_t size;
         FILE *to = open_memstream(&text, &size);
@@ -287,7 +287,7 @@ enum { TEXT_LINES_MAX = 10, PERSON_SIZE = NAMES_SHOWN_SIZE + 32, LINE_SIZE = 102
 
 static bool flag_in(const json_t *object, const char *name)
 {
-    return json_is_true(json_object_get(object, name));
+    return out_true_in(object, name);
 }
 
 /* Returns `text`, or "" if the member is empty. */
@@ -425,7 +425,7 @@ static void print_use(struct output *output, const json_t *item, const json_t *u
     if (out_text_in(use, "observed")[0] != '\0')
         out_line(output, "", "observed    %s", out_text_in(use, "observed"));
     print_approval(output, item, use);
-    if (version[0] != '\0' && strcmp(out_text_in(use, "tier"), out_text_in(item, "tier")) != 0)
+    if (version[0] != '\0' && !out_is(use, "tier", out_text_in(item, "tier")))
         out_line(output, "", "tier        %s, by an assessment or a source",
                  out_text_in(use, "tier"));
     if (out_text_in(use, "hosted")[0] != '\0')
@@ -437,22 +437,21 @@ static void print_use(struct output *output, const json_t *item, const json_t *u
 void model_inventory_print(struct output *output, const json_t *item)
 {
     const char *model = out_text_in(item, "model");
-    const json_int_t older = json_integer_value(json_object_get(item, "older_approvals"));
+    const json_int_t older = out_number_in(item, "older_approvals");
     const json_t *each;
     char name[PERSON_SIZE];
     size_t i;
 
     out_line(output, NULL, "%s%s%s", model[0] == '\0' ? "artifacts of no model" : model,
              flag_in(item, "archived") ? "  archived" : "",
-             strcmp(out_text_in(item, "status"), "refused") == 0 ? "  SERVES BUT MAY NOT RUN"
-                                                                 : "");
+             out_is(item, "status", "refused") ? "  SERVES BUT MAY NOT RUN" : "");
     if (model[0] != '\0') {
         out_line(output, "  name", "%s", out_text_in(item, "name"));
         out_line(output, "  owner", "%s", person(item, out_text_in(item, "owner"), name));
         out_line(output, "  tier", "%s", out_text_in(item, "tier"));
         print_purpose(output, json_object_get(item, "purpose"));
         out_line(output, "  versions", "%lld",
-                 (long long)json_integer_value(json_object_get(item, "versions_count")));
+                 (long long)out_number_in(item, "versions_count"));
     }
     json_array_foreach(json_object_get(item, "incidents"), i, each)
     {

@@ -3,6 +3,7 @@
 #include <jansson.h>
 
 #include "base/count.h"
+#include "base/text/text.h"
 #include "governance/eligibility/ancestry.h"
 #include "output/out.h"
 #include "review/document_view.h"
@@ -144,7 +145,7 @@ static void link_to(struct survey *survey, const char *incident, const char *abo
 {
     char model[LIMIT_SUBJECT_SIZE + 1];
 
-    if (strncmp(about, "model/", strlen("model/")) == 0) about = report_model_of(about, model);
+    if (text_begins(about, "model/")) about = report_model_of(about, model);
     if (json_object_get(survey->incidents_of, about) == NULL)
         survey_set(survey, survey->incidents_of, about, json_object());
     survey_set(survey, json_object_get(survey->incidents_of, about), incident,
@@ -163,13 +164,12 @@ static void add_open(struct survey *survey, const struct tally_hash *opening)
     const char *incident = opened->event.subject;
 
     if (!survey_ok(survey, about_get(entries, incident, strlen(incident), &about))) return;
-    survey_set(
-        survey, survey->incidents, incident,
-        json_pack("{s:s, s:s, s:s, s:o, s:o}", "incident", incident, "about",
-                  opened->event.incident.about, "severity",
-                  severities[about.severity < CLI_COUNT(severities) ? about.severity : 0],
-                  "opened", out_json_time(opened->record.time_ms), "index",
-                  out_json_number(opened->record.index)));
+    survey_set(survey, survey->incidents, incident,
+               json_pack("{s:s, s:s, s:s, s:o, s:o}", "incident", incident, "about",
+                         opened->event.incident.about, "severity",
+                         severities[about.severity < COUNT(severities) ? about.severity : 0],
+                         "opened", out_json_time(opened->record.time_ms), "index",
+                         out_json_number(opened->record.index)));
     link_to(survey, incident, opened->event.incident.about);
     const struct mirror_matches named =
         survey_find(survey, (struct mirror_query){MIRROR_INPUT_SUBJECT, .text = incident});
@@ -365,8 +365,7 @@ static json_t *purpose_of_note(struct survey *survey, const struct replay_item *
 static bool states_purpose(struct survey *survey, const struct replay_item *note)
 {
     json_t *payload = note == NULL ? NULL : report_payload(note);
-    const bool states =
-        survey_has(survey, payload) && strcmp(out_text_in(payload, "kind"), "purpose") == 0;
+    const bool states = survey_has(survey, payload) && out_is(payload, "kind", "purpose");
 
     json_decref(payload);
     return states;

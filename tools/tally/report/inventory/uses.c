@@ -369,7 +369,7 @@ static const char *put_answer(struct survey *survey, struct use *use, json_t *ob
     const struct tally_check_result *check = &eligibility.answer.check;
     json_t *answer = answer_add_json(json_object(), &eligibility.answer);
 
-    for (size_t i = 0; i < CLI_COUNT(kept); i++)
+    for (size_t i = 0; i < COUNT(kept); i++)
         survey_set(survey, object, kept[i], json_incref(json_object_get(answer, kept[i])));
     json_decref(answer);
     for (size_t i = 0; i < check->approvers_count; i++)
@@ -545,7 +545,7 @@ static json_t *monitoring_json(struct survey *survey, const struct use *use)
     return json_pack(
         "{s:s, s:s, s:o, s:o, s:o}", "kind",
         policy_word_text(POLICY_WORD_MONITORING, item->event.monitoring.kind), "outcome",
-        judgement.adverse ? "breach" : outcomes[outcome < CLI_COUNT(outcomes) ? outcome : 0],
+        judgement.adverse ? "breach" : outcomes[outcome < COUNT(outcomes) ? outcome : 0],
         "period_end", out_json_time(item->event.monitoring.to_ms), "time",
         out_json_time(item->record.time_ms), "index", out_json_number(index));
 }

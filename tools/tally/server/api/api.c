@@ -5,6 +5,7 @@
 #include <sys/stat.h>
 
 #include "base/alloc.h"
+#include "base/count.h"
 #include "base/fail.h"
 #include "base/limits.h"
 #include "base/os/clock.h"
@@ -169,7 +170,7 @@ static enum tally_err refresh_trust(struct api *api, struct tally_diag *diag)
 /* A setting may also be a pipe or a PEM text, which cannot be read here and never changes. */
 static void refresh_tls(struct api *api)
 {
-    for (size_t i = 0; i < sizeof api->tls_files / sizeof *api->tls_files; i++) {
+    for (size_t i = 0; i < COUNT(api->tls_files); i++) {
         struct api_file *file = &api->tls_files[i];
         uint8_t *data = NULL;
         size_t size = 0;

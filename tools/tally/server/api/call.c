@@ -7,8 +7,10 @@
 
 #include "base/alloc.h"
 #include "base/assert.h"
+#include "base/count.h"
 #include "base/fail.h"
 #include "base/text/inert.h"
+#include "base/text/text.h"
 #include "client/build/workflow.h"
 #include "server/api/read_schemas.h"
 
@@ -43,14 +45,14 @@ static const struct {
 
 static const char *problem_title(unsigned status)
 {
-    for (size_t i = 0; i < sizeof statuses / sizeof statuses[0]; i++)
+    for (size_t i = 0; i < COUNT(statuses); i++)
         if (statuses[i].status == status) return statuses[i].title;
     return "Error";
 }
 
 static enum tally_err problem_error(unsigned status)
 {
-    for (size_t i = 0; i < sizeof statuses / sizeof statuses[0]; i++)
+    for (size_t i = 0; i < COUNT(statuses); i++)
         if (statuses[i].status == status) return statuses[i].err;
     return TALLY_E_INVALID;
 }
@@ -167,7 +169,7 @@ static void keep_error(void *context, enum tally_err err, const char *text)
     struct call *call = context;
 
     if (err == TALLY_OK || call->diag.text[0] != '\0') return;
-    tally_diag_set(&call->diag, "%s", strncmp(text, "--", 2) == 0 ? text + 2 : text);
+    tally_diag_set(&call->diag, "%s", text_begins(text, "--") ? text + 2 : text);
 }
 
 void call_begin(struct call *call, struct api *api, const struct caller *caller,

@@ -6,6 +6,7 @@
 
 #include "base/alloc.h"
 #include "base/os/clock.h"
+#include "base/text/text.h"
 #include "client/documents/documents_server.h"
 #include "formats/event/draft.h"
 #include "governance/rule_table/rules.h"
@@ -102,7 +103,7 @@ bool key_callers_offered(const struct api *api, const struct http_request *head)
 {
     const char *text = api == NULL || api->key_callers == NULL ? NULL : http_bearer(head);
 
-    return text != NULL && strncmp(text, CREDENTIAL_PREFIX, strlen(CREDENTIAL_PREFIX)) == 0;
+    return text != NULL && text_begins(text, CREDENTIAL_PREFIX);
 }
 
 bool key_callers_known(const struct api *api, const struct http_request *head)

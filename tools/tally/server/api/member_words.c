@@ -3,6 +3,10 @@
 #include <jansson.h>
 #include <string.h>
 
+#include "base/count.h"
+#include "base/text/out_values.h"
+#include "base/text/text.h"
+
 struct phrase {
     const char *flags, *members;
 };
@@ -64,7 +68,7 @@ json_t *member_words_denial(const char *text)
     if (text == NULL) return NULL;
     size_t size = strlen(text);
 
-    for (size_t i = 0; i < sizeof before_users_text / sizeof before_users_text[0]; i++) {
+    for (size_t i = 0; i < COUNT(before_users_text); i++) {
         const char *found = strstr(text, before_users_text[i]);
 
         if (found != NULL && (size_t)(found - text) < size) size = (size_t)(found - text);
@@ -78,14 +82,14 @@ json_t *member_words_remark(const char *text)
     static const struct phrase phrases[] = {{"; --add (", "; 'add' ("}, {NULL, NULL}};
 
     if (text == NULL) return NULL;
-    return reword(text, strncmp(text, start, strlen(start)) == 0 ? strlen(text) : 0, phrases);
+    return reword(text, text_begins(text, start) ? strlen(text) : 0, phrases);
 }
 
 json_t *member_words_rules(json_t *rules)
 {
     for (size_t i = 0; i < json_array_size(rules); i++) {
         json_t *rule = json_array_get(rules, i);
-        const char *remedy = json_string_value(json_object_get(rule, "remedy"));
+        const char *remedy = out_text_or_null(rule, "remedy");
 
         if (remedy != NULL)
             (void)json_object_set_new(rule, "remedy", member_words_remedy(remedy));

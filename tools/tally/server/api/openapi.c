@@ -50,7 +50,7 @@ static json_t *describe_responses(const struct route *route, json_t *schemas)
                                   "The request succeeded.", "content", content);
     char status[16];
 
-    for (size_t i = 0; i < CLI_COUNT(common_errors); i++) {
+    for (size_t i = 0; i < COUNT(common_errors); i++) {
         if (common_errors[i].status == 415 && route->request == NULL &&
             route->admit_content == NULL)
             continue;
@@ -164,7 +164,7 @@ json_t *openapi_describe(bool read_only)
     (void)json_object_set_new(
         responses, "Failure",
         describe_error(&(struct route_error){.text = "The request failed."}, schemas));
-    for (size_t i = 0; i < CLI_COUNT(common_errors); i++) {
+    for (size_t i = 0; i < COUNT(common_errors); i++) {
         (void)snprintf(status, sizeof status, "%u", common_errors[i].status);
         (void)json_object_set_new(responses, status,
                                   describe_error(&common_errors[i], schemas));

@@ -46,12 +46,12 @@ static const struct route *const routes[] = {
 
 const struct route *route_at(size_t n)
 {
-    return n < CLI_COUNT(routes) ? routes[n] : NULL;
+    return n < COUNT(routes) ? routes[n] : NULL;
 }
 
 bool routes_own(const char *path)
 {
-    return strncmp(path, "/v1/", strlen("/v1/")) == 0;
+    return text_begins(path, "/v1/");
 }
 
 static bool refuse(struct call *call, unsigned status, enum tally_err err)
@@ -74,7 +74,7 @@ static void find(struct call *call, const struct http_request *request, struct t
 {
     const char *method = strcmp(request->method, "HEAD") == 0 ? "GET" : request->method;
 
-    for (size_t i = 0; i < CLI_COUNT(routes) && call->route == NULL; i++) {
+    for (size_t i = 0; i < COUNT(routes) && call->route == NULL; i++) {
         if ((routes[i]->writes && call->api->read_only) || !has_path(routes[i], request->path))
             continue;
         if (strcmp(routes[i]->method, method) == 0) call->route = routes[i];

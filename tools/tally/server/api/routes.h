@@ -45,7 +45,7 @@ struct route {
     const struct route_error *errors;  /* ends with status 0; or NULL */
     enum tally_err (*handle)(struct call *call);
 };
-#define ROUTE_PARAMETERS(array) .parameters = (array), .parameters_count = CLI_COUNT(array)
+#define ROUTE_PARAMETERS(array) .parameters = (array), .parameters_count = COUNT(array)
 
 extern const struct route route_health, route_openapi, route_ledger, route_status, route_live,
     route_diff, route_pending, route_subject, route_records, route_record, route_receipt,

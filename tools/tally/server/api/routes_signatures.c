@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/alloc.h"
+#include "base/count.h"
 #include "base/os/clock.h"
 #include "base/text/base64.h"
 #include "crypto/hash.h"
@@ -269,7 +270,7 @@ static const struct api_schema entry_schema = {
     API_FIELDS(entry_fields)};
 static const struct api_schema new_entry_schema = {
     "NewSignatureRequest", "An event that its actor has signed, and that needs other signers.",
-    .fields = entry_fields + CLI_COUNT(entry_fields) - 2, .fields_count = 2};
+    .fields = entry_fields + COUNT(entry_fields) - 2, .fields_count = 2};
 
 static const struct api_field list_fields[] = {
     {"items", API_OBJECT, .text = "The events, oldest first.", .list = true,

@@ -63,7 +63,7 @@ static bool parse_line(char *line, struct token *ret_token)
     const char *words[5];
     char *rest = NULL;
 
-    for (size_t i = 0; i < CLI_COUNT(words); i++)
+    for (size_t i = 0; i < COUNT(words); i++)
         words[i] = strtok_r(i == 0 ? line : NULL, " \t\r", &rest);
     if (words[2] == NULL || words[4] != NULL || !event_segment_valid(words[0])) return false;
     (void)snprintf(ret_token->name, sizeof ret_token->name, "%s", words[0]);

@@ -25,15 +25,10 @@ static enum tally_err refuse(const char *text, struct tally_diag *diag)
     return fail(diag, TALLY_E_INVALID, "%s", text);
 }
 
-static const char *text_in(const json_t *object, const char *key)
-{
-    return json_string_value(json_object_get(object, key));
-}
-
 /* Returns no bytes unless the member is hex that fits into `to`. */
 static struct bytes hex_in(const json_t *object, const char *key, uint8_t *to, size_t capacity)
 {
-    const char *text = text_in(object, key);
+    const char *text = out_text_or_null(object, key);
     const size_t size = strlen(text) / 2;
 
     return bytes_of(to,
@@ -161,8 +156,8 @@ static enum tally_err take_files(const json_t *list, struct arena *arena,
     for (size_t i = 0; i < count; i++) {
         const json_t *file = json_array_get(list, i);
 
-        files[i].path = text_in(file, "path");
-        files[i].size = (uint64_t)json_integer_value(json_object_get(file, "size"));
+        files[i].path = out_text_or_null(file, "path");
+        files[i].size = (uint64_t)out_number_in(file, "size");
         (void)out_hash_in(file, "sha256", &files[i].digest);
     }
     return manifest_of_list(files, count, ret_manifest, diag);
@@ -213,7 +208,7 @@ static enum tally_err take_artifact(const json_t *object, struct arena *arena,
         return refuse("'behaviour' must not be zero, and needs 'weights'; "
                       "'tally adapter root --json' prints both",
                       diag);
-    artifact->pickle = json_is_true(json_object_get(object, "pickle"));
+    artifact->pickle = out_true_in(object, "pickle");
     request->artifact = artifact;
     err = take_digests(json_object_get(weights, "primary"), &artifact->weights, diag);
     artifact->weights.primary_count = artifact->weights.count;
@@ -241,7 +236,7 @@ static enum tally_err take_signers(const json_t *body, struct arena *arena,
 {
     const json_t *list = json_object_get(body, "signers");
     const size_t count = json_array_size(list);
-    const char *actor = workflow_bare_name(SUBJECT_PRINCIPAL, text_in(body, "actor"));
+    const char *actor = workflow_bare_name(SUBJECT_PRINCIPAL, out_text_or_null(body, "actor"));
     struct tally_signer *signers = arena_zalloc(arena, count, sizeof *signers);
     struct pubkey_wrapped *keys = arena_zalloc(arena, count, sizeof *keys);
 
@@ -249,7 +244,7 @@ static enum tally_err take_signers(const json_t *body, struct arena *arena,
     if (!event_segment_valid(actor))
         return refuse("'actor' must be the id of a principal", diag);
     for (size_t i = 0; i < count; i++) {
-        const char *meaning = text_in(json_array_get(list, i), "meaning");
+        const char *meaning = out_text_or_null(json_array_get(list, i), "meaning");
         struct pubkey key;
         const enum tally_err err = take_key(json_array_get(list, i), &key, diag);
 
@@ -280,7 +275,7 @@ enum tally_err write_request_decode(const char *command, json_t *body, struct ar
                     "the gateway has no command '%.60s'; /v1/openapi.json lists its "
                     "commands, such as model-create",
                     command);
-    enum tally_err err = take_id(text_in(body, "event_id"), ret_request->id, diag);
+    enum tally_err err = take_id(out_text_or_null(body, "event_id"), ret_request->id, diag);
 
     if (err == TALLY_OK)
         err = take_options(json_object_get(body, "options"), arena, ret_request, diag);
@@ -350,7 +345,7 @@ static struct bytes from_base64(const char *text, struct arena *arena)
 enum tally_err write_request_event(json_t *body, struct arena *arena, struct event *ret_event,
                                    struct tally_diag *diag)
 {
-    const struct bytes event = from_base64(text_in(body, "event"), arena);
+    const struct bytes event = from_base64(out_text_or_null(body, "event"), arena);
 
     return event.data == NULL ? TALLY_E_NO_MEMORY : event_decode(event, arena, ret_event, diag);
 }
@@ -359,8 +354,9 @@ static enum tally_err take_assertion(const json_t *object, struct bytes signatur
                                      struct arena *arena, struct batch_signer *signer,
                                      struct tally_diag *diag)
 {
-    const struct bytes first = from_base64(text_in(object, "authenticator_data"), arena),
-                       second = from_base64(text_in(object, "client_data"), arena);
+    const struct bytes first =
+                           from_base64(out_text_or_null(object, "authenticator_data"), arena),
+                       second = from_base64(out_text_or_null(object, "client_data"), arena);
 
     if (first.data == NULL || second.data == NULL) return TALLY_E_NO_MEMORY;
     const enum tally_err err = record_signature_of(signature, first, second, arena,
@@ -406,7 +402,7 @@ static enum tally_err take_signature(const json_t *object, const struct event *e
     }
     return fail(diag, TALLY_E_SIGNERS,
                 "the first event does not require a signature by the key %.64s",
-                text_in(object, "public_key"));
+                out_text_or_null(object, "public_key"));
 }
 
 enum tally_err write_request_batch(json_t *body, struct arena *arena, struct bytes *ret_batch,
@@ -439,7 +435,7 @@ enum tally_err write_request_batch(json_t *body, struct arena *arena, struct byt
 enum tally_err write_request_document(const json_t *object, struct arena *arena,
                                       struct document *ret_document, struct tally_diag *diag)
 {
-    const struct bytes content = from_base64(text_in(object, "content"), arena);
+    const struct bytes content = from_base64(out_text_or_null(object, "content"), arena);
     uint8_t *data = arena_zalloc(arena, content.size + 1, 1), salt[DOCUMENT_SALT_SIZE] = {0};
     struct document document = {0};
 

@@ -4,6 +4,8 @@
 #include <jansson.h>
 #include <string.h>
 
+#include "base/count.h"
+#include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "server/api/read_schemas.h"
 #include "server/api/write_request.h"
@@ -144,8 +146,8 @@ static json_t *narrow(const struct workflow *row, json_t *request, json_t *compo
 {
     json_t *properties = json_object_get(request, "properties");
     json_t *options = describe_command(row, true, components);
-    const json_t *own = json_object_get(
-        components, strrchr(json_string_value(json_object_get(options, "$ref")), '/') + 1);
+    const json_t *own =
+        json_object_get(components, strrchr(out_text_or_null(options, "$ref"), '/') + 1);
 
     (void)json_object_set_new(properties, "options", options);
     if (event_type_info(row->type)->artifact == NULL)
@@ -264,8 +266,7 @@ const struct api_schema draft_request_schema = {
     "DraftRequest", "An event for the gateway to build.", API_FIELDS(draft_fields)};
 const struct api_schema named_draft_request_schema = {
     "NamedDraftRequest", "An event for the gateway to build. The path names the command.",
-    .fields = draft_fields + 1,
-    .fields_count = sizeof draft_fields / sizeof draft_fields[0] - 1};
+    .fields = draft_fields + 1, .fields_count = COUNT(draft_fields) - 1};
 
 static const struct api_field dry_run_fields[] = {
     {"event", API_BASE64, .text = "The encoded event."},
@@ -351,9 +352,9 @@ static const struct api_field result_fields[] = {
 };
 const struct api_schema command_result_schema = {"CommandResult", "The record of a command.",
                                                  API_FIELDS(result_fields)};
-static const struct api_schema outcome_schema = {
-    "Outcome", "The record of one event.", .fields = result_fields,
-    .fields_count = sizeof result_fields / sizeof result_fields[0] - 2};
+static const struct api_schema outcome_schema = {"Outcome", "The record of one event.",
+                                                 .fields = result_fields,
+                                                 .fields_count = COUNT(result_fields) - 2};
 
 static const struct api_field outcomes_fields[] = {
     {"outcomes", API_OBJECT, .text = "The records, in the order of the events.", .list = true,

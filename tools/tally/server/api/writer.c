@@ -214,8 +214,8 @@ static void store_documents(struct sending *sending, const struct event *event)
 enum tally_err writer_deny(struct call *call, bool recorded, json_t *members)
 {
     const json_t *rule = json_array_get(json_object_get(members, "failed_rules"), 0);
-    const char *name = json_string_value(json_object_get(rule, "name"));
-    const char *text = json_string_value(json_object_get(rule, "text"));
+    const char *name = out_text_or_null(rule, "name");
+    const char *text = out_text_or_null(rule, "text");
 
     tally_diag_set(&call->diag, "%s: %s: %s",
                    recorded ? "the ledger recorded a denial"

@@ -396,7 +396,7 @@ static const struct question {
 
 static const struct question *question_at(const char *path)
 {
-    for (size_t i = 0; i < CLI_COUNT(questions); i++)
+    for (size_t i = 0; i < COUNT(questions); i++)
         if (strcmp(path, questions[i].path) == 0) return &questions[i];
     return NULL;
 }

@@ -14,6 +14,7 @@
 #include "base/os/clock.h"
 #include "base/os/file.h"
 #include "base/os/scratch.h"
+#include "base/text/text.h"
 #include "evidence/pack/pack_archive.h"
 #include "log/confirm.h"
 #include "log/mirror/mirror.h"
@@ -393,7 +394,7 @@ static struct http_response answer(struct api *api, const struct http_request *r
 
 bool downloads_own(const char *path)
 {
-    return strncmp(path, prefix, strlen(prefix)) == 0;
+    return text_begins(path, prefix);
 }
 
 struct http_response downloads_serve(struct api *api, const struct http_request *request)

@@ -3,9 +3,11 @@
 #include <jansson.h>
 #include <string.h>
 
+#include "base/count.h"
 #include "base/fail.h"
 #include "base/limits.h"
 #include "base/text/decimal.h"
+#include "base/text/text.h"
 #include "client/read/history.h"
 #include "formats/event/event_types.h"
 #include "formats/record/record.h"
@@ -27,7 +29,7 @@ static const enum event_type related_types[] = {
     EVENT_DEPLOYMENT_STARTED,     EVENT_DEPLOYMENT_ACTIVATED, EVENT_DEPLOYMENT_FAILED,
     EVENT_DEPLOYMENT_ROLLED_BACK, EVENT_DEPLOYMENT_RETIRED,   EVENT_INCIDENT_OPENED,
     EVENT_INCIDENT_UPDATED,       EVENT_INCIDENT_CLOSED};
-enum { RELATED_TYPES = sizeof related_types / sizeof *related_types };
+enum { RELATED_TYPES = COUNT(related_types) };
 
 struct listing {
     const struct models_source *source;
@@ -166,7 +168,7 @@ enum tally_err models_records(const struct models_source *source,
     if (listing.subject != NULL && !event_scope_valid(listing.subject))
         return invalid(&listing, "this is not a valid name of a model or a version");
     if ((related || listing.kind != NULL) &&
-        (listing.subject == NULL || strncmp(listing.subject, "model/", strlen("model/")) != 0))
+        (listing.subject == NULL || !text_begins(listing.subject, "model/")))
         return invalid(&listing,
                        "'related' and 'kind' require a model or a version as 'subject'");
     enum tally_err err = add_filters(&listing, http_query(request, "type"), related, &query);

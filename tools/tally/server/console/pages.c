@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/count.h"
 #include "base/os/file.h"
 
 /* Made by tools/CMakeLists.txt: `pages`, a row for each file. */
@@ -12,7 +13,7 @@
 
 const struct page *page_named(const char *name)
 {
-    for (size_t i = 0; i < sizeof pages / sizeof pages[0]; i++)
+    for (size_t i = 0; i < COUNT(pages); i++)
         if (strcmp(pages[i].name, name) == 0) return &pages[i];
     return NULL;
 }
@@ -86,7 +87,7 @@ static void put_all(FILE *file)
             put(file, "style/style.css");
             (void)fputs("</style>\n", file);
         } else if (strncmp(at, "<script ", 8) == 0) {
-            for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++) {
+            for (size_t i = 0; i < COUNT(parts); i++) {
                 (void)fprintf(file, "<script type=\"text/plain\" id=\"%s\">\n", parts[i]);
                 put(file, parts[i]);
                 (void)fputs("</script>\n", file);

@@ -18,6 +18,7 @@
 #include "base/os/file.h"
 #include "base/os/own_file.h"
 #include "base/os/state_folder.h"
+#include "base/text/out_values.h"
 #include "server/runtime/metrics.h"
 
 /* ---- queue ----------------------------------------------------------------------------- */
@@ -230,7 +231,7 @@ enum tally_err delivery_queue_peek(struct delivery_queue *queue, json_t **ret_me
     json_t *entry = read_line(queue, (uint64_t)at, (size_t)left);
 
     *ret_message = json_incref(json_object_get(entry, "message"));
-    *ret_queued_ms = (uint64_t)json_integer_value(json_object_get(entry, "queued_ms"));
+    *ret_queued_ms = (uint64_t)out_number_in(entry, "queued_ms");
     json_decref(entry);
     return *ret_message == NULL ? damaged(queue->messages, diag) : TALLY_OK;
 }
@@ -402,7 +403,7 @@ void courier_metrics(FILE *out, const char *prefix, struct courier *const *couri
     };
     const uint64_t now_ms = clock_wall_ms();
 
-    for (size_t row = 0; row < CLI_COUNT(rows); row++) {
+    for (size_t row = 0; row < COUNT(rows); row++) {
         metrics_begin(out, prefix, &rows[row]);
         for (size_t i = 0; i < count; i++) {
             const struct delivery_counts counts = delivery_queue_counts(couriers[i]->queue);

@@ -12,6 +12,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/count.h"
 #include "base/fail.h"
 #include "base/os/child.h"
 #include "base/os/clock.h"
@@ -218,7 +219,7 @@ static const char *take_header(struct secrets *secrets, char *line)
 
     if (colon == NULL) return "must have the form 'Name: value'";
     *colon = '\0';
-    for (size_t i = 0; i < sizeof reserved / sizeof reserved[0]; i++)
+    for (size_t i = 0; i < COUNT(reserved); i++)
         if (strcasecmp(line, reserved[i]) == 0) return "is one that Tally controls; remove it";
     if (has_header(secrets, line)) return "repeats another one, or the URL's credentials";
     add_header(secrets, line, colon + 1 + strspn(colon + 1, " \t"));

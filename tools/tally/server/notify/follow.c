@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/os/clock.h"
+#include "base/text/text.h"
 #include "ledger/replay/replay.h"
 #include "log/mirror/mirror.h"
 #include "output/out.h"
@@ -59,7 +60,7 @@ static bool is_founder(struct mirror_reader *reader, const char *subject, struct
     struct tally_diag diag = {""};
     struct replay_item item;
 
-    if (strncmp(subject, prefix, strlen(prefix)) != 0) return false;
+    if (!text_begins(subject, prefix)) return false;
     if (mirror_record(reader, 0, arena, &item, &diag) != TALLY_OK) return true;
     for (uint32_t i = 0; i < item.event.genesis.principals_count; i++)
         if (strcmp(item.event.genesis.principals[i].id, subject + strlen(prefix)) == 0)

@@ -129,7 +129,7 @@ static const struct {
 
 static const char *finding_words(enum event_type type)
 {
-    for (size_t i = 0; i < CLI_COUNT(findings); i++)
+    for (size_t i = 0; i < COUNT(findings); i++)
         if (findings[i].type == type) return findings[i].words;
     return NULL;
 }

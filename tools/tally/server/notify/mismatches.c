@@ -208,8 +208,7 @@ enum tally_err mismatches_compare(struct mismatches *mismatches, struct notify_l
         open == NULL ? TALLY_E_NO_MEMORY : find_environment(&comparison, endpoint);
 
     if (err == TALLY_OK)
-        err = find_roots(&log->report, endpoint,
-                         json_is_true(json_object_get(known, "deployed")), roots);
+        err = find_roots(&log->report, endpoint, out_true_in(known, "deployed"), roots);
     if (err == TALLY_OK) err = follow_roots(&comparison, roots, open);
     if (err == TALLY_OK && json_object_size(open) == 0)
         (void)json_object_del(mismatches->open, endpoint);

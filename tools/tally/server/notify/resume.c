@@ -100,7 +100,7 @@ static enum tally_err resume_names(const struct resuming *resuming)
                                             EVENT_KEY_ROTATED,    EVENT_POLICY_PUBLISHED};
     enum tally_err err = TALLY_OK;
 
-    for (size_t i = 0; i < CLI_COUNT(types) && err == TALLY_OK; i++)
+    for (size_t i = 0; i < COUNT(types) && err == TALLY_OK; i++)
         err = resume_each(resuming->reader, types[i], resuming->size, learn_names,
                           resuming->log, resuming->diag);
     return err;

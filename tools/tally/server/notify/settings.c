@@ -6,6 +6,7 @@
 #include "base/count.h"
 #include "base/text/address.h"
 #include "base/text/duration.h"
+#include "base/text/text.h"
 #include "formats/event/event_types.h"
 #include "governance/authority/person.h"
 #include "status/delegations.h"
@@ -30,7 +31,7 @@ static const struct config_field target_fields[] = {
     {FIELD(notify_target, waiting_for, CONFIG_TEXTS, FILTERS_MAX)},
     {FIELD(notify_target, start, CONFIG_CHOICE, 16), .choices = starts},
 };
-static const struct config_table target_table = {target_fields, CLI_COUNT(target_fields),
+static const struct config_table target_table = {target_fields, COUNT(target_fields),
                                                  sizeof(struct notify_target)};
 static const struct config_field fields[] = {
     {FIELD(notify_settings, state, CONFIG_PATH, 1024), .required = true},
@@ -40,7 +41,7 @@ static const struct config_field fields[] = {
     {FIELD(notify_settings, targets, CONFIG_MAPS, NOTIFY_TARGETS_MAX), .required = true,
      .table = &target_table},
 };
-static const struct config_table table = {fields, CLI_COUNT(fields),
+static const struct config_table table = {fields, COUNT(fields),
                                           offsetof(struct notify_settings, notices_ms)};
 static const struct config_field section_fields[] = {
     {FIELD(notify_settings, enabled, CONFIG_BOOL, 1)},
@@ -53,7 +54,7 @@ static const struct config_field section_fields[] = {
     {FIELD(notify_settings, notice, CONFIG_TEXTS, NOTIFY_NOTICES_MAX)},
     {FIELD(notify_settings, targets, CONFIG_MAPS, NOTIFY_TARGETS_MAX), .table = &target_table},
 };
-const struct config_table notify_section_table = {section_fields, CLI_COUNT(section_fields),
+const struct config_table notify_section_table = {section_fields, COUNT(section_fields),
                                                   sizeof(struct notify_settings)};
 
 /* ---- filters ---- */
@@ -169,8 +170,7 @@ void notify_settings_check(struct config *config, struct notify_settings *settin
         config_fault(config, settings->metrics.location,
                      "'%s' is not an IP address with a port, such as 127.0.0.1:7790", metrics);
     if (console != NULL) {
-        bool plain =
-            strncmp(console, "http://", 7) == 0 || strncmp(console, "https://", 8) == 0;
+        bool plain = text_begins(console, "http://") || text_begins(console, "https://");
 
         for (const char *at = console; *at != '\0'; at++)
             plain = plain && *at > ' ' && *at <= '~' && strchr("?#@<>\"", *at) == NULL;

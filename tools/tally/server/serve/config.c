@@ -70,8 +70,8 @@ struct keys {
     .key = #member, .type = (kind), .offset = offsetof(struct owner, member)
 #define TEXT(owner, member, kind) KEY(owner, member, kind), .min = 1, .max = TEXT_MAX
 #define TABLE(owner)                                                                           \
-    static const struct config_table owner##_table = {                                         \
-        owner##_fields, CLI_COUNT(owner##_fields), sizeof(struct owner)}
+    static const struct config_table owner##_table = {owner##_fields, COUNT(owner##_fields),   \
+                                                      sizeof(struct owner)}
 
 static const char *const levels[] = {"gate", "full", NULL};
 
@@ -389,7 +389,7 @@ static void check_paths(struct config *file, const struct keys *keys)
                                                &keys->signature_requests,
                                                &keys->tiles.witness_ca};
 
-    for (size_t i = 0; i < CLI_COUNT(paths); i++) check_path(file, paths[i]);
+    for (size_t i = 0; i < COUNT(paths); i++) check_path(file, paths[i]);
     for (uint32_t i = 0; i < keys->access.links_by.count; i++)
         check_path(file, &keys->access.links_by.items[i]);
 }
@@ -407,12 +407,11 @@ static void check_access(struct config *file, const struct keys *keys,
             "'client_ca' requires 'full_clients' or 'gate_clients' in 'access'");
     require(file, keys->access.proxy.location, access->proxy_secret_file != NULL,
             "'proxy' requires 'proxy_secret'");
-    require(
-        file, keys->access.links_by.location,
-        access->links_by == NULL || settings->listen.certificate != NULL ||
-            (public_url != NULL && strncmp(public_url, "https://", strlen("https://")) == 0),
-        "'links_by' requires 'tls' or an https 'public_url', because browsers store an "
-        "access link only over HTTPS");
+    require(file, keys->access.links_by.location,
+            access->links_by == NULL || settings->listen.certificate != NULL ||
+                (public_url != NULL && text_begins(public_url, "https://")),
+            "'links_by' requires 'tls' or an https 'public_url', because browsers store an "
+            "access link only over HTTPS");
     if (settings->listen.address == NULL) return;
     require(file, keys->access.anonymous.location,
             access->anonymous != ACCESS_FULL ||

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/os/clock.h"
+#include "base/text/text.h"
 #include "server/api/call.h"
 #include "server/api/key_callers.h"
 #include "server/api/routes.h"
@@ -59,8 +60,7 @@ static const char *token_in(const struct http_request *request)
     const char *text = http_bearer(request);
 
     if (text == NULL) return NULL;
-    return request->proxied && strncmp(text, TOKEN_PREFIX, strlen(TOKEN_PREFIX)) != 0 ? NULL
-                                                                                      : text;
+    return request->proxied && !text_begins(text, TOKEN_PREFIX) ? NULL : text;
 }
 
 static struct caller callers_identify(const struct callers *callers,
@@ -169,11 +169,6 @@ enum {
 
 enum part { PART_API, PART_TILES, PART_CONSOLE };
 
-static bool begins(const char *path, const char *prefix)
-{
-    return strncmp(path, prefix, strlen(prefix)) == 0;
-}
-
 static bool reads(const struct http_request *request)
 {
     return strcmp(request->method, "GET") == 0 || strcmp(request->method, "HEAD") == 0;
@@ -223,7 +218,7 @@ static bool screen_console(const struct server *server, const struct http_reques
     }
     /* The files are public. A browser that comes from another site sends its cookie only with
      * the requests that follow the start page. */
-    if (((start && !request->cross_site) || begins(path, "/api/")) &&
+    if (((start && !request->cross_site) || text_begins(path, "/api/")) &&
         identify(server, request).access < ACCESS_FULL) {
         *ret_response = console_readers_refuse(server->readers, request);
         return true;
@@ -243,7 +238,8 @@ static bool screen_api(const struct server *server, const struct http_request *r
     const struct server_settings *settings = server->settings;
 
     if (settings->gateway ||
-        ((begins(request->path, "/v1/documents") || begins(request->path, "/v1/purges/")) &&
+        ((text_begins(request->path, "/v1/documents") ||
+          text_begins(request->path, "/v1/purges/")) &&
          (!settings->console || settings->upload_quota > 0 || settings->key_access)))
         return false;
     if (!settings->console)
@@ -276,7 +272,7 @@ static bool screen_tiles(const struct server *server, const struct http_request 
     const struct caller caller = identify(server, request);
 
     if (caller.access == ACCESS_FULL ||
-        (caller.access == ACCESS_GATE && !begins(request->path, "/tile/entries")))
+        (caller.access == ACCESS_GATE && !text_begins(request->path, "/tile/entries")))
         return false;
     if (caller.access == ACCESS_GATE && !caller.anonymous) {
         *ret_response = tiles_refuse(NULL, 403, "reading records requires full access");

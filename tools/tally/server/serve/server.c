@@ -4,6 +4,7 @@
 
 #include "base/alloc.h"
 #include "base/count.h"
+#include "base/text/text.h"
 #include "crypto/keys/key_source.h"
 #include "http_server/site.h"
 #include "server/api/api_mirror.h"
@@ -211,9 +212,9 @@ static void announce(const struct server *server, const char *url, char to[URL_S
     FILE *out = server->output->out;
     const char *start = "";
 
-    for (size_t i = 0; i < CLI_COUNT(local); i++)
+    for (size_t i = 0; i < COUNT(local); i++)
         if (settings->console && settings->listen.public_url == NULL &&
-            strncmp(url, local[i], strlen(local[i])) == 0) {
+            text_begins(url, local[i])) {
             start = "http://localhost:";
             url += strlen(local[i]);
         }

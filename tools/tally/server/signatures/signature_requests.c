@@ -47,7 +47,7 @@ static const char *hash_of(const json_t *entry)
 
 static uint64_t expiry_of(const json_t *entry)
 {
-    return (uint64_t)json_integer_value(json_object_get(entry, "expires_ms"));
+    return (uint64_t)out_number_in(entry, "expires_ms");
 }
 
 static const char *path_of(const struct signature_requests *store, const json_t *entry,
@@ -162,7 +162,7 @@ static enum tally_err admit(const json_t *entries, json_t *entry, struct tally_d
     for (size_t i = 0; i < json_array_size(entries); i++) {
         json_t *stored = json_array_get(entries, i);
 
-        own += strcmp(out_text_in(stored, "actor"), actor) == 0;
+        own += out_is(stored, "actor", actor);
         if (strcmp(hash_of(stored), hash_of(entry)) != 0) continue;
         merge(entry, stored);
         return TALLY_OK;

@@ -15,6 +15,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/count.h"
 #include "base/os/clock.h"
 #include "base/text/decimal.h"
 
@@ -405,7 +406,7 @@ static void wait_for_event(const struct keeper *keeper)
                            {.fd = keeper->signals, .events = POLLIN}};
     uint64_t until_ms = now_ms + IDLE_MS;
 
-    for (size_t i = 0; i < sizeof times_ms / sizeof times_ms[0]; i++)
+    for (size_t i = 0; i < COUNT(times_ms); i++)
         if (times_ms[i] != 0 && times_ms[i] < until_ms) until_ms = times_ms[i];
     (void)poll(fds, 2, until_ms > now_ms ? (int)(until_ms - now_ms) : 0);
 }

@@ -12,6 +12,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/count.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
 #include "server/supervisor/keeper.h"
@@ -32,7 +33,7 @@ void supervisor_default_signals(void)
     static const int numbers[] = {SIGHUP, SIGINT, SIGQUIT, SIGTERM};
 
     if (getpid() != 1) return;
-    for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++)
+    for (size_t i = 0; i < COUNT(numbers); i++)
         if (signal(numbers[i], exit_for_signal) == SIG_IGN) (void)signal(numbers[i], SIG_IGN);
 }
 

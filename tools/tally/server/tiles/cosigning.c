@@ -269,7 +269,7 @@ static void cosigning_report_metrics(FILE *out, const struct cosigning_status *s
         "state", "1 for the meaning of the witness's last answer."};
 
     if (count == 0) return;
-    for (size_t row = 0; row < CLI_COUNT(rows); row++) {
+    for (size_t row = 0; row < COUNT(rows); row++) {
         metrics_begin(out, PREFIX, &rows[row]);
         for (const struct cosigning_status *at = statuses; at < statuses + count; at++) {
             const uint64_t values[] = {at->size,  at->success_s, at->http_status,
@@ -338,7 +338,7 @@ static void open_round(struct cosigning_rounds *rounds, const struct cosigning_r
 
     for (uint32_t i = rounds->open_count; i-- > 1;)
         if (!is_kept(rounds, &rounds->open[i])) close_round(rounds, i);
-    ASSERT(rounds->open_count < sizeof rounds->open / sizeof rounds->open[0]);
+    ASSERT(rounds->open_count < COUNT(rounds->open));
     rounds->open[rounds->open_count++] = round;
 }
 

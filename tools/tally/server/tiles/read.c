@@ -5,6 +5,7 @@
 
 #include "base/os/disk.h"
 #include "base/os/file.h"
+#include "base/text/text.h"
 #include "log/mirror/folder.h"
 
 #define CACHED ", max-age=604800, immutable"
@@ -92,11 +93,11 @@ struct http_response tiles_read(const struct tiles_site *site,
         http_response_header(&response, "Allow", "GET, HEAD");
         return response;
     }
-    if (strncmp(request->path, site->prefix, strlen(site->prefix)) != 0) return not_found();
+    if (!text_begins(request->path, site->prefix)) return not_found();
     const char *path = request->path + strlen(site->prefix);
 
     for (enum tile_note which = 0; which < TILE_NOTES; which++)
         if (strcmp(path, tile_note_names[which]) == 0) return read_note(site->folder, which);
-    if (strncmp(path, "chain/", strlen("chain/")) == 0) return read_link(site->folder, path);
+    if (text_begins(path, "chain/")) return read_link(site->folder, path);
     return read_tile(site, path);
 }

@@ -9,6 +9,7 @@
 
 #include "base/os/clock.h"
 #include "base/os/disk.h"
+#include "base/text/text.h"
 #include "formats/event/event_types.h"
 #include "formats/merkle/tile_tree.h"
 #include "formats/receipt/receipt.h"
@@ -27,8 +28,7 @@ static bool has_name(const char *text, const char *prefix, const char **ret_end)
 {
     char name[LIMIT_SUBJECT_SIZE + 1];
 
-    if (strlen(text) > LIMIT_SUBJECT_SIZE || strncmp(text, prefix, strlen(prefix)) != 0)
-        return false;
+    if (strlen(text) > LIMIT_SUBJECT_SIZE || !text_begins(text, prefix)) return false;
     text += strlen(prefix);
     *ret_end = text + strcspn(text, "/");
     (void)snprintf(name, sizeof name, "%.*s", (int)(*ret_end - text), text);

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/alloc.h"
+#include "base/text/text.h"
 #include "http_server/server.h"
 #include "log/mirror/folder.h"
 #include "log/mirror/follow.h"
@@ -117,8 +118,8 @@ struct tile_server {
 bool tile_server_owns(const char *path)
 {
     return strcmp(path, "/checkpoint") == 0 || strcmp(path, "/latest") == 0 ||
-           strcmp(path, "/status") == 0 || strncmp(path, "/tile/", strlen("/tile/")) == 0 ||
-           strncmp(path, "/chain/", strlen("/chain/")) == 0;
+           strcmp(path, "/status") == 0 || text_begins(path, "/tile/") ||
+           text_begins(path, "/chain/");
 }
 
 struct http_response tile_server_handle(struct tile_server *server,

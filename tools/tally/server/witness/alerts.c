@@ -166,7 +166,7 @@ static enum tally_err open_outlet(struct witness_alerts *alerts, const char *nam
                                                    &outlet->queue, &position, diag);
 
     /* The position is committed only with alerts, so the audited size may be beyond it. */
-    outlet->next = (uint64_t)json_integer_value(json_object_get(position, "next"));
+    outlet->next = (uint64_t)out_number_in(position, "next");
     if (outlet->next < alerts->witness->audited.size)
         outlet->next = alerts->witness->audited.size;
     (void)snprintf(outlet->last, sizeof outlet->last, "%s", out_text_in(position, "last"));
@@ -345,7 +345,7 @@ static const struct always {
 
 static const struct always *always_of(const struct replay_item *item)
 {
-    for (size_t i = 0; i < CLI_COUNT(always) && report_allowed(item); i++)
+    for (size_t i = 0; i < COUNT(always) && report_allowed(item); i++)
         if (always[i].event == item->event.type) return &always[i];
     return NULL;
 }

@@ -64,7 +64,7 @@ static bool is_full(const struct witness *witness)
 {
     int total = 0;
 
-    for (size_t i = 0; i < CLI_COUNT(folders); i++) {
+    for (size_t i = 0; i < COUNT(folders); i++) {
         struct dirent **entries = NULL;
         const int count = list(witness, folders[i], &entries);
 
@@ -228,7 +228,7 @@ static enum tally_err witness_unproven_check(struct witness_follower *follower,
         if (err == TALLY_OK) err = examine(follower, copy, &note, &settled, diag);
         witness_note_set(&taken, NULL);
     }
-    for (size_t i = 0; i < CLI_COUNT(folders) && err == TALLY_OK; i++)
+    for (size_t i = 0; i < COUNT(folders) && err == TALLY_OK; i++)
         err = examine_folder(follower, copy, folders[i], diag);
     return err;
 }

@@ -181,7 +181,7 @@ void witness_recovery_check(struct witness_follower *follower,
 /* Returns the id of the recovery at which the witness has stopped, or "". */
 static const char *stopped_at(const struct witness *witness)
 {
-    return strcmp(out_text_in(witness->stopped, "type"), "recovery") == 0
+    return out_is(witness->stopped, "type", "recovery")
                ? out_text_in(json_object_get(witness->stopped, "data"), "id")
                : "";
 }
@@ -256,7 +256,7 @@ static enum tally_err archive_history(const struct witness *witness, const char 
         err = file_write(witness_path(witness, "cosigned", path), bytes_of("", 0), 0644, diag);
     /* The old copy becomes an export of all its records, whether or not they were cosigned. */
     if (err == TALLY_OK) err = copy_note(witness, "log/latest", "log/checkpoint", arena, diag);
-    for (size_t i = 0; i < CLI_COUNT(names) && err == TALLY_OK; i++)
+    for (size_t i = 0; i < COUNT(names) && err == TALLY_OK; i++)
         err = archive(witness, id, names[i], diag);
     return err;
 }
@@ -275,8 +275,8 @@ static enum tally_err carry_out(struct witness *witness, const json_t *accepted,
                     "'%s' is damaged; create a new witness with a new key",
                     witness_path(witness, "accepted", path));
     witness_note_set(&witness->accepted, &recovered);
-    witness->accepted_ms = (uint64_t)json_integer_value(json_object_get(accepted, "time_ms"));
-    witness->accepted_size = (uint64_t)json_integer_value(json_object_get(dropped, "first"));
+    witness->accepted_ms = (uint64_t)out_number_in(accepted, "time_ms");
+    witness->accepted_size = (uint64_t)out_number_in(dropped, "first");
     if (strcmp(stopped_at(witness), id) != 0) return TALLY_OK;
     enum tally_err err = json_object_get(accepted, "proof") != NULL
                              ? archive_history(witness, id, arena, diag)

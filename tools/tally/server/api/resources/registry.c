@@ -1,6 +1,7 @@
 /* /v1/models, /v1/versions, /v1/bases and /v1/datasets. */
 #include <jansson.h>
 
+#include "base/count.h"
 #include "crypto/hash.h"
 #include "governance/eligibility/concerns.h"
 #include "governance/eligibility/corrected.h"
@@ -241,8 +242,7 @@ static const char *const version_kinds[] = {"adapter",   "full",      "merge",
 
 static const char *kind_of(const struct registration *version)
 {
-    return version->kind - 1U < CLI_COUNT(version_kinds) ? version_kinds[version->kind - 1]
-                                                         : NULL;
+    return version->kind - 1U < COUNT(version_kinds) ? version_kinds[version->kind - 1] : NULL;
 }
 
 static bool filters_by_answer(const struct view *view)

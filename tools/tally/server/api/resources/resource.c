@@ -5,6 +5,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/count.h"
+#include "base/text/out_values.h"
 #include "crypto/hash.h"
 #include "formats/event/json/event_describe.h"
 #include "formats/event/json/event_json.h"
@@ -19,7 +21,7 @@ enum { SCAN_WORK = 4, RECORD_WORK = 50 }; /* in reads of an entry */
 
 const char *view_filter(const struct view *view, const char *name)
 {
-    return json_string_value(json_object_get(view->filters, name));
+    return out_text_or_null(view->filters, name);
 }
 
 bool view_wants(const struct view *view, const char *name, const char *value)
@@ -392,7 +394,7 @@ static enum tally_err read_filters(struct view *view)
         return call_fail(
             call, TALLY_E_INVALID,
             "'name' can match nothing: names have only a-z, 0-9, '.', '_' and '-'");
-    for (size_t i = 0; i < CLI_COUNT(subjects); i++) {
+    for (size_t i = 0; i < COUNT(subjects); i++) {
         struct item item = {.subject = NULL};
         bool found = true;
         enum tally_err err =
