@@ -4,22 +4,23 @@
 #include "client/build/result_file.h"
 #include "client/build/workflow.h"
 
+/* The rows of a table of options. The last argument is `text`; other members may follow. */
+#define FLAG_OPTION(name_, ...) {.name = name_, .flag = true, .text = __VA_ARGS__}
+#define TEXT_OPTION(name_, argument_, ...)                                                     \
+    {.name = name_, .argument = (argument_), .text = __VA_ARGS__}
+
 /* The option of the commands that an emergency allows. */
 #define WORKFLOW_EMERGENCY                                                                     \
-    {.name = "emergency",                                                                      \
-     .argument = "INCIDENT",                                                                   \
-     .text = "act under the emergency that you opened for this incident, which bypasses "      \
-             "the policy"}
+    TEXT_OPTION("emergency", "INCIDENT",                                                       \
+                "act under the emergency that you opened for this incident, which bypasses "   \
+                "the policy")
 
 /* ---- audit ----------------------------------------------------------------------------- */
 
 /* The workflow commands of the help group "Audit the log". */
 
 static const struct workflow_option exported[] = {
-    {.name = "log",
-     .required = true,
-     .argument = "DIR",
-     .text = "the directory that 'tally export' wrote"},
+    TEXT_OPTION("log", "DIR", "the directory that 'tally export' wrote", .required = true),
     {.name = ""},
 };
 
@@ -42,16 +43,13 @@ static const struct workflow workflow_rows_audit[] = {
 static const struct workflow_option emergency[] = {WORKFLOW_EMERGENCY, {.name = ""}};
 
 static const struct workflow_option objection[] = {
-    {.name = "event",
-     .argument = "HASH|N",
-     .text = "the hash of the event that recorded the finding, or the number of its record, if "
-             "there are several"},
-    {.name = "for",
-     .argument = "MODEL/VERSION",
-     .text = "override the finding only for this version, or for dataset/NAME"},
-    {.name = "entirely",
-     .flag = true,
-     .text = "end the finding completely, even a withdrawal of data"},
+    TEXT_OPTION(
+        "event", "HASH|N",
+        "the hash of the event that recorded the finding, or the number of its record, if "
+        "there are several"),
+    TEXT_OPTION("for", "MODEL/VERSION",
+                "override the finding only for this version, or for dataset/NAME"),
+    FLAG_OPTION("entirely", "end the finding completely, even a withdrawal of data"),
     {.name = ""},
 };
 
@@ -188,18 +186,14 @@ static const struct workflow workflow_rows_cluster[] = {
 /* The workflow commands of the help group "Deploy and monitor". */
 
 #define LIVE_VERSION                                                                           \
-    {.name = "version",                                                                        \
-     .argument = "MODEL/VERSION",                                                              \
-     .text = "the version, if several are live at the endpoint"}
+    TEXT_OPTION("version", "MODEL/VERSION", "the version, if several are live at the endpoint")
 
 static const struct workflow_option retired[] = {
     LIVE_VERSION, WORKFLOW_EMERGENCY, {.name = ""}};
 
 static const struct workflow_option monitored[] = {
     LIVE_VERSION,
-    {.name = "suite",
-     .argument = "NAME",
-     .text = "the task to read, if the report has several"},
+    TEXT_OPTION("suite", "NAME", "the task to read, if the report has several"),
     RESULT_FILE_OPTIONS,
     {.name = ""},
 };
@@ -332,47 +326,38 @@ static const struct workflow workflow_rows_deploy[] = {
 /* The workflow commands of the help group "Evaluate and review". */
 
 static const struct workflow_option evaluated[] = {
-    {.name = "tested-on",
-     .argument = "DATASET[,...]",
-     .text = "registered data sets that the version was tested on"},
+    TEXT_OPTION("tested-on", "DATASET[,...]",
+                "registered data sets that the version was tested on"),
     RESULT_FILE_OPTIONS,
     {.name = ""},
 };
 
 static const struct workflow_option retracted[] = {
-    {.name = "suite",
-     .argument = "NAME",
-     .text = "the suite of the evaluation to retract, if the version has several"},
-    {.name = "event",
-     .argument = "HASH|N",
-     .text = "the hash of the event that recorded the evaluation, or the number of its record"},
+    TEXT_OPTION("suite", "NAME",
+                "the suite of the evaluation to retract, if the version has several"),
+    TEXT_OPTION(
+        "event", "HASH|N",
+        "the hash of the event that recorded the evaluation, or the number of its record"),
     {.name = ""},
 };
 
 static const struct workflow_option environment[] = {
-    {.name = "environment",
-     .argument = "NAME",
-     .text = "the environment of the request, if several are open"},
+    TEXT_OPTION("environment", "NAME", "the environment of the request, if several are open"),
     {.name = ""},
 };
 
 static const struct workflow_option answered[] = {
-    {.name = "environment",
-     .argument = "NAME",
-     .text = "the environment of the request, if several are open"},
-    {.name = "question",
-     .argument = "HASH|N",
-     .text = "the hash of the question's event, or the number of its record"},
+    TEXT_OPTION("environment", "NAME", "the environment of the request, if several are open"),
+    TEXT_OPTION("question", "HASH|N",
+                "the hash of the question's event, or the number of its record"),
     {.name = ""},
 };
 
 static const struct workflow_option withdrawn[] = {
-    {.name = "environment",
-     .argument = "NAME",
-     .text = "the environment of the approval, or of the request if several are open"},
-    {.name = "approval",
-     .flag = true,
-     .text = "end the approval that is in force for the version in that environment"},
+    TEXT_OPTION("environment", "NAME",
+                "the environment of the approval, or of the request if several are open"),
+    FLAG_OPTION("approval",
+                "end the approval that is in force for the version in that environment"),
     {.name = ""},
 };
 
@@ -468,9 +453,8 @@ static const struct workflow workflow_rows_evaluate[] = {
 /* The workflow commands of the help group "Everyday commands". */
 
 static const struct workflow_option change[] = {
-    {.name = "change",
-     .argument = "ID",
-     .text = "the change request ('tally change request') that this version implements"},
+    TEXT_OPTION("change", "ID",
+                "the change request ('tally change request') that this version implements"),
     {.name = ""},
 };
 
@@ -583,23 +567,19 @@ static const struct workflow workflow_rows_incidents[] = {
 /* The workflow commands of the help group "Manage people, keys and roles". */
 
 static const struct workflow_option person_name[] = {
-    {.name = "name",
-     .required = true,
-     .argument = "TEXT",
-     .text = "the name, as people write it"},
+    TEXT_OPTION("name", "TEXT", "the name, as people write it", .required = true),
     {.name = ""},
 };
 
 static const struct workflow_option delegated[] = {
-    {.name = "scope",
-     .required = true,
-     .argument = "SCOPE[,...]",
-     .text = "the subjects that it covers, such as dataset, model/credit-scorer or "
-             "model/support-*"},
-    {.name = "events",
-     .required = true,
-     .argument = "TYPE[,...]",
-     .text = "event types, or the tasks train, evaluate, release, deploy, monitor and retire"},
+    TEXT_OPTION("scope", "SCOPE[,...]",
+                "the subjects that it covers, such as dataset, model/credit-scorer or "
+                "model/support-*",
+                .required = true),
+    TEXT_OPTION(
+        "events", "TYPE[,...]",
+        "event types, or the tasks train, evaluate, release, deploy, monitor and retire",
+        .required = true),
     {.name = ""},
 };
 
@@ -732,9 +712,8 @@ static const struct workflow workflow_rows_people[] = {
 /* The workflow commands of the help group "Write policies". */
 
 static const struct workflow_option policy_file[] = {
-    {.name = "file",
-     .argument = "POLICY",
-     .text = "the policy file (YAML); default: the built-in policy with this name"},
+    TEXT_OPTION("file", "POLICY",
+                "the policy file (YAML); default: the built-in policy with this name"),
     {.name = ""},
 };
 
@@ -760,10 +739,7 @@ static const struct workflow workflow_rows_policy[] = {
 /* The workflow commands of the help group "Approve versions automatically". */
 
 static const struct workflow_option recipe_file[] = {
-    {.name = "file",
-     .required = true,
-     .argument = "RECIPE",
-     .text = "the recipe's file (YAML)"},
+    TEXT_OPTION("file", "RECIPE", "the recipe's file (YAML)", .required = true),
     {.name = ""},
 };
 
@@ -808,37 +784,25 @@ static const struct workflow workflow_rows_recipes[] = {
 /* The workflow commands of the help group "Register models and their inputs". */
 
 static const struct workflow_option run_inputs[] = {
-    {.name = "base",
-     .required = true,
-     .argument = "NAME",
-     .text = "the registered base model that the run starts from, or a version as "
-             "model/M/version/V"},
-    {.name = "trained-on",
-     .argument = "DATASET[,...]",
-     .text = "registered data sets that the run trains on"},
-    {.name = "code", .argument = "NAME", .text = "the registered code that the run executes"},
+    TEXT_OPTION("base", "NAME",
+                "the registered base model that the run starts from, or a version as "
+                "model/M/version/V",
+                .required = true),
+    TEXT_OPTION("trained-on", "DATASET[,...]", "registered data sets that the run trains on"),
+    TEXT_OPTION("code", "NAME", "the registered code that the run executes"),
     {.name = ""},
 };
 
 static const struct workflow_option effort[] = {
-    {.name = "flop",
-     .required = true,
-     .argument = "NUMBER",
-     .text = "floating-point operations that the run used, such as 1.2e21"},
-    {.name = "energy",
-     .max = INT64_MAX,
-     .argument = "WH",
-     .text = "energy in watt-hours, if it was measured"},
-    {.name = "duration",
-     .argument = "DURATION",
-     .text = "how long the run took, such as 3h20m"},
+    TEXT_OPTION("flop", "NUMBER", "floating-point operations that the run used, such as 1.2e21",
+                .required = true),
+    TEXT_OPTION("energy", "WH", "energy in watt-hours, if it was measured", .max = INT64_MAX),
+    TEXT_OPTION("duration", "DURATION", "how long the run took, such as 3h20m"),
     {.name = ""},
 };
 
 static const struct workflow_option base_options[] = {
-    {.name = "withhold",
-     .argument = CONTENTS_WITHHOLD_ARGUMENT,
-     .text = CONTENTS_WITHHOLD_TEXT},
+    TEXT_OPTION("withhold", CONTENTS_WITHHOLD_ARGUMENT, CONTENTS_WITHHOLD_TEXT),
     {.name = ""},
 };
 

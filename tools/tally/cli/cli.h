@@ -49,6 +49,22 @@ struct cli_option {
     const char *const *unless; /* ends with NULL */
 };
 
+/* The rows of a table of options. The last argument is `text`, which other members may follow:
+ *
+ *     OPTION_TEXT("out", "FILE", "write the result to this file", .required = true) */
+#define OPTION_FLAG(name_, ...)          {.name = (name_), .type = CLI_FLAG, .text = __VA_ARGS__}
+#define OPTION_TEXT(name, argument, ...) OPTION_ROW(CLI_TEXT, name, argument, 0, 0, __VA_ARGS__)
+#define OPTION_URLS(name, argument, ...) OPTION_ROW(CLI_URLS, name, argument, 0, 0, __VA_ARGS__)
+#define OPTION_NUMBER(...)               OPTION_ROW(CLI_NUMBER, __VA_ARGS__)
+#define OPTION_DURATION(...)             OPTION_ROW(CLI_DURATION, __VA_ARGS__)
+#define OPTION_ROW(type_, name_, argument_, min_, max_, ...)                                   \
+    {.name = (name_),                                                                          \
+     .type = (type_),                                                                          \
+     .argument = (argument_),                                                                  \
+     .min = (min_),                                                                            \
+     .max = (max_),                                                                            \
+     .text = __VA_ARGS__}
+
 struct cli_exit {
     enum tally_err err;
     const char *text; /* when the command exits with this status */
@@ -71,6 +87,10 @@ struct cli_command {
     /* Returns the exit status, after printing any error through cli_fail. */
     enum tally_err (*run)(struct cli *cli);
 };
+
+/* Set an array of a command together with its count. */
+#define CLI_OPTIONS(array) .options = (array), .options_count = COUNT(array)
+#define CLI_EXITS(array)   .exits = (array), .exits_count = COUNT(array)
 
 /* One parsed command line. Only the parser and command/ may use it; other code receives the
  * output and the plain structures of command/options.h. */
@@ -119,63 +139,45 @@ TALLY_NODISCARD enum tally_err cli_time(struct cli *cli, const char *name,
 #define cli_note(cli, ...)  output_note((cli)->output, __VA_ARGS__)
 
 /* Options that several commands share. */
-#define CLI_JSON {.name = "json", .type = CLI_FLAG, .text = "print the result as JSON"}
+#define CLI_JSON OPTION_FLAG("json", "print the result as JSON")
 #define CLI_CLUSTER                                                                            \
-    {.name = "cluster",                                                                        \
-     .type = CLI_URLS,                                                                         \
-     .required = true,                                                                         \
-     .argument = "URL[,URL]",                                                                  \
-     .text = "client addresses of one or more nodes, as tls+tcp://host:port",                  \
-     .variable = "TALLY_CLUSTER"}
-#define CLI_KEY(whose)                                                                         \
-    {.name = "key", .type = CLI_TEXT, .required = true, .argument = "FILE", .text = (whose)}
+    OPTION_URLS("cluster", "URL[,URL]",                                                        \
+                "client addresses of one or more nodes, as tls+tcp://host:port",               \
+                .required = true, .variable = "TALLY_CLUSTER")
+#define CLI_KEY(whose) OPTION_TEXT("key", "FILE", (whose), .required = true)
 #define CLI_CERT                                                                               \
-    {.name = "cert",                                                                           \
-     .type = CLI_TEXT,                                                                         \
-     .argument = "FILE",                                                                       \
-     .text = "PEM file with your reader certificate, for nodes that restrict access",          \
-     .variable = "TALLY_CERT"}
+    OPTION_TEXT("cert", "FILE",                                                                \
+                "PEM file with your reader certificate, for nodes that restrict access",       \
+                .variable = "TALLY_CERT")
 #define CLI_CERT_KEY                                                                           \
-    {.name = "cert-key",                                                                       \
-     .type = CLI_TEXT,                                                                         \
-     .argument = "FILE",                                                                       \
-     .text = "PEM file with the certificate's private key, unless it is in the same file",     \
-     .variable = "TALLY_CERT_KEY"}
+    OPTION_TEXT("cert-key", "FILE",                                                            \
+                "PEM file with the certificate's private key, unless it is in the same file",  \
+                .variable = "TALLY_CERT_KEY")
 /* The three TLS options of a client. */
 #define CLI_CA                                                                                 \
-    {.name = "ca",                                                                             \
-     .type = CLI_TEXT,                                                                         \
-     .argument = "FILE",                                                                       \
-     .text = "PEM file with the nodes' certificates, or a trust file with their keys; if "     \
-             "none is set, the file of --trust or $TALLY_TRUST is used",                       \
-     .variable = "TALLY_CA"},                                                                  \
+    OPTION_TEXT("ca", "FILE",                                                                  \
+                "PEM file with the nodes' certificates, or a trust file with their keys; if "  \
+                "none is set, the file of --trust or $TALLY_TRUST is used",                    \
+                .variable = "TALLY_CA"),                                                       \
         CLI_CERT, CLI_CERT_KEY
 #define CLI_DOCUMENTS                                                                          \
-    {.name = "documents",                                                                      \
-     .type = CLI_TEXT,                                                                         \
-     .argument = "DIR|URL",                                                                    \
-     .text = "folder or server of the document store (default: the server that the trust "     \
-             "file names, or a folder below ~/.local/share/tally)",                            \
-     .variable = "TALLY_DOCUMENTS"}
+    OPTION_TEXT("documents", "DIR|URL",                                                        \
+                "folder or server of the document store (default: the server that the trust "  \
+                "file names, or a folder below ~/.local/share/tally)",                         \
+                .variable = "TALLY_DOCUMENTS")
 /* The same for a command that has no --key of its own. */
 #define CLI_DOCUMENTS_AND_KEY                                                                  \
     CLI_DOCUMENTS,                                                                             \
-        {.name = "key",                                                                        \
-         .type = CLI_TEXT,                                                                     \
-         .argument = "FILE",                                                                   \
-         .text = "enrolled key for the document store's server, unless $TALLY_TOKEN is set",   \
-         .variable = "TALLY_KEY"}
+        OPTION_TEXT(                                                                           \
+            "key", "FILE",                                                                     \
+            "enrolled key for the document store's server, unless $TALLY_TOKEN is set",        \
+            .variable = "TALLY_KEY")
 #define CLI_FRESH                                                                              \
-    {.name = "fresh",                                                                          \
-     .type = CLI_FLAG,                                                                         \
-     .text = "fail without a quorum, instead of warning that the answer is unconfirmed"}
+    OPTION_FLAG("fresh",                                                                       \
+                "fail without a quorum, instead of warning that the answer is unconfirmed")
 #define CLI_TIMEOUT                                                                            \
-    {.name = "timeout",                                                                        \
-     .type = CLI_DURATION,                                                                     \
-     .min = 1,                                                                                 \
-     .max = 3600,                                                                              \
-     .argument = "DURATION",                                                                   \
-     .text = "give up after this time, such as 90s or 5m (default 30s)"}
+    OPTION_DURATION("timeout", "DURATION", 1, 3600,                                            \
+                    "give up after this time, such as 90s or 5m (default 30s)")
 
 /* ---- expiry ---------------------------------------------------------------------------- */
 

@@ -46,71 +46,52 @@ TALLY_NODISCARD enum tally_err options_open_submit(struct cli *cli, struct submi
 
 /* The options that select a source and the trust file that it must satisfy. */
 #define SOURCE_FROM_LOG                                                                        \
-    {.name = "from-log",                                                                       \
-     .type = CLI_TEXT,                                                                         \
-     .required = true,                                                                         \
-     .argument = "DIR|URL",                                                                    \
-     .text = "directory written by 'tally export', https:// URL of a log, or client URLs of "  \
-             "nodes",                                                                          \
-     .variable = "TALLY_CLUSTER"}
+    OPTION_TEXT(                                                                               \
+        "from-log", "DIR|URL",                                                                 \
+        "directory written by 'tally export', https:// URL of a log, or client URLs of "       \
+        "nodes",                                                                               \
+        .required = true, .variable = "TALLY_CLUSTER")
 #define SOURCE_TRUST                                                                           \
-    {.name = "trust",                                                                          \
-     .type = CLI_TEXT,                                                                         \
-     .argument = "FILE",                                                                       \
-     .text = "trust file that the checkpoint must satisfy",                                    \
-     .variable = "TALLY_TRUST"}
+    OPTION_TEXT("trust", "FILE", "trust file that the checkpoint must satisfy",                \
+                .variable = "TALLY_TRUST")
 
 /* The --jobs option of commands that audit. options_threads() reads it. */
 #define AUDIT_JOBS                                                                             \
-    {.name = "jobs",                                                                           \
-     .type = CLI_NUMBER,                                                                       \
-     .min = 1,                                                                                 \
-     .max = POOL_THREADS_MAX,                                                                  \
-     .argument = "N",                                                                          \
-     .text = "number of worker threads (default: one per core)"}
+    OPTION_NUMBER("jobs", "N", 1, POOL_THREADS_MAX,                                            \
+                  "number of worker threads (default: one per core)")
 
 #define EXPORT_WITH_DOCUMENTS                                                                  \
-    {.name = "with-documents",                                                                 \
-     .type = CLI_FLAG,                                                                         \
-     .text = "also copy the documents and their salts to DIR/documents; later runs keep that " \
-             "folder up to date"}
+    OPTION_FLAG(                                                                               \
+        "with-documents",                                                                      \
+        "also copy the documents and their salts to DIR/documents; later runs keep that "      \
+        "folder up to date")
 
 /* Options of every command that appends. */
 #define SUBMIT_OUT                                                                             \
-    {.name = "out",                                                                            \
-     .type = CLI_TEXT,                                                                         \
-     .argument = "FILE",                                                                       \
-     .text = "file to write the receipt to (.tlog-proof); required unless --ack=committed"}
+    OPTION_TEXT("out", "FILE",                                                                 \
+                "file to write the receipt to (.tlog-proof); required unless --ack=committed")
 /* --out for commands that choose a default name with options_name_receipt(). */
 #define SUBMIT_RECEIPT                                                                         \
-    {.name = "out",                                                                            \
-     .type = CLI_TEXT,                                                                         \
-     .argument = "FILE",                                                                       \
-     .text = "file to write the receipt to (default: a new .tlog-proof file named after "      \
-             "the subject and event type)"}
+    OPTION_TEXT("out", "FILE",                                                                 \
+                "file to write the receipt to (default: a new .tlog-proof file named after "   \
+                "the subject and event type)")
 #define SUBMIT_ACK                                                                             \
-    {.name = "ack",                                                                            \
-     .type = CLI_TEXT,                                                                         \
-     .argument = "proof|committed",                                                            \
-     .text =                                                                                   \
-         "wait for the receipt (proof, the default), or only until the event is committed"}
+    OPTION_TEXT(                                                                               \
+        "ack", "proof|committed",                                                              \
+        "wait for the receipt (proof, the default), or only until the event is committed")
 #define SUBMIT_TRUST                                                                           \
-    {.name = "trust",                                                                          \
-     .type = CLI_TEXT,                                                                         \
-     .argument = "FILE",                                                                       \
-     .text = "trust file against which the receipt is verified before it is written",          \
-     .variable = "TALLY_TRUST"}
+    OPTION_TEXT("trust", "FILE",                                                               \
+                "trust file against which the receipt is verified before it is written",       \
+                .variable = "TALLY_TRUST")
 
 #define SUBMIT_DENIAL                                                                          \
-    {.name = "record-denial",                                                                  \
-     .type = CLI_FLAG,                                                                         \
-     .text = "record the denial even if only a precondition failed (default: print it and "    \
-             "record nothing)"}
+    OPTION_FLAG("record-denial",                                                               \
+                "record the denial even if only a precondition failed (default: print it and " \
+                "record nothing)")
 
 #define SUBMIT_DRY_RUN                                                                         \
-    {.name = "dry-run",                                                                        \
-     .type = CLI_FLAG,                                                                         \
-     .text = "print the decision and the effects on what is serving, and record nothing"}
+    OPTION_FLAG("dry-run",                                                                     \
+                "print the decision and the effects on what is serving, and record nothing")
 
 /* The exit status entry for a denied event. */
 #define SUBMIT_DENIED                                                                          \
@@ -118,17 +99,14 @@ TALLY_NODISCARD enum tally_err options_open_submit(struct cli *cli, struct submi
                      "is recorded unless only a precondition failed"}
 
 #define SIGNERS_WITH                                                                           \
-    {.name = "with",                                                                           \
-     .type = CLI_TEXT,                                                                         \
-     .argument = "FILE[,FILE]",                                                                \
-     .text = "keys of additional signers: a secret key signs immediately, and the owner "      \
-             "of a FILE.pub signs later; FILE:MEANING sets the signature's meaning "           \
-             "(default approve)"}
+    OPTION_TEXT("with", "FILE[,FILE]",                                                         \
+                "keys of additional signers: a secret key signs immediately, and the owner "   \
+                "of a FILE.pub signs later; FILE:MEANING sets the signature's meaning "        \
+                "(default approve)")
 
 #define SIGNERS_AS_ROOT                                                                        \
-    {.name = "as-root",                                                                        \
-     .type = CLI_FLAG,                                                                         \
-     .text = "sign with the root keys, which bypasses the policy; pass one root key in "       \
-             "--key and the other required ones in --with"}
+    OPTION_FLAG("as-root",                                                                     \
+                "sign with the root keys, which bypasses the policy; pass one root key in "    \
+                "--key and the other required ones in --with")
 
 #endif

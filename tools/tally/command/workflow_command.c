@@ -521,8 +521,7 @@ static void make_command(const struct workflow *row, struct cli_command *command
                   "(ROOT), the 64 hexadecimal digits that 'tally adapter root' prints.",
             row->text[0] == '\0' ? "" : "\n\n", row->text),
         .examples = text_of("tally %s --key=alice %s", row->name, row->example),
-        .exits = exits,
-        .exits_count = COUNT(exits),
+        CLI_EXITS(exits),
         .run = run_workflow,
     };
 }

@@ -16,17 +16,13 @@
 /* Options of every such command. */
 #define WORKFLOW_KEY CLI_KEY("your secret key")
 #define WORKFLOW_COMMIT                                                                        \
-    {.name = "commit",                                                                         \
-     .type = CLI_TEXT,                                                                         \
-     .argument = "FILE[,FILE]",                                                                \
-     .text =                                                                                   \
-         "files to commit to without storing them in the ledger; a salted hash of each is "    \
-         "recorded, the salt is written to FILE.salt, and the document store gets both"}
+    OPTION_TEXT(                                                                               \
+        "commit", "FILE[,FILE]",                                                               \
+        "files to commit to without storing them in the ledger; a salted hash of each is "     \
+        "recorded, the salt is written to FILE.salt, and the document store gets both")
 #define WORKFLOW_DRAFT                                                                         \
-    {.name = "draft",                                                                          \
-     .type = CLI_FLAG,                                                                         \
-     .text = "print the event instead of sending it; 'tally policy explain "                   \
-             "--dry-run=EVENT.json' shows how the ledger would decide it"}
+    OPTION_FLAG("draft", "print the event instead of sending it; 'tally policy explain "       \
+                         "--dry-run=EVENT.json' shows how the ledger would decide it")
 
 /* Returns the command for workflow_row(n), or NULL if `n` is past the last row. */
 const struct cli_command *workflow_command(size_t n);
@@ -36,7 +32,7 @@ const struct cli_command *workflow_command(size_t n);
 /* Prepares the submission of an event that lib/client/workflow builds from a
  * command line. */
 
-#define WORKFLOW_ONCE {.name = "once", .type = CLI_FLAG, .text = ONCE_TEXT}
+#define WORKFLOW_ONCE OPTION_FLAG("once", ONCE_TEXT)
 
 struct submit_workflow {
     struct submit submit;

@@ -282,11 +282,9 @@ static enum tally_err run(struct cli *cli)
 static const struct cli_option options_table[] = {
     SOURCE_FROM_LOG,
     SOURCE_TRUST,
-    {.name = "state",
-     .type = CLI_TEXT,
-     .argument = "DIR",
-     .text =
-         "keep a verified copy of the log in DIR, and verify only the records that it lacks"},
+    OPTION_TEXT(
+        "state", "DIR",
+        "keep a verified copy of the log in DIR, and verify only the records that it lacks"),
     AUDIT_JOBS,
     CLI_CA,
     CLI_TIMEOUT,
@@ -320,8 +318,7 @@ static const struct cli_exit exits[] = {
 const struct cli_command command_audit = {
     .name = "audit",
     .arguments = "",
-    .options = options_table,
-    .options_count = COUNT(options_table),
+    CLI_OPTIONS(options_table),
     .summary = "verify a whole log: its encoding, Merkle tree, signatures and decisions",
     .description =
         "Verifies the log independently of the nodes. It reads from the first record or, with "
@@ -344,8 +341,7 @@ const struct cli_command command_audit = {
                 "tally audit --from-log=https://log.acme.example --trust=acme.trust\n"
                 "tally audit --from-log=tls+tcp://10.0.0.1:7500 --ca=nodes.pem "
                 "--trust=acme.trust --json",
-    .exits = exits,
-    .exits_count = COUNT(exits),
+    CLI_EXITS(exits),
     .run = run,
 };
 
@@ -355,8 +351,7 @@ const struct cli_command command_snapshot_status = {
     .arguments = "DIR",
     .arguments_min = 1,
     .arguments_max = 1,
-    .options = status_options,
-    .options_count = COUNT(status_options),
+    CLI_OPTIONS(status_options),
     .summary = "verify a snapshot and show the time of its newest record",
     .description =
         "Audits the snapshot in DIR as 'tally audit' does: it checks the encoding, hashes, "
@@ -366,7 +361,6 @@ const struct cli_command command_snapshot_status = {
         "listed. The command also verifies the server's state, and warns if the snapshot is "
         "unconfirmed.",
     .examples = "tally snapshot status acme-snapshot --trust=ledger.trust",
-    .exits = exits,
-    .exits_count = COUNT(exits),
+    CLI_EXITS(exits),
     .run = run,
 };

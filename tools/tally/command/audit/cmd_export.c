@@ -77,8 +77,7 @@ const struct cli_command command_export = {
     .arguments = "DIR",
     .arguments_min = 1,
     .arguments_max = 1,
-    .options = options,
-    .options_count = COUNT(options),
+    CLI_OPTIONS(options),
     .summary = "export the log of a running ledger to files that others can verify",
     .description =
         "Writes the newest published checkpoint, every record that it covers and the Merkle "
@@ -94,7 +93,6 @@ const struct cli_command command_export = {
     .examples = "tally export --cluster=tls+tcp://10.0.0.1:7500 --ca=nodes.pem "
                 "--trust=acme.trust acme-log\n"
                 "tally audit --from-log=acme-log --trust=acme.trust",
-    .exits = exits,
-    .exits_count = COUNT(exits),
+    CLI_EXITS(exits),
     .run = run,
 };

@@ -188,40 +188,22 @@ static enum tally_err run_prove(struct cli *cli)
 
 static const char *const refreshing[] = {"refresh", NULL};
 static const struct cli_option prove_options[] = {
-    {.name = "cluster",
-     .type = CLI_URLS,
-     .required = true,
-     .argument = "URL[,URL]",
-     .text = "client addresses of one or more nodes, as tls+tcp://host:port",
-     .variable = "TALLY_CLUSTER",
-     .unless = refreshing},
-    {.name = "index",
-     .type = CLI_NUMBER,
-     .required = true,
-     .max = INT64_MAX,
-     .argument = "N",
-     .text = "index of the record",
-     .unless = refreshing},
-    {.name = "out",
-     .type = CLI_TEXT,
-     .required = true,
-     .argument = "FILE",
-     .text = "file to write the proof to (.tlog-proof); an existing file is replaced",
-     .unless = refreshing},
-    {.name = "refresh",
-     .type = CLI_TEXT,
-     .argument = "FILE",
-     .text = "add the outside witnesses' cosignatures to this receipt, instead of fetching a "
-             "new one"},
-    {.name = "from-log",
-     .type = CLI_TEXT,
-     .argument = "DIR|URL",
-     .text = "with --refresh: any copy of the log (default: the URL in the trust file)"},
-    {.name = "trust",
-     .type = CLI_TEXT,
-     .argument = "FILE",
-     .text = "verify the proof against this trust file before writing it",
-     .variable = "TALLY_TRUST"},
+    OPTION_URLS("cluster", "URL[,URL]",
+                "client addresses of one or more nodes, as tls+tcp://host:port",
+                .required = true, .variable = "TALLY_CLUSTER", .unless = refreshing),
+    OPTION_NUMBER("index", "N", 0, INT64_MAX, "index of the record", .required = true,
+                  .unless = refreshing),
+    OPTION_TEXT("out", "FILE",
+                "file to write the proof to (.tlog-proof); an existing file is replaced",
+                .required = true, .unless = refreshing),
+    OPTION_TEXT(
+        "refresh", "FILE",
+        "add the outside witnesses' cosignatures to this receipt, instead of fetching a "
+        "new one"),
+    OPTION_TEXT("from-log", "DIR|URL",
+                "with --refresh: any copy of the log (default: the URL in the trust file)"),
+    OPTION_TEXT("trust", "FILE", "verify the proof against this trust file before writing it",
+                .variable = "TALLY_TRUST"),
     CLI_CA,
     CLI_TIMEOUT,
     CLI_JSON,
@@ -238,8 +220,7 @@ static const struct cli_exit prove_exits[] = {
 const struct cli_command command_prove = {
     .name = "prove",
     .arguments = "",
-    .options = prove_options,
-    .options_count = COUNT(prove_options),
+    CLI_OPTIONS(prove_options),
     .summary = "fetch an inclusion proof for a record under the latest checkpoint",
     .description =
         "The proof has the same format as a receipt from 'tally append', and 'tally verify' "
@@ -254,7 +235,6 @@ const struct cli_command command_prove = {
     .examples = "tally prove --cluster=tls+tcp://10.0.0.1:7500 --ca=nodes.pem --index=12 "
                 "--trust=acme.trust --out=12.tlog-proof\n"
                 "tally prove --trust=acme.trust --refresh=12.tlog-proof",
-    .exits = prove_exits,
-    .exits_count = COUNT(prove_exits),
+    CLI_EXITS(prove_exits),
     .run = run_prove,
 };

@@ -21,23 +21,14 @@ struct change {
     CLI_CLUSTER, CLI_KEY("secret key of a principal with the admin role"), SIGNERS_WITH,       \
         SIGNERS_AS_ROOT, SUBMIT_RECEIPT, SUBMIT_ACK, SUBMIT_TRUST, SUBMIT_DENIAL,              \
         SUBMIT_DRY_RUN,                                                                        \
-        {.name = "policy",                                                                     \
-         .type = CLI_TEXT,                                                                     \
-         .argument = "FILE",                                                                   \
-         .text = "file with the 'group' and 'quorum' lines of the publication policy to "      \
-                 "apply after the change (default: a custom policy in force, or else the "     \
-                 "quorum of the trust file)"},                                                 \
-        {.name = "no-wait",                                                                    \
-         .type = CLI_FLAG,                                                                     \
-         .text = "do not wait for the change to take effect"},                                 \
-        CLI_CA,                                                                                \
-        {.name = "timeout",                                                                    \
-         .type = CLI_DURATION,                                                                 \
-         .min = 1,                                                                             \
-         .max = 3600,                                                                          \
-         .argument = "DURATION",                                                               \
-         .text =                                                                               \
-             "time limit (default 30s for a response, 10m for the change to take effect)"},    \
+        OPTION_TEXT("policy", "FILE",                                                          \
+                    "file with the 'group' and 'quorum' lines of the publication policy to "   \
+                    "apply after the change (default: a custom policy in force, or else the "  \
+                    "quorum of the trust file)"),                                              \
+        OPTION_FLAG("no-wait", "do not wait for the change to take effect"), CLI_CA,           \
+        OPTION_DURATION(                                                                       \
+            "timeout", "DURATION", 1, 3600,                                                    \
+            "time limit (default 30s for a response, 10m for the change to take effect)"),     \
         CLI_JSON
 
 /* Connects, fetches the membership and calls `command`. The receipt is named after `member`,

@@ -344,12 +344,8 @@ static enum tally_err run_watch(struct cli *cli)
 static const struct cli_option options[] = {
     CLI_CLUSTER,
     CLI_CA,
-    {.name = "timeout",
-     .type = CLI_DURATION,
-     .min = 1,
-     .max = 3600,
-     .argument = "DURATION",
-     .text = "time to wait for each node, and for a leader to be elected (default 5s)"},
+    OPTION_DURATION("timeout", "DURATION", 1, 3600,
+                    "time to wait for each node, and for a leader to be elected (default 5s)"),
     CLI_JSON,
 };
 static const struct cli_exit exits[] = {
@@ -363,8 +359,7 @@ static const struct cli_exit exits[] = {
 const struct cli_command command_cluster_status = {
     .name = "cluster status",
     .arguments = "",
-    .options = options,
-    .options_count = COUNT(options),
+    CLI_OPTIONS(options),
     .summary = "show whether the ledger accepts events, and the state of each node",
     .description = "Queries the nodes of --cluster and all other members. The first line of "
                    "the output shows whether "
@@ -375,23 +370,15 @@ const struct cli_command command_cluster_status = {
     .examples =
         "tally cluster status --cluster=tls+tcp://10.0.0.1:7500,tls+tcp://10.0.1.1:7500 "
         "--ca=nodes.pem",
-    .exits = exits,
-    .exits_count = COUNT(exits),
+    CLI_EXITS(exits),
     .run = run,
 };
 
 static const struct cli_option watch_options[] = {
     CLI_CLUSTER,
     CLI_CA,
-    {.name = "timeout",
-     .type = CLI_DURATION,
-     .min = 1,
-     .max = 3600,
-     .argument = "DURATION",
-     .text = "time to wait for each node (default 1s)"},
-    {.name = "json",
-     .type = CLI_FLAG,
-     .text = "print one line of JSON for each change, even on a terminal"},
+    OPTION_DURATION("timeout", "DURATION", 1, 3600, "time to wait for each node (default 1s)"),
+    OPTION_FLAG("json", "print one line of JSON for each change, even on a terminal"),
 };
 static const struct cli_exit watch_exits[] = {
     {TALLY_E_INVALID, "a URL is invalid"},
@@ -399,8 +386,7 @@ static const struct cli_exit watch_exits[] = {
 const struct cli_command command_cluster_watch = {
     .name = "cluster watch",
     .arguments = "",
-    .options = watch_options,
-    .options_count = COUNT(watch_options),
+    CLI_OPTIONS(watch_options),
     .summary = "show the cluster status continuously",
     .description =
         "Polls the nodes once a second. On a terminal, the command displays the output of "
@@ -408,7 +394,6 @@ const struct cli_command command_cluster_watch = {
         "prints one timestamped line at the start and another whenever the status changes.",
     .examples = "tally cluster watch\n"
                 "tally cluster watch --json | while read -r line; do notify \"$line\"; done",
-    .exits = watch_exits,
-    .exits_count = COUNT(watch_exits),
+    CLI_EXITS(watch_exits),
     .run = run_watch,
 };

@@ -237,29 +237,19 @@ static enum tally_err run_remove(struct cli *cli)
 static const struct cli_option change_options[] = {CHANGE_OPTIONS};
 static const struct cli_option remove_options[] = {
     CHANGE_OPTIONS,
-    {.name = "new-log-key",
-     .type = CLI_FLAG,
-     .text = "also replace the ledger's log key; always use this if the member's key was "
-             "compromised"},
+    OPTION_FLAG("new-log-key",
+                "also replace the ledger's log key; always use this if the member's key was "
+                "compromised"),
 };
 static const struct cli_option add_options[] = {
-    {.name = "node",
-     .type = CLI_TEXT,
-     .argument = "FILE",
-     .text = "public key file of the new node (from 'tallyd keygen'), instead of LINE"},
-    {.name = "site",
-     .type = CLI_TEXT,
-     .argument = "NAME",
-     .text = "name of the node's site (a-z 0-9 . _ -); required with --node"},
-    {.name = "peer-url",
-     .type = CLI_TEXT,
-     .argument = "URL",
-     .text = "URL on which the node listens for other members, unless their configuration "
-             "files specify it"},
-    {.name = "client-url",
-     .type = CLI_TEXT,
-     .argument = "URL",
-     .text = "URL on which the node listens for clients"},
+    OPTION_TEXT("node", "FILE",
+                "public key file of the new node (from 'tallyd keygen'), instead of LINE"),
+    OPTION_TEXT("site", "NAME",
+                "name of the node's site (a-z 0-9 . _ -); required with --node"),
+    OPTION_TEXT("peer-url", "URL",
+                "URL on which the node listens for other members, unless their configuration "
+                "files specify it"),
+    OPTION_TEXT("client-url", "URL", "URL on which the node listens for clients"),
     CHANGE_OPTIONS,
 };
 static const struct cli_exit exits[] = {
@@ -276,8 +266,7 @@ const struct cli_command command_cluster_add = {
     .name = "cluster add",
     .arguments = "[LINE]",
     .arguments_max = 1,
-    .options = add_options,
-    .options_count = COUNT(add_options),
+    CLI_OPTIONS(add_options),
     .summary = "add a node to the cluster as a learner",
     .description = "LINE is the line that 'tallyd setup' printed on the new node. The command "
                    "records a ledger.member_changed event and waits until the new membership "
@@ -291,8 +280,7 @@ const struct cli_command command_cluster_add = {
         "tally cluster add --cluster=tls+tcp://10.0.0.1:7500 --ca=nodes.pem --key=admin "
         "--node=n4.key.pub --site=berlin --peer-url=tls+tcp://10.0.3.1:7400 "
         "--client-url=tls+tcp://10.0.3.1:7500 --ack=committed",
-    .exits = exits,
-    .exits_count = COUNT(exits),
+    CLI_EXITS(exits),
     .run = run_add,
 };
 const struct cli_command command_cluster_promote = {
@@ -300,16 +288,14 @@ const struct cli_command command_cluster_promote = {
     .arguments = "NAME",
     .arguments_min = 1,
     .arguments_max = 1,
-    .options = change_options,
-    .options_count = COUNT(change_options),
+    CLI_OPTIONS(change_options),
     .summary = "promote a learner to a voter once it has caught up",
     .description = "Waits until the learner is at most 64 blocks behind the leader, and prints "
                    "its progress. Then records a ledger.member_changed event and waits until "
                    "the change takes effect.",
     .examples = "tally cluster promote n4 --cluster=tls+tcp://10.0.0.1:7500 --ca=nodes.pem "
                 "--key=admin --ack=committed",
-    .exits = exits,
-    .exits_count = COUNT(exits),
+    CLI_EXITS(exits),
     .run = run_promote,
 };
 const struct cli_command command_cluster_remove = {
@@ -317,8 +303,7 @@ const struct cli_command command_cluster_remove = {
     .arguments = "NAME",
     .arguments_min = 1,
     .arguments_max = 1,
-    .options = remove_options,
-    .options_count = COUNT(remove_options),
+    CLI_OPTIONS(remove_options),
     .summary = "remove a member permanently",
     .description =
         "Records a ledger.member_changed event and waits until the change takes effect. The "
@@ -329,7 +314,6 @@ const struct cli_command command_cluster_remove = {
         "log key. A trust file accepts the old one until 'tally trust update' is run on it.",
     .examples = "tally cluster remove n2 --cluster=tls+tcp://10.0.0.1:7500 --ca=nodes.pem "
                 "--key=admin --ack=committed",
-    .exits = exits,
-    .exits_count = COUNT(exits),
+    CLI_EXITS(exits),
     .run = run_remove,
 };

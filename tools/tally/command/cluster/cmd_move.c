@@ -150,18 +150,11 @@ static enum tally_err run(struct cli *cli)
 }
 
 static const struct cli_option options[] = {
-    {.name = "address",
-     .type = CLI_TEXT,
-     .argument = "HOST",
-     .text = "new host name or IP address for both URLs, which keep their schemes and ports"},
-    {.name = "peer-url",
-     .type = CLI_TEXT,
-     .argument = "URL",
-     .text = "new URL at which the other members reach the member"},
-    {.name = "client-url",
-     .type = CLI_TEXT,
-     .argument = "URL",
-     .text = "new URL at which clients reach the member"},
+    OPTION_TEXT(
+        "address", "HOST",
+        "new host name or IP address for both URLs, which keep their schemes and ports"),
+    OPTION_TEXT("peer-url", "URL", "new URL at which the other members reach the member"),
+    OPTION_TEXT("client-url", "URL", "new URL at which clients reach the member"),
     CHANGE_OPTIONS,
 };
 static const struct cli_exit exits[] = {
@@ -178,8 +171,7 @@ const struct cli_command command_cluster_move = {
     .arguments = "NAME",
     .arguments_min = 1,
     .arguments_max = 1,
-    .options = options,
-    .options_count = COUNT(options),
+    CLI_OPTIONS(options),
     .summary = "change a member's address",
     .description =
         "Records a ledger.member_changed event and waits until the change takes effect. The "
@@ -189,7 +181,6 @@ const struct cli_command command_cluster_move = {
         "before it records the event; --dry-run shows that warning too.\n\n"
         "The command is idempotent: if the ledger already has these URLs, it records nothing.",
     .examples = "tally cluster move n3 --address=10.0.5.1 --key=alice --with=bob",
-    .exits = exits,
-    .exits_count = COUNT(exits),
+    CLI_EXITS(exits),
     .run = run,
 };

@@ -455,36 +455,21 @@ static enum tally_err run(struct cli *cli)
 }
 
 static const struct cli_option options[] = {
-    {.name = "snapshot",
-     .type = CLI_TEXT,
-     .required = true,
-     .argument = "DIR",
-     .text = "directory written by 'tally snapshot save' or 'tally export'"},
-    {.name = "trust",
-     .type = CLI_TEXT,
-     .required = true,
-     .argument = "FILE",
-     .text = "trust file that the snapshot's checkpoint must satisfy",
-     .variable = "TALLY_TRUST"},
-    {.name = "key",
-     .type = CLI_TEXT,
-     .required = true,
-     .argument = "FILE",
-     .text =
-         "a root key: a secret key signs immediately, and the owner of a FILE.pub signs later"},
-    {.name = "with",
-     .type = CLI_TEXT,
-     .argument = "FILE[,FILE]",
-     .text = "further root keys, as for --key, up to the threshold"},
-    {.name = "authority",
-     .type = CLI_TEXT,
-     .argument = "DIR[,DIR]",
-     .text = "restrict reading to the authorities whose current readers.ca and readers.crl are "
-             "in these directories (default: the rules of the snapshot)"},
-    {.name = "out",
-     .type = CLI_TEXT,
-     .argument = "DIR",
-     .text = "directory for the new files (default: recovered)"},
+    OPTION_TEXT("snapshot", "DIR",
+                "directory written by 'tally snapshot save' or 'tally export'",
+                .required = true),
+    OPTION_TEXT("trust", "FILE", "trust file that the snapshot's checkpoint must satisfy",
+                .required = true, .variable = "TALLY_TRUST"),
+    OPTION_TEXT(
+        "key", "FILE",
+        "a root key: a secret key signs immediately, and the owner of a FILE.pub signs later",
+        .required = true),
+    OPTION_TEXT("with", "FILE[,FILE]", "further root keys, as for --key, up to the threshold"),
+    OPTION_TEXT(
+        "authority", "DIR[,DIR]",
+        "restrict reading to the authorities whose current readers.ca and readers.crl are "
+        "in these directories (default: the rules of the snapshot)"),
+    OPTION_TEXT("out", "DIR", "directory for the new files (default: recovered)"),
     AUDIT_JOBS,
     CLI_JSON,
 };
@@ -503,8 +488,7 @@ const struct cli_command command_cluster_recover = {
     .arguments = "LINE...",
     .arguments_min = 1,
     .arguments_max = LIMIT_VOTERS,
-    .options = options,
-    .options_count = COUNT(options),
+    CLI_OPTIONS(options),
     .summary = "continue the ledger on new nodes from a snapshot, after losing a majority",
     .description =
         "Each LINE is what 'tallyd setup' printed on a new node. The command needs no running "
@@ -526,7 +510,6 @@ const struct cli_command command_cluster_recover = {
     .examples = "tally cluster recover --snapshot=acme-snapshot --key=root $(cat lines)\n"
                 "tally cluster recover --snapshot=acme-snapshot --key=r1 --with=r2.pub "
                 "$(cat lines)",
-    .exits = exits,
-    .exits_count = COUNT(exits),
+    CLI_EXITS(exits),
     .run = run,
 };

@@ -125,15 +125,13 @@ const struct cli_command command_cluster_transfer = {
     .arguments = "NAME",
     .arguments_min = 1,
     .arguments_max = 1,
-    .options = options,
-    .options_count = COUNT(options),
+    CLI_OPTIONS(options),
     .summary = "transfer leadership to another member",
     .description = "Sends a transfer request that is signed with --key and valid for one "
                    "minute. The leader brings its successor up to date before handing over, so "
                    "no acknowledged event is lost.",
     .examples = "tally cluster transfer n3 --cluster=tls+tcp://10.0.0.1:7500 --ca=nodes.pem "
                 "--key=admin",
-    .exits = exits,
-    .exits_count = COUNT(exits),
+    CLI_EXITS(exits),
     .run = run_transfer,
 };

@@ -264,13 +264,10 @@ static enum tally_err run(struct cli *cli)
 
 static const struct cli_option options[] = {
     CLI_CLUSTER,
-    {.name = "key",
-     .type = CLI_TEXT,
-     .argument = "FILE",
-     .text = "secret key of a principal with the admin role; not needed with --dry-run"},
-    {.name = "dry-run",
-     .type = CLI_FLAG,
-     .text = "list the 'tally check' results that would change, and record nothing"},
+    OPTION_TEXT("key", "FILE",
+                "secret key of a principal with the admin role; not needed with --dry-run"),
+    OPTION_FLAG("dry-run",
+                "list the 'tally check' results that would change, and record nothing"),
     SIGNERS_WITH,
     SIGNERS_AS_ROOT,
     SUBMIT_RECEIPT,
@@ -290,8 +287,7 @@ static const struct cli_exit exits[] = {
 const struct cli_command command_cluster_upgrade = {
     .name = "cluster upgrade",
     .arguments = "",
-    .options = options,
-    .options_count = COUNT(options),
+    CLI_OPTIONS(options),
     .summary = "upgrade the ledger to the next feature level",
     .description =
         "A newer tallyd keeps applying the rules of the ledger's current feature level until "
@@ -306,7 +302,6 @@ const struct cli_command command_cluster_upgrade = {
     .examples = "tally cluster upgrade --cluster=$TALLY_CLUSTER --ca=nodes.pem --dry-run\n"
                 "tally cluster upgrade --cluster=$TALLY_CLUSTER --ca=nodes.pem --key=admin "
                 "--with=admin2 --ack=committed",
-    .exits = exits,
-    .exits_count = COUNT(exits),
+    CLI_EXITS(exits),
     .run = run,
 };

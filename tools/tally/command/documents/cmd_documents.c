@@ -252,8 +252,7 @@ static const struct cli_option options[] = {
     CLI_TIMEOUT,           CLI_JSON,
 };
 #define COMMON(exits_)                                                                         \
-    .options = options, .options_count = COUNT(options), .exits = (exits_),                    \
-    .exits_count = COUNT(exits_), .run = run
+    CLI_OPTIONS(options), .exits = (exits_), .exits_count = COUNT(exits_), .run = run
 #define AUDITS "The command audits the log first, and can fail as 'tally audit' does."
 
 static const struct cli_exit check_exits[] = {

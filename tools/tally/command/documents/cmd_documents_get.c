@@ -108,16 +108,11 @@ static enum tally_err run(struct cli *cli)
 }
 
 static const struct cli_option options[] = {
-    {.name = "out",
-     .type = CLI_TEXT,
-     .argument = "FILE",
-     .text = "new file to write the document to (default: standard output)"},
+    OPTION_TEXT("out", "FILE", "new file to write the document to (default: standard output)"),
     CLI_DOCUMENTS_AND_KEY,
-    {.name = "trust",
-     .type = CLI_TEXT,
-     .argument = "FILE",
-     .text = "trust file of the ledger whose store is used without --documents",
-     .variable = "TALLY_TRUST"},
+    OPTION_TEXT("trust", "FILE",
+                "trust file of the ledger whose store is used without --documents",
+                .variable = "TALLY_TRUST"),
     CLI_JSON,
 };
 static const struct cli_exit exits[] = {
@@ -134,8 +129,7 @@ const struct cli_command command_documents_get = {
     .arguments = "HASH",
     .arguments_min = 1,
     .arguments_max = 1,
-    .options = options,
-    .options_count = COUNT(options),
+    CLI_OPTIONS(options),
     .summary = "read a document from the document store and verify it",
     .description =
         "HASH is the digest or the commitment that an event records; 'tally get' shows it. "
@@ -143,7 +137,6 @@ const struct cli_command command_documents_get = {
         "a node.\n\nWith --json, the result includes the content if it is plain text and --out "
         "is not given.",
     .examples = "tally documents get HASH --out=report.pdf",
-    .exits = exits,
-    .exits_count = COUNT(exits),
+    CLI_EXITS(exits),
     .run = run,
 };

@@ -58,11 +58,9 @@ static enum tally_err run(struct cli *cli)
 
 static const struct cli_option options[] = {
     CLI_CLUSTER,
-    {.name = "key",
-     .type = CLI_TEXT,
-     .argument = "FILE",
-     .text =
-         "secret key to sign with; not needed for a .pending file that has all its signatures"},
+    OPTION_TEXT(
+        "key", "FILE",
+        "secret key to sign with; not needed for a .pending file that has all its signatures"),
     SIGNERS_WITH,
     SUBMIT_OUT,
     SUBMIT_ACK,
@@ -98,8 +96,7 @@ const struct cli_command command_append = {
     .arguments = "EVENT.json",
     .arguments_min = 1,
     .arguments_max = 1,
-    .options = options,
-    .options_count = COUNT(options),
+    CLI_OPTIONS(options),
     .summary = "sign and record an event from a JSON file, and save its receipt",
     .description =
         "EVENT.json contains a subject and one payload. Field names are those of "
@@ -117,7 +114,6 @@ const struct cli_command command_append = {
         "have signed, send the event with 'tally append FILE.pending'.",
     .examples = "tally append --cluster=tls+tcp://10.0.0.1:7500 --ca=nodes.pem --key=alice "
                 "--trust=acme.trust --out=model.tlog-proof model.json",
-    .exits = exits,
-    .exits_count = COUNT(exits),
+    CLI_EXITS(exits),
     .run = run,
 };

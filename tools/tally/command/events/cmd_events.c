@@ -127,7 +127,7 @@ static enum tally_err run_events(struct cli *cli)
 }
 
 static const struct cli_option events_options[] = {
-    {.name = "markdown", .type = CLI_FLAG, .text = "print a detailed table in Markdown"},
+    OPTION_FLAG("markdown", "print a detailed table in Markdown"),
     CLI_JSON,
 };
 static const struct cli_exit events_exits[] = {
@@ -136,16 +136,14 @@ static const struct cli_exit events_exits[] = {
 const struct cli_command command_events = {
     .name = "events",
     .arguments = "",
-    .options = events_options,
-    .options_count = COUNT(events_options),
+    CLI_OPTIONS(events_options),
     .summary = "list the event types",
     .description =
         "Prints the number and name of each event type, the form of its subject, and who may "
         "append it. 'nobody' marks a type that is defined but that this program cannot "
         "evaluate yet. The rule type_closed denies events of such a type.",
     .examples = "tally events",
-    .exits = events_exits,
-    .exits_count = COUNT(events_exits),
+    CLI_EXITS(events_exits),
     .run = run_events,
 };
 
@@ -302,16 +300,14 @@ const struct cli_command command_events_describe = {
     .arguments = "TYPE",
     .arguments_min = 1,
     .arguments_max = 1,
-    .options = describe_options,
-    .options_count = COUNT(describe_options),
+    CLI_OPTIONS(describe_options),
     .summary = "describe an event type and its fields, with an example",
     .description =
         "Prints the fields of an event type, who may append it, and an example. To use the "
         "example with 'tally append', replace its event hashes with hashes from your ledger. "
         "They appear in refs, in expected_head and in the fields that refer to events.",
     .examples = "tally events describe version.registered",
-    .exits = type_exits,
-    .exits_count = COUNT(type_exits),
+    CLI_EXITS(type_exits),
     .run = run_describe,
 };
 
@@ -333,15 +329,13 @@ const struct cli_command command_schema = {
     .arguments = "TYPE",
     .arguments_min = 1,
     .arguments_max = 1,
-    .options = describe_options,
-    .options_count = COUNT(describe_options),
+    CLI_OPTIONS(describe_options),
     .summary = "print the JSON Schema of an event type",
     .description = "The schema (draft 2020-12) describes the EVENT.json file that 'tally "
                    "append' reads. The output is the same with and without --json. Fields that "
                    "'tally append' fills in are optional. The schema omits a few constraints "
                    "between fields, but 'tally append' checks all of them.",
     .examples = "tally schema evaluation.recorded",
-    .exits = type_exits,
-    .exits_count = COUNT(type_exits),
+    CLI_EXITS(type_exits),
     .run = run_schema,
 };

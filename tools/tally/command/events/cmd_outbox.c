@@ -184,25 +184,18 @@ static enum tally_err run(struct cli *cli)
 }
 
 static const struct cli_option options[] = {
-    {.name = "send",
-     .type = CLI_FLAG,
-     .text = "send the queued events to the ledger; the service that queued them must not be "
-             "running"},
-    {.name = "cluster",
-     .type = CLI_TEXT,
-     .argument = "URL[,URL]",
-     .text = "with --send: client addresses of the nodes",
-     .variable = "TALLY_CLUSTER"},
+    OPTION_FLAG(
+        "send",
+        "send the queued events to the ledger; the service that queued them must not be "
+        "running"),
+    OPTION_TEXT("cluster", "URL[,URL]", "with --send: client addresses of the nodes",
+                .variable = "TALLY_CLUSTER"),
     CLI_CA,
-    {.name = "trust",
-     .type = CLI_TEXT,
-     .argument = "FILE",
-     .text = "with --send: trust file to verify receipts against",
-     .variable = "TALLY_TRUST"},
-    {.name = "accept-loss",
-     .type = CLI_FLAG,
-     .text = "continue with a ledger that was restored from a backup and has fewer records "
-             "than this outbox last saw"},
+    OPTION_TEXT("trust", "FILE", "with --send: trust file to verify receipts against",
+                .variable = "TALLY_TRUST"),
+    OPTION_FLAG("accept-loss",
+                "continue with a ledger that was restored from a backup and has fewer records "
+                "than this outbox last saw"),
     CLI_TIMEOUT,
     CLI_JSON,
 };
@@ -219,8 +212,7 @@ const struct cli_command command_outbox = {
     .arguments = "FILE",
     .arguments_min = 1,
     .arguments_max = 1,
-    .options = options,
-    .options_count = COUNT(options),
+    CLI_OPTIONS(options),
     .summary = "list or send the events that are queued in a service's outbox",
     .description = "A service that uses tally/service.h or the Python package queues its "
                    "events in an outbox file while the ledger is unreachable, and sends them "
@@ -232,7 +224,6 @@ const struct cli_command command_outbox = {
     .examples = "tally outbox /var/lib/registry/outbox\n"
                 "tally outbox --send --cluster=tls+tcp://10.0.0.1:7500 --ca=nodes.pem "
                 "--trust=acme.trust outbox",
-    .exits = exits,
-    .exits_count = COUNT(exits),
+    CLI_EXITS(exits),
     .run = run,
 };

@@ -165,26 +165,16 @@ static enum tally_err run(struct cli *cli)
 
 static const char *const without_key[] = {"dry-run", NULL};
 static const struct cli_option options[] = {
-    {.name = "key",
-     .type = CLI_TEXT,
-     .argument = "FILE",
-     .text = "secret key to sign with; required unless --dry-run is given",
-     .unless = without_key},
-    {.name = "dry-run",
-     .type = CLI_FLAG,
-     .text = "print the decision and the effects on what is serving, and sign nothing"},
-    {.name = "cluster",
-     .type = CLI_URLS,
-     .argument = "URL[,URL]",
-     .text = "client URLs of nodes, which report the decision and the effects",
-     .variable = "TALLY_CLUSTER"},
+    OPTION_TEXT("key", "FILE", "secret key to sign with; required unless --dry-run is given",
+                .unless = without_key),
+    OPTION_FLAG("dry-run",
+                "print the decision and the effects on what is serving, and sign nothing"),
+    OPTION_URLS("cluster", "URL[,URL]",
+                "client URLs of nodes, which report the decision and the effects",
+                .variable = "TALLY_CLUSTER"),
     CLI_CA,
-    {.name = "timeout",
-     .type = CLI_DURATION,
-     .min = 1,
-     .max = 3600,
-     .argument = "DURATION",
-     .text = "time limit for the nodes' response (default 10s)"},
+    OPTION_DURATION("timeout", "DURATION", 1, 3600,
+                    "time limit for the nodes' response (default 10s)"),
     CLI_JSON,
 };
 static const struct cli_exit exits[] = {
@@ -199,8 +189,7 @@ const struct cli_command command_sign = {
     .arguments = "EVENT.pending",
     .arguments_min = 1,
     .arguments_max = 1,
-    .options = options,
-    .options_count = COUNT(options),
+    CLI_OPTIONS(options),
     .summary = "add a signature to an event that several keys must sign",
     .description = "'tally append' creates a .pending file for an event that lists several "
                    "required_signers. Each signer runs this command on that file, on their own "
@@ -210,7 +199,6 @@ const struct cli_command command_sign = {
                    "event would get and its effects on what is serving. It does not ask for "
                    "confirmation, so run it with --dry-run first.",
     .examples = "tally sign --key=bob approval.tlog-proof.pending",
-    .exits = exits,
-    .exits_count = COUNT(exits),
+    CLI_EXITS(exits),
     .run = run,
 };

@@ -32,71 +32,44 @@ void check_close(struct check *check);
 
 #define CHECK_OPTIONS                                                                          \
     CLI_CLUSTER,                                                                               \
-        {.name = "environment",                                                                \
-         .type = CLI_TEXT,                                                                     \
-         .argument = "NAME",                                                                   \
-         .text = "environment in which the artifact is to run; give this or --endpoint"},      \
-        {.name = "endpoint",                                                                   \
-         .type = CLI_TEXT,                                                                     \
-         .argument = "NAME",                                                                   \
-         .text = "endpoint that is to serve the artifact; give this or --environment"},        \
-        {.name = "model",                                                                      \
-         .type = CLI_TEXT,                                                                     \
-         .argument = "NAME",                                                                   \
-         .text = "accept only an approval of the artifact as a version of this model"},        \
-        {.name = "version",                                                                    \
-         .type = CLI_TEXT,                                                                     \
-         .argument = "MODEL/VERSION",                                                          \
-         .text = "accept only an approval of the artifact as this version; without DIR or "    \
-                 "--root, "                                                                    \
-                 "check the version's registered artifact"},                                   \
-        {.name = "root",                                                                       \
-         .type = CLI_TEXT,                                                                     \
-         .argument = "HEX",                                                                    \
-         .text = "manifest root of the artifact, instead of DIR"},                             \
+        OPTION_TEXT("environment", "NAME",                                                     \
+                    "environment in which the artifact is to run; give this or --endpoint"),   \
+        OPTION_TEXT("endpoint", "NAME",                                                        \
+                    "endpoint that is to serve the artifact; give this or --environment"),     \
+        OPTION_TEXT("model", "NAME",                                                           \
+                    "accept only an approval of the artifact as a version of this model"),     \
+        OPTION_TEXT("version", "MODEL/VERSION",                                                \
+                    "accept only an approval of the artifact as this version; without DIR or " \
+                    "--root, "                                                                 \
+                    "check the version's registered artifact"),                                \
+        OPTION_TEXT("root", "HEX", "manifest root of the artifact, instead of DIR"),           \
         QUESTION_HOSTED(""),                                                                   \
-        {.name = "base",                                                                       \
-         .type = CLI_TEXT,                                                                     \
-         .argument = "DIR|ROOT|NAME",                                                          \
-         .text = "directory, manifest root, cached hub id or registered name of the base "     \
-                 "model; the "                                                                 \
-                 "answer is no unless it is the approved base"},                               \
+        OPTION_TEXT("base", "DIR|ROOT|NAME",                                                   \
+                    "directory, manifest root, cached hub id or registered name of the base "  \
+                    "model; the "                                                              \
+                    "answer is no unless it is the approved base"),                            \
         QUESTION_STRICT(""),                                                                   \
-        {.name = "copy",                                                                       \
-         .type = CLI_TEXT,                                                                     \
-         .argument = "TO",                                                                     \
-         .text = "if the answer is yes, copy exactly the checked files to this new or empty "  \
-                 "directory"},                                                                 \
-        {.name = "copy-base",                                                                  \
-         .type = CLI_TEXT,                                                                     \
-         .argument = "TO",                                                                     \
-         .text = "like --copy, but for the directory of --base"},                              \
-        {.name = "out",                                                                        \
-         .type = CLI_TEXT,                                                                     \
-         .argument = "FILE",                                                                   \
-         .text =                                                                               \
-             "write a status proof, which 'tally verify --environment' can check offline; "    \
-             "without --trust, it is written unverified"},                                     \
-        {.name = "cache",                                                                      \
-         .type = CLI_TEXT,                                                                     \
-         .argument = "DIR",                                                                    \
-         .text =                                                                               \
-             "keep verified status proofs in this directory, and answer from them if no node " \
-             "answers; requires --max-age and --trust"},                                       \
-        {.name = "max-age",                                                                    \
-         .type = CLI_TEXT,                                                                     \
-         .argument = "DURATION",                                                               \
-         .text = "refuse a cached proof that is older than this, such as 12h; a watch ends "   \
-                 "when its yes is unconfirmed for this long (default 10m)"},                   \
-        {.name = "trust",                                                                      \
-         .type = CLI_TEXT,                                                                     \
-         .argument = "FILE",                                                                   \
-         .text = "trust file against which a yes is verified",                                 \
-         .variable = "TALLY_TRUST"},                                                           \
-        {.name = "quiet",                                                                      \
-         .type = CLI_FLAG,                                                                     \
-         .text = "do not print the answer; the exit status gives it"},                         \
-        CLI_CA, CLI_TIMEOUT, CLI_JSON
+        OPTION_TEXT(                                                                           \
+            "copy", "TO",                                                                      \
+            "if the answer is yes, copy exactly the checked files to this new or empty "       \
+            "directory"),                                                                      \
+        OPTION_TEXT("copy-base", "TO", "like --copy, but for the directory of --base"),        \
+        OPTION_TEXT(                                                                           \
+            "out", "FILE",                                                                     \
+            "write a status proof, which 'tally verify --environment' can check offline; "     \
+            "without --trust, it is written unverified"),                                      \
+        OPTION_TEXT(                                                                           \
+            "cache", "DIR",                                                                    \
+            "keep verified status proofs in this directory, and answer from them if no node "  \
+            "answers; requires --max-age and --trust"),                                        \
+        OPTION_TEXT(                                                                           \
+            "max-age", "DURATION",                                                             \
+            "refuse a cached proof that is older than this, such as 12h; a watch ends "        \
+            "when its yes is unconfirmed for this long (default 10m)"),                        \
+        OPTION_TEXT("trust", "FILE", "trust file against which a yes is verified",             \
+                    .variable = "TALLY_TRUST"),                                                \
+        OPTION_FLAG("quiet", "do not print the answer; the exit status gives it"), CLI_CA,     \
+        CLI_TIMEOUT, CLI_JSON
 
 #define CHECK_EXITS                                                                            \
     {TALLY_E_CONFLICT, "with --copy: TO already contains other files or links; with --out: "   \

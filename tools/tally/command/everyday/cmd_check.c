@@ -31,31 +31,25 @@ static enum tally_err run(struct cli *cli)
 
 static const struct cli_option options[] = {
     CHECK_OPTIONS,
-    {.name = "save-roots",
-     .type = CLI_TEXT,
-     .argument = "FILE",
-     .text = "if the answer is yes, write the roots of DIR and --base for a later --roots; "
-             "exits with 30 if a loader could use files that they do not cover"},
-    {.name = "report-roots",
-     .type = CLI_TEXT,
-     .argument = "FILE",
-     .text = "with --save-roots, also write the roots without the weight digests, which may "
-             "not fit into a container's termination message"},
-    {.name = "roots",
-     .type = CLI_TEXT,
-     .argument = "FILE",
-     .text = "check the artifact and the base that --save-roots wrote, without reading them"},
-    {.name = "watch",
-     .type = CLI_FLAG,
-     .text = "keep running while the answer is yes, and exit with the status of the first no"},
+    OPTION_TEXT("save-roots", "FILE",
+                "if the answer is yes, write the roots of DIR and --base for a later --roots; "
+                "exits with 30 if a loader could use files that they do not cover"),
+    OPTION_TEXT("report-roots", "FILE",
+                "with --save-roots, also write the roots without the weight digests, which may "
+                "not fit into a container's termination message"),
+    OPTION_TEXT(
+        "roots", "FILE",
+        "check the artifact and the base that --save-roots wrote, without reading them"),
+    OPTION_FLAG(
+        "watch",
+        "keep running while the answer is yes, and exit with the status of the first no"),
 };
 static const struct cli_exit exits[] = {CHECK_EXITS};
 const struct cli_command command_check = {
     .name = "check",
     .arguments = "[DIR]",
     .arguments_max = 1,
-    .options = options,
-    .options_count = COUNT(options),
+    CLI_OPTIONS(options),
     .summary = "check whether an artifact may run in an environment",
     .description =
         "Checks whether the artifact (a model's files) in DIR may currently run in an "
@@ -101,7 +95,6 @@ const struct cli_command command_check = {
         "tally check --environment=production --copy=/models/scorer ./credit-scorer-lora\n"
         "tally check --endpoint=scoring --base=./llama --strict ./credit-scorer-lora\n"
         "tally check --environment=production --version=credit-scorer/7 --quiet",
-    .exits = exits,
-    .exits_count = COUNT(exits),
+    CLI_EXITS(exits),
     .run = run,
 };

@@ -71,15 +71,10 @@ static enum tally_err run(struct cli *cli)
 }
 
 static const struct cli_option options[] = {
-    {.name = "lines", .type = CLI_FLAG, .text = "compare JSON files by line instead of by key"},
-    {.name = "key",
-     .type = CLI_TEXT,
-     .argument = "FILE",
-     .text = "the secret key that opens the document store's server"},
+    OPTION_FLAG("lines", "compare JSON files by line instead of by key"),
+    OPTION_TEXT("key", "FILE", "the secret key that opens the document store's server"),
     CLI_DOCUMENTS,
-    {.name = "no-documents",
-     .type = CLI_FLAG,
-     .text = "do not read the document store, and compare only the records"},
+    OPTION_FLAG("no-documents", "do not read the document store, and compare only the records"),
     CLI_CLUSTER,
     CLI_CA,
     CLI_TIMEOUT,
@@ -94,8 +89,7 @@ const struct cli_command command_diff = {
     .arguments = "[OLD] NEW",
     .arguments_min = 1,
     .arguments_max = 2,
-    .options = options,
-    .options_count = COUNT(options),
+    CLI_OPTIONS(options),
     .summary = "show everything that differs between two registered versions",
     .description =
         "OLD and NEW have the form MODEL/VERSION. Without OLD, everything is shown as "
@@ -111,7 +105,6 @@ const struct cli_command command_diff = {
         "texts "
         "are verified against them.",
     .examples = "tally diff support/1 support/2\ntally diff --lines support/1 support/2",
-    .exits = exits,
-    .exits_count = COUNT(exits),
+    CLI_EXITS(exits),
     .run = run,
 };

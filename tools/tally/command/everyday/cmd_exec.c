@@ -262,21 +262,15 @@ static enum tally_err run(struct cli *cli)
 
 static const struct cli_option options[] = {
     CHECK_OPTIONS,
-    {.name = "grace",
-     .type = CLI_DURATION,
-     .min = 0,
-     .max = 86400,
-     .argument = "DURATION",
-     .text = "time between SIGTERM and SIGKILL when the command is stopped (default 10s)"},
-    {.name = "key",
-     .type = CLI_TEXT,
-     .argument = "FILE",
-     .text = "with --endpoint: secret key of a service, which records the start and the stop"},
-    {.name = "replica",
-     .type = CLI_TEXT,
-     .argument = "NAME",
-     .text = "with --key: name of this server at its endpoint (default: from the host "
-             "name)"},
+    OPTION_DURATION(
+        "grace", "DURATION", 0, 86400,
+        "time between SIGTERM and SIGKILL when the command is stopped (default 10s)"),
+    OPTION_TEXT(
+        "key", "FILE",
+        "with --endpoint: secret key of a service, which records the start and the stop"),
+    OPTION_TEXT("replica", "NAME",
+                "with --key: name of this server at its endpoint (default: from the host "
+                "name)"),
 };
 static const struct cli_exit exits[] = {
     {TALLY_E_TIMEOUT, "no node answered at the start, or none confirmed the yes for --max-age"},
@@ -287,8 +281,7 @@ const struct cli_command command_exec = {
     .arguments = "[DIR] -- COMMAND...",
     .arguments_max = 1,
     .takes_program = true,
-    .options = options,
-    .options_count = COUNT(options),
+    CLI_OPTIONS(options),
     .summary = "run a server for as long as its artifact may run",
     .description =
         "Checks the artifact in DIR as 'tally check' does, starts COMMAND if the answer is "
@@ -311,7 +304,6 @@ const struct cli_command command_exec = {
     .examples = "tally exec --environment=production --copy=checked ./model -- llama-server "
                 "--model checked/model.gguf\n"
                 "tally exec --endpoint=chat --key=replica.key --grace=30s ./model -- ./serve",
-    .exits = exits,
-    .exits_count = COUNT(exits),
+    CLI_EXITS(exits),
     .run = run,
 };

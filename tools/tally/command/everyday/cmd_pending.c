@@ -405,32 +405,21 @@ static enum tally_err run(struct cli *cli)
 }
 
 static const struct cli_option options[] = {
-    {.name = "key",
-     .type = CLI_TEXT,
-     .argument = "FILE",
-     .text = "show the items that are pending for the owner of this secret key, which also "
-             "opens the document store's server (default: for anyone)"},
-    {.name = "principal",
-     .type = CLI_TEXT,
-     .argument = "NAME",
-     .text = "show the items that are pending for this principal, instead of --key"},
-    {.name = "version",
-     .type = CLI_TEXT,
-     .argument = "MODEL/VERSION",
-     .text = "show the review page of each open request for this version"},
-    {.name = "environment",
-     .type = CLI_TEXT,
-     .argument = "NAME",
-     .text = "show only the requests for this environment"},
-    {.name = "all",
-     .type = CLI_FLAG,
-     .text = "also show requests that you have approved or for which your approval would not "
-             "count"},
+    OPTION_TEXT("key", "FILE",
+                "show the items that are pending for the owner of this secret key, which also "
+                "opens the document store's server (default: for anyone)"),
+    OPTION_TEXT("principal", "NAME",
+                "show the items that are pending for this principal, instead of --key"),
+    OPTION_TEXT("version", "MODEL/VERSION",
+                "show the review page of each open request for this version"),
+    OPTION_TEXT("environment", "NAME", "show only the requests for this environment"),
+    OPTION_FLAG(
+        "all", "also show requests that you have approved or for which your approval would not "
+               "count"),
     CLI_DOCUMENTS,
-    {.name = "no-documents",
-     .type = CLI_FLAG,
-     .text = "do not read the document store, and show no reasons, comments, model cards, "
-             "files or names"},
+    OPTION_FLAG("no-documents",
+                "do not read the document store, and show no reasons, comments, model cards, "
+                "files or names"),
     CLI_CLUSTER,
     CLI_CA,
     CLI_TIMEOUT,
@@ -443,8 +432,7 @@ static const struct cli_exit exits[] = {
 const struct cli_command command_pending = {
     .name = "pending",
     .arguments = "",
-    .options = options,
-    .options_count = COUNT(options),
+    CLI_OPTIONS(options),
     .summary = "list the approval requests and tasks that are waiting for you",
     .description =
         "The command lists the open approval requests, followed by the emergencies that have "
@@ -467,7 +455,6 @@ const struct cli_command command_pending = {
         "the same facts from the whole log.",
     .examples =
         "tally pending --key=alice\ntally pending --key=alice --version=credit-scorer/7",
-    .exits = exits,
-    .exits_count = COUNT(exits),
+    CLI_EXITS(exits),
     .run = run,
 };

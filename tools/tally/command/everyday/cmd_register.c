@@ -22,61 +22,38 @@ static const struct cli_option options[] = {
     CLI_CLUSTER,
     CLI_KEY("secret key of the author"),
     SIGNERS_WITH,
-    {.name = "model",
-     .type = CLI_TEXT,
-     .required = true,
-     .argument = "M",
-     .text = "model to register the version under"},
-    {.name = "version",
-     .type = CLI_TEXT,
-     .required = true,
-     .argument = "V",
-     .text = "name of the new version"},
-    {.name = "base",
-     .type = CLI_TEXT,
-     .argument = "NAME|DIR",
-     .text = "registered base model that the version was trained on, as NAME, base/NAME or the "
-             "path of its directory, such as ./llama; required unless all versions of --merges "
-             "and --quantises have the same base"},
-    {.name = "hosted",
-     .type = CLI_TEXT,
-     .argument = "PROVIDER:ID",
-     .text = "identifier of a model that runs at a provider, such as "
-             "openai:ft:gpt-4o-mini:acme::abc; DIR is then optional, and holds its prompts and "
-             "settings"},
-    {.name = "trained-on",
-     .type = CLI_TEXT,
-     .argument = "DATASET[,...]",
-     .text = "registered data sets that the version was trained on"},
-    {.name = "merges",
-     .type = CLI_TEXT,
-     .argument = "MODEL/VERSION[,...]",
-     .text = "registered versions that were merged into this one; implies --kind=merge"},
-    {.name = "quantises",
-     .type = CLI_TEXT,
-     .argument = "MODEL/VERSION",
-     .text = "registered version of which this is a quantised copy; implies --kind=quantised"},
-    {.name = PROMPTS_OPTION,
-     .type = CLI_TEXT,
-     .argument = PROMPTS_ARGUMENT,
-     .text = "DIR holds only prompts and settings for the weights of this registered version "
-             "or base; replaces --base"},
-    {.name = "run",
-     .type = CLI_TEXT,
-     .argument = "RUN",
-     .text = "training run that produced the version; it must belong to the model and be "
-             "completed"},
-    {.name = "kind",
-     .type = CLI_TEXT,
-     .argument = "KIND",
-     .text = "adapter, full, merge, quantised or distilled (default: detected from the files)"},
-    {.name = "any-files",
-     .type = CLI_FLAG,
-     .text = "register DIR even if files appear to be missing; a registration is permanent"},
-    {.name = "withhold",
-     .type = CLI_TEXT,
-     .argument = CONTENTS_WITHHOLD_ARGUMENT,
-     .text = CONTENTS_WITHHOLD_TEXT},
+    OPTION_TEXT("model", "M", "model to register the version under", .required = true),
+    OPTION_TEXT("version", "V", "name of the new version", .required = true),
+    OPTION_TEXT(
+        "base", "NAME|DIR",
+        "registered base model that the version was trained on, as NAME, base/NAME or the "
+        "path of its directory, such as ./llama; required unless all versions of --merges "
+        "and --quantises have the same base"),
+    OPTION_TEXT(
+        "hosted", "PROVIDER:ID",
+        "identifier of a model that runs at a provider, such as "
+        "openai:ft:gpt-4o-mini:acme::abc; DIR is then optional, and holds its prompts and "
+        "settings"),
+    OPTION_TEXT("trained-on", "DATASET[,...]",
+                "registered data sets that the version was trained on"),
+    OPTION_TEXT("merges", "MODEL/VERSION[,...]",
+                "registered versions that were merged into this one; implies --kind=merge"),
+    OPTION_TEXT(
+        "quantises", "MODEL/VERSION",
+        "registered version of which this is a quantised copy; implies --kind=quantised"),
+    OPTION_TEXT(
+        PROMPTS_OPTION, PROMPTS_ARGUMENT,
+        "DIR holds only prompts and settings for the weights of this registered version "
+        "or base; replaces --base"),
+    OPTION_TEXT("run", "RUN",
+                "training run that produced the version; it must belong to the model and be "
+                "completed"),
+    OPTION_TEXT(
+        "kind", "KIND",
+        "adapter, full, merge, quantised or distilled (default: detected from the files)"),
+    OPTION_FLAG("any-files",
+                "register DIR even if files appear to be missing; a registration is permanent"),
+    OPTION_TEXT("withhold", CONTENTS_WITHHOLD_ARGUMENT, CONTENTS_WITHHOLD_TEXT),
     WORKFLOW_ONCE,
     CLI_DOCUMENTS,
     SUBMIT_RECEIPT,
@@ -110,8 +87,7 @@ const struct cli_command command_register = {
     .name = "register",
     .arguments = "[DIR]",
     .arguments_max = 1,
-    .options = options,
-    .options_count = COUNT(options),
+    CLI_OPTIONS(options),
     .summary = "register an adapter or model directory as a version of a model",
     .description =
         "Computes the manifest root of DIR, inspects the files as 'tally adapter show' does, "
@@ -144,7 +120,6 @@ const struct cli_command command_register = {
     .examples = "tally register --cluster=tls+tcp://10.0.0.1:7500 --ca=nodes.pem --key=alice "
                 "--trust=acme.trust --model=credit-scorer --version=7 "
                 "--base=base/tiny-llama-1.1b --out=v7.tlog-proof ./credit-scorer-lora",
-    .exits = exits,
-    .exits_count = COUNT(exits),
+    CLI_EXITS(exits),
     .run = run,
 };

@@ -204,21 +204,16 @@ static enum tally_err run(struct cli *cli)
 
 static const struct cli_option options[] = {
     CLI_CLUSTER,
-    {.name = "environment",
-     .type = CLI_TEXT,
-     .argument = "NAME",
-     .text = "list only this environment (default: all environments)"},
-    {.name = "file",
-     .type = CLI_TEXT,
-     .argument = "SHA256[,SHA256]",
-     .text = "list only the entries that serve these weights, given as the SHA-256 of each "
-             "weights file"},
+    OPTION_TEXT("environment", "NAME",
+                "list only this environment (default: all environments)"),
+    OPTION_TEXT("file", "SHA256[,SHA256]",
+                "list only the entries that serve these weights, given as the SHA-256 of each "
+                "weights file"),
     QUESTION_STRICT(""),
-    {.name = "key",
-     .type = CLI_TEXT,
-     .argument = "FILE",
-     .text = "count the approval requests that are waiting for the owner of this secret key; "
-             "only the key's name is used"},
+    OPTION_TEXT(
+        "key", "FILE",
+        "count the approval requests that are waiting for the owner of this secret key; "
+        "only the key's name is used"),
     CLI_CA,
     CLI_TIMEOUT,
     CLI_JSON,
@@ -241,8 +236,7 @@ static const struct cli_exit exits[] = {
 const struct cli_command command_status = {
     .name = "status",
     .arguments = "",
-    .options = options,
-    .options_count = COUNT(options),
+    CLI_OPTIONS(options),
     .summary = "list the serving artifacts and whether each may run",
     .description =
         "Lists every live version, rollout, observed artifact and alias of an environment, "
@@ -262,7 +256,6 @@ const struct cli_command command_status = {
         "that "
         "expires within 14 days or whose giver could no longer grant it.",
     .examples = "tally status --environment=production",
-    .exits = exits,
-    .exits_count = COUNT(exits),
+    CLI_EXITS(exits),
     .run = run,
 };

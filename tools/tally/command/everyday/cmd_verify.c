@@ -574,63 +574,41 @@ static enum tally_err run(struct cli *cli)
 }
 
 static const struct cli_option options[] = {
-    {.name = "trust",
-     .type = CLI_TEXT,
-     .required = true,
-     .argument = "FILE",
-     .text = "trust file of the ledger",
-     .variable = "TALLY_TRUST"},
-    {.name = "proof",
-     .type = CLI_TEXT,
-     .argument = "FILE",
-     .text = "receipt (.tlog-proof), status proof, or directory written by 'tally report "
-             "pack', instead of PROOF"},
-    {.name = "adapter",
-     .type = CLI_TEXT,
-     .argument = "DIR",
-     .text = "check that this directory matches the adapter in the record"},
-    {.name = "dir",
-     .type = CLI_TEXT,
-     .argument = "DIR",
-     .text = "check that this directory matches the artifact in the record, which can also be "
-             "a base model, a data set or code"},
-    {.name = "environment",
-     .type = CLI_TEXT,
-     .argument = "NAME",
-     .text = "check whether the artifact may run in this environment; PROOF must be a status "
-             "proof from 'tally check --out'"},
-    {.name = "endpoint",
-     .type = CLI_TEXT,
-     .argument = "NAME",
-     .text = "instead of --environment: check whether the artifact may run at this endpoint; "
-             "PROOF must be from 'tally check --endpoint --out'"},
-    {.name = "max-age",
-     .type = CLI_TEXT,
-     .argument = "DURATION",
-     .text = "with a status proof: refuse a proof that is older than this (default 1d)"},
-    {.name = "model",
-     .type = CLI_TEXT,
-     .argument = "NAME",
-     .text = "with a status proof: the --model that was given to 'tally check'"},
-    {.name = "version",
-     .type = CLI_TEXT,
-     .argument = "MODEL/VERSION",
-     .text = "with a status proof: the --version that was given to 'tally check'"},
-    {.name = "root",
-     .type = CLI_TEXT,
-     .argument = "HEX",
-     .text = "with a status proof: manifest root of the artifact, instead of DIR"},
-    {.name = "base",
-     .type = CLI_TEXT,
-     .argument = "DIR|ROOT",
-     .text =
-         "with a status proof: directory, manifest root or cached hub id of the base model; "
-         "the answer is no unless it is the approved base"},
+    OPTION_TEXT("trust", "FILE", "trust file of the ledger", .required = true,
+                .variable = "TALLY_TRUST"),
+    OPTION_TEXT("proof", "FILE",
+                "receipt (.tlog-proof), status proof, or directory written by 'tally report "
+                "pack', instead of PROOF"),
+    OPTION_TEXT("adapter", "DIR",
+                "check that this directory matches the adapter in the record"),
+    OPTION_TEXT(
+        "dir", "DIR",
+        "check that this directory matches the artifact in the record, which can also be "
+        "a base model, a data set or code"),
+    OPTION_TEXT(
+        "environment", "NAME",
+        "check whether the artifact may run in this environment; PROOF must be a status "
+        "proof from 'tally check --out'"),
+    OPTION_TEXT(
+        "endpoint", "NAME",
+        "instead of --environment: check whether the artifact may run at this endpoint; "
+        "PROOF must be from 'tally check --endpoint --out'"),
+    OPTION_TEXT("max-age", "DURATION",
+                "with a status proof: refuse a proof that is older than this (default 1d)"),
+    OPTION_TEXT("model", "NAME",
+                "with a status proof: the --model that was given to 'tally check'"),
+    OPTION_TEXT("version", "MODEL/VERSION",
+                "with a status proof: the --version that was given to 'tally check'"),
+    OPTION_TEXT("root", "HEX",
+                "with a status proof: manifest root of the artifact, instead of DIR"),
+    OPTION_TEXT(
+        "base", "DIR|ROOT",
+        "with a status proof: directory, manifest root or cached hub id of the base model; "
+        "the answer is no unless it is the approved base"),
     QUESTION_HOSTED("with a status proof: "),
     QUESTION_STRICT("with a status proof: "),
-    {.name = "quiet",
-     .type = CLI_FLAG,
-     .text = "with a status proof: do not print the answer; the exit status gives it"},
+    OPTION_FLAG("quiet",
+                "with a status proof: do not print the answer; the exit status gives it"),
     CLI_JSON,
 };
 static const struct cli_exit exits[] = {
@@ -663,8 +641,7 @@ const struct cli_command command_verify = {
     .name = "verify",
     .arguments = "[PROOF [DIR]]",
     .arguments_max = 2,
-    .options = options,
-    .options_count = COUNT(options),
+    CLI_OPTIONS(options),
     .summary = "verify a receipt, a status proof, an evidence pack or a fork proof, offline",
     .description =
         "Verifies a receipt and prints the event, its actor, its time, the decision and the "
@@ -691,7 +668,6 @@ const struct cli_command command_verify = {
                 "tally verify --trust=acme.trust scorer-evidence\n"
                 "tally verify --trust=acme.trust --environment=production --max-age=10m "
                 "scorer.status ./credit-scorer-lora",
-    .exits = exits,
-    .exits_count = COUNT(exits),
+    CLI_EXITS(exits),
     .run = run,
 };

@@ -62,17 +62,14 @@ static inline bool question_is_hosted(const struct question *question)
 }
 
 #define QUESTION_HOSTED(prefix)                                                                \
-    {.name = "hosted",                                                                         \
-     .type = CLI_TEXT,                                                                         \
-     .argument = "PROVIDER:ID",                                                                \
-     .text = prefix "identifier of a model that runs at a provider; DIR or --root then gives " \
-                    "its prompts and settings, if the version has any"},                       \
-        {.name = "any-prompt",                                                                 \
-         .type = CLI_FLAG,                                                                     \
-         .text =                                                                               \
-             prefix "accept the model of --hosted with any approved prompts and settings, "    \
-                    "without comparing them"}
+    OPTION_TEXT("hosted", "PROVIDER:ID",                                                       \
+                prefix                                                                         \
+                "identifier of a model that runs at a provider; DIR or --root then gives "     \
+                "its prompts and settings, if the version has any"),                           \
+        OPTION_FLAG("any-prompt", prefix                                                       \
+                    "accept the model of --hosted with any approved prompts and settings, "    \
+                    "without comparing them")
 #define QUESTION_STRICT(prefix)                                                                \
-    {.name = "strict", .type = CLI_FLAG, .text = prefix "answer no if there is any warning"}
+    OPTION_FLAG("strict", prefix "answer no if there is any warning")
 
 #endif

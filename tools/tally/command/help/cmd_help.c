@@ -143,15 +143,12 @@ static enum tally_err run_help(struct cli *cli)
 }
 
 static const struct cli_option help_options[] = {
-    {.name = "all", .type = CLI_FLAG, .text = "list every command with its summary"},
-    {.name = "markdown",
-     .type = CLI_FLAG,
-     .text = "print the complete command-line reference as Markdown"},
-    {.name = "signatures",
-     .type = CLI_TEXT,
-     .argument = "POLICY",
-     .text = "print a Markdown table of the event that each command records and the signatures "
-             "that this YAML policy requires for it"},
+    OPTION_FLAG("all", "list every command with its summary"),
+    OPTION_FLAG("markdown", "print the complete command-line reference as Markdown"),
+    OPTION_TEXT(
+        "signatures", "POLICY",
+        "print a Markdown table of the event that each command records and the signatures "
+        "that this YAML policy requires for it"),
 };
 static const struct cli_exit help_exits[] = {
     {TALLY_E_INVALID, "--all or --markdown is combined with another option or an argument"},
@@ -162,8 +159,7 @@ const struct cli_command command_help = {
     .name = "help",
     .arguments = "[COMMAND | options | rules [RULE]]",
     .arguments_max = 2,
-    .options = help_options,
-    .options_count = COUNT(help_options),
+    CLI_OPTIONS(help_options),
     .summary = "describe the commands, or the rules that can deny an event",
     .description = "Without arguments, lists the commands by task. With a command, describes "
                    "its options and exit statuses. With the first word of several commands, "
@@ -178,8 +174,7 @@ const struct cli_command command_help = {
                 "tally help rules head_mismatch\n"
                 "tally help --signatures=default.yaml\n"
                 "tally help --markdown >cli.md",
-    .exits = help_exits,
-    .exits_count = COUNT(help_exits),
+    CLI_EXITS(help_exits),
     .run = run_help,
 };
 
@@ -211,8 +206,7 @@ static const struct cli_option version_options[] = {CLI_JSON};
 const struct cli_command command_version = {
     .name = "version",
     .arguments = "",
-    .options = version_options,
-    .options_count = COUNT(version_options),
+    CLI_OPTIONS(version_options),
     .summary = "print the version of this program",
     .description = "Prints the version of the tally program and the commit from which it was "
                    "built. 'tally cluster status' shows the same for each node.",

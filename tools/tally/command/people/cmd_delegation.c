@@ -85,11 +85,8 @@ static enum tally_err run(struct cli *cli)
 
 static const struct cli_option options[] = {
     CLI_CLUSTER,
-    {.name = "principal",
-     .type = CLI_TEXT,
-     .argument = "NAME",
-     .text = "list only the delegations to this service or robot"},
-    {.name = "all", .type = CLI_FLAG, .text = "also list the delegations that have ended"},
+    OPTION_TEXT("principal", "NAME", "list only the delegations to this service or robot"),
+    OPTION_FLAG("all", "also list the delegations that have ended"),
     CLI_CA,
     CLI_TIMEOUT,
     CLI_JSON,
@@ -97,8 +94,7 @@ static const struct cli_option options[] = {
 const struct cli_command command_delegation_list = {
     .name = "delegation list",
     .arguments = "",
-    .options = options,
-    .options_count = COUNT(options),
+    CLI_OPTIONS(options),
     .summary = "list the delegations to services and robots",
     .description =
         "Shows each delegation with its giver, scope, event types and expiry. Its status is "

@@ -77,11 +77,8 @@ static enum tally_err run_invite(struct cli *cli)
 }
 
 static const struct cli_option invite_options[] = {
-    {.name = "principal",
-     .type = CLI_TEXT,
-     .required = true,
-     .argument = "NAME",
-     .text = "id of the principal who will sign with the passkey"},
+    OPTION_TEXT("principal", "NAME", "id of the principal who will sign with the passkey",
+                .required = true),
     CLI_JSON,
 };
 static const struct cli_exit invite_exits[] = {
@@ -92,8 +89,7 @@ const struct cli_command command_key_invite = {
     .arguments = "URL",
     .arguments_min = 1,
     .arguments_max = 1,
-    .options = invite_options,
-    .options_count = COUNT(invite_options),
+    CLI_OPTIONS(invite_options),
     .summary = "print a link at which a person creates a passkey",
     .description =
         "URL is the address at which the person opens the console. A passkey works only at the "
@@ -104,8 +100,7 @@ const struct cli_command command_key_invite = {
         "node. The page saves the file NAME.pub. The passkey can sign only after an "
         "administrator has enrolled that file with 'tally key enrol'.",
     .examples = "tally key invite --principal=p7f3 https://console.acme.example:7700/",
-    .exits = invite_exits,
-    .exits_count = COUNT(invite_exits),
+    CLI_EXITS(invite_exits),
     .run = run_invite,
 };
 
@@ -170,15 +165,13 @@ const struct cli_command command_key_show = {
     .arguments = "FILE",
     .arguments_min = 1,
     .arguments_max = 1,
-    .options = show_options,
-    .options_count = COUNT(show_options),
+    CLI_OPTIONS(show_options),
     .summary = "print the type and id of the key in a public key file",
     .description =
         "The code is the start of the key id, in groups that are easy to read aloud. Before "
         "you enrol a key, ask its owner for the code by a channel other than the one that "
         "brought the file. For a passkey, also check that the origin is your console's.",
     .examples = "tally key show p7f3.pub",
-    .exits = show_exits,
-    .exits_count = COUNT(show_exits),
+    CLI_EXITS(show_exits),
     .run = run_show,
 };

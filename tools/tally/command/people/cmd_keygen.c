@@ -188,41 +188,23 @@ static enum tally_err run(struct cli *cli)
 }
 
 static const struct cli_option options[] = {
-    {.name = "name",
-     .type = CLI_TEXT,
-     .required = true,
-     .argument = "NAME",
-     .text =
-         "name of the key (a-z 0-9 . _ -); by default the key signs events as principal/NAME"},
-    {.name = "out",
-     .type = CLI_TEXT,
-     .required = true,
-     .argument = "FILE",
-     .text = "file to write the secret key to; the public key is written to FILE.pub"},
-    {.name = "type",
-     .type = CLI_TEXT,
-     .argument = "TYPE",
-     .text = "ed25519 (default), or p256, which needs feature level 4"},
-    {.name = "passphrase",
-     .type = CLI_FLAG,
-     .text = "encrypt the key with a passphrase, which is read from the file "
-             "$TALLY_PASSPHRASE_FILE or else from the terminal"},
-    {.name = "ssh-agent",
-     .type = CLI_TEXT,
-     .argument = "FILE",
-     .text = "use a key in ssh-agent; FILE is its OpenSSH public key"},
-    {.name = "signer",
-     .type = CLI_TEXT,
-     .argument = "NAME",
-     .text = "use an existing key through the program tally-signer-NAME: pkcs11, vault, aws, "
-             "gcp, azure or your own"},
-    {.name = "uri",
-     .type = CLI_TEXT,
-     .argument = "URI",
-     .text = "the name by which the program of --signer knows the key"},
-    {.name = "no-test",
-     .type = CLI_FLAG,
-     .text = "do not request a test signature from the agent or signer"},
+    OPTION_TEXT(
+        "name", "NAME",
+        "name of the key (a-z 0-9 . _ -); by default the key signs events as principal/NAME",
+        .required = true),
+    OPTION_TEXT("out", "FILE",
+                "file to write the secret key to; the public key is written to FILE.pub",
+                .required = true),
+    OPTION_TEXT("type", "TYPE", "ed25519 (default), or p256, which needs feature level 4"),
+    OPTION_FLAG("passphrase", "encrypt the key with a passphrase, which is read from the file "
+                              "$TALLY_PASSPHRASE_FILE or else from the terminal"),
+    OPTION_TEXT("ssh-agent", "FILE", "use a key in ssh-agent; FILE is its OpenSSH public key"),
+    OPTION_TEXT(
+        "signer", "NAME",
+        "use an existing key through the program tally-signer-NAME: pkcs11, vault, aws, "
+        "gcp, azure or your own"),
+    OPTION_TEXT("uri", "URI", "the name by which the program of --signer knows the key"),
+    OPTION_FLAG("no-test", "do not request a test signature from the agent or signer"),
     CLI_JSON,
 };
 static const struct cli_exit exits[] = {
@@ -234,8 +216,7 @@ static const struct cli_exit exits[] = {
 const struct cli_command command_keygen = {
     .name = "keygen",
     .arguments = "",
-    .options = options,
-    .options_count = COUNT(options),
+    CLI_OPTIONS(options),
     .summary = "generate a signing key for a person or a service",
     .description = "Writes the secret key to FILE with mode 0600, and the public key to "
                    "FILE.pub. The public key is registered in the genesis "
@@ -248,8 +229,7 @@ const struct cli_command command_keygen = {
                 "tally keygen --name=bob --out=bob --passphrase\n"
                 "tally keygen --name=carol --out=carol --ssh-agent=id_ed25519.pub\n"
                 "tally keygen --name=ci --out=ci --signer=vault --uri=transit/ci/1",
-    .exits = exits,
-    .exits_count = COUNT(exits),
+    CLI_EXITS(exits),
     .run = run,
 };
 
@@ -335,12 +315,10 @@ static enum tally_err run_passphrase(struct cli *cli)
 }
 
 static const struct cli_option passphrase_options[] = {
-    {.name = "new-passphrase-file",
-     .type = CLI_TEXT,
-     .argument = "FILE",
-     .text = "read the new passphrase from the first line of this file instead of the "
-             "terminal"},
-    {.name = "remove", .type = CLI_FLAG, .text = "store the key without encryption"},
+    OPTION_TEXT("new-passphrase-file", "FILE",
+                "read the new passphrase from the first line of this file instead of the "
+                "terminal"),
+    OPTION_FLAG("remove", "store the key without encryption"),
     CLI_JSON,
 };
 static const struct cli_exit passphrase_exits[] = {
@@ -352,14 +330,12 @@ const struct cli_command command_key_passphrase = {
     .arguments = "FILE",
     .arguments_min = 1,
     .arguments_max = 1,
-    .options = passphrase_options,
-    .options_count = COUNT(passphrase_options),
+    CLI_OPTIONS(passphrase_options),
     .summary = "add, change or remove the passphrase of a key file",
     .description = "Replaces FILE atomically. The key itself does not change, so the command "
                    "records nothing. The current passphrase is read from the file "
                    "$TALLY_PASSPHRASE_FILE, or else from the terminal.",
     .examples = "tally key passphrase alice",
-    .exits = passphrase_exits,
-    .exits_count = COUNT(passphrase_exits),
+    CLI_EXITS(passphrase_exits),
     .run = run_passphrase,
 };

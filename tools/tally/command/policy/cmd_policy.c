@@ -47,11 +47,7 @@ static enum tally_err run_compile(struct cli *cli)
 }
 
 static const struct cli_option compile_options[] = {
-    {.name = "out",
-     .type = CLI_TEXT,
-     .required = true,
-     .argument = "FILE",
-     .text = "file to write the encoded policy to"},
+    OPTION_TEXT("out", "FILE", "file to write the encoded policy to", .required = true),
     CLI_JSON,
 };
 static const struct cli_exit compile_exits[] = {
@@ -64,15 +60,13 @@ const struct cli_command command_policy_compile = {
     .arguments = "POLICY",
     .arguments_min = 1,
     .arguments_max = 1,
-    .options = compile_options,
-    .options_count = COUNT(compile_options),
+    CLI_OPTIONS(compile_options),
     .summary = "compile a YAML policy into the encoding that the ledger stores",
     .description = "Writes the encoded policy and prints its digest, by which every decision "
                    "and every approval refers to the policy. The encoding is canonical: equal "
                    "policies have the same encoding, regardless of the order of their rules.",
     .examples = "tally policy compile --out=default.policy share/tally/policies/default.yaml",
-    .exits = compile_exits,
-    .exits_count = COUNT(compile_exits),
+    CLI_EXITS(compile_exits),
     .run = run_compile,
 };
 
@@ -290,9 +284,7 @@ static enum tally_err run_test(struct cli *cli)
 }
 
 static const struct cli_option test_options[] = {
-    {.name = "every-rule",
-     .type = CLI_FLAG,
-     .text = "also fail if a rule is not covered by any case"},
+    OPTION_FLAG("every-rule", "also fail if a rule is not covered by any case"),
     CLI_JSON,
 };
 static const struct cli_exit test_exits[] = {
@@ -306,8 +298,7 @@ const struct cli_command command_policy_test = {
     .arguments = "POLICY CASES",
     .arguments_min = 2,
     .arguments_max = 2,
-    .options = test_options,
-    .options_count = COUNT(test_options),
+    CLI_OPTIONS(test_options),
     .summary = "run test cases against a policy",
     .description = "CASES is a YAML file that defines people and test cases. Each case gives "
                    "an event, the facts that the policy evaluates, whether the event should be "
@@ -315,7 +306,6 @@ const struct cli_command command_policy_test = {
                    "result, the command prints the difference: '-' marks a rule that should "
                    "have failed but did not, and '+' marks a rule that failed unexpectedly.",
     .examples = "tally policy test default.yaml default.cases.yaml",
-    .exits = test_exits,
-    .exits_count = COUNT(test_exits),
+    CLI_EXITS(test_exits),
     .run = run_test,
 };

@@ -358,46 +358,25 @@ static enum tally_err run(struct cli *cli)
 }
 
 static const struct cli_option options[] = {
-    {.name = "persons",
-     .type = CLI_TEXT,
-     .argument = "FILE",
-     .text = "YAML file that lists the active people with their units, sites and roles; also "
-             "find rules that these people cannot satisfy"},
-    {.name = "one-away",
-     .type = CLI_FLAG,
-     .text =
-         "also find rules that cannot be satisfied while any one of these people is absent"},
-    {.name = "report",
-     .type = CLI_TEXT,
-     .argument = "FILE",
-     .text = "result file or output folder of an evaluation; also show how the thresholds "
-             "would judge it"},
-    {.name = "baseline",
-     .type = CLI_TEXT,
-     .argument = "FILE",
-     .text = "result of the version in use, for the relative limits"},
-    {.name = "suite",
-     .type = CLI_TEXT,
-     .argument = "NAME",
-     .text = "the suite, as for 'tally evaluate'"},
-    {.name = "select",
-     .type = CLI_TEXT,
-     .argument = "SELECTOR[,...]",
-     .text = "the metrics in other JSON, as for 'tally evaluate'"},
-    {.name = "samples",
-     .type = CLI_NUMBER,
-     .min = 1,
-     .max = METRIC_SAMPLES_MAX,
-     .argument = "N",
-     .text = "the number of samples, if the file does not state it"},
-    {.name = "category",
-     .type = CLI_TEXT,
-     .argument = "WORD",
-     .text = "judge the result only by the thresholds of this category, such as quality"},
-    {.name = "model",
-     .type = CLI_TEXT,
-     .argument = "NAME",
-     .text = "leave out the rules that name only other models"},
+    OPTION_TEXT(
+        "persons", "FILE",
+        "YAML file that lists the active people with their units, sites and roles; also "
+        "find rules that these people cannot satisfy"),
+    OPTION_FLAG(
+        "one-away",
+        "also find rules that cannot be satisfied while any one of these people is absent"),
+    OPTION_TEXT("report", "FILE",
+                "result file or output folder of an evaluation; also show how the thresholds "
+                "would judge it"),
+    OPTION_TEXT("baseline", "FILE", "result of the version in use, for the relative limits"),
+    OPTION_TEXT("suite", "NAME", "the suite, as for 'tally evaluate'"),
+    OPTION_TEXT("select", "SELECTOR[,...]",
+                "the metrics in other JSON, as for 'tally evaluate'"),
+    OPTION_NUMBER("samples", "N", 1, METRIC_SAMPLES_MAX,
+                  "the number of samples, if the file does not state it"),
+    OPTION_TEXT("category", "WORD",
+                "judge the result only by the thresholds of this category, such as quality"),
+    OPTION_TEXT("model", "NAME", "leave out the rules that name only other models"),
     CLI_JSON,
 };
 static const struct cli_exit exits[] = {
@@ -412,8 +391,7 @@ const struct cli_command command_policy_check = {
     .arguments = "POLICY",
     .arguments_min = 1,
     .arguments_max = 1,
-    .options = options,
-    .options_count = COUNT(options),
+    CLI_OPTIONS(options),
     .summary = "find ineffective rules, unsatisfiable rules and lock-outs in a policy",
     .description =
         "Examines every combination of event type, subject, environment, tier, kind, data "
@@ -429,7 +407,6 @@ const struct cli_command command_policy_check = {
         "so use it before you publish the policy.",
     .examples = "tally policy check --persons=persons.yaml default.yaml\n"
                 "tally policy check --report=results.json acme.yaml",
-    .exits = exits,
-    .exits_count = COUNT(exits),
+    CLI_EXITS(exits),
     .run = run,
 };

@@ -125,37 +125,25 @@ static enum tally_err run(struct cli *cli)
 }
 
 static const struct cli_option options[] = {
-    {.name = "case",
-     .type = CLI_TEXT,
-     .argument = "NAME",
-     .text = "explain only this case (default: every case in the file)"},
-    {.name = "index",
-     .type = CLI_NUMBER,
-     .max = INT64_MAX,
-     .argument = "N",
-     .text = "explain the decision on this record of a ledger"},
-    {.name = "dry-run",
-     .type = CLI_TEXT,
-     .argument = "EVENT.json",
-     .text = "explain how the ledger would currently decide this event, and list its effects; "
-             "nothing is signed or sent"},
-    {.name = "key",
-     .type = CLI_TEXT,
-     .argument = "FILE",
-     .text = "with --dry-run: assume that this key, public or secret, signed the event "
-             "(default: the actor's newest key)"},
-    {.name = "from-log",
-     .type = CLI_TEXT,
-     .argument = "DIR|URL",
-     .text = "ledger to read: a directory written by 'tally export', or the client addresses "
-             "of nodes",
-     .variable = "TALLY_CLUSTER"},
+    OPTION_TEXT("case", "NAME", "explain only this case (default: every case in the file)"),
+    OPTION_NUMBER("index", "N", 0, INT64_MAX,
+                  "explain the decision on this record of a ledger"),
+    OPTION_TEXT(
+        "dry-run", "EVENT.json",
+        "explain how the ledger would currently decide this event, and list its effects; "
+        "nothing is signed or sent"),
+    OPTION_TEXT("key", "FILE",
+                "with --dry-run: assume that this key, public or secret, signed the event "
+                "(default: the actor's newest key)"),
+    OPTION_TEXT(
+        "from-log", "DIR|URL",
+        "ledger to read: a directory written by 'tally export', or the client addresses "
+        "of nodes",
+        .variable = "TALLY_CLUSTER"),
     SOURCE_TRUST,
-    {.name = "state",
-     .type = CLI_TEXT,
-     .argument = "DIR",
-     .text = "keep a verified copy of the log in DIR, as 'tally audit --state' does, and "
-             "verify only the records that it lacks"},
+    OPTION_TEXT("state", "DIR",
+                "keep a verified copy of the log in DIR, as 'tally audit --state' does, and "
+                "verify only the records that it lacks"),
     AUDIT_JOBS,
     CLI_CA,
     CLI_TIMEOUT,
@@ -175,8 +163,7 @@ const struct cli_command command_policy_explain = {
     .name = "policy explain",
     .arguments = "[POLICY CASES]",
     .arguments_max = 2,
-    .options = options,
-    .options_count = COUNT(options),
+    CLI_OPTIONS(options),
     .summary = "explain why an event is allowed or denied",
     .description =
         "Explains the decision on the cases in a file, on a record of a ledger (--index), or "
@@ -193,7 +180,6 @@ const struct cli_command command_policy_explain = {
     .examples = "tally policy explain default.yaml mine.yaml\n"
                 "tally policy explain --index=1234 --from-log=acme-log --trust=acme.trust\n"
                 "tally policy explain --dry-run=event.json --key=alice.pub --from-log=acme-log",
-    .exits = exits,
-    .exits_count = COUNT(exits),
+    CLI_EXITS(exits),
     .run = run,
 };

@@ -238,14 +238,10 @@ static enum tally_err run_open(struct cli *cli)
         SUBMIT_DRY_RUN, CLI_CA, CLI_TIMEOUT, CLI_JSON
 
 static const struct cli_option restrict_options[] = {
-    {.name = "authority",
-     .type = CLI_TEXT,
-     .argument = "DIR[,DIR]",
-     .text = "directories with the readers.ca and readers.crl of all authorities to admit "
-             "(default: " READER_FOLDER ")"},
-    {.name = "force",
-     .type = CLI_FLAG,
-     .text = "proceed even if the members would then refuse your own certificate"},
+    OPTION_TEXT("authority", "DIR[,DIR]",
+                "directories with the readers.ca and readers.crl of all authorities to admit "
+                "(default: " READER_FOLDER ")"),
+    OPTION_FLAG("force", "proceed even if the members would then refuse your own certificate"),
     CHANGE_OPTIONS,
 };
 static const struct cli_exit exits[] = {
@@ -258,8 +254,7 @@ static const struct cli_exit exits[] = {
 const struct cli_command command_reader_restrict = {
     .name = "reader restrict",
     .arguments = "",
-    .options = restrict_options,
-    .options_count = COUNT(restrict_options),
+    CLI_OPTIONS(restrict_options),
     .summary = "record in the ledger which authorities' readers may read it",
     .description =
         "Records a reading.changed event with the authorities' certificates and revocations. "
@@ -272,8 +267,7 @@ const struct cli_command command_reader_restrict = {
         "authority's key is not needed.",
     .examples = "tally reader restrict --key=alice --with=bob\n"
                 "tally reader restrict --authority=readers,readers2 --key=alice --with=bob",
-    .exits = exits,
-    .exits_count = COUNT(exits),
+    CLI_EXITS(exits),
     .run = run_restrict,
 };
 
@@ -281,8 +275,7 @@ static const struct cli_option open_options[] = {CHANGE_OPTIONS};
 const struct cli_command command_reader_open = {
     .name = "reader open",
     .arguments = "",
-    .options = open_options,
-    .options_count = COUNT(open_options),
+    CLI_OPTIONS(open_options),
     .summary = "end the ledger's restriction of reading",
     .description =
         "Records a reading.changed event, after which anyone who reaches a node can read the "
@@ -290,8 +283,7 @@ const struct cli_command command_reader_open = {
         "stays restricted until you remove that section and restart it.\n\n"
         "The signers must be administrators who could together publish a policy.",
     .examples = "tally reader open --key=alice --with=bob",
-    .exits = exits,
-    .exits_count = COUNT(exits) - 1, /* the last one applies only to a restriction */
+    CLI_EXITS(exits) - 1, /* the last one applies only to a restriction */
     .run = run_open,
 };
 
@@ -579,10 +571,8 @@ static enum tally_err run_list(struct cli *cli)
 }
 
 #define AUTHORITY                                                                              \
-    {.name = "authority",                                                                      \
-     .type = CLI_TEXT,                                                                         \
-     .argument = "DIR",                                                                        \
-     .text = "directory of the certificate authority (default: " READER_FOLDER ")"}
+    OPTION_TEXT("authority", "DIR",                                                            \
+                "directory of the certificate authority (default: " READER_FOLDER ")")
 
 static const struct cli_option plain_options[] = {AUTHORITY, CLI_JSON};
 static const struct cli_exit init_exits[] = {
@@ -592,33 +582,26 @@ static const struct cli_exit init_exits[] = {
 const struct cli_command command_reader_init = {
     .name = "reader init",
     .arguments = "",
-    .options = plain_options,
-    .options_count = COUNT(plain_options),
+    CLI_OPTIONS(plain_options),
     .summary = "create a certificate authority for the readers of a ledger",
     .description =
         "Creates a directory with the authority's key, its certificate readers.ca and its "
         "revocation list readers.crl. 'tally reader restrict' then restricts the ledger to the "
         "authority's readers. 'tally setup --restrict-reading' does both for a new ledger.",
     .examples = "tally reader init",
-    .exits = init_exits,
-    .exits_count = COUNT(init_exits),
+    CLI_EXITS(init_exits),
     .run = run_init,
 };
 
 static const struct cli_option issue_options[] = {
-    {.name = "access",
-     .type = CLI_TEXT,
-     .required = true,
-     .argument = "LEVEL",
-     .text = "'full' to read and append, or 'gate' only to check whether an artifact may run"},
-    {.name = "valid",
-     .type = CLI_TEXT,
-     .argument = "DURATION",
-     .text = "how long the certificate is valid, such as 12h or 90d (default 365d)"},
-    {.name = "out",
-     .type = CLI_TEXT,
-     .argument = "FILE",
-     .text = "file for the certificate and its private key (default: NAME.pem)"},
+    OPTION_TEXT(
+        "access", "LEVEL",
+        "'full' to read and append, or 'gate' only to check whether an artifact may run",
+        .required = true),
+    OPTION_TEXT("valid", "DURATION",
+                "how long the certificate is valid, such as 12h or 90d (default 365d)"),
+    OPTION_TEXT("out", "FILE",
+                "file for the certificate and its private key (default: NAME.pem)"),
     AUTHORITY,
     CLI_JSON,
 };
@@ -632,8 +615,7 @@ const struct cli_command command_reader_issue = {
     .arguments = "NAME",
     .arguments_min = 1,
     .arguments_max = 1,
-    .options = issue_options,
-    .options_count = COUNT(issue_options),
+    CLI_OPTIONS(issue_options),
     .summary = "issue a certificate with which a person or a service reads the ledger",
     .description =
         "Writes a certificate and its private key to one file with mode 0600. The "
@@ -643,27 +625,20 @@ const struct cli_command command_reader_issue = {
         "if the ledger of $TALLY_CLUSTER records only other authorities.",
     .examples = "tally reader issue alice --access=full\ntally reader issue serving "
                 "--access=gate --valid=90d",
-    .exits = issue_exits,
-    .exits_count = COUNT(issue_exits),
+    CLI_EXITS(issue_exits),
     .run = run_issue,
 };
 
 static const struct cli_option revoke_options[] = {
-    {.name = "serial",
-     .type = CLI_TEXT,
-     .argument = "HEX",
-     .text = "revoke only the certificate with this serial number"},
+    OPTION_TEXT("serial", "HEX", "revoke only the certificate with this serial number"),
     AUTHORITY,
-    {.name = "cluster",
-     .type = CLI_URLS,
-     .argument = "URL[,URL]",
-     .text = "client addresses of one or more nodes, as tls+tcp://host:port",
-     .variable = "TALLY_CLUSTER"},
-    {.name = "key",
-     .type = CLI_TEXT,
-     .argument = "FILE",
-     .text = "secret key of a principal with the admin role, who records the revocation in the "
-             "ledger"},
+    OPTION_URLS("cluster", "URL[,URL]",
+                "client addresses of one or more nodes, as tls+tcp://host:port",
+                .variable = "TALLY_CLUSTER"),
+    OPTION_TEXT(
+        "key", "FILE",
+        "secret key of a principal with the admin role, who records the revocation in the "
+        "ledger"),
     SIGNERS_WITH,
     SIGNERS_AS_ROOT,
     SUBMIT_RECEIPT,
@@ -685,8 +660,7 @@ const struct cli_command command_reader_revoke = {
     .arguments = "NAME",
     .arguments_min = 1,
     .arguments_max = 1,
-    .options = revoke_options,
-    .options_count = COUNT(revoke_options),
+    CLI_OPTIONS(revoke_options),
     .summary = "revoke the certificates of a reader",
     .description = "Adds every certificate that was issued to NAME to the authority's "
                    "readers.crl. With --key, it also records a reader.revoked event, for which "
@@ -695,8 +669,7 @@ const struct cli_command command_reader_revoke = {
                    "If only the nodes' configuration restricts reading, copy readers.crl to "
                    "each node instead. A node reads it within a second.",
     .examples = "tally reader revoke carol --key=alice",
-    .exits = revoke_exits,
-    .exits_count = COUNT(revoke_exits),
+    CLI_EXITS(revoke_exits),
     .run = run_revoke,
 };
 
@@ -705,14 +678,12 @@ static const struct cli_exit list_exits[] = {
 const struct cli_command command_reader_list = {
     .name = "reader list",
     .arguments = "",
-    .options = plain_options,
-    .options_count = COUNT(plain_options),
+    CLI_OPTIONS(plain_options),
     .summary = "list the reader certificates that an authority has issued",
     .description =
         "Prints whether each certificate is valid, expired or revoked, and its name, access "
         "level, serial number and expiry. The oldest certificate comes first.",
     .examples = "tally reader list",
-    .exits = list_exits,
-    .exits_count = COUNT(list_exits),
+    CLI_EXITS(list_exits),
     .run = run_list,
 };

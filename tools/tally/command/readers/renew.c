@@ -264,26 +264,15 @@ static enum tally_err run(struct cli *cli)
 }
 
 static const struct cli_option options[] = {
-    {.name = "within",
-     .type = CLI_DURATION,
-     .min = 1,
-     .max = DURATION_MAX_S,
-     .argument = "DURATION",
-     .text = "without a NAME, renew the certificates that expire this soon (default 30d)"},
-    {.name = "valid",
-     .type = CLI_DURATION,
-     .min = 1,
-     .max = DURATION_MAX_S,
-     .argument = "DURATION",
-     .text = "how long the new certificates are valid (default: as long as the old ones were)"},
-    {.name = "out",
-     .type = CLI_TEXT,
-     .argument = "DIR",
-     .text = "directory for the new files (default: renewed)"},
-    {.name = "authority",
-     .type = CLI_TEXT,
-     .argument = "DIR",
-     .text = "directory of the certificate authority (default: " READER_FOLDER ")"},
+    OPTION_DURATION(
+        "within", "DURATION", 1, DURATION_MAX_S,
+        "without a NAME, renew the certificates that expire this soon (default 30d)"),
+    OPTION_DURATION(
+        "valid", "DURATION", 1, DURATION_MAX_S,
+        "how long the new certificates are valid (default: as long as the old ones were)"),
+    OPTION_TEXT("out", "DIR", "directory for the new files (default: renewed)"),
+    OPTION_TEXT("authority", "DIR",
+                "directory of the certificate authority (default: " READER_FOLDER ")"),
     CLI_JSON,
 };
 static const struct cli_exit exits[] = {
@@ -295,8 +284,7 @@ const struct cli_command command_reader_renew = {
     .name = "reader renew",
     .arguments = "[NAME...]",
     .arguments_max = CLI_ARGUMENTS_MAX,
-    .options = options,
-    .options_count = COUNT(options),
+    CLI_OPTIONS(options),
     .summary = "renew the reader certificates that expire soon",
     .description =
         "Issues a new key and certificate, with the same name and access level, to each NAME, "
@@ -309,7 +297,6 @@ const struct cli_command command_reader_renew = {
         "replaced. The authority and its revocation list never expire. The command warns if "
         "the ledger of $TALLY_CLUSTER records only other authorities.",
     .examples = "tally reader renew\ntally reader renew serving --valid=90d --out=/etc/tally",
-    .exits = exits,
-    .exits_count = COUNT(exits),
+    CLI_EXITS(exits),
     .run = run,
 };

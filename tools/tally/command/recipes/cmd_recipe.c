@@ -231,11 +231,7 @@ static enum tally_err run(struct cli *cli)
 }
 
 static const struct cli_option options[] = {
-    {.name = "recipe",
-     .type = CLI_TEXT,
-     .required = true,
-     .argument = "NAME",
-     .text = "the recipe to show"},
+    OPTION_TEXT("recipe", "NAME", "the recipe to show", .required = true),
     CLI_CLUSTER,
     CLI_CA,
     CLI_TIMEOUT,
@@ -246,15 +242,13 @@ static const struct cli_exit exits[] = {{TALLY_E_NOT_FOUND, "the recipe was neve
 const struct cli_command command_recipe_show = {
     .name = "recipe show",
     .arguments = "",
-    .options = options,
-    .options_count = COUNT(options),
+    CLI_OPTIONS(options),
     .summary = "show the terms of a recipe, and who approved it",
     .description =
         "The output is a node's unverified response. It lists every recorded approval. "
         "Whether an approval still counts is decided each time the recipe is used.",
     .examples = "tally recipe show --recipe=customer-lora",
-    .exits = exits,
-    .exits_count = COUNT(exits),
+    CLI_EXITS(exits),
     .run = run,
 };
 

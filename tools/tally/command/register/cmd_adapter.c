@@ -113,11 +113,11 @@ static enum tally_err run(struct cli *cli)
 }
 
 static const struct cli_option options[] = {
-    {.name = "files", .type = CLI_FLAG, .text = "list each file with its size and SHA-256"},
-    {.name = "with-leftovers",
-     .type = CLI_FLAG,
-     .text = "include the files that are normally ignored; this gives the manifest root that "
-             "Tally's first release recorded"},
+    OPTION_FLAG("files", "list each file with its size and SHA-256"),
+    OPTION_FLAG(
+        "with-leftovers",
+        "include the files that are normally ignored; this gives the manifest root that "
+        "Tally's first release recorded"),
     CLI_JSON,
 };
 static const struct cli_exit exits[] = {
@@ -132,8 +132,7 @@ const struct cli_command command_adapter_root = {
     .arguments = "DIR",
     .arguments_min = 1,
     .arguments_max = 1,
-    .options = options,
-    .options_count = COUNT(options),
+    CLI_OPTIONS(options),
     .summary = "print the manifest root, the hash that identifies a directory",
     .description =
         "The manifest root covers the path, size and SHA-256 of every regular file "
@@ -144,7 +143,6 @@ const struct cli_command command_adapter_root = {
         "base should list. With --json, the member 'weights' has the form that the HTTP API "
         "takes.",
     .examples = "tally adapter root --files ./credit-scorer-lora",
-    .exits = exits,
-    .exits_count = COUNT(exits),
+    CLI_EXITS(exits),
     .run = run,
 };

@@ -237,8 +237,7 @@ const struct cli_command command_adapter_show = {
     .arguments = "DIR",
     .arguments_min = 1,
     .arguments_max = 1,
-    .options = options,
-    .options_count = COUNT(options),
+    CLI_OPTIONS(options),
     .summary = "inspect an adapter directory, offline",
     .description =
         "Prints the manifest root of DIR, the adapter's configuration, the headers of its "
@@ -254,7 +253,6 @@ const struct cli_command command_adapter_show = {
         "register' refuses such a file.",
     .examples = "tally adapter show ./credit-scorer-lora\n"
                 "tally adapter show --json ./credit-scorer-lora",
-    .exits = exits,
-    .exits_count = COUNT(exits),
+    CLI_EXITS(exits),
     .run = run,
 };

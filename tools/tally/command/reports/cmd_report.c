@@ -325,52 +325,35 @@ static enum tally_err run(struct cli *cli)
 #define COMMON_OPTIONS                                                                         \
     SOURCE_FROM_LOG, SOURCE_TRUST, CLI_DOCUMENTS_AND_KEY, AUDIT_JOBS, CLI_CA, CLI_TIMEOUT,     \
         CLI_JSON,                                                                              \
-        {.name = "state",                                                                      \
-         .type = CLI_TEXT,                                                                     \
-         .argument = "DIR",                                                                    \
-         .text = "keep a verified copy of the log here, and verify only new records"},         \
-        {.name = "csv",                                                                        \
-         .type = CLI_FLAG,                                                                     \
-         .text = "print CSV (RFC 4180); the coverage summary goes to standard error"}
+        OPTION_TEXT("state", "DIR",                                                            \
+                    "keep a verified copy of the log here, and verify only new records"),      \
+        OPTION_FLAG("csv",                                                                     \
+                    "print CSV (RFC 4180); the coverage summary goes to standard error")
 #define INTERVAL_OPTIONS                                                                       \
-    {.name = "from",                                                                           \
-     .type = CLI_TEXT,                                                                         \
-     .argument = "TIME",                                                                       \
-     .text = "start of the interval, inclusive, as a date or time in UTC, or an offset such "  \
-             "as -30d (default: genesis)"},                                                    \
-        {.name = "to",                                                                         \
-         .type = CLI_TEXT,                                                                     \
-         .argument = "TIME",                                                                   \
-         .text = "end of the interval, exclusive, in the same form (default: the end "         \
-                 "of the log)"}
+    OPTION_TEXT(                                                                               \
+        "from", "TIME",                                                                        \
+        "start of the interval, inclusive, as a date or time in UTC, or an offset such "       \
+        "as -30d (default: genesis)"),                                                         \
+        OPTION_TEXT("to", "TIME",                                                              \
+                    "end of the interval, exclusive, in the same form (default: the end "      \
+                    "of the log)")
 #define AT_OPTIONS                                                                             \
-    {.name = "at",                                                                             \
-     .type = CLI_TEXT,                                                                         \
-     .argument = "TIME",                                                                       \
-     .text = "report the state just before this time in UTC, or an offset such as -2h; a "     \
-             "date means the start of that "                                                   \
-             "day (default: now)"},                                                            \
-        {.name = "on",                                                                         \
-         .type = CLI_TEXT,                                                                     \
-         .argument = "DATE",                                                                   \
-         .text = "report the state at the end of this day in UTC, instead of --at"}
+    OPTION_TEXT("at", "TIME",                                                                  \
+                "report the state just before this time in UTC, or an offset such as -2h; a "  \
+                "date means the start of that "                                                \
+                "day (default: now)"),                                                         \
+        OPTION_TEXT("on", "DATE",                                                              \
+                    "report the state at the end of this day in UTC, instead of --at")
 #define MODEL_OPTION                                                                           \
-    {.name = "model",                                                                          \
-     .type = CLI_TEXT,                                                                         \
-     .argument = "NAME",                                                                       \
-     .text = "include only this model, its versions and their artifacts"}
+    OPTION_TEXT("model", "NAME", "include only this model, its versions and their artifacts")
 #define ENVIRONMENT_OPTION                                                                     \
-    {.name = "environment",                                                                    \
-     .type = CLI_TEXT,                                                                         \
-     .argument = "NAME",                                                                       \
-     .text = "include only this environment and its endpoints"}
+    OPTION_TEXT("environment", "NAME", "include only this environment and its endpoints")
 
 static const struct cli_option compute_options[] = {INTERVAL_OPTIONS, MODEL_OPTION,
                                                     COMMON_OPTIONS};
 static const struct cli_option live_options[] = {AT_OPTIONS, MODEL_OPTION, ENVIRONMENT_OPTION,
                                                  COMMON_OPTIONS};
-#define FILTER(word, value, what)                                                              \
-    {.name = (word), .type = CLI_TEXT, .argument = (value), .text = "include only " what}
+#define FILTER(word, value, what) OPTION_TEXT((word), (value), "include only " what)
 static const struct cli_option inventory_options[] = {
     AT_OPTIONS,
     MODEL_OPTION,
@@ -382,20 +365,15 @@ static const struct cli_option inventory_options[] = {
            "the models that serve (yes), do not (no), or serve something that may not run "
            "(refused)"),
     FILTER("incidents", "WORD", "the models with (open) or without (none) an open incident"),
-    {.name = "attention",
-     .type = CLI_FLAG,
-     .text = "include only the models with a refused use, an endpoint that differs, an "
-             "approval that ends within 45 days, or an open incident"},
+    OPTION_FLAG("attention",
+                "include only the models with a refused use, an endpoint that differs, an "
+                "approval that ends within 45 days, or an open incident"),
     COMMON_OPTIONS};
 static const struct cli_option overdue_options[] = {
-    AT_OPTIONS,
-    MODEL_OPTION,
-    ENVIRONMENT_OPTION,
-    {.name = "max-age",
-     .type = CLI_TEXT,
-     .argument = "DURATION",
-     .text =
-         "maximum age of an evaluation or a monitoring report (default " REPORT_MAX_AGE ")"},
+    AT_OPTIONS, MODEL_OPTION, ENVIRONMENT_OPTION,
+    OPTION_TEXT("max-age", "DURATION",
+                "maximum age of an evaluation or a monitoring report (default " REPORT_MAX_AGE
+                ")"),
     COMMON_OPTIONS};
 static const struct cli_option interval_options[] = {INTERVAL_OPTIONS, COMMON_OPTIONS};
 static const struct cli_option breakglass_options[] = {INTERVAL_OPTIONS, ENVIRONMENT_OPTION,
@@ -403,68 +381,38 @@ static const struct cli_option breakglass_options[] = {INTERVAL_OPTIONS, ENVIRON
 static const struct cli_option events_options[] = {INTERVAL_OPTIONS, MODEL_OPTION,
                                                    ENVIRONMENT_OPTION, COMMON_OPTIONS};
 static const struct cli_option times_options[] = {
-    INTERVAL_OPTIONS,
-    MODEL_OPTION,
-    ENVIRONMENT_OPTION,
-    {.name = "threshold",
-     .type = CLI_DURATION,
-     .min = 0,
-     .max = 1000000000,
-     .argument = "DURATION",
-     .text = "omit differences of at most this duration (default 5m)"},
+    INTERVAL_OPTIONS, MODEL_OPTION, ENVIRONMENT_OPTION,
+    OPTION_DURATION("threshold", "DURATION", 0, 1000000000,
+                    "omit differences of at most this duration (default 5m)"),
     COMMON_OPTIONS};
-static const struct cli_option bundle_options[] = {{.name = "version",
-                                                    .alias = "subject",
-                                                    .type = CLI_TEXT,
-                                                    .required = true,
-                                                    .argument = "MODEL/VERSION",
-                                                    .text = "version whose records to list"},
-                                                   INTERVAL_OPTIONS,
-                                                   COMMON_OPTIONS};
+static const struct cli_option bundle_options[] = {
+    OPTION_TEXT("version", "MODEL/VERSION", "version whose records to list", .alias = "subject",
+                .required = true),
+    INTERVAL_OPTIONS, COMMON_OPTIONS};
 static const struct cli_option derived_options[] = {
-    {.name = "base",
-     .type = CLI_TEXT,
-     .argument = "BASE",
-     .text = "list the versions derived from this base model, as NAME or base/NAME"},
-    {.name = "dataset",
-     .type = CLI_TEXT,
-     .argument = "DATASET",
-     .text = "list the versions trained on this data set, as NAME or dataset/NAME"},
-    {.name = "code",
-     .type = CLI_TEXT,
-     .argument = "CODE",
-     .text = "list the versions made by this code, as NAME or code/NAME"},
-    {.name = "version",
-     .type = CLI_TEXT,
-     .argument = "MODEL/VERSION",
-     .text = "list the versions that are made from this version or have its weights"},
+    OPTION_TEXT("base", "BASE",
+                "list the versions derived from this base model, as NAME or base/NAME"),
+    OPTION_TEXT("dataset", "DATASET",
+                "list the versions trained on this data set, as NAME or dataset/NAME"),
+    OPTION_TEXT("code", "CODE", "list the versions made by this code, as NAME or code/NAME"),
+    OPTION_TEXT("version", "MODEL/VERSION",
+                "list the versions that are made from this version or have its weights"),
     AT_OPTIONS,
     INTERVAL_OPTIONS,
     COMMON_OPTIONS};
 
 static const struct cli_option pack_options[] = {
-    {.name = "version",
-     .alias = "subject",
-     .type = CLI_TEXT,
-     .argument = "MODEL/VERSION",
-     .text = "version whose history to document"},
+    OPTION_TEXT("version", "MODEL/VERSION", "version whose history to document",
+                .alias = "subject"),
     ENVIRONMENT_OPTION,
     INTERVAL_OPTIONS,
-    {.name = "out",
-     .type = CLI_TEXT,
-     .required = true,
-     .argument = "DIR",
-     .text = "directory to create for the evidence pack"},
-    {.name = "without",
-     .type = CLI_TEXT,
-     .argument = "WHAT",
-     .text = "leave out all 'documents', or the 'personal' ones: names, reasons, comments, "
-             "other salted documents and those of the data class personal"},
-    {.name = "progress-file",
-     .type = CLI_TEXT,
-     .argument = "FILE",
-     .text =
-         "keep one line in this file with the numbers of audited records and of all records"},
+    OPTION_TEXT("out", "DIR", "directory to create for the evidence pack", .required = true),
+    OPTION_TEXT("without", "WHAT",
+                "leave out all 'documents', or the 'personal' ones: names, reasons, comments, "
+                "other salted documents and those of the data class personal"),
+    OPTION_TEXT(
+        "progress-file", "FILE",
+        "keep one line in this file with the numbers of audited records and of all records"),
     COMMON_OPTIONS};
 
 static const struct cli_exit exits[] = {

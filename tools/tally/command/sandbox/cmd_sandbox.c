@@ -587,21 +587,15 @@ static enum tally_err run_start(struct cli *cli)
 }
 
 static const struct cli_option start_options[] = {
-    {.name = "dir",
-     .type = CLI_TEXT,
-     .argument = "DIR",
-     .text =
-         "the directory to create, which must not exist (default: a new one under $TMPDIR)"},
-    {.name = "timeout",
-     .type = CLI_DURATION,
-     .min = 1,
-     .max = 3600,
-     .argument = "DURATION",
-     .text = "how long to wait for the node to become ready (default 30s)"},
-    {.name = "serve",
-     .type = CLI_FLAG,
-     .text = "also start 'tally serve', and print the URL of its console; every user of this "
-             "machine can then read the sandbox's documents"},
+    OPTION_TEXT(
+        "dir", "DIR",
+        "the directory to create, which must not exist (default: a new one under $TMPDIR)"),
+    OPTION_DURATION("timeout", "DURATION", 1, 3600,
+                    "how long to wait for the node to become ready (default 30s)"),
+    OPTION_FLAG(
+        "serve",
+        "also start 'tally serve', and print the URL of its console; every user of this "
+        "machine can then read the sandbox's documents"),
     CLI_JSON,
 };
 static const struct cli_exit start_exits[] = {
@@ -614,8 +608,7 @@ static const struct cli_exit start_exits[] = {
 const struct cli_command command_sandbox_start = {
     .name = "sandbox start",
     .arguments = "",
-    .options = start_options,
-    .options_count = COUNT(start_options),
+    CLI_OPTIONS(start_options),
     .summary = "start a throw-away local ledger for trying Tally",
     .description =
         "Creates a directory, starts one node on a random loopback address, and returns when "
@@ -646,8 +639,7 @@ const struct cli_command command_sandbox_start = {
                 "tally revoke --key=bob --with=carol --version=scorer/1 --cause=safety\n"
                 "tally check --environment=production adapter\n"
                 "tally sandbox stop",
-    .exits = start_exits,
-    .exits_count = COUNT(start_exits),
+    CLI_EXITS(start_exits),
     .run = run_start,
 };
 
@@ -669,12 +661,8 @@ static enum tally_err run_stop(struct cli *cli)
 }
 
 static const struct cli_option stop_options[] = {
-    {.name = "dir",
-     .type = CLI_TEXT,
-     .required = true,
-     .argument = "DIR",
-     .text = "the sandbox directory",
-     .variable = "TALLY_SANDBOX"},
+    OPTION_TEXT("dir", "DIR", "the sandbox directory", .required = true,
+                .variable = "TALLY_SANDBOX"),
 };
 static const struct cli_exit stop_exits[] = {
     {TALLY_E_INVALID,
@@ -685,8 +673,7 @@ static const struct cli_exit stop_exits[] = {
 const struct cli_command command_sandbox_stop = {
     .name = "sandbox stop",
     .arguments = "",
-    .options = stop_options,
-    .options_count = COUNT(stop_options),
+    CLI_OPTIONS(stop_options),
     .summary = "stop a sandbox and remove its directory",
     .description =
         "Stops the sandbox's node and server, and removes the sandbox directory "
@@ -694,7 +681,6 @@ const struct cli_command command_sandbox_stop = {
         "refuses a directory that 'tally sandbox start' did not create, and signals a process "
         "only after checking that it belongs to this sandbox.",
     .examples = "tally sandbox stop\ntally sandbox stop --dir=./trial",
-    .exits = stop_exits,
-    .exits_count = COUNT(stop_exits),
+    CLI_EXITS(stop_exits),
     .run = run_stop,
 };

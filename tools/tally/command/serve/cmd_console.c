@@ -71,55 +71,39 @@ static enum tally_err run(struct cli *cli)
 }
 
 static const struct cli_option options[] = {
-    {.name = "listen",
-     .type = CLI_TEXT,
-     .argument = "ADDRESS:PORT",
-     .text = "address to listen on (default 127.0.0.1:7700); serving other machines requires "
-             "--tls-cert"},
-    {.name = "tls-cert",
-     .alias = "certificate",
-     .type = CLI_TEXT,
-     .argument = "FILE",
-     .text = "serve HTTPS with this PEM certificate chain, which browsers must trust; the file "
-             "is reloaded when it changes"},
-    {.name = "tls-key",
-     .alias = "key",
-     .type = CLI_TEXT,
-     .argument = "FILE",
-     .text = "private key of the certificate, in PEM format"},
-    {.name = "links-by",
-     .type = CLI_TEXT,
-     .argument = "FILE[,FILE]",
-     .text = "require an access link signed by one of these public keys, such as alice.pub "
-             "(default: anyone who can connect has access)"},
-    {.name = "documents",
-     .type = CLI_TEXT,
-     .argument = "DIR",
-     .text = "show the model cards, reports, comments and names in this document store to "
-             "every reader of the console (default: none); serving other machines then "
-             "requires --links-by or --proxy-secret-file"},
-    {.name = "read-only",
-     .type = CLI_FLAG,
-     .text = "do not forward signed events to the ledger, and store no comments"},
+    OPTION_TEXT(
+        "listen", "ADDRESS:PORT",
+        "address to listen on (default 127.0.0.1:7700); serving other machines requires "
+        "--tls-cert"),
+    OPTION_TEXT(
+        "tls-cert", "FILE",
+        "serve HTTPS with this PEM certificate chain, which browsers must trust; the file "
+        "is reloaded when it changes",
+        .alias = "certificate"),
+    OPTION_TEXT("tls-key", "FILE", "private key of the certificate, in PEM format",
+                .alias = "key"),
+    OPTION_TEXT("links-by", "FILE[,FILE]",
+                "require an access link signed by one of these public keys, such as alice.pub "
+                "(default: anyone who can connect has access)"),
+    OPTION_TEXT("documents", "DIR",
+                "show the model cards, reports, comments and names in this document store to "
+                "every reader of the console (default: none); serving other machines then "
+                "requires --links-by or --proxy-secret-file"),
+    OPTION_FLAG("read-only",
+                "do not forward signed events to the ledger, and store no comments"),
     HTTP_OPTION_PUBLIC_URL,
     HTTP_OPTION_PROXY_SECRET,
     RUNTIME_OPTIONS,
-    {.name = "save-verifier",
-     .type = CLI_TEXT,
-     .argument = "FILE",
-     .text = "write the receipt verifier as a self-contained HTML file, and exit"},
-    {.name = "cluster",
-     .type = CLI_URLS,
-     .argument = "URL[,URL]",
-     .text = "client URLs of one or more nodes, such as tls+tcp://host:port",
-     .variable = "TALLY_CLUSTER"},
+    OPTION_TEXT("save-verifier", "FILE",
+                "write the receipt verifier as a self-contained HTML file, and exit"),
+    OPTION_URLS("cluster", "URL[,URL]",
+                "client URLs of one or more nodes, such as tls+tcp://host:port",
+                .variable = "TALLY_CLUSTER"),
     CLI_CA,
-    {.name = "trust",
-     .type = CLI_TEXT,
-     .argument = "FILE",
-     .text = "trust file of the ledger, which the console offers to browsers for verifying "
-             "receipts",
-     .variable = "TALLY_TRUST"},
+    OPTION_TEXT("trust", "FILE",
+                "trust file of the ledger, which the console offers to browsers for verifying "
+                "receipts",
+                .variable = "TALLY_TRUST"),
 };
 static const struct cli_exit exits[] = {
     {TALLY_E_INVALID, "a non-local address has no usable certificate, or the nodes or their "
@@ -131,8 +115,7 @@ static const struct cli_exit exits[] = {
 const struct cli_command command_console = {
     .name = "console",
     .arguments = "",
-    .options = options,
-    .options_count = COUNT(options),
+    CLI_OPTIONS(options),
     .summary = "serve a web console for the ledger",
     .description =
         "Prints the URL of the console and serves it until you press Ctrl-C. The console shows "
@@ -155,7 +138,6 @@ const struct cli_command command_console = {
                 "tally console --public-url=https://acme.example/tally/ "
                 "--proxy-secret-file=proxy.secret\n"
                 "tally console --save-verifier=verifier.html",
-    .exits = exits,
-    .exits_count = COUNT(exits),
+    CLI_EXITS(exits),
     .run = run,
 };

@@ -47,16 +47,10 @@ static enum tally_err run(struct cli *cli)
 
 static const struct cli_option options[] = {
     CLI_KEY("secret key whose public key is listed in the console's --links-by option"),
-    {.name = "for",
-     .type = CLI_TEXT,
-     .required = true,
-     .argument = "NAME",
-     .text = "name of the person who receives the link"},
-    {.name = "until",
-     .type = CLI_TEXT,
-     .required = true,
-     .argument = "TIME",
-     .text = "expiry of the link: a date such as 2027-12-31, or a duration such as 30d"},
+    OPTION_TEXT("for", "NAME", "name of the person who receives the link", .required = true),
+    OPTION_TEXT("until", "TIME",
+                "expiry of the link: a date such as 2027-12-31, or a duration such as 30d",
+                .required = true),
 };
 static const struct cli_exit exits[] = {
     {TALLY_E_INVALID,
@@ -68,8 +62,7 @@ const struct cli_command command_console_link = {
     .arguments = "URL",
     .arguments_min = 1,
     .arguments_max = 1,
-    .options = options,
-    .options_count = COUNT(options),
+    CLI_OPTIONS(options),
     .summary = "create an access link for a console",
     .description = "Prints a signed URL. Anyone who opens the URL can read that console until "
                    "the link expires, so send it as carefully as a password. The command works "
@@ -78,7 +71,6 @@ const struct cli_command command_console_link = {
                    "--links-by option invalidates all the links that you signed.",
     .examples = "tally console link --key=alice --for=carol --until=30d "
                 "https://console.acme.example:7700/",
-    .exits = exits,
-    .exits_count = COUNT(exits),
+    CLI_EXITS(exits),
     .run = run,
 };

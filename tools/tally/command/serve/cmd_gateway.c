@@ -132,102 +132,61 @@ static enum tally_err run(struct cli *cli)
 }
 
 static const struct cli_option options[] = {
-    {.name = "listen",
-     .type = CLI_TEXT,
-     .argument = "ADDRESS:PORT",
-     .text = "address to listen on (default 127.0.0.1:7800); serving other machines requires "
-             "--tls-cert"},
+    OPTION_TEXT(
+        "listen", "ADDRESS:PORT",
+        "address to listen on (default 127.0.0.1:7800); serving other machines requires "
+        "--tls-cert"),
     HTTP_OPTION_TLS_CERT,
     HTTP_OPTION_TLS_KEY,
-    {.name = "tokens",
-     .type = CLI_TEXT,
-     .argument = "FILE",
-     .text = "accept the bearer tokens in this file of 'tally gateway token'; it is reloaded "
-             "when it changes"},
-    {.name = "client-ca",
-     .type = CLI_TEXT,
-     .argument = "FILE",
-     .text = "PEM file with the issuers of callers' certificates"},
-    {.name = "full-clients",
-     .type = CLI_TEXT,
-     .argument = "NAME[,NAME]",
-     .text = "give full access to certificates with one of these subject alternative names"},
-    {.name = "gate-clients",
-     .type = CLI_TEXT,
-     .argument = "NAME[,NAME]",
-     .text = "give gate access to certificates with one of these names"},
+    OPTION_TEXT(
+        "tokens", "FILE",
+        "accept the bearer tokens in this file of 'tally gateway token'; it is reloaded "
+        "when it changes"),
+    OPTION_TEXT("client-ca", "FILE", "PEM file with the issuers of callers' certificates"),
+    OPTION_TEXT("full-clients", "NAME[,NAME]",
+                "give full access to certificates with one of these subject alternative names"),
+    OPTION_TEXT("gate-clients", "NAME[,NAME]",
+                "give gate access to certificates with one of these names"),
     HTTP_OPTION_PUBLIC_URL,
     HTTP_OPTION_PROXY_SECRET,
-    {.name = "proxy-access",
-     .type = CLI_TEXT,
-     .argument = "gate|full",
-     .text =
-         "access level of a request that has the proxy's secret but no token (default: none)"},
-    {.name = "anonymous",
-     .type = CLI_TEXT,
-     .argument = "gate|full",
-     .text = "access level of a request without credentials (default: none); full requires a "
-             "loopback address"},
-    {.name = "documents",
-     .type = CLI_TEXT,
-     .argument = "DIR",
-     .text = "serve the documents of this store (default: none)"},
-    {.name = "enrolled-keys",
-     .type = CLI_FLAG,
-     .text =
-         "let every person or service with an enrolled key use the documents without a token"},
-    {.name = "upload-quota",
-     .type = CLI_NUMBER,
-     .min = 1,
-     .max = SERVER_QUOTA_MIB_MAX,
-     .argument = "MIB",
-     .text = "let each caller with full access upload this many MiB of documents a day "
-             "(default: no uploads)"},
-    {.name = "upload-size",
-     .type = CLI_NUMBER,
-     .min = 1,
-     .max = DOCUMENT_SIZE_MAX / MIB,
-     .argument = "MIB",
-     .text = "size limit of an uploaded document (default 16)"},
-    {.name = "key",
-     .type = CLI_TEXT,
-     .argument = "FILE",
-     .text = "act as a service's sidecar, and sign the commands of callers with this key; "
-             "requires --state, --tokens and a loopback address"},
-    {.name = "state",
-     .type = CLI_TEXT,
-     .argument = "DIR",
-     .text = "folder in which a sidecar keeps its events for a day, so that retries are "
-             "idempotent"},
-    {.name = "connections",
-     .type = CLI_NUMBER,
-     .min = 2,
-     .max = SERVER_CONNECTIONS_MAX,
-     .argument = "N",
-     .text = "serve this many connections at once, of which half may wait for records (default "
-             "256)"},
+    OPTION_TEXT(
+        "proxy-access", "gate|full",
+        "access level of a request that has the proxy's secret but no token (default: none)"),
+    OPTION_TEXT(
+        "anonymous", "gate|full",
+        "access level of a request without credentials (default: none); full requires a "
+        "loopback address"),
+    OPTION_TEXT("documents", "DIR", "serve the documents of this store (default: none)"),
+    OPTION_FLAG(
+        "enrolled-keys",
+        "let every person or service with an enrolled key use the documents without a token"),
+    OPTION_NUMBER("upload-quota", "MIB", 1, SERVER_QUOTA_MIB_MAX,
+                  "let each caller with full access upload this many MiB of documents a day "
+                  "(default: no uploads)"),
+    OPTION_NUMBER("upload-size", "MIB", 1, DOCUMENT_SIZE_MAX / MIB,
+                  "size limit of an uploaded document (default 16)"),
+    OPTION_TEXT("key", "FILE",
+                "act as a service's sidecar, and sign the commands of callers with this key; "
+                "requires --state, --tokens and a loopback address"),
+    OPTION_TEXT("state", "DIR",
+                "folder in which a sidecar keeps its events for a day, so that retries are "
+                "idempotent"),
+    OPTION_NUMBER(
+        "connections", "N", 2, SERVER_CONNECTIONS_MAX,
+        "serve this many connections at once, of which half may wait for records (default "
+        "256)"),
     RUNTIME_OPTIONS,
-    {.name = "openapi",
-     .type = CLI_FLAG,
-     .text = "print the OpenAPI 3.1 description, and exit"},
-    {.name = "cluster",
-     .type = CLI_URLS,
-     .argument = "URL[,URL]",
-     .text = "client addresses of one or more nodes, as tls+tcp://host:port",
-     .variable = "TALLY_CLUSTER"},
+    OPTION_FLAG("openapi", "print the OpenAPI 3.1 description, and exit"),
+    OPTION_URLS("cluster", "URL[,URL]",
+                "client addresses of one or more nodes, as tls+tcp://host:port",
+                .variable = "TALLY_CLUSTER"),
     CLI_CA,
-    {.name = "trust",
-     .type = CLI_TEXT,
-     .argument = "FILE",
-     .text =
-         "trust file against which the gateway verifies proofs; it is reloaded when it changes",
-     .variable = "TALLY_TRUST"},
-    {.name = "timeout",
-     .type = CLI_DURATION,
-     .min = 1,
-     .max = 60,
-     .argument = "DURATION",
-     .text = "give up on a request to the nodes after this time (default 10s)"},
+    OPTION_TEXT(
+        "trust", "FILE",
+        "trust file against which the gateway verifies proofs; it is reloaded when it changes",
+        .variable = "TALLY_TRUST"),
+    OPTION_DURATION("timeout", "DURATION", 1, 60,
+                    "give up on a request to the nodes after this time (default 10s)"),
 };
 static const struct cli_exit exits[] = {
     {TALLY_E_INVALID,
@@ -240,8 +199,7 @@ static const struct cli_exit exits[] = {
 const struct cli_command command_gateway = {
     .name = "gateway",
     .arguments = "",
-    .options = options,
-    .options_count = COUNT(options),
+    CLI_OPTIONS(options),
     .summary = "serve the ledger as a JSON API over HTTP",
     .description =
         "Prints the URL of the API and serves it until you press Ctrl-C. Programs "
@@ -257,7 +215,6 @@ const struct cli_command command_gateway = {
                 "--tls-key=gateway.key --tokens=gateway.tokens\n"
                 "tally gateway --tokens=gateway.tokens --key=ci --state=gateway-state\n"
                 "tally gateway --openapi",
-    .exits = exits,
-    .exits_count = COUNT(exits),
+    CLI_EXITS(exits),
     .run = run,
 };

@@ -60,25 +60,17 @@ static enum tally_err run(struct cli *cli)
 }
 
 static const struct cli_option options[] = {
-    {.name = "tokens",
-     .type = CLI_TEXT,
-     .required = true,
-     .argument = "FILE",
-     .text = "token file of the gateway; it is created if it does not exist"},
-    {.name = "name",
-     .type = CLI_TEXT,
-     .required = true,
-     .argument = "NAME",
-     .text = "name of the token, such as the service that uses it"},
-    {.name = "access",
-     .type = CLI_TEXT,
-     .argument = "gate|full",
-     .text = "access level: gate checks artifacts; full also reads the log and submits events"},
-    {.name = "expires",
-     .type = CLI_TEXT,
-     .argument = "WHEN",
-     .text = "date such as 2027-12-31, or duration such as 90d (default: never)"},
-    {.name = "revoke", .type = CLI_FLAG, .text = "revoke the token with this name instead"},
+    OPTION_TEXT("tokens", "FILE",
+                "token file of the gateway; it is created if it does not exist",
+                .required = true),
+    OPTION_TEXT("name", "NAME", "name of the token, such as the service that uses it",
+                .required = true),
+    OPTION_TEXT(
+        "access", "gate|full",
+        "access level: gate checks artifacts; full also reads the log and submits events"),
+    OPTION_TEXT("expires", "WHEN",
+                "date such as 2027-12-31, or duration such as 90d (default: never)"),
+    OPTION_FLAG("revoke", "revoke the token with this name instead"),
     CLI_JSON,
 };
 static const struct cli_exit exits[] = {
@@ -91,8 +83,7 @@ static const struct cli_exit exits[] = {
 const struct cli_command command_gateway_token = {
     .name = "gateway token",
     .arguments = "",
-    .options = options,
-    .options_count = COUNT(options),
+    CLI_OPTIONS(options),
     .summary = "create or revoke a bearer token for the gateway",
     .description = "Prints a new token, and adds its hash to the token file. The token is not "
                    "stored, so it cannot be "
@@ -100,7 +91,6 @@ const struct cli_command command_gateway_token = {
     .examples = "tally gateway token --tokens=gateway.tokens --name=serving --access=gate "
                 ">serving.token\n"
                 "tally gateway token --tokens=gateway.tokens --name=serving --revoke",
-    .exits = exits,
-    .exits_count = COUNT(exits),
+    CLI_EXITS(exits),
     .run = run,
 };

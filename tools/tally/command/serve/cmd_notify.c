@@ -74,39 +74,22 @@ static enum tally_err run(struct cli *cli)
 
 static const char *const offline[] = {"check", "test", NULL};
 static const struct cli_option options[] = {
-    {.name = "config",
-     .type = CLI_TEXT,
-     .required = true,
-     .argument = "FILE",
-     .text = "YAML file with the state folder and the targets"},
-    {.name = "check",
-     .type = CLI_FLAG,
-     .text = "validate the file and the secrets that it names, list the targets, and exit"},
-    {.name = "test",
-     .type = CLI_TEXT,
-     .argument = "TARGET",
-     .text = "send one test message to the target with this name, and exit"},
-    {.name = "cluster",
-     .type = CLI_URLS,
-     .unless = offline,
-     .argument = "URL[,URL]",
-     .text = "client addresses of one or more nodes, as tls+tcp://host:port",
-     .variable = "TALLY_CLUSTER"},
-    {.name = "trust",
-     .type = CLI_TEXT,
-     .unless = offline,
-     .argument = "FILE",
-     .text = "trust file against which the log is verified",
-     .variable = "TALLY_TRUST"},
+    OPTION_TEXT("config", "FILE", "YAML file with the state folder and the targets",
+                .required = true),
+    OPTION_FLAG("check",
+                "validate the file and the secrets that it names, list the targets, and exit"),
+    OPTION_TEXT("test", "TARGET",
+                "send one test message to the target with this name, and exit"),
+    OPTION_URLS("cluster", "URL[,URL]",
+                "client addresses of one or more nodes, as tls+tcp://host:port",
+                .unless = offline, .variable = "TALLY_CLUSTER"),
+    OPTION_TEXT("trust", "FILE", "trust file against which the log is verified",
+                .unless = offline, .variable = "TALLY_TRUST"),
     CLI_CA,
-    {.name = "timeout",
-     .type = CLI_DURATION,
-     .min = 1,
-     .max = 3600,
-     .argument = "DURATION",
-     .text = "time limit for each request to the nodes (default 30s)"},
+    OPTION_DURATION("timeout", "DURATION", 1, 3600,
+                    "time limit for each request to the nodes (default 30s)"),
     AUDIT_JOBS,
-    {.name = "json", .type = CLI_FLAG, .text = "print the result of --check or --test as JSON"},
+    OPTION_FLAG("json", "print the result of --check or --test as JSON"),
 };
 static const struct cli_exit exits[] = {
     {TALLY_E_MALFORMED, "the configuration is invalid"},
@@ -121,8 +104,7 @@ static const struct cli_exit exits[] = {
 const struct cli_command command_notify = {
     .name = "notify",
     .arguments = "",
-    .options = options,
-    .options_count = COUNT(options),
+    CLI_OPTIONS(options),
     .summary = "send messages about requests, findings and deadlines to webhooks and commands",
     .description =
         "The command verifies the log as it grows, and sends messages about approval requests, "
@@ -141,7 +123,6 @@ const struct cli_command command_notify = {
     .examples = "tally notify --config=notify.yaml --check\n"
                 "tally notify --config=notify.yaml --test=chat\n"
                 "tally notify --config=notify.yaml",
-    .exits = exits,
-    .exits_count = COUNT(exits),
+    CLI_EXITS(exits),
     .run = run,
 };

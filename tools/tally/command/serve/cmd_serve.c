@@ -61,19 +61,14 @@ static enum tally_err run(struct cli *cli)
 }
 
 static const struct cli_option options[] = {
-    {.name = "config",
-     .type = CLI_TEXT,
-     .required = true,
-     .argument = "FILE",
-     .text = "YAML file of the server, such as the one that 'tally setup --server' writes"},
-    {.name = "check",
-     .type = CLI_FLAG,
-     .text = "validate the file and the files that it names, list the parts, and exit"},
-    {.name = "test",
-     .type = CLI_TEXT,
-     .argument = "TARGET",
-     .text = "send one test message to the notification target with this name, and exit"},
-    {.name = "json", .type = CLI_FLAG, .text = "print the result of --check or --test as JSON"},
+    OPTION_TEXT("config", "FILE",
+                "YAML file of the server, such as the one that 'tally setup --server' writes",
+                .required = true),
+    OPTION_FLAG("check",
+                "validate the file and the files that it names, list the parts, and exit"),
+    OPTION_TEXT("test", "TARGET",
+                "send one test message to the notification target with this name, and exit"),
+    OPTION_FLAG("json", "print the result of --check or --test as JSON"),
 };
 static const struct cli_exit exits[] = {
     {TALLY_E_INVALID, "a certificate or a secret is unusable, or the tiles are public although "
@@ -88,8 +83,7 @@ static const struct cli_exit exits[] = {
 const struct cli_command command_serve = {
     .name = "serve",
     .arguments = "",
-    .options = options,
-    .options_count = COUNT(options),
+    CLI_OPTIONS(options),
     .summary = "serve the console, the HTTP API, documents, tiles and notifications",
     .description =
         "Prints the server's URL, and serves all parts on one port. The server keeps a "
@@ -100,7 +94,6 @@ const struct cli_command command_serve = {
         "server, from options. docs/reference/server.md describes the file.",
     .examples = "tally serve --config=server.yaml --check\n"
                 "tally serve --config=server.yaml",
-    .exits = exits,
-    .exits_count = COUNT(exits),
+    CLI_EXITS(exits),
     .run = run,
 };

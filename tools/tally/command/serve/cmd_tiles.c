@@ -32,42 +32,30 @@ static enum tally_err run(struct cli *cli)
 
 static const struct cli_option options[] = {
     CLI_CLUSTER,
-    {.name = "trust",
-     .type = CLI_TEXT,
-     .required = true,
-     .argument = "FILE",
-     .text = "trust file that the served checkpoints must satisfy",
-     .variable = "TALLY_TRUST"},
-    {.name = "listen",
-     .type = CLI_TEXT,
-     .argument = "ADDRESS:PORT",
-     .text = "address to listen on (default 127.0.0.1:7900); serving other machines requires "
-             "--tls-cert"},
+    OPTION_TEXT("trust", "FILE", "trust file that the served checkpoints must satisfy",
+                .required = true, .variable = "TALLY_TRUST"),
+    OPTION_TEXT(
+        "listen", "ADDRESS:PORT",
+        "address to listen on (default 127.0.0.1:7900); serving other machines requires "
+        "--tls-cert"),
     HTTP_OPTION_TLS_CERT,
     HTTP_OPTION_TLS_KEY,
-    {.name = "token-file",
-     .type = CLI_TEXT,
-     .argument = "FILE",
-     .text = "serve only requests whose bearer token is a line in this file, which is reloaded "
-             "when it changes; required if the nodes restrict readers"},
+    OPTION_TEXT(
+        "token-file", "FILE",
+        "serve only requests whose bearer token is a line in this file, which is reloaded "
+        "when it changes; required if the nodes restrict readers"),
     HTTP_OPTION_PUBLIC_URL,
-    {.name = "interval",
-     .type = CLI_TEXT,
-     .argument = "DURATION",
-     .text = "pause between requests for new records, from 10ms to 1h (default 10s)"},
-    {.name = "witness-timeout",
-     .type = CLI_TEXT,
-     .argument = "DURATION",
-     .text = "time limit of a request to an outside witness, from 10ms to 1h (default 5s)"},
-    {.name = "resubmit",
-     .type = CLI_TEXT,
-     .argument = "DURATION",
-     .text = "pause before the witnesses are sent an unchanged checkpoint again, from 10ms to "
-             "1h (default 10m)"},
-    {.name = "witness-ca",
-     .type = CLI_TEXT,
-     .argument = "FILE",
-     .text = "PEM certificates that replace the system's authorities for https:// witnesses"},
+    OPTION_TEXT("interval", "DURATION",
+                "pause between requests for new records, from 10ms to 1h (default 10s)"),
+    OPTION_TEXT("witness-timeout", "DURATION",
+                "time limit of a request to an outside witness, from 10ms to 1h (default 5s)"),
+    OPTION_TEXT(
+        "resubmit", "DURATION",
+        "pause before the witnesses are sent an unchanged checkpoint again, from 10ms to "
+        "1h (default 10m)"),
+    OPTION_TEXT(
+        "witness-ca", "FILE",
+        "PEM certificates that replace the system's authorities for https:// witnesses"),
     RUNTIME_OPTIONS,
     CLI_CA,
     CLI_TIMEOUT,
@@ -85,8 +73,7 @@ const struct cli_command command_tiles = {
     .arguments = "DIR",
     .arguments_min = 1,
     .arguments_max = 1,
-    .options = options,
-    .options_count = COUNT(options),
+    CLI_OPTIONS(options),
     .summary = "serve the log over HTTP to auditors and witnesses",
     .description =
         "Copies the log to DIR as it grows, prints the server's URL, and serves the copy in "
@@ -103,7 +90,6 @@ const struct cli_command command_tiles = {
     .examples = "tally tiles log\n"
                 "tally tiles --listen=0.0.0.0:7900 --tls-cert=log.crt "
                 "--tls-key=log.key --token-file=log.token log",
-    .exits = exits,
-    .exits_count = COUNT(exits),
+    CLI_EXITS(exits),
     .run = run,
 };

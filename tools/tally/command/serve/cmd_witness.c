@@ -74,17 +74,10 @@ static enum tally_err run_init(struct cli *cli)
 }
 
 static const struct cli_option init_options[] = {
-    {.name = "name",
-     .type = CLI_TEXT,
-     .required = true,
-     .argument = "NAME",
-     .text = "name of the witness's key, such as audit.example/witness"},
-    {.name = "trust",
-     .type = CLI_TEXT,
-     .required = true,
-     .argument = "FILE",
-     .text = "trust file of the ledger; the witness keeps a copy",
-     .variable = "TALLY_TRUST"},
+    OPTION_TEXT("name", "NAME", "name of the witness's key, such as audit.example/witness",
+                .required = true),
+    OPTION_TEXT("trust", "FILE", "trust file of the ledger; the witness keeps a copy",
+                .required = true, .variable = "TALLY_TRUST"),
     CLI_JSON,
 };
 static const struct cli_exit init_exits[] = {
@@ -99,8 +92,7 @@ const struct cli_command command_witness_init = {
     .arguments = "DIR",
     .arguments_min = 1,
     .arguments_max = 1,
-    .options = init_options,
-    .options_count = COUNT(init_options),
+    CLI_OPTIONS(init_options),
     .summary = "create an auditor's witness for a ledger",
     .description =
         "Creates DIR with a new secret key and the witness's state, and prints the line that "
@@ -108,8 +100,7 @@ const struct cli_command command_witness_init = {
         "Never copy DIR or restore it from a backup: a witness that forgets what it has signed "
         "could cosign two histories. If DIR is lost, create a new witness with a new key.",
     .examples = "tally witness init --name=audit.example/witness --trust=acme.trust witness",
-    .exits = init_exits,
-    .exits_count = COUNT(init_exits),
+    CLI_EXITS(init_exits),
     .run = run_init,
 };
 
@@ -123,14 +114,12 @@ const struct cli_command command_witness_status = {
     .arguments = "DIR",
     .arguments_min = 1,
     .arguments_max = 1,
-    .options = status_options,
-    .options_count = COUNT(status_options),
+    CLI_OPTIONS(status_options),
     .summary = "show what a witness has audited and cosigned, and why it stopped",
     .description = "Reads the state in DIR, whether or not the witness is running, and changes "
                    "nothing. The exit status is 0 even if the witness has stopped signing.",
     .examples = "tally witness status witness",
-    .exits = status_exits,
-    .exits_count = COUNT(status_exits),
+    CLI_EXITS(status_exits),
     .run = run_status,
 };
 
@@ -158,11 +147,9 @@ static enum tally_err run_accept(struct cli *cli)
 }
 
 static const struct cli_option accept_options[] = {
-    {.name = "recovery",
-     .type = CLI_TEXT,
-     .required = true,
-     .argument = "ID",
-     .text = "hash of the recovery's event, as in the alert and in 'tally witness status'"},
+    OPTION_TEXT("recovery", "ID",
+                "hash of the recovery's event, as in the alert and in 'tally witness status'",
+                .required = true),
     CLI_JSON,
 };
 static const struct cli_exit accept_exits[] = {
@@ -176,8 +163,7 @@ const struct cli_command command_witness_accept = {
     .arguments = "DIR",
     .arguments_min = 1,
     .arguments_max = 1,
-    .options = accept_options,
-    .options_count = COUNT(accept_options),
+    CLI_OPTIONS(accept_options),
     .summary = "let a witness continue after a disaster recovery of the ledger",
     .description =
         "A witness stops signing when the root keys hand the ledger to new members, because "
@@ -188,8 +174,7 @@ const struct cli_command command_witness_accept = {
         "a fault cannot be accepted.",
     .examples = "tally witness status witness\n"
                 "tally witness accept --recovery=ID witness",
-    .exits = accept_exits,
-    .exits_count = COUNT(accept_exits),
+    CLI_EXITS(accept_exits),
     .run = run_accept,
 };
 
@@ -224,8 +209,7 @@ static enum tally_err run(struct cli *cli)
     return cli_fail(cli, err, &diag);
 }
 
-#define TEXT_OPTION(option, value, help)                                                       \
-    {.name = (option), .type = CLI_TEXT, .argument = (value), .text = (help)}
+#define TEXT_OPTION(option, value, help) OPTION_TEXT((option), (value), (help))
 static const struct cli_option run_options[] = {
     TEXT_OPTION("from-log", "URL", "URL of the log's tiles (default: the trust file's)"),
     TEXT_OPTION(
@@ -245,27 +229,21 @@ static const struct cli_option run_options[] = {
                 "principals or key ids"),
     TEXT_OPTION("exec", "PROGRAM",
                 "run this absolute path for each alert, with the alert on standard input"),
-    {.name = "alerts-from",
-     .type = CLI_NUMBER,
-     .max = INT64_MAX,
-     .argument = "INDEX",
-     .text = "send no alerts about records before this one, except for faults (default 0)"},
+    OPTION_NUMBER(
+        "alerts-from", "INDEX", 0, INT64_MAX,
+        "send no alerts about records before this one, except for faults (default 0)"),
     TEXT_OPTION("interval", "DURATION", "time between two polls of the log (default 10s)"),
     TEXT_OPTION("wait", "DURATION",
                 "time for which a submitted checkpoint may wait for its audit (default 3s)"),
     TEXT_OPTION("alert-after", "DURATION",
                 "alert if the log, or the records of a signed checkpoint, cannot be read for "
                 "this long (default 10m)"),
-    {.name = "timeout",
-     .type = CLI_DURATION,
-     .min = 1,
-     .max = 3600,
-     .argument = "DURATION",
-     .text = "time limit for each request to the log (default 30s)"},
+    OPTION_DURATION("timeout", "DURATION", 1, 3600,
+                    "time limit for each request to the log (default 30s)"),
     AUDIT_JOBS,
-    {.name = "json",
-     .type = CLI_FLAG,
-     .text = "print the witness's URLs as a JSON line before the alerts, and show no progress"},
+    OPTION_FLAG(
+        "json",
+        "print the witness's URLs as a JSON line before the alerts, and show no progress"),
 };
 static const struct cli_exit run_exits[] = {
     {TALLY_E_INVALID, "an option is unusable, or others can read the secret key"},
@@ -279,8 +257,7 @@ const struct cli_command command_witness_run = {
     .arguments = "DIR",
     .arguments_min = 1,
     .arguments_max = 1,
-    .options = run_options,
-    .options_count = COUNT(run_options),
+    CLI_OPTIONS(run_options),
     .summary = "copy and audit a log as it grows, cosign its checkpoints, and send alerts",
     .description =
         "Copies the log to DIR, verifies every signature and decision as 'tally audit' does, "
@@ -298,7 +275,6 @@ const struct cli_command command_witness_run = {
     .examples = "tally witness run --from-log=https://log.acme.example witness\n"
                 "tally witness run --watch=model/scorer,principal/alice "
                 "--exec=/usr/local/bin/page-me witness",
-    .exits = run_exits,
-    .exits_count = COUNT(run_exits),
+    CLI_EXITS(run_exits),
     .run = run,
 };

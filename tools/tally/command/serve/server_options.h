@@ -19,38 +19,27 @@ TALLY_NODISCARD enum tally_err options_period(struct cli *cli, const char *name,
 
 /* Rows of a table of struct cli_option, for struct runtime_settings. */
 #define RUNTIME_OPTIONS                                                                        \
-    {.name = "monitoring",                                                                     \
-     .type = CLI_TEXT,                                                                         \
-     .argument = "ADDRESS:PORT",                                                               \
-     .text = "serve /livez, /readyz and /metrics at this address, over HTTP and without "      \
-             "credentials"},                                                                   \
-        {.name = "access-log", .type = CLI_FLAG, .text = "log one line for each request"}
+    OPTION_TEXT("monitoring", "ADDRESS:PORT",                                                  \
+                "serve /livez, /readyz and /metrics at this address, over HTTP and without "   \
+                "credentials"),                                                                \
+        OPTION_FLAG("access-log", "log one line for each request")
 
 /* Rows of a table of struct cli_option, for the fields of struct http_server_options. */
 #define HTTP_OPTION_TLS_CERT                                                                   \
-    {.name = "tls-cert",                                                                       \
-     .alias = "certificate",                                                                   \
-     .type = CLI_TEXT,                                                                         \
-     .argument = "FILE",                                                                       \
-     .text = "serve HTTPS with this PEM certificate chain; the file is reloaded when it "      \
-             "changes"}
+    OPTION_TEXT("tls-cert", "FILE",                                                            \
+                "serve HTTPS with this PEM certificate chain; the file is reloaded when it "   \
+                "changes",                                                                     \
+                .alias = "certificate")
 #define HTTP_OPTION_TLS_KEY                                                                    \
-    {.name = "tls-key",                                                                        \
-     .alias = "certificate-key",                                                               \
-     .type = CLI_TEXT,                                                                         \
-     .argument = "FILE",                                                                       \
-     .text = "private key of the certificate, in PEM format"}
+    OPTION_TEXT("tls-key", "FILE", "private key of the certificate, in PEM format",            \
+                .alias = "certificate-key")
 #define HTTP_OPTION_PUBLIC_URL                                                                 \
-    {.name = "public-url",                                                                     \
-     .type = CLI_TEXT,                                                                         \
-     .argument = "URL",                                                                        \
-     .text = "URL at which users reach this server through a reverse proxy, such as "          \
-             "https://acme.example/tally/"}
+    OPTION_TEXT("public-url", "URL",                                                           \
+                "URL at which users reach this server through a reverse proxy, such as "       \
+                "https://acme.example/tally/")
 #define HTTP_OPTION_PROXY_SECRET                                                               \
-    {.name = "proxy-secret-file",                                                              \
-     .type = CLI_TEXT,                                                                         \
-     .argument = "FILE",                                                                       \
-     .text = "serve only requests whose X-Tally-Proxy-Secret header equals a line in this "    \
-             "file, and log their X-Forwarded-User header"}
+    OPTION_TEXT("proxy-secret-file", "FILE",                                                   \
+                "serve only requests whose X-Tally-Proxy-Secret header equals a line in this " \
+                "file, and log their X-Forwarded-User header")
 
 #endif

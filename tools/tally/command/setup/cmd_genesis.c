@@ -154,23 +154,13 @@ static enum tally_err run_new(struct cli *cli)
 }
 
 static const struct cli_option new_options[] = {
-    {.name = "config",
-     .type = CLI_TEXT,
-     .required = true,
-     .argument = "YAML",
-     .text = "YAML file with the ledger's name, members, root keys and initial principals"},
-    {.name = "stolen-keys",
-     .type = CLI_NUMBER,
-     .required = true,
-     .min = 0,
-     .max = LIMIT_VOTERS - 1,
-     .argument = "F",
-     .text = "number of compromised node keys that verification tolerates"},
-    {.name = "out",
-     .type = CLI_TEXT,
-     .required = true,
-     .argument = "FILE",
-     .text = "file to write the unsigned genesis to"},
+    OPTION_TEXT("config", "YAML",
+                "YAML file with the ledger's name, members, root keys and initial principals",
+                .required = true),
+    OPTION_NUMBER("stolen-keys", "F", 0, LIMIT_VOTERS - 1,
+                  "number of compromised node keys that verification tolerates",
+                  .required = true),
+    OPTION_TEXT("out", "FILE", "file to write the unsigned genesis to", .required = true),
     CLI_JSON,
 };
 static const struct cli_exit new_exits[] = {
@@ -182,8 +172,7 @@ static const struct cli_exit new_exits[] = {
 const struct cli_command command_genesis_new = {
     .name = "genesis new",
     .arguments = "",
-    .options = new_options,
-    .options_count = COUNT(new_options),
+    CLI_OPTIONS(new_options),
     .summary = "create an unsigned genesis with the members, root keys and initial principals",
     .description = "The genesis is the first record of a ledger. This command builds it from a "
                    "YAML file such as:\n\n"
@@ -207,8 +196,7 @@ const struct cli_command command_genesis_new = {
                    "with 3 members and --stolen-keys=1, all three must sign. A node that is "
                    "down then delays receipts, but not the recording of events.",
     .examples = "tally genesis new --config=genesis.yaml --stolen-keys=1 --out=genesis",
-    .exits = new_exits,
-    .exits_count = COUNT(new_exits),
+    CLI_EXITS(new_exits),
     .run = run_new,
 };
 
@@ -264,15 +252,13 @@ const struct cli_command command_genesis_sign = {
     .arguments = "FILE",
     .arguments_min = 1,
     .arguments_max = 1,
-    .options = sign_options,
-    .options_count = COUNT(sign_options),
+    CLI_OPTIONS(sign_options),
     .summary = "sign a genesis with one root key, on the key owner's machine",
     .description = "Adds the signature of --key to FILE, and prints a summary of the genesis "
                    "and the root keys that have not signed yet. Every root key must sign "
                    "before the genesis can be sealed.",
     .examples = "tally genesis sign --key=root genesis",
-    .exits = sign_exits,
-    .exits_count = COUNT(sign_exits),
+    CLI_EXITS(sign_exits),
     .run = run_sign,
 };
 
@@ -337,20 +323,11 @@ static enum tally_err run_seal(struct cli *cli)
 }
 
 static const struct cli_option seal_options[] = {
-    {.name = "key",
-     .type = CLI_TEXT,
-     .argument = "FILE",
-     .text = "secret key of the last root key that has not signed; it signs before sealing"},
-    {.name = "out",
-     .type = CLI_TEXT,
-     .required = true,
-     .argument = "FILE",
-     .text = "file to write the sealed genesis to, for 'tallyd init'"},
-    {.name = "trust",
-     .type = CLI_TEXT,
-     .required = true,
-     .argument = "FILE",
-     .text = "trust file to write, for verifiers"},
+    OPTION_TEXT("key", "FILE",
+                "secret key of the last root key that has not signed; it signs before sealing"),
+    OPTION_TEXT("out", "FILE", "file to write the sealed genesis to, for 'tallyd init'",
+                .required = true),
+    OPTION_TEXT("trust", "FILE", "trust file to write, for verifiers", .required = true),
     CLI_JSON,
 };
 static const struct cli_exit seal_exits[] = {
@@ -366,15 +343,13 @@ const struct cli_command command_genesis_seal = {
     .arguments = "FILE",
     .arguments_min = 1,
     .arguments_max = 1,
-    .options = seal_options,
-    .options_count = COUNT(seal_options),
+    CLI_OPTIONS(seal_options),
     .summary = "finalise a fully signed genesis and write the trust file",
     .description =
         "Writes the sealed genesis file and the trust file. The genesis becomes record 0 of "
         "the ledger and determines the ledger id. Verifiers check receipts against the trust "
         "file and rely on it completely, so give it to them over a channel that they trust.",
     .examples = "tally genesis seal --key=root --out=acme.genesis --trust=acme.trust genesis",
-    .exits = seal_exits,
-    .exits_count = COUNT(seal_exits),
+    CLI_EXITS(seal_exits),
     .run = run_seal,
 };

@@ -72,37 +72,21 @@ static enum tally_err run(struct cli *cli)
 }
 
 static const struct cli_option options[] = {
-    {.name = "server",
-     .type = CLI_TEXT,
-     .required = true,
-     .argument = "URL",
-     .text = "address at which people will reach the server, such as https://tally.example/"},
-    {.name = "cluster",
-     .type = CLI_TEXT,
-     .required = true,
-     .argument = "URL[,URL]",
-     .text = "client addresses of the nodes, as the server reaches them",
-     .variable = "TALLY_CLUSTER"},
-    {.name = "trust",
-     .type = CLI_TEXT,
-     .required = true,
-     .argument = "FILE",
-     .text = "the ledger's trust file",
-     .variable = "TALLY_TRUST"},
+    OPTION_TEXT("server", "URL",
+                "address at which people will reach the server, such as https://tally.example/",
+                .required = true),
+    OPTION_TEXT("cluster", "URL[,URL]",
+                "client addresses of the nodes, as the server reaches them", .required = true,
+                .variable = "TALLY_CLUSTER"),
+    OPTION_TEXT("trust", "FILE", "the ledger's trust file", .required = true,
+                .variable = "TALLY_TRUST"),
     SERVER_FILES_TLS,
-    {.name = "links-by",
-     .type = CLI_TEXT,
-     .argument = "FILE[,FILE]",
-     .text = "public keys of the people who may sign access links for the console"},
-    {.name = "authority",
-     .type = CLI_TEXT,
-     .argument = "DIR",
-     .text = "certificate authority that issues the server's reader certificate "
-             "(default: " READER_FOLDER ", if it exists)"},
-    {.name = "out",
-     .type = CLI_TEXT,
-     .argument = "DIR",
-     .text = "the folder to create (default: " SERVER_FOLDER ")"},
+    OPTION_TEXT("links-by", "FILE[,FILE]",
+                "public keys of the people who may sign access links for the console"),
+    OPTION_TEXT("authority", "DIR",
+                "certificate authority that issues the server's reader certificate "
+                "(default: " READER_FOLDER ", if it exists)"),
+    OPTION_TEXT("out", "DIR", "the folder to create (default: " SERVER_FOLDER ")"),
     CLI_JSON,
 };
 static const struct cli_exit exits[] = {
@@ -113,8 +97,7 @@ static const struct cli_exit exits[] = {
 const struct cli_command command_serve_init = {
     .name = "serve init",
     .arguments = "",
-    .options = options,
-    .options_count = COUNT(options),
+    CLI_OPTIONS(options),
     .summary = "write the configuration of a server for an existing ledger",
     .description =
         "Creates a folder with the configuration server.yaml and the files that it names, and "
@@ -123,7 +106,6 @@ const struct cli_command command_serve_init = {
         "URL. Obtain its HTTPS certificate from an authority that your browsers trust.",
     .examples = "tally serve init --server=https://tally.acme.example/ --tls-cert=https.crt "
                 "--tls-key=https.key --links-by=alice.pub,bob.pub",
-    .exits = exits,
-    .exits_count = COUNT(exits),
+    CLI_EXITS(exits),
     .run = run,
 };

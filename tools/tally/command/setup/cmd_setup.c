@@ -540,46 +540,29 @@ out:
 }
 
 static const struct cli_option options[] = {
-    {.name = "name",
-     .type = CLI_TEXT,
-     .required = true,
-     .argument = "NAME",
-     .text = "name of the ledger (a-z 0-9 . _ -)"},
-    {.name = "people",
-     .type = CLI_TEXT,
-     .required = true,
-     .argument = "WHO:ROLE,...",
-     .text = "initial people and their roles; a new key is written to the file WHO. Write "
-             "WHO.pub to use an existing key, or 'WHO:' to assign no role"},
-    {.name = "policy",
-     .type = CLI_TEXT,
-     .argument = "NAME|FILE",
-     .text = "policy to start with: 'default' (the default), 'small', 'pipeline', 'none' or a "
-             "policy file"},
-    {.name = "stolen-keys",
-     .type = CLI_NUMBER,
-     .min = 0,
-     .max = LIMIT_VOTERS - 1,
-     .argument = "F",
-     .text = "number of compromised node keys that verification tolerates (default 0)"},
-    {.name = "feature-level",
-     .type = CLI_NUMBER,
-     .min = 1,
-     .max = LEVEL_NEWEST,
-     .argument = "N",
-     .text = "start at an older feature level, for compatibility with older programs (default: "
-             "the newest level)"},
-    {.name = "restrict-reading",
-     .type = CLI_FLAG,
-     .text = "admit only clients that have a reader certificate; creates their authority in "
-             "the directory 'readers', and a certificate WHO.pem for each person. Below "
-             "feature level 5, also use 'tallyd setup --restrict-reading'"},
-    {.name = "server",
-     .type = CLI_TEXT,
-     .argument = "URL",
-     .text =
-         "also write the folder 'server' for a 'tally serve' at this address, name it in the "
-         "trust file as the document store, and write each person's settings to WHO.env"},
+    OPTION_TEXT("name", "NAME", "name of the ledger (a-z 0-9 . _ -)", .required = true),
+    OPTION_TEXT("people", "WHO:ROLE,...",
+                "initial people and their roles; a new key is written to the file WHO. Write "
+                "WHO.pub to use an existing key, or 'WHO:' to assign no role",
+                .required = true),
+    OPTION_TEXT(
+        "policy", "NAME|FILE",
+        "policy to start with: 'default' (the default), 'small', 'pipeline', 'none' or a "
+        "policy file"),
+    OPTION_NUMBER("stolen-keys", "F", 0, LIMIT_VOTERS - 1,
+                  "number of compromised node keys that verification tolerates (default 0)"),
+    OPTION_NUMBER(
+        "feature-level", "N", 1, LEVEL_NEWEST,
+        "start at an older feature level, for compatibility with older programs (default: "
+        "the newest level)"),
+    OPTION_FLAG("restrict-reading",
+                "admit only clients that have a reader certificate; creates their authority in "
+                "the directory 'readers', and a certificate WHO.pem for each person. Below "
+                "feature level 5, also use 'tallyd setup --restrict-reading'"),
+    OPTION_TEXT(
+        "server", "URL",
+        "also write the folder 'server' for a 'tally serve' at this address, name it in the "
+        "trust file as the document store, and write each person's settings to WHO.env"),
     SERVER_FILES_TLS,
     CLI_JSON,
 };
@@ -594,8 +577,7 @@ const struct cli_command command_setup = {
     .arguments = "LINE...",
     .arguments_min = 1,
     .arguments_max = LIMIT_VOTERS,
-    .options = options,
-    .options_count = COUNT(options),
+    CLI_OPTIONS(options),
     .summary = "create a ledger from the lines that 'tallyd setup' printed on its nodes",
     .description =
         "Writes these files to the current directory: ledger.genesis for the nodes, "
@@ -608,7 +590,6 @@ const struct cli_command command_setup = {
         "append which event. To use several root keys or to register services as principals, "
         "write a genesis configuration instead (see 'tally help genesis new').",
     .examples = "tally setup --name=acme --people=alice:admin,bob:admin $(cat lines)",
-    .exits = exits,
-    .exits_count = COUNT(exits),
+    CLI_EXITS(exits),
     .run = run,
 };

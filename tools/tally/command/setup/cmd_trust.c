@@ -362,37 +362,25 @@ static enum tally_err run_update(struct cli *cli)
 /* ---- the commands -------------------------------------------------------------------- */
 
 #define STOLEN_KEYS                                                                            \
-    {.name = "stolen-keys",                                                                    \
-     .type = CLI_NUMBER,                                                                       \
-     .max = LIMIT_VOTERS - 1,                                                                  \
-     .argument = "F",                                                                          \
-     .text = "number of compromised node keys that verification tolerates (default: the "      \
-             "number in the genesis)"}
+    OPTION_NUMBER("stolen-keys", "F", 0, LIMIT_VOTERS - 1,                                     \
+                  "number of compromised node keys that verification tolerates (default: the " \
+                  "number in the genesis)")
 #define EXPIRES                                                                                \
-    {.name = "expires",                                                                        \
-     .type = CLI_TEXT,                                                                         \
-     .argument = "TIME",                                                                       \
-     .text = "expiry of the trust file: a date such as 2027-12-31, or a duration such as "     \
-             "400d (default: unchanged)"}
+    OPTION_TEXT("expires", "TIME",                                                             \
+                "expiry of the trust file: a date such as 2027-12-31, or a duration such as "  \
+                "400d (default: unchanged)")
 
 static const struct cli_option update_options[] = {
-    {.name = "trust",
-     .type = CLI_TEXT,
-     .required = true,
-     .argument = "FILE",
-     .text = "trust file to update",
-     .variable = "TALLY_TRUST"},
+    OPTION_TEXT("trust", "FILE", "trust file to update", .required = true,
+                .variable = "TALLY_TRUST"),
     SOURCE_FROM_LOG,
-    {.name = "out",
-     .type = CLI_TEXT,
-     .argument = "FILE",
-     .text = "write the result to this new file and leave the original unchanged"},
+    OPTION_TEXT("out", "FILE",
+                "write the result to this new file and leave the original unchanged"),
     EXPIRES,
-    {.name = "trust-admins",
-     .alias = "believe-admins",
-     .type = CLI_FLAG,
-     .text = "if too few of the members in the trust file remain, trust the administrators' "
-             "signatures on the membership changes instead"},
+    OPTION_FLAG("trust-admins",
+                "if too few of the members in the trust file remain, trust the administrators' "
+                "signatures on the membership changes instead",
+                .alias = "believe-admins"),
     STOLEN_KEYS,
     AUDIT_JOBS,
     CLI_CA,
@@ -413,8 +401,7 @@ static const struct cli_exit update_exits[] = {
 const struct cli_command command_trust_update = {
     .name = "trust update",
     .arguments = "",
-    .options = update_options,
-    .options_count = COUNT(update_options),
+    CLI_OPTIONS(update_options),
     .summary = "update a trust file to the current members, node keys and root keys",
     .description =
         "Audits the whole log as 'tally audit' does, follows each membership change, and "
@@ -428,24 +415,16 @@ const struct cli_command command_trust_update = {
         "members, so it verifies receipts of every age.",
     .examples = "tally trust update --trust=acme.trust --from-log=acme-log\n"
                 "tally trust update --expires=400d",
-    .exits = update_exits,
-    .exits_count = COUNT(update_exits),
+    CLI_EXITS(update_exits),
     .run = run_update,
 };
 
 static const struct cli_option options[] = {
-    {.name = "old",
-     .type = CLI_TEXT,
-     .required = true,
-     .argument = "FILE",
-     .text = "an existing trust file, which gives the ledger and the requirements",
-     .variable = "TALLY_TRUST"},
+    OPTION_TEXT("old", "FILE",
+                "an existing trust file, which gives the ledger and the requirements",
+                .required = true, .variable = "TALLY_TRUST"),
     SOURCE_FROM_LOG,
-    {.name = "out",
-     .type = CLI_TEXT,
-     .required = true,
-     .argument = "FILE",
-     .text = "file to write the new trust file to"},
+    OPTION_TEXT("out", "FILE", "file to write the new trust file to", .required = true),
     EXPIRES,
     STOLEN_KEYS,
     AUDIT_JOBS,
@@ -463,8 +442,7 @@ static const struct cli_exit exits[] = {
 const struct cli_command command_trust = {
     .name = "trust",
     .arguments = "",
-    .options = options,
-    .options_count = COUNT(options),
+    CLI_OPTIONS(options),
     .summary = "create a new trust file from a log (for the ledger's operator)",
     .description =
         "Audits the whole log as 'tally audit' does, and writes a trust file with the members "
@@ -477,7 +455,6 @@ const struct cli_command command_trust = {
         "keys could forge a history with different members. Other users should run 'tally "
         "trust update', which requires signatures from the members already in the trust file.",
     .examples = "tally trust --old=acme.trust --from-log=acme-log --out=acme-2.trust",
-    .exits = exits,
-    .exits_count = COUNT(exits),
+    CLI_EXITS(exits),
     .run = run,
 };

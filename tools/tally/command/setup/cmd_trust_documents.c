@@ -51,13 +51,9 @@ static enum tally_err run(struct cli *cli)
 }
 
 static const struct cli_option options[] = {
-    {.name = "trust",
-     .type = CLI_TEXT,
-     .required = true,
-     .argument = "FILE",
-     .text = "trust file to change",
-     .variable = "TALLY_TRUST"},
-    {.name = "remove", .type = CLI_FLAG, .text = "remove the URL from the file"},
+    OPTION_TEXT("trust", "FILE", "trust file to change", .required = true,
+                .variable = "TALLY_TRUST"),
+    OPTION_FLAG("remove", "remove the URL from the file"),
     CLI_JSON,
 };
 static const struct cli_exit exits[] = {
@@ -69,8 +65,7 @@ const struct cli_command command_trust_documents = {
     .name = "trust documents",
     .arguments = "[URL]",
     .arguments_max = 1,
-    .options = options,
-    .options_count = COUNT(options),
+    CLI_OPTIONS(options),
     .summary = "name the server that stores the documents in a trust file",
     .description =
         "Commands that use the file then store and read documents on the server at URL, unless "
@@ -78,7 +73,6 @@ const struct cli_command command_trust_documents = {
         "user's enrolled key.\n\nThe command contacts no server. Programs of release 8c4dfcb "
         "and earlier ignore the line that it adds.",
     .examples = "tally trust documents --trust=acme.trust https://tally.example/",
-    .exits = exits,
-    .exits_count = COUNT(exits),
+    CLI_EXITS(exits),
     .run = run,
 };

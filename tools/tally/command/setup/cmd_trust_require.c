@@ -61,16 +61,10 @@ static enum tally_err run(struct cli *cli)
 }
 
 static const struct cli_option options[] = {
-    {.name = "trust",
-     .type = CLI_TEXT,
-     .required = true,
-     .argument = "FILE",
-     .text = "trust file to change",
-     .variable = "TALLY_TRUST"},
-    {.name = "out",
-     .type = CLI_TEXT,
-     .argument = "FILE",
-     .text = "write the result to this new file and leave the original unchanged"},
+    OPTION_TEXT("trust", "FILE", "trust file to change", .required = true,
+                .variable = "TALLY_TRUST"),
+    OPTION_TEXT("out", "FILE",
+                "write the result to this new file and leave the original unchanged"),
     CLI_JSON,
 };
 static const struct cli_exit exits[] = {
@@ -81,8 +75,7 @@ static const struct cli_exit exits[] = {
 const struct cli_command command_trust_require = {
     .name = "trust require",
     .arguments = "",
-    .options = options,
-    .options_count = COUNT(options),
+    CLI_OPTIONS(options),
     .summary = "make a trust file require verified answers",
     .description =
         "Adds the line '" TRUST_REQUIRE_LINE "' to a trust file. A check that uses the file "
@@ -92,7 +85,6 @@ const struct cli_command command_trust_require = {
         "checks with --base or --strict, and at level 5 for checks with --endpoint. Programs "
         "of release 8c4dfcb and earlier ignore the line.",
     .examples = "tally trust require --trust=acme.trust",
-    .exits = exits,
-    .exits_count = COUNT(exits),
+    CLI_EXITS(exits),
     .run = run,
 };

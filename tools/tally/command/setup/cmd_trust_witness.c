@@ -208,43 +208,23 @@ static enum tally_err run(struct cli *cli)
 }
 
 static const struct cli_option options[] = {
-    {.name = "trust",
-     .type = CLI_TEXT,
-     .required = true,
-     .argument = "FILE",
-     .text = "trust file to show or change",
-     .variable = "TALLY_TRUST"},
-    {.name = "add",
-     .type = CLI_TEXT,
-     .argument = "KEY",
-     .text = "add the witness with this public key, or with this whole line 'witness NAME KEY "
-             "[URL]'"},
-    {.name = "name",
-     .type = CLI_TEXT,
-     .argument = "NAME",
-     .text = "name of the added witness in the file (default: the name of its key)"},
-    {.name = "url",
-     .type = CLI_TEXT,
-     .argument = "URL",
-     .text = "URL at which the added witness accepts checkpoints"},
-    {.name = "remove",
-     .type = CLI_TEXT,
-     .argument = "NAME",
-     .text = "remove this outside witness"},
-    {.name = "need",
-     .type = CLI_NUMBER,
-     .max = TRUST_WITNESSES_MAX,
-     .argument = "K",
-     .text = "number of outside witnesses that must cosign (default: a majority, unless the "
-             "file has another number)"},
-    {.name = "log-url",
-     .type = CLI_TEXT,
-     .argument = "URL",
-     .text = "URL at which clients read the log, or 'none'"},
-    {.name = "out",
-     .type = CLI_TEXT,
-     .argument = "FILE",
-     .text = "write the result to this new file and leave the original unchanged"},
+    OPTION_TEXT("trust", "FILE", "trust file to show or change", .required = true,
+                .variable = "TALLY_TRUST"),
+    OPTION_TEXT(
+        "add", "KEY",
+        "add the witness with this public key, or with this whole line 'witness NAME KEY "
+        "[URL]'"),
+    OPTION_TEXT("name", "NAME",
+                "name of the added witness in the file (default: the name of its key)"),
+    OPTION_TEXT("url", "URL", "URL at which the added witness accepts checkpoints"),
+    OPTION_TEXT("remove", "NAME", "remove this outside witness"),
+    OPTION_NUMBER(
+        "need", "K", 0, TRUST_WITNESSES_MAX,
+        "number of outside witnesses that must cosign (default: a majority, unless the "
+        "file has another number)"),
+    OPTION_TEXT("log-url", "URL", "URL at which clients read the log, or 'none'"),
+    OPTION_TEXT("out", "FILE",
+                "write the result to this new file and leave the original unchanged"),
     CLI_JSON,
 };
 static const struct cli_exit exits[] = {
@@ -256,8 +236,7 @@ static const struct cli_exit exits[] = {
 const struct cli_command command_trust_witness = {
     .name = "trust witness",
     .arguments = "",
-    .options = options,
-    .options_count = COUNT(options),
+    CLI_OPTIONS(options),
     .summary = "add, remove or list the outside witnesses of a trust file",
     .description = "Changes the outside witnesses and the log's URL in a trust file, and "
                    "prints the result. "
@@ -273,7 +252,6 @@ const struct cli_command command_trust_witness = {
     .examples = "tally trust witness --trust=acme.trust --add=\"$(cat auditor.line)\" "
                 "--url=https://witness.example --log-url=https://log.acme.example\n"
                 "tally trust witness --trust=acme.trust --remove=auditor",
-    .exits = exits,
-    .exits_count = COUNT(exits),
+    CLI_EXITS(exits),
     .run = run,
 };

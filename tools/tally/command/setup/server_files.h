@@ -40,14 +40,10 @@ void server_files_print_steps(const struct server_files *files, struct output *o
 
 /* Rows of a table of struct cli_option. */
 #define SERVER_FILES_TLS                                                                       \
-    {.name = "tls-cert",                                                                       \
-     .type = CLI_TEXT,                                                                         \
-     .argument = "FILE",                                                                       \
-     .text = "PEM file with the server's HTTPS certificate and its chain, to copy into the "   \
-             "server's folder"},                                                               \
-        {.name = "tls-key",                                                                    \
-         .type = CLI_TEXT,                                                                     \
-         .argument = "FILE",                                                                   \
-         .text = "PEM file with the private key of that certificate"}
+    OPTION_TEXT(                                                                               \
+        "tls-cert", "FILE",                                                                    \
+        "PEM file with the server's HTTPS certificate and its chain, to copy into the "        \
+        "server's folder"),                                                                    \
+        OPTION_TEXT("tls-key", "FILE", "PEM file with the private key of that certificate")
 
 #endif

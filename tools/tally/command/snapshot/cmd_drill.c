@@ -314,25 +314,14 @@ static enum tally_err run(struct cli *cli)
 }
 
 static const struct cli_option options[] = {
-    {.name = "trust",
-     .type = CLI_TEXT,
-     .required = true,
-     .argument = "FILE",
-     .text = "trust file that the snapshot's checkpoint must satisfy",
-     .variable = "TALLY_TRUST"},
-    {.name = "strict",
-     .type = CLI_FLAG,
-     .text = "fail if the snapshot is unconfirmed, or was saved without some documents"},
-    {.name = "dir",
-     .type = CLI_TEXT,
-     .argument = "DIR",
-     .text = "the temporary directory, which must not exist (default: one under $TMPDIR)"},
-    {.name = "timeout",
-     .type = CLI_DURATION,
-     .min = 1,
-     .max = 86400,
-     .argument = "DURATION",
-     .text = "how long to wait for the node to replay the history (default 1h)"},
+    OPTION_TEXT("trust", "FILE", "trust file that the snapshot's checkpoint must satisfy",
+                .required = true, .variable = "TALLY_TRUST"),
+    OPTION_FLAG("strict",
+                "fail if the snapshot is unconfirmed, or was saved without some documents"),
+    OPTION_TEXT("dir", "DIR",
+                "the temporary directory, which must not exist (default: one under $TMPDIR)"),
+    OPTION_DURATION("timeout", "DURATION", 1, 86400,
+                    "how long to wait for the node to replay the history (default 1h)"),
     AUDIT_JOBS,
     CLI_JSON,
 };
@@ -350,8 +339,7 @@ const struct cli_command command_snapshot_drill = {
     .arguments = "SNAPSHOT",
     .arguments_min = 1,
     .arguments_max = 1,
-    .options = options,
-    .options_count = COUNT(options),
+    CLI_OPTIONS(options),
     .summary = "prove that a snapshot can be recovered, without the root keys",
     .description =
         "Audits and recovers the snapshot as 'tally cluster recover' does, and fails as 'tally "
@@ -364,7 +352,6 @@ const struct cli_command command_snapshot_drill = {
         "The node program tallyd must be beside tally, in ../sbin, or on PATH. The temporary "
         "directory needs room for two copies of the log, a node's database, and 640 MiB.",
     .examples = "tally snapshot drill acme-snapshot --trust=ledger.trust",
-    .exits = exits,
-    .exits_count = COUNT(exits),
+    CLI_EXITS(exits),
     .run = run,
 };

@@ -104,11 +104,10 @@ static enum tally_err run(struct cli *cli)
 }
 
 static const struct cli_option options[] = {
-    {.name = "server-config",
-     .type = CLI_TEXT,
-     .required = true,
-     .argument = "FILE",
-     .text = "configuration file of 'tally serve', which names the folders and the trust file"},
+    OPTION_TEXT(
+        "server-config", "FILE",
+        "configuration file of 'tally serve', which names the folders and the trust file",
+        .required = true),
     AUDIT_JOBS,
     CLI_JSON,
 };
@@ -123,8 +122,7 @@ const struct cli_command command_snapshot_restore = {
     .arguments = "SNAPSHOT",
     .arguments_min = 1,
     .arguments_max = 1,
-    .options = options,
-    .options_count = COUNT(options),
+    CLI_OPTIONS(options),
     .summary = "put a server's state and the documents back from a snapshot",
     .description =
         "Audits the snapshot, and fills the folders of a stopped server with the documents, "
@@ -136,7 +134,6 @@ const struct cli_command command_snapshot_restore = {
         "it sent after the snapshot. Documents that were erased after the snapshot return "
         "until you run 'tally documents purge'.",
     .examples = "tally snapshot restore acme-snapshot --server-config=server.yaml",
-    .exits = exits,
-    .exits_count = COUNT(exits),
+    CLI_EXITS(exits),
     .run = run,
 };

@@ -243,28 +243,20 @@ static enum tally_err run(struct cli *cli)
 }
 
 static const struct cli_option options[] = {
-    {.name = "cluster",
-     .type = CLI_TEXT,
-     .argument = "URL[,URL]",
-     .text = "client URLs of the nodes; required without --server-config",
-     .variable = "TALLY_CLUSTER"},
+    OPTION_TEXT("cluster", "URL[,URL]",
+                "client URLs of the nodes; required without --server-config",
+                .variable = "TALLY_CLUSTER"),
     SOURCE_TRUST,
-    {.name = "strict",
-     .type = CLI_FLAG,
-     .text = "fail unless a quorum confirms that the log is current and all documents are "
-             "saved; use it for every scheduled backup"},
-    {.name = "server-config",
-     .type = CLI_TEXT,
-     .argument = "FILE",
-     .text = "also save the state of the server on this machine that FILE configures; FILE "
-             "supplies the nodes, the credentials and the documents unless options do"},
-    {.name = "metrics",
-     .type = CLI_TEXT,
-     .argument = "FILE",
-     .text = "after a success, write its time to FILE for Prometheus; implies --strict"},
-    {.name = "allow-missing-documents",
-     .type = CLI_FLAG,
-     .text = "only warn of missing documents and, without --strict, of a failing store"},
+    OPTION_FLAG("strict",
+                "fail unless a quorum confirms that the log is current and all documents are "
+                "saved; use it for every scheduled backup"),
+    OPTION_TEXT("server-config", "FILE",
+                "also save the state of the server on this machine that FILE configures; FILE "
+                "supplies the nodes, the credentials and the documents unless options do"),
+    OPTION_TEXT("metrics", "FILE",
+                "after a success, write its time to FILE for Prometheus; implies --strict"),
+    OPTION_FLAG("allow-missing-documents",
+                "only warn of missing documents and, without --strict, of a failing store"),
     EXPORT_WITH_DOCUMENTS,
     CLI_DOCUMENTS_AND_KEY,
     AUDIT_JOBS,
@@ -296,8 +288,7 @@ const struct cli_command command_snapshot_save = {
     .arguments = "DIR",
     .arguments_min = 1,
     .arguments_max = 1,
-    .options = options,
-    .options_count = COUNT(options),
+    CLI_OPTIONS(options),
     .summary = "save the whole ledger to a directory, or update an earlier snapshot",
     .description =
         "A snapshot is an export (see 'tally help export') from which 'tally cluster recover' "
@@ -311,7 +302,6 @@ const struct cli_command command_snapshot_save = {
         "unconfirmed. With --strict it fails instead.",
     .examples = "tally snapshot save acme-snapshot --strict\n"
                 "tally snapshot save acme-snapshot --strict --server-config=server.yaml",
-    .exits = exits,
-    .exits_count = COUNT(exits),
+    CLI_EXITS(exits),
     .run = run,
 };
