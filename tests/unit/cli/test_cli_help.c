@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "base/count.h"
-#include "base/text/text.h"
 #include "cli/cli_help.h"
 #include "client/build/workflow.h"
 #include "support/check_main.h"
@@ -88,7 +87,7 @@ START_TEST(all_summaries)
 END_TEST
 
 /* A command names a common option, says whether it is required, and does not describe it. */
-static void text_or_null(const struct cli_option *option, const char *begin, const char *end)
+static void check_named(const struct cli_option *option, const char *begin, const char *end)
 {
     const char *list = find(begin, "\n[Common options](#common-options):");
     const char *row =
@@ -112,7 +111,7 @@ static void check_reference(const struct cli_command *command, const char *begin
         const char *row = find(common ? cli_run_out : begin, "\n| `--%s%s", option->name,
                                option->argument == NULL ? "`" : "=");
 
-        if (common) text_or_null(option, begin, end);
+        if (common) check_named(option, begin, end);
         ck_assert_msg(row != NULL && row < end, "%s --%s", command->name, option->name);
         if (option->variable != NULL)
             ck_assert(find(row, "| `%s` |\n", option->variable) + strlen(option->variable) +

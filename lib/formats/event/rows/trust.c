@@ -1,7 +1,6 @@
 /* Event types for organisations, principals, keys, roles and emergency access. */
 #include <string.h>
 
-#include "base/text/text.h"
 #include "crypto/pubkey.h"
 #include "event.pb-c.h"
 #include "formats/event/canon.h"
@@ -127,7 +126,7 @@ static const struct event_field principal_named[] = {
     FIELD_HASH("commitment", "the salted hash of the document that holds the name"),
 };
 /* Only an element of `commitments` can be erased, and every name must be erasable. */
-static const char *text_or_null(const Tally__Event *event)
+static const char *check_named(const Tally__Event *event)
 {
     for (size_t i = 0; i < event->n_commitments; i++) {
         const Tally__Commitment *one = event->commitments[i];
@@ -144,7 +143,7 @@ static const char *text_or_null(const Tally__Event *event)
 EVENT_TYPE(principal_named, "principal.named",
            "a principal's name was stored as a salted document outside the ledger",
            .subject = SUBJECT_PRINCIPAL, .roles = ADMIN, .policy = 73,
-           .level = LEVEL_ELIGIBILITY, .by_role = true, .check = text_or_null);
+           .level = LEVEL_ELIGIBILITY, .by_role = true, .check = check_named);
 
 #define FIELD_CREDENTIAL_ID                                                                    \
     FIELD_BYTES("credential_id", 1, LIMIT_CREDENTIAL_ID_SIZE,                                  \

@@ -643,7 +643,7 @@ static enum tally_err check_answer(struct match *match)
     return TALLY_OK;
 }
 
-static enum tally_err text_or_null(struct match *match)
+static enum tally_err check_named(struct match *match)
 {
     const char *path =
         inquiry_text(&match->inquiry, RECIPE_PREFIX "%s", match->event->transition.recipe);
@@ -675,7 +675,7 @@ enum tally_err recipes_gather(const struct govern *govern, const struct event *e
         return TALLY_OK;
     struct match match = match_of(govern, event, facts);
     if (event->type == EVENT_RECIPE_PROPOSED) return match_end(&match, check_proposal(&match));
-    return match_end(&match, answers ? check_answer(&match) : text_or_null(&match));
+    return match_end(&match, answers ? check_answer(&match) : check_named(&match));
 }
 
 /* ---- the policy's view ---- */
