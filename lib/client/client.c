@@ -5,7 +5,6 @@
 #include <tally/client.h>
 #include <time.h>
 
-#include "base/assert.h"
 #include "base/count.h"
 #include "base/fail.h"
 #include "base/limits.h"

@@ -1,5 +1,4 @@
 /* Implements tally/event.h: builds events from JSON and signs them as a batch. */
-#include <stdlib.h>
 #include <string.h>
 #include <tally/event.h>
 

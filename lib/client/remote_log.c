@@ -7,7 +7,6 @@
 
 #include "base/fail.h"
 #include "base/os/disk.h"
-#include "base/os/file.h"
 #include "wire/http/token_file.h"
 #include "wire/http/url.h"
 

@@ -5,7 +5,6 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "core/node_internal.h"
-#include "crypto/hash.h"
 #include "formats/record/block.h"
 
 /* ---- messages ---- */

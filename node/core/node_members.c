@@ -9,8 +9,6 @@
 #include "base/assert.h"
 #include "base/fail.h"
 #include "core/node_internal.h"
-#include "formats/event/ledger_config.h"
-#include "formats/record/block.h"
 
 static const struct publish_member *known_find(const struct node *node, uint32_t id)
 {

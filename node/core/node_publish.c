@@ -1,14 +1,11 @@
 /* Turns applied boundaries into published checkpoints, and answers the requests that wait for
  * them. */
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/assert.h"
 #include "core/node_internal.h"
-#include "crypto/hash.h"
 #include "formats/event/ledger_config.h"
 #include "formats/event/level.h"
-#include "formats/record/block.h"
 
 /* ---- node publish ---------------------------------------------------------------------- */
 

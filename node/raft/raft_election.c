@@ -1,6 +1,5 @@
 /* Elections (Ongaro 3.4 and 3.6) and pre-vote (9.6). Only the durable parts of logs are
  * compared. */
-#include "base/assert.h"
 #include "raft/raft_internal.h"
 
 /* ---- raft election --------------------------------------------------------------------- */

@@ -1,7 +1,6 @@
 /* ReadIndex (Ongaro 6.4). A leader serves a read once a quorum has answered a heartbeat that
  * was sent after the read arrived, which shows that no other node was leader then. Round
  * numbers are never reused, so a reply to an earlier heartbeat confirms nothing. */
-#include "base/assert.h"
 #include "raft/raft_internal.h"
 
 static void begin_round(struct raft *raft)

@@ -1,6 +1,5 @@
 /* Parses the JSON output of promptfoo (results version 3). Each pair of a provider and a
  * prompt, which promptfoo shows as a column, is a task. */
-#include <stdlib.h>
 
 #include "artifact/results/tool.h"
 #include "base/text/text.h"

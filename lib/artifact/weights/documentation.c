@@ -3,7 +3,6 @@
 #include <string.h>
 #include <strings.h>
 
-#include "artifact/weights/classify.h"
 #include "base/bytes.h"
 #include "base/text/text.h"
 

@@ -31,8 +31,6 @@
 #include "client/build/report_path.h"
 #include "client/build/workflow_documents.h"
 #include "client/read/history.h"
-#include "crypto/hash.h"
-#include "crypto/keys/keyfile.h"
 #include "crypto/keys/public_file.h"
 #include "formats/event/draft.h"
 #include "formats/event/json/event_describe.h"

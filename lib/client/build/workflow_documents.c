@@ -6,7 +6,6 @@
 #include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "client/build/remote.h"
-#include "crypto/hash.h"
 #include "crypto/secret.h"
 
 enum { STOP_TIMEOUT_MS = 5000 }; /* how long a stop waits for the store's server to respond */

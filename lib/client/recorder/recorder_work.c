@@ -3,7 +3,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/assert.h"
 #include "base/fail.h"
 #include "base/os/clock.h"
 #include "client/perform.h"

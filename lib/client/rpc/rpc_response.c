@@ -1,5 +1,4 @@
 /* Encodes responses. rpc_response_read.c decodes them, and rpc.c handles requests. */
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/assert.h"

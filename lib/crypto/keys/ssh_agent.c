@@ -1,7 +1,6 @@
 #include "crypto/keys/ssh_agent.h"
 
 #include <errno.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <sys/socket.h>
 #include <sys/time.h>

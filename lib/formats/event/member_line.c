@@ -1,6 +1,5 @@
 #include "formats/event/member_line.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #include "base/assert.h"

@@ -7,7 +7,6 @@
 #include "base/fail.h"
 #include "base/text/lines.h"
 #include "crypto/hash.h"
-#include "crypto/sign.h"
 #include "formats/event/event.h"
 #include "formats/event/event_types.h"
 #include "formats/merkle/merkle.h"

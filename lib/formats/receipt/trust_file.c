@@ -7,7 +7,6 @@
 #include "base/assert.h"
 #include "base/bytes.h"
 #include "base/fail.h"
-#include "crypto/vkey.h"
 #include "formats/record/genesis.h"
 
 enum tally_err trust_file_policy(const struct ledger_config *config, uint32_t stolen_keys,

@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/assert.h"
 #include "base/fail.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"

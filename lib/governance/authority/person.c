@@ -4,7 +4,6 @@
 
 #include "base/assert.h"
 #include "crypto/hash.h"
-#include "crypto/sign.h"
 #include "formats/event/event_types.h"
 
 /* ---- permissions of roles ---- */

@@ -2,7 +2,6 @@
 
 #include <stdio.h>
 
-#include "base/assert.h"
 #include "governance/policy/policy_gate.h"
 
 /* ---- rosters ---- */

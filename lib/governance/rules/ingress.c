@@ -8,7 +8,6 @@
 #include "crypto/hash.h"
 #include "formats/event/level.h"
 #include "formats/event/prompts.h"
-#include "governance/policy/policy.h"
 #include "governance/rules/people/roots.h"
 #include "governance/state/governance.h"
 #include "governance/state/subject.h"

@@ -10,7 +10,6 @@
 #include "governance/state/registration.h"
 #include "governance/state/serving.h"
 #include "ledger/apply/apply.h"
-#include "ledger/ledger.h"
 #include "ledger/ledger_internal.h"
 
 /* ---- level5 indexes -------------------------------------------------------------------- */

@@ -1,6 +1,5 @@
 #include "ledger/apply/apply.h"
 
-#include "base/assert.h"
 #include "crypto/hash.h"
 #include "crypto/sign.h"
 #include "governance/authority/policy_admins.h"

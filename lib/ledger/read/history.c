@@ -1,7 +1,5 @@
 #include "ledger/read/history.h"
 
-#include <string.h>
-
 #include "crypto/hash.h"
 #include "formats/merkle/merkle.h"
 #include "formats/record/record.h"

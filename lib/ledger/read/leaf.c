@@ -2,10 +2,7 @@
 #include "ledger/read/read.h"
 
 #include <inttypes.h>
-#include <stdlib.h>
-#include <string.h>
 
-#include "base/assert.h"
 #include "crypto/hash.h"
 #include "formats/record/block.h"
 #include "formats/record/record.h"

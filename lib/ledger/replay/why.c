@@ -9,7 +9,6 @@
 #include "governance/rules/ingress.h"
 #include "governance/state/in_use.h"
 #include "ledger/answers/duties.h"
-#include "ledger/apply/apply.h"
 #include "ledger/replay/replay_internal.h"
 
 /* The leaf of a truncated event contains the verdict, but not all of its inputs. */

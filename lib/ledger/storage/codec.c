@@ -1,7 +1,5 @@
 #include "ledger/storage/codec.h"
 
-#include <string.h>
-
 #include "base/assert.h"
 
 enum { APPLIED_VERSION = 5 };

@@ -12,7 +12,6 @@
 #include "base/bytes.h"
 #include "base/fail.h"
 #include "ledger/storage/answer_reads.h"
-#include "ledger/storage/codec.h"
 #include "store/store.h"
 
 /* ---- recent ids ------------------------------------------------------------------------ */

@@ -1,7 +1,6 @@
 /* Opens the data directory at startup: the key, the safety file, disk space and the
  * database. */
 #include <signal.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>

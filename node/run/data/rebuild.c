@@ -11,11 +11,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/assert.h"
 #include "base/fail.h"
 #include "base/os/file.h"
-#include "crypto/hash.h"
-#include "formats/record/block.h"
 #include "run/data/recovered.h"
 #include "run/run_internal.h"
 

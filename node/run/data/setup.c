@@ -1,7 +1,6 @@
 #include "run/data/setup.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/fail.h"

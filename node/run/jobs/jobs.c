@@ -8,7 +8,6 @@
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "base/fail.h"
-#include "crypto/hash.h"
 #include "formats/note/checkpoint.h"
 #include "formats/receipt/receipt.h"
 #include "formats/record/batch.h"

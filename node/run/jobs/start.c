@@ -2,7 +2,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/assert.h"
 #include "base/fail.h"
 #include "crypto/hash.h"
 #include "formats/record/block.h"

@@ -1,6 +1,5 @@
 /* The monitoring endpoint. The event loop publishes a status snapshot, and the other values can
  * be read from any thread. The lock is never held during I/O. */
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>

@@ -1,6 +1,5 @@
 /* Generates a certificate from the node's key, and warns of certificate files that expire soon.
  * The certificates of a cluster often all expire on the same day. */
-#include <stdlib.h>
 
 #include "base/count.h"
 #include "base/fail.h"

@@ -11,7 +11,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/os/clock.h"
 #include "base/os/file.h"
 #include "crypto/secret.h"
 #include "formats/record/genesis.h"

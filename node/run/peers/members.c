@@ -8,7 +8,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/assert.h"
 #include "base/os/clock.h"
 #include "run/run_internal.h"
 #include "wire/wire.h"

@@ -1,7 +1,5 @@
 #include "run/serve/chain.h"
 
-#include <string.h>
-
 #include "formats/event/level.h"
 #include "formats/record/proof_extra.h"
 #include "run/peers/config_proofs.h"

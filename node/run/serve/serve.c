@@ -1,7 +1,6 @@
 /* Serves client requests on the worker threads. */
 #include "run/serve/serve.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 

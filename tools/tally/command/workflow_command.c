@@ -10,7 +10,6 @@
 #include "cli/cli.h"
 #include "client/build/register/register_hosted.h"
 #include "client/build/workflow.h"
-#include "client/read/history.h"
 #include "command/options.h"
 #include "explain/builtin_policies.h"
 #include "formats/event/event.h"

@@ -1,7 +1,6 @@
 #include "diff/diff_prompts.h"
 
 #include <jansson.h>
-#include <string.h>
 
 #include "client/read/history.h"
 #include "formats/event/prompts.h"

@@ -1,7 +1,6 @@
 #include "log/tiles.h"
 
 #include "base/assert.h"
-#include "crypto/hash.h"
 #include "formats/merkle/merkle.h"
 
 enum tally_err tiles_add(struct tiles_builder *builder, const struct tally_hash *leaf,

@@ -1,7 +1,6 @@
 #include "output/output.h"
 
 #include <stdarg.h>
-#include <string.h>
 #include <unistd.h>
 
 #include "base/os/clock.h"

@@ -8,7 +8,6 @@
 #include "base/fail.h"
 #include "base/os/clock.h"
 #include "crypto/hash.h"
-#include "crypto/sign.h"
 #include "crypto/x509/authority.h"
 #include "formats/event/json/event_describe.h"
 #include "formats/event/json/event_json.h"

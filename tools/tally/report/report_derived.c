@@ -1,6 +1,5 @@
 /* report derived: the versions that use a base, a data set, a piece of code or a version. */
 #include <jansson.h>
-#include <stdlib.h>
 
 #include "output/out.h"
 #include "report/impact.h"

@@ -1,6 +1,5 @@
 /* report live: one row for everything that is serving, and whether it may run. */
 #include <jansson.h>
-#include <string.h>
 
 #include "base/count.h"
 #include "crypto/hash.h"

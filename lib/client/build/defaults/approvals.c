@@ -13,7 +13,6 @@
 #include "client/build/workflow_documents.h"
 #include "client/documents/inventory.h"
 #include "client/read/history.h"
-#include "crypto/hash.h"
 #include "formats/event/level.h"
 
 /* ---- recipe ---------------------------------------------------------------------------- */

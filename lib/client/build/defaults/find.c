@@ -11,7 +11,6 @@
 #include "client/build/metrics.h"
 #include "client/command_context.h"
 #include "client/read/history.h"
-#include "crypto/hash.h"
 #include "crypto/pubkey.h"
 #include "formats/note/export_checkpoint.h"
 

@@ -2,7 +2,6 @@
 #include <jansson.h>
 #include <string.h>
 
-#include "base/text/out_values.h"
 #include "client/build/defaults/find.h"
 #include "client/build/workflow.h"
 #include "client/read/history.h"

@@ -12,7 +12,6 @@
 #include "base/count.h"
 #include "base/limits.h"
 #include "base/os/disk.h"
-#include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "client/build/defaults/find.h"
 #include "client/build/register/adapter_text.h"

@@ -13,7 +13,6 @@
 #include "formats/event/canon.h"
 #include "formats/event/event.h"
 #include "formats/event/event_fields.h"
-#include "formats/event/json/event_json.h"
 #include "formats/event/roles.h"
 
 /* ---- event describe -------------------------------------------------------------------- */

@@ -1,5 +1,4 @@
 /* Event types for recipes, on whose terms versions are approved automatically. */
-#include <string.h>
 
 #include "event.pb-c.h"
 #include "formats/event/rows/rows.h"

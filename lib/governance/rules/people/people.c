@@ -1,8 +1,6 @@
 #include "governance/rules/people/people.h"
 
-#include "base/assert.h"
 #include "crypto/hash.h"
-#include "crypto/sign.h"
 #include "governance/authority/policy_admins.h"
 #include "governance/rules/failures.h"
 #include "governance/rules/govern.h"

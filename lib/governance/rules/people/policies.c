@@ -4,7 +4,6 @@
 
 #include "base/assert.h"
 #include "crypto/hash.h"
-#include "formats/event/level.h"
 #include "governance/authority/person.h"
 #include "governance/authority/policy_admins.h"
 #include "governance/policy/policy_gate.h"

@@ -5,7 +5,6 @@
 #include "command/commands.h"
 #include "command/options.h"
 #include "command/snapshot/server_state.h"
-#include "crypto/hash.h"
 #include "log/audit/audit.h"
 #include "log/audit/reconcile.h"
 #include "log/mirror/mirror.h"

@@ -9,7 +9,6 @@
 #include <unistd.h>
 
 #include "base/fail.h"
-#include "base/limits.h"
 #include "base/os/clock.h"
 #include "base/os/disk.h"
 #include "crypto/secret.h"

@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "command/cluster/change.h"
-#include "command/commands.h"
 #include "command/options.h"
 #include "formats/event/level.h"
 #include "output/out.h"

@@ -15,7 +15,6 @@
 #include "command/readers/reader_folder.h"
 #include "command/setup/requirement.h"
 #include "formats/event/member_line.h"
-#include "log/audit/audit.h"
 #include "log/snapshot_manifest.h"
 #include "output/out.h"
 #include "submit/recovery_build.h"

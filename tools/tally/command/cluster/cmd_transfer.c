@@ -1,7 +1,6 @@
 /* `tally cluster transfer`: hands leadership to another member. */
 #include <jansson.h>
 
-#include "command/commands.h"
 #include "command/options.h"
 #include "crypto/keys/keyfile.h"
 #include "log/cluster.h"

@@ -7,7 +7,6 @@
 #include "client/documents/documents_client.h"
 #include "command/commands.h"
 #include "command/options.h"
-#include "log/audit/audit.h"
 #include "log/audit/reconcile.h"
 #include "output/out.h"
 

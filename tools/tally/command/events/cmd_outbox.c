@@ -1,12 +1,10 @@
 #include <jansson.h>
-#include <string.h>
 #include <tally/service.h>
 
 #include "base/limits.h"
 #include "base/os/clock.h"
 #include "base/os/disk.h"
 #include "client/recorder/outbox.h"
-#include "command/commands.h"
 #include "command/options.h"
 #include "formats/event/event_types.h"
 #include "formats/record/batch.h"

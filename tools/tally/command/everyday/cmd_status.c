@@ -1,6 +1,5 @@
 /* The command 'tally status', which lists the serving artifacts and whether each may run. */
 #include <jansson.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "artifact/weights.h"

@@ -10,10 +10,7 @@
 #include "command/workflow_command.h"
 #include "explain/policy_load.h"
 #include "governance/rule_table/rules.h"
-#include "log/audit/audit.h"
 #include "output/out.h"
-#include "submit/signers.h"
-#include "submit/submit.h"
 
 /* ---- common options -------------------------------------------------------------------- */
 

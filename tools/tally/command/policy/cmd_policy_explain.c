@@ -4,13 +4,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "command/commands.h"
 #include "command/options.h"
 #include "explain/explain.h"
 #include "explain/policy_load.h"
 #include "explain/policy_why.h"
-#include "log/audit/audit.h"
-#include "log/source/source.h"
 #include "output/out.h"
 #include "status/effects.h"
 

@@ -1,5 +1,4 @@
 /* `tally console`: the preset of the server that serves the web console. */
-#include <string.h>
 
 #include "base/text/text.h"
 #include "command/commands.h"

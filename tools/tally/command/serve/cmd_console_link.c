@@ -1,5 +1,4 @@
 /* `tally console link`: creates a signed access link for a console that requires one. */
-#include <string.h>
 
 #include "command/commands.h"
 #include "crypto/keys/keyfile.h"

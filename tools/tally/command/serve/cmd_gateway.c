@@ -1,5 +1,4 @@
 /* `tally gateway`: the preset of the server that serves the HTTP API. */
-#include "command/commands.h"
 #include "command/serve/server_options.h"
 #include "output/out.h"
 #include "server/api/openapi.h"

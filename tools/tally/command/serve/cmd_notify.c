@@ -1,12 +1,10 @@
 /* The command 'tally notify', which sends messages about a ledger to webhooks and commands. */
 #include <jansson.h>
 #include <limits.h>
-#include <string.h>
 
 #include "base/text/text.h"
 #include "command/commands.h"
 #include "command/options.h"
-#include "log/audit/audit.h"
 #include "output/out.h"
 #include "server/notify/notifier.h"
 #include "server/serve/server.h"

@@ -1,5 +1,4 @@
 /* `tally tiles`: the preset of the server that serves the log in the C2SP tlog-tiles format. */
-#include "command/commands.h"
 #include "command/options.h"
 #include "command/serve/server_options.h"
 #include "server/serve/server.h"

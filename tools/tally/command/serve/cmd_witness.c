@@ -5,7 +5,6 @@
 #include "command/commands.h"
 #include "command/options.h"
 #include "command/serve/server_options.h"
-#include "log/audit/audit.h"
 #include "output/out.h"
 #include "server/witness/recovery.h"
 #include "server/witness/service.h"

@@ -8,7 +8,6 @@
 #include "command/commands.h"
 #include "command/setup/requirement.h"
 #include "config/config.h"
-#include "crypto/hash.h"
 #include "crypto/keys/keyfile.h"
 #include "formats/note/trust.h"
 #include "formats/record/genesis.h"

@@ -1,6 +1,5 @@
 /* `tally serve init`: writes the server's folder for a ledger that already exists. */
 #include <jansson.h>
-#include <string.h>
 
 #include "base/os/disk.h"
 #include "base/text/text.h"

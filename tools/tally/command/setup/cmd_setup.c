@@ -17,7 +17,6 @@
 #include "crypto/keys/keyfile.h"
 #include "crypto/x509/issuer.h"
 #include "formats/event/level.h"
-#include "formats/event/member_line.h"
 #include "formats/note/trust_edit.h"
 #include "output/out.h"
 #include "submit/genesis_build.h"

@@ -1,6 +1,5 @@
 /* `tally trust` and `tally trust update`: write a trust file with the current members. */
 #include <jansson.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/fail.h"

@@ -1,7 +1,6 @@
 /* `tally snapshot restore`: puts a server's state and the documents back from a snapshot. */
 #include <jansson.h>
 
-#include "command/commands.h"
 #include "command/options.h"
 #include "command/snapshot/server_state.h"
 #include "log/audit/reconcile.h"

@@ -2,7 +2,6 @@
  * server's state. Everything else is durable before the checkpoint and the manifest are
  * replaced, so a failed run leaves the earlier snapshot as it was. */
 #include <errno.h>
-#include <jansson.h>
 #include <string.h>
 #include <sys/stat.h>
 
@@ -15,7 +14,6 @@
 #include "command/commands.h"
 #include "command/options.h"
 #include "command/snapshot/server_state.h"
-#include "output/out.h"
 #include "server/serve/config.h"
 
 struct save {

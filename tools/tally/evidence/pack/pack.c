@@ -14,7 +14,6 @@
 #include "base/os/disk.h"
 #include "base/os/file.h"
 #include "base/text/decimal.h"
-#include "crypto/hash.h"
 #include "evidence/pack/pack_documents.h"
 #include "evidence/page/page_edition.h"
 #include "formats/event/event_types.h"

@@ -2,7 +2,6 @@
 #include "evidence/pack/pack_changes.h"
 
 #include <jansson.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "crypto/hash.h"

@@ -5,7 +5,6 @@
 
 #include "base/os/clock.h"
 #include "base/os/disk.h"
-#include "base/os/file.h"
 #include "base/text/decimal.h"
 #include "evidence/pack/pack_documents.h"
 #include "evidence/pack/pack_work.h"

@@ -6,7 +6,6 @@
 
 #include "crypto/hash.h"
 #include "evidence/page/html.h"
-#include "output/out.h"
 
 char *page_time(uint64_t time_ms, char to[OUT_TIME_SIZE])
 {

@@ -10,7 +10,6 @@
 #include "evidence/pack/pack_in_use.h"
 #include "evidence/page/html.h"
 #include "evidence/page/page.h"
-#include "output/out.h"
 
 enum {
     /* Bytes of quoted text. Each line, key and tensor counts as ROW_COST more. */

@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "base/text/out_values.h"
-#include "crypto/hash.h"
 #include "evidence/page/html.h"
 #include "evidence/page/page.h"
 

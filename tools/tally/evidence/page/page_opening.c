@@ -8,7 +8,6 @@
 #include "crypto/hash.h"
 #include "evidence/page/html.h"
 #include "evidence/page/page.h"
-#include "output/out.h"
 
 /* ---- verdict --------------------------------------------------------------------------- */
 

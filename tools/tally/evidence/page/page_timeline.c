@@ -1,6 +1,5 @@
 /* Draws the timeline. Each record has its own numbered column if all of them fit; otherwise
  * each column counts the records of one time interval. */
-#include <string.h>
 
 #include "evidence/page/page.h"
 

@@ -6,7 +6,6 @@
 #include "evidence/page/html.h"
 #include "evidence/page/page.h"
 #include "formats/event/event_values.h"
-#include "output/out.h"
 
 enum { VALUES_MAX = 32, NAME_SIZE = 64, TEXT_MAX = 512 };
 

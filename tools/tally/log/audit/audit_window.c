@@ -1,11 +1,9 @@
 #include "log/audit/audit_window.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/fail.h"
 #include "crypto/hash.h"
-#include "crypto/sign.h"
 
 void audit_window_clear(struct audit_window *window)
 {

@@ -2,10 +2,8 @@
 #include <ctype.h>
 #include <jansson.h>
 
-#include "base/count.h"
 #include "base/fail.h"
 #include "governance/policy/policy_words.h"
-#include "governance/state/stage.h"
 #include "governance/state/subject.h"
 #include "governance/state/terms.h"
 #include "output/out.h"

@@ -3,7 +3,6 @@
 #include <stdlib.h>
 
 #include "base/count.h"
-#include "crypto/hash.h"
 #include "governance/eligibility/ancestry.h"
 #include "governance/eligibility/input_licences.h"
 #include "governance/eligibility/mismatch.h"

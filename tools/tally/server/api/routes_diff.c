@@ -1,7 +1,6 @@
 /* The route that compares two versions, with the schema of diff/diff.h. */
 #include "diff/diff.h"
 #include "server/api/dossier_schemas.h"
-#include "server/api/read_schemas.h"
 #include "server/api/reads.h"
 #include "server/api/routes.h"
 #include "server/api/schema_rows.h"

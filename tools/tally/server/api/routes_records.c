@@ -12,7 +12,6 @@
 #include "log/cluster.h"
 #include "server/api/api.h"
 #include "server/api/call.h"
-#include "server/api/read_schemas.h"
 #include "server/api/reads.h"
 #include "server/api/record_schemas.h"
 #include "server/api/routes.h"
