@@ -180,7 +180,7 @@ static int init(const struct options *options)
     return 0;
 }
 
-static const char *check_named(struct config_text text)
+static const char *config_text_or_null(struct config_text text)
 {
     return text.text;
 }
@@ -206,11 +206,11 @@ static int run_node(const struct node_config *node)
         .advertise = node->advertise,
         .peers = peers,
         .peers_count = node->peers_count,
-        .peer_tls = {.cert = check_named(node->tls_peers.cert),
-                     .key = check_named(node->tls_peers.key),
-                     .ca = check_named(node->tls_peers.ca)},
-        .client_tls = {.cert = check_named(node->tls_clients.cert),
-                       .key = check_named(node->tls_clients.key)},
+        .peer_tls = {.cert = config_text_or_null(node->tls_peers.cert),
+                     .key = config_text_or_null(node->tls_peers.key),
+                     .ca = config_text_or_null(node->tls_peers.ca)},
+        .client_tls = {.cert = config_text_or_null(node->tls_clients.cert),
+                       .key = config_text_or_null(node->tls_clients.key)},
         .election_ms = node->profile == NODE_PROFILE_WAN ? 1000 : 150,
         .heartbeat_ms = node->profile == NODE_PROFILE_WAN ? 200 : 30,
         .future_ms = node->future_ms,

@@ -14,7 +14,7 @@
  * model/m/version and model/m/version/1. A subject and everything below it is therefore one
  * list, in which binary search finds a starting point.
  *
- * The newest items of a list are stored in its struct subject_state. node/ledger stores every
+ * The newest items of a list are stored in its struct subject_state. lib/ledger stores every
  * full group of LIST_CHUNK items as one value, because one key per item would account for half
  * of all writes. Readers fetch chunks by number, and the subject state holds the count, so a
  * missing chunk is detected. */

@@ -1,4 +1,4 @@
-/* read - Reads of flushed data that the files of node/ledger share. They need only the store,
+/* read - Reads of flushed data that the files of lib/ledger share. They need only the store,
  * so any thread may call them. */
 #ifndef READ_READ_H
 #define READ_READ_H

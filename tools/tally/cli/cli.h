@@ -49,7 +49,7 @@ struct cli_option {
     const char *const *unless; /* ends with NULL */
 };
 
-/* The rows of a table of options. The last argument is `text`, which other members may follow:
+/* The rows of a table of options. The last argument is `text`; other members may follow:
  *
  *     OPTION_TEXT("out", "FILE", "write the result to this file", .required = true) */
 #define OPTION_FLAG(name_, ...)          {.name = (name_), .type = CLI_FLAG, .text = __VA_ARGS__}
@@ -106,7 +106,7 @@ struct cli {
     size_t program_count;
     int program_status;             /* the exit status if the command returns TALLY_OK */
     uint64_t expiry_look_ms;        /* monotonic: when cli_expiry_warn() next reads the files */
-    struct command_context context; /* the same options, for lib/client/workflow */
+    struct command_context context; /* the same options, for lib/client/build */
 };
 
 /* Return the n-th command, or NULL after the last one. */

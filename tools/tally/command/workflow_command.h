@@ -1,5 +1,5 @@
 /* workflow_command - Generates a command, with its options, help and implementation, from each
- * row of the workflow table in lib/client/workflow. */
+ * row of the workflow table in lib/client/build. */
 #ifndef COMMAND_WORKFLOW_COMMAND_H
 #define COMMAND_WORKFLOW_COMMAND_H
 
@@ -29,7 +29,7 @@ const struct cli_command *workflow_command(size_t n);
 
 /* ---- submit ---------------------------------------------------------------------------- */
 
-/* Prepares the submission of an event that lib/client/workflow builds from a
+/* Prepares the submission of an event that lib/client/build builds from a
  * command line. */
 
 #define WORKFLOW_ONCE OPTION_FLAG("once", ONCE_TEXT)
