@@ -32,8 +32,8 @@ void alloc_failed(void);
  * 0. The capacity at least doubles, and new items are not initialised. It yields false without
  * memory, and then leaves both unchanged:
  *
- *     if (!ARRAY_RESERVE(list->items, list->capacity, list->count + 1)) return TALLY_E_NO_MEMORY;
- *  */
+ *     if (!ARRAY_RESERVE(list->items, list->capacity, list->count + 1))
+ *         return TALLY_E_NO_MEMORY; */
 #define ARRAY_RESERVE(items, capacity, count)                                                  \
     array_reserve(&(items), &(capacity), count, sizeof *(items))
 bool array_reserve(void *items_address, size_t *capacity, size_t count, size_t item_size);

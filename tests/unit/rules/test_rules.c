@@ -20,7 +20,7 @@ START_TEST(numbers_have_rows)
     size_t count = 0, found = 0, size = 0;
     const struct rule_info *rules = rules_all(&count);
 
-    snprintf(path, sizeof path, "%s/lib/governance/rules/rules.h",
+    snprintf(path, sizeof path, "%s/lib/governance/rule_table/rules.h",
              source == NULL ? "." : source);
     ck_assert_int_eq(file_read(path, HEADER_SIZE_MAX, &header, &size, NULL), TALLY_OK);
     at = (const char *)header;

@@ -52,7 +52,7 @@ struct cli_option {
 /* The rows of a table of options. The last argument is `text`; other members may follow:
  *
  *     OPTION_TEXT("out", "FILE", "write the result to this file", .required = true) */
-#define OPTION_FLAG(name_, ...)          {.name = (name_), .type = CLI_FLAG, .text = __VA_ARGS__}
+#define OPTION_FLAG(name, ...)           OPTION_ROW(CLI_FLAG, name, NULL, 0, 0, __VA_ARGS__)
 #define OPTION_TEXT(name, argument, ...) OPTION_ROW(CLI_TEXT, name, argument, 0, 0, __VA_ARGS__)
 #define OPTION_URLS(name, argument, ...) OPTION_ROW(CLI_URLS, name, argument, 0, 0, __VA_ARGS__)
 #define OPTION_NUMBER(...)               OPTION_ROW(CLI_NUMBER, __VA_ARGS__)

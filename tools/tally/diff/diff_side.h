@@ -1,6 +1,6 @@
 /* diff_side - One version of a diff, and the functions that compare two of them.
  *
- * It is private to query/diff*.c. diff.h describes the results, which the caller releases with
+ * It is private to diff*.c. diff.h describes the results, which the caller releases with
  * json_decref(). A function returns NULL without memory. One thread. */
 #ifndef DIFF_DIFF_SIDE_H
 #define DIFF_DIFF_SIDE_H
