@@ -1,4 +1,13 @@
-/* cli - The command-line parser, and the only file of tally that uses popt. */
+/* The command-line parser, and the only file of tally that uses popt.
+ *
+ * A run finds the command by its one or two words, parses the options against its table,
+ * fills absent ones from their environment variables, and calls the command. By then every
+ * required option is present and every number is in its range, so the accessors assert
+ * instead of failing.
+ *
+ * A secret key is sometimes pasted where a path belongs. The parser refuses its text in any
+ * word or variable, and shortens values that may be a seed in every message, so that no key
+ * reaches a log or an event. */
 #include "cli/cli.h"
 
 #include <popt.h>
@@ -15,9 +24,8 @@
 #include "base/text/text.h"
 #include "cli/cli_help.h"
 #include "client/documents/documents_client.h"
+#include "crypto/sign.h"
 #include "output/expiring.h"
-
-/* ---- cli ------------------------------------------------------------------------------- */
 
 enum {
     WORDS_MAX = 256,
@@ -119,6 +127,11 @@ static size_t option_position(const struct cli *cli, const char *name)
 const char *cli_text(const struct cli *cli, const char *name)
 {
     return cli->options[option_position(cli, name)].value;
+}
+
+const char *cli_text_or(const struct cli *cli, const char *name, const char *absent)
+{
+    return cli_flag(cli, name) ? cli_text(cli, name) : absent;
 }
 
 const char *cli_text_if_any(const struct cli *cli, const char *name)
@@ -423,7 +436,50 @@ static int own_words(const struct cli_command *command, int argc, const char *co
     return count;
 }
 
-static enum tally_err cli_documents_run(struct cli *cli);
+/* ---- running --------------------------------------------------------------------------- */
+
+void cli_expiry_warn(struct cli *cli)
+{
+    enum { INTERVAL_MS = 10 * 60 * 1000 };
+
+    if (clock_monotonic_ms() < cli->expiry_look_ms) return;
+    const struct expiring expiring = {.files = {[EXPIRY_TRUST] = cli_text_if_any(cli, "trust"),
+                                                [EXPIRY_NODES_CA] = cli_text_if_any(cli, "ca")},
+                                      .reads_nodes =
+                                          cli_has(cli, "cluster") || cli_has(cli, "from-log")};
+
+    cli->expiry_look_ms = clock_monotonic_ms() + INTERVAL_MS;
+    expiring_warn(cli->output, &expiring, false);
+}
+
+/* Runs the command with its arena, and with cli->context.documents set from its options. If the
+ * command succeeds although it could not use the store's server, a warning gives the cause. */
+static enum tally_err run_parsed(struct cli *cli)
+{
+    struct documents_client client = {
+        .trust_file = cli_text_if_any(cli, "trust"),
+        .ca_file = cli_text_if_any(cli, "ca"),
+        /* Root keys are not enrolled, so the server does not know them. */
+        .key_file =
+            cli_text_if_any(cli, "as-root") != NULL ? NULL : cli_text_if_any(cli, "key"),
+        .timeout_ms = cli_has(cli, "documents") && cli_has(cli, "timeout")
+                          ? (uint32_t)cli_duration_ms(cli, "timeout", 0)
+                          : 0};
+    struct tally_diag diag = {""};
+
+    if (sign_init() != TALLY_OK) return cli_fail(cli, TALLY_E_IO, NULL);
+    if (arena_open(cli->command->arena_size_max, &cli->arena) != TALLY_OK)
+        return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
+    cli->context.documents = &client;
+    const enum tally_err err = cli->command->run(cli);
+    if (err == TALLY_OK && !client.warned &&
+        documents_client_failure(&client, &diag) != TALLY_OK)
+        cli_note(cli, "warning: documents and names are left out: %s", diag.text);
+    cli->context.documents = NULL;
+    documents_client_close(&client);
+    arena_close(cli->arena);
+    return err;
+}
 
 static int run_command(const struct cli_command *command, int all_count,
                        const char *const *argv, FILE *out, FILE *err)
@@ -458,7 +514,7 @@ static int run_command(const struct cli_command *command, int all_count,
     } else if (status == 0) {
         begin_context(&cli);
         cli_expiry_warn(&cli);
-        status = (int)cli_documents_run(&cli);
+        status = (int)run_parsed(&cli);
         if (status == 0 || status == OUTPUT_DONE) status = cli.program_status;
     }
     for (size_t i = 0; i < texts.count; i++) free(texts.items[i]);
@@ -500,49 +556,4 @@ int cli_main(int argc, const char *const *argv, FILE *out, FILE *err)
                      argv[1], argc > 2 ? " " : "", argc > 2 ? argv[2] : "", argv[1], argv[1]);
     if (command == NULL) return usage(err, NULL, "'%s' is not a command", argv[1]);
     return run_command(command, argc - 1 - words, argv + 1 + words, out, err);
-}
-
-/* ---- documents ------------------------------------------------------------------------- */
-
-/* Gives a command its client of the document store. One thread. */
-
-/* Runs the command with cli->context.documents set from its options. If the command succeeds
- * although it could not use the store's server, a warning gives the cause. */
-static enum tally_err cli_documents_run(struct cli *cli)
-{
-    struct documents_client client = {
-        .trust_file = cli_text_if_any(cli, "trust"),
-        .ca_file = cli_text_if_any(cli, "ca"),
-        /* Root keys are not enrolled, so the server does not know them. */
-        .key_file =
-            cli_text_if_any(cli, "as-root") != NULL ? NULL : cli_text_if_any(cli, "key"),
-        .timeout_ms = cli_has(cli, "documents") && cli_has(cli, "timeout")
-                          ? (uint32_t)cli_duration_ms(cli, "timeout", 0)
-                          : 0};
-    struct tally_diag diag = {""};
-
-    cli->context.documents = &client;
-    const enum tally_err err = cli->command->run(cli);
-    if (err == TALLY_OK && !client.warned &&
-        documents_client_failure(&client, &diag) != TALLY_OK)
-        cli_note(cli, "warning: documents and names are left out: %s", diag.text);
-    cli->context.documents = NULL;
-    documents_client_close(&client);
-    return err;
-}
-
-/* ---- expiry ---------------------------------------------------------------------------- */
-
-enum { INTERVAL_MS = 10 * 60 * 1000 };
-
-void cli_expiry_warn(struct cli *cli)
-{
-    if (clock_monotonic_ms() < cli->expiry_look_ms) return;
-    const struct expiring expiring = {.files = {[EXPIRY_TRUST] = cli_text_if_any(cli, "trust"),
-                                                [EXPIRY_NODES_CA] = cli_text_if_any(cli, "ca")},
-                                      .reads_nodes =
-                                          cli_has(cli, "cluster") || cli_has(cli, "from-log")};
-
-    cli->expiry_look_ms = clock_monotonic_ms() + INTERVAL_MS;
-    expiring_warn(cli->output, &expiring, false);
 }

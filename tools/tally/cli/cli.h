@@ -19,6 +19,7 @@
 #include <tally/err.h>
 #include <tally/workflow.h>
 
+#include "base/arena.h"
 #include "base/count.h"
 #include "output/output.h"
 
@@ -84,7 +85,9 @@ struct cli_command {
     const char *examples;    /* one command per line */
     const struct cli_exit *exits;
     size_t exits_count;
-    /* Returns the exit status, after printing any error through cli_fail. */
+    size_t arena_size_max; /* the limit of cli->arena in bytes; 0: none */
+    /* Returns the exit status, after printing any error through cli_fail. sign_init() has
+     * run. */
     enum tally_err (*run)(struct cli *cli);
 };
 
@@ -97,6 +100,7 @@ struct cli_command {
 struct cli {
     struct output *output;
     const struct cli_command *command;
+    struct arena *arena; /* for the command's own thread; freed when the command returns */
     /* In the order of command->options. The value of an absent option is NULL. */
     struct tally_option options[CLI_OPTIONS_MAX];
     const char *arguments[CLI_ARGUMENTS_MAX];
@@ -121,7 +125,10 @@ bool cli_has(const struct cli *cli, const char *name);
 void cli_default(struct cli *cli, const char *name, const char *value);
 /* Return the value of an option, or NULL if it was not given. The command must have it. */
 const char *cli_text(const struct cli *cli, const char *name);
-/* The same for code that several commands share: NULL also if the command lacks the option. */
+/* The same with a value for an option that was not given. */
+const char *cli_text_or(const struct cli *cli, const char *name, const char *absent);
+/* Like cli_text(), for code that several commands share: NULL also if the command lacks the
+ * option. */
 const char *cli_text_if_any(const struct cli *cli, const char *name);
 bool cli_flag(const struct cli *cli, const char *name);
 /* Returns `absent` if the option was not given. */
@@ -179,11 +186,8 @@ TALLY_NODISCARD enum tally_err cli_time(struct cli *cli, const char *name,
     OPTION_DURATION("timeout", "DURATION", 1, 3600,                                            \
                     "give up after this time, such as 90s or 5m (default 30s)")
 
-/* ---- expiry ---------------------------------------------------------------------------- */
-
-/* Warns of the credentials on a command line that expire soon. */
-
-/* Looks at the trust file and, if the command can contact nodes, at the reader certificate and
+/* Warns of credentials that expire soon. It looks at the trust file and, if the command can
+ * contact nodes, at the reader certificate and
  * --ca. A command that runs for long calls it repeatedly, on its own thread: the files are read
  * at most every ten minutes, and each warning is printed once a day. */
 void cli_expiry_warn(struct cli *cli);

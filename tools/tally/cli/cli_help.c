@@ -1,3 +1,9 @@
+/* Prints the command tables in three forms: as help for a terminal, as the manual page, and
+ * as the Markdown reference.
+ *
+ * The tables hold plain text, which each form escapes in its own way. All three list the
+ * commands in the order of `sections`, and describe an option that many commands share only
+ * once. docs/reference/cli.md is the Markdown form, and a test keeps it current. */
 #include "cli/cli_help.h"
 
 #include <ctype.h>
@@ -95,7 +101,7 @@ const struct cli_command *cli_section_command(const struct cli_section *section,
     return command;
 }
 
-/* ---- common ---------------------------------------------------------------------------- */
+/* ---- common options -------------------------------------------------------------------- */
 
 static bool same_option(const struct cli_option *a, const struct cli_option *b)
 {
@@ -115,8 +121,8 @@ bool cli_is_common(const struct cli_option *option)
 
 /* List the common options that a command accepts, as in "--key (required), --json". The text is
  * empty if there are none. Returns `to`. */
-static const char *cli_common_names(const struct cli_command *command,
-                                    char to[CLI_COMMON_NAMES_SIZE])
+static const char *common_names(const struct cli_command *command,
+                                char to[CLI_COMMON_NAMES_SIZE])
 {
     struct text text = text_begin(to, CLI_COMMON_NAMES_SIZE);
     const struct cli_option *common = NULL;
@@ -129,7 +135,7 @@ static const char *cli_common_names(const struct cli_command *command,
     return to;
 }
 
-/* ---- cli help -------------------------------------------------------------------------- */
+/* ---- help for a terminal --------------------------------------------------------------- */
 
 enum { WIDTH = 92, SUMMARY_COLUMN = 25 };
 
@@ -242,8 +248,8 @@ void cli_help_group(const char *word, FILE *out)
 }
 
 /* Format a command's summary with a capital letter and a full stop. Returns `to`. */
-static const char *cli_summary_sentence(const struct cli_command *command,
-                                        char to[CLI_SENTENCE_SIZE])
+static const char *summary_sentence(const struct cli_command *command,
+                                    char to[CLI_SENTENCE_SIZE])
 {
     (void)snprintf(to, CLI_SENTENCE_SIZE, "%s.", command->summary);
     to[0] = (char)toupper((unsigned char)to[0]);
@@ -262,7 +268,7 @@ static const char *option_help(const struct cli_option *option, char *to, size_t
 }
 
 /* Format an option as it is typed: "--json" or "--out=FILE". */
-static void cli_option_syntax(const struct cli_option *option, char to[CLI_SYNTAX_SIZE])
+static void option_syntax(const struct cli_option *option, char to[CLI_SYNTAX_SIZE])
 {
     if (option->argument == NULL)
         (void)snprintf(to, CLI_SYNTAX_SIZE, "--%s", option->name);
@@ -271,7 +277,7 @@ static void cli_option_syntax(const struct cli_option *option, char to[CLI_SYNTA
 }
 
 /* Print only the usage line of a command. Of the common options, it shows the required ones. */
-static void cli_help_usage(const struct cli_command *command, FILE *out)
+static void print_usage(const struct cli_command *command, FILE *out)
 {
     char line[1024];
     size_t at = (size_t)snprintf(line, sizeof line, "tally %s", command->name);
@@ -285,7 +291,7 @@ static void cli_help_usage(const struct cli_command *command, FILE *out)
             omitted = true;
             continue;
         }
-        cli_option_syntax(&command->options[i], text);
+        option_syntax(&command->options[i], text);
         at += (size_t)snprintf(line + at, sizeof line - at, " %s%s%s", required ? "" : "[",
                                text, required ? "" : "]");
     }
@@ -300,7 +306,7 @@ static void option_lines(const struct cli_option *option, FILE *out)
 {
     char text[CLI_SYNTAX_SIZE], help[1024];
 
-    cli_option_syntax(option, text);
+    option_syntax(option, text);
     if (strlen(text) > 24)
         (void)fprintf(out, "  %s\n%27s", text, "");
     else
@@ -330,7 +336,7 @@ static void help_options(const struct cli_command *command, FILE *out)
         heading = "";
         option_lines(&command->options[i], out);
     }
-    if (cli_common_names(command, names)[0] == '\0') return;
+    if (common_names(command, names)[0] == '\0') return;
     (void)fputs("\nCommon options (see 'tally help options'):\n", out);
     cli_wrap(out, names, 0, 2);
 }
@@ -339,9 +345,9 @@ void cli_help_command(const struct cli_command *command, FILE *out)
 {
     char summary[CLI_SENTENCE_SIZE];
 
-    cli_help_usage(command, out);
+    print_usage(command, out);
     (void)fputc('\n', out);
-    cli_wrap(out, cli_summary_sentence(command, summary), 0, 0);
+    cli_wrap(out, summary_sentence(command, summary), 0, 0);
     (void)fputc('\n', out);
     cli_wrap(out, command->description, 0, 0);
     help_options(command, out);
@@ -359,6 +365,8 @@ void cli_help_command(const struct cli_command *command, FILE *out)
     }
     (void)fprintf(out, "  %3d  the command line is invalid\n", CLI_USAGE);
 }
+
+/* ---- the manual page ------------------------------------------------------------------- */
 
 /* Print text as roff: escape backslashes, dashes, and control characters that start a line. */
 static void roff(FILE *out, const char *text)
@@ -383,7 +391,7 @@ static void man_option(const struct cli_option *option, bool required, FILE *out
 {
     char text[CLI_SYNTAX_SIZE], help[1024];
 
-    cli_option_syntax(option, text);
+    option_syntax(option, text);
     (void)fputs(".TP\n.B ", out);
     roff(out, text);
     (void)fputc('\n', out);
@@ -400,14 +408,14 @@ static void man_command(const struct cli_command *command, FILE *out)
     (void)fputc(' ', out);
     roff(out, command->arguments);
     (void)fputs("\n", out);
-    roff(out, cli_summary_sentence(command, summary));
+    roff(out, summary_sentence(command, summary));
     (void)fputs("\n.PP\n", out);
     roff(out, command->description);
     (void)fputc('\n', out);
     for (size_t i = 0; i < command->options_count; i++)
         if (!cli_is_common(&command->options[i]))
             man_option(&command->options[i], command->options[i].required, out);
-    if (cli_common_names(command, names)[0] != '\0') {
+    if (common_names(command, names)[0] != '\0') {
         (void)fputs(".PP\nCommon options: ", out);
         roff(out, names);
         (void)fputc('\n', out);
@@ -451,8 +459,6 @@ void cli_help_man(FILE *out)
     TALLY_ERR_TABLE(X)
 #undef X
 }
-
-/* ---- markdown -------------------------------------------------------------------------- */
 
 enum { MARKDOWN_WIDTH = 120, WORD_SIZE = 1024 };
 
@@ -574,7 +580,7 @@ static void print_anchor(FILE *out, const char *prefix, const char *heading)
     (void)fputc(')', out);
 }
 
-/* ---- the page ------------------------------------------------------------------------ */
+/* ---- the Markdown reference ------------------------------------------------------------ */
 
 static const char options_head[] =
     "| Option | Description | Environment variable |\n|---|---|---|\n";
@@ -584,7 +590,7 @@ static void print_option(FILE *out, const struct cli_option *option, bool requir
     char syntax[CLI_SYNTAX_SIZE], buffer[WORD_SIZE];
     struct text code = text_begin(buffer, sizeof buffer);
 
-    cli_option_syntax(option, syntax);
+    option_syntax(option, syntax);
     put_code(&code, syntax, strlen(syntax), true);
     (void)fprintf(out, "| %s%s |", buffer, required ? " (required)" : "");
     struct text help = text_begin(buffer, sizeof buffer);
@@ -621,7 +627,7 @@ static void print_options(FILE *out, const struct cli_command *command)
         print_option(out, &command->options[i], command->options[i].required);
     }
     if (rows > 0) (void)fputc('\n', out);
-    if (cli_common_names(command, names)[0] == '\0') return;
+    if (common_names(command, names)[0] == '\0') return;
     (void)fputs(link, out);
     continue_paragraphs(out, strlen(link), names);
 }
@@ -631,9 +637,9 @@ static void print_command(FILE *out, const struct cli_command *command)
     char summary[CLI_SENTENCE_SIZE];
 
     (void)fprintf(out, "### tally %s\n\n", command->name);
-    print_paragraphs(out, cli_summary_sentence(command, summary));
+    print_paragraphs(out, summary_sentence(command, summary));
     (void)fputs("```text\n", out);
-    cli_help_usage(command, out);
+    print_usage(command, out);
     (void)fputs("```\n\n", out);
     print_paragraphs(out, command->description);
     print_options(out, command);

@@ -1,4 +1,5 @@
-/* cli_help - Prints the help texts and the manual page from the command tables. */
+/* cli_help - Prints the help texts, the manual page and the Markdown reference from the
+ * command tables. Thread-safe after the first lookup of each command. */
 #ifndef CLI_CLI_HELP_H
 #define CLI_CLI_HELP_H
 
@@ -17,7 +18,7 @@ void cli_help_all(bool all_summaries, FILE *out);
 void cli_help_group(const char *word, FILE *out);
 /* Describe one command: usage, description, options, examples and exit statuses. */
 void cli_help_command(const struct cli_command *command, FILE *out);
-/* Describe the common options (cli_common.h). */
+/* Describe the common options. */
 void cli_help_common(FILE *out);
 /* Print the manual page tally(1) as roff. */
 void cli_help_man(FILE *out);
@@ -32,11 +33,8 @@ const struct cli_command *cli_find(int argc, const char *const *argv, int *ret_w
 /* Is `word` the first word of a two-word command? */
 bool cli_is_group(const char *word);
 
-/* ---- markdown -------------------------------------------------------------------------- */
-
-/* Prints the command-line reference as Markdown, from the command tables. */
-
-/* Print the whole page. Lines outside tables and code blocks have at most 120 columns. */
+/* Print the Markdown reference. Lines outside tables and code blocks have at most 120
+ * columns. */
 void cli_markdown(FILE *out);
 
 /* ---- sections -------------------------------------------------------------------------- */

@@ -1,107 +1,40 @@
-#include "command/commands.h"
-
-#include "client/build/workflow.h"
+/* commands - The list of all commands. X(name) stands for the variable command_name, which a
+ * cmd_*.c file defines. A new command also needs a place in the sections of cli/cli_help.c,
+ * which give the order in the help. */
+#include "cli/cli.h"
 #include "command/workflow_command.h"
 
-/* The commands before and after those of workflow_command.h. The order in the help text comes
- * from cli/cli_help.c. */
-static const struct cli_command *const first[] = {
-    &command_setup,        &command_keygen,       &command_genesis_new,
-    &command_genesis_sign, &command_genesis_seal, &command_adapter_root,
-    &command_adapter_show, &command_register,     &command_attest,
-};
-static const struct cli_command *const rest[] = {
-    &command_pending,
-    &command_diff,
-    &command_recipe_show,
-    &command_recipe_list,
-    &command_append,
-    &command_outbox,
-    &command_sign,
-    &command_key_passphrase,
-    &command_key_invite,
-    &command_key_show,
-    &command_events_describe,
-    &command_events,
-    &command_schema,
-    &command_get,
-    &command_log,
-    &command_prove,
-    &command_check,
-    &command_exec,
-    &command_status,
-    &command_delegation_list,
-    &command_serve,
-    &command_console,
-    &command_console_link,
-    &command_notify,
-    &command_gateway,
-    &command_gateway_token,
-    &command_tiles,
-    &command_witness_init,
-    &command_witness_run,
-    &command_witness_status,
-    &command_witness_accept,
-    &command_verify,
-    &command_export,
-    &command_audit,
-    &command_snapshot_save,
-    &command_snapshot_status,
-    &command_snapshot_drill,
-    &command_snapshot_restore,
-    &command_documents_get,
-    &command_documents_check,
-    &command_documents_add,
-    &command_documents_upload,
-    &command_documents_restore,
-    &command_documents_purge,
-    &command_trust,
-    &command_trust_update,
-    &command_trust_require,
-    &command_trust_documents,
-    &command_trust_witness,
-    &command_serve_init,
-    &command_reader_init,
-    &command_reader_issue,
-    &command_reader_renew,
-    &command_reader_revoke,
-    &command_reader_list,
-    &command_reader_restrict,
-    &command_reader_open,
-    &command_report_access,
-    &command_report_breakglass,
-    &command_report_bundle,
-    &command_report_changes,
-    &command_report_compromised,
-    &command_report_compute,
-    &command_report_denied,
-    &command_report_derived,
-    &command_report_exports,
-    &command_report_inventory,
-    &command_report_live,
-    &command_report_overdue,
-    &command_report_pack,
-    &command_report_times,
-    &command_policy_check,
-    &command_policy_compile,
-    &command_policy_explain,
-    &command_policy_test,
-    &command_bench,
-    &command_cluster_add,
-    &command_cluster_promote,
-    &command_cluster_recover,
-    &command_cluster_remove,
-    &command_cluster_move,
-    &command_cluster_status,
-    &command_cluster_transfer,
-    &command_cluster_upgrade,
-    &command_cluster_watch,
-    &command_sandbox_start,
-    &command_sandbox_stop,
-    &command_help,
-    &command_man,
-    &command_version,
-};
+/* The commands before and after those of workflow_command.h. */
+/* clang-format off */
+#define FIRST(X) \
+    X(setup) X(keygen) X(genesis_new) X(genesis_sign) X(genesis_seal) X(adapter_root) \
+    X(adapter_show) X(register) X(attest)
+#define REST(X) \
+    X(pending) X(diff) X(recipe_show) X(recipe_list) X(append) X(outbox) X(sign) \
+    X(key_passphrase) X(key_invite) X(key_show) X(events_describe) X(events) X(schema) \
+    X(get) X(log) X(prove) X(check) X(exec) X(status) X(delegation_list) X(serve) X(console) \
+    X(console_link) X(notify) X(gateway) X(gateway_token) X(tiles) X(witness_init) \
+    X(witness_run) X(witness_status) X(witness_accept) X(verify) X(export) X(audit) \
+    X(snapshot_save) X(snapshot_status) X(snapshot_drill) X(snapshot_restore) \
+    X(documents_get) X(documents_check) X(documents_add) X(documents_upload) \
+    X(documents_restore) X(documents_purge) X(trust) X(trust_update) X(trust_require) \
+    X(trust_documents) X(trust_witness) X(serve_init) X(reader_init) X(reader_issue) \
+    X(reader_renew) X(reader_revoke) X(reader_list) X(reader_restrict) X(reader_open) \
+    X(report_access) X(report_breakglass) X(report_bundle) X(report_changes) \
+    X(report_compromised) X(report_compute) X(report_denied) X(report_derived) \
+    X(report_exports) X(report_inventory) X(report_live) X(report_overdue) X(report_pack) \
+    X(report_times) X(policy_check) X(policy_compile) X(policy_explain) X(policy_test) \
+    X(bench) X(cluster_add) X(cluster_promote) X(cluster_recover) X(cluster_remove) \
+    X(cluster_move) X(cluster_status) X(cluster_transfer) X(cluster_upgrade) \
+    X(cluster_watch) X(sandbox_start) X(sandbox_stop) X(help) X(man) X(version)
+/* clang-format on */
+
+#define DECLARE(name) extern const struct cli_command command_##name;
+#define ADDRESS(name) &command_##name,
+FIRST(DECLARE)
+REST(DECLARE)
+static const struct cli_command *const first[] = {FIRST(ADDRESS)};
+static const struct cli_command *const rest[] = {REST(ADDRESS)};
 
 const struct cli_command *cli_command_at(size_t n)
 {

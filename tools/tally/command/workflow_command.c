@@ -1,3 +1,9 @@
+/* The commands that record one event. Each row of lib/client/build/rows.c becomes a command,
+ * whose options and help come from the event's fields. libtally and the HTTP API build their
+ * events from the same rows, so the three cannot disagree.
+ *
+ * A command is generated when it is first looked up, into static storage that is never
+ * freed. That first lookup must precede any second thread. */
 #include "command/workflow_command.h"
 
 #include <jansson.h>
@@ -19,7 +25,7 @@
 #include "submit/recipe_file.h"
 #include "submit/signers.h"
 
-/* ---- submit ---------------------------------------------------------------------------- */
+/* ---- building and submitting an event -------------------------------------------------- */
 
 /* Compiles a policy for the library, which has no YAML parser. */
 static enum tally_err compile_policy(void *context, const char *file, const char *name,
@@ -101,7 +107,7 @@ enum tally_err submit_workflow_unchanged(struct cli *cli, const struct workflow_
     return TALLY_OK;
 }
 
-/* ---- table ----------------------------------------------------------------------------- */
+/* ---- the table of signatures in the reference ------------------------------------------ */
 
 enum { TEXT_SIZE = 512 };
 
@@ -237,8 +243,6 @@ void workflow_table(FILE *out, const struct policy *policy)
             print_row(out, policy, workflow_row(n)->name, workflow_row(n)->type);
 }
 
-/* ---- workflow command ------------------------------------------------------------------ */
-
 enum { ROWS_MAX = 96, TEXTS_SIZE = 320 * 1024 };
 
 static struct cli_command commands[ROWS_MAX];
@@ -248,7 +252,7 @@ static struct cli_option options[ROWS_MAX][CLI_OPTIONS_MAX];
 static char texts[TEXTS_SIZE];
 static size_t texts_size;
 
-__attribute__((format(printf, 1, 2))) static const char *text_of(const char *format, ...)
+__attribute__((format(printf, 1, 2))) static const char *keep_help_text(const char *format, ...)
 {
     char *text = texts + texts_size;
     va_list arguments;
@@ -313,22 +317,23 @@ static const char *argument_of(const struct event_message *message,
 }
 
 /* Returns the help for a field's option. */
-static const char *text_for(const struct event_message *message,
-                            const struct event_field *field)
+static const char *help_of_field(const struct event_message *message,
+                                 const struct event_field *field)
 {
     char words[WORKFLOW_WORDS_SIZE];
 
     if (field->form == FORM_ENUM)
-        return text_of("%s: %s", field->text, workflow_words(message, field, words));
+        return keep_help_text("%s: %s", field->text, workflow_words(message, field, words));
     if (is_record(field))
-        return text_of("%s (a record index, or a time such as 2026-03-01T12:00Z or -2h)",
-                       field->text);
+        return keep_help_text("%s (a record index, or a time such as 2026-03-01T12:00Z or -2h)",
+                              field->text);
     if (strcmp(field->name, "delay_ms") == 0)
-        return text_of("%s (a duration such as 1d or 12h)", field->text);
+        return keep_help_text("%s (a duration such as 1d or 12h)", field->text);
     if (field->form == FORM_TIME || workflow_ends(field->name, "_ms"))
-        return text_of("%s (a time such as 2026-03-01T12:00Z, or an offset from the current "
-                       "time such as 30d or -2h)",
-                       field->text);
+        return keep_help_text(
+            "%s (a time such as 2026-03-01T12:00Z, or an offset from the current "
+            "time such as 30d or -2h)",
+            field->text);
     return field->text;
 }
 
@@ -452,7 +457,7 @@ static struct cli_option option_of(const struct event_type_info *info, size_t n,
 {
     const struct event_message *message = event_payload(info->type);
     struct cli_option own = {
-        .name = text_of("%s", option->name),
+        .name = keep_help_text("%s", option->name),
         .type = option->flag      ? CLI_FLAG
                 : option->max > 0 ? CLI_NUMBER
                                   : CLI_TEXT,
@@ -466,12 +471,12 @@ static struct cli_option option_of(const struct event_type_info *info, size_t n,
 
     if (n == 0) {
         own.argument = subject_argument(info->subject);
-        own.text = text_of("subject of the event: %s", info->subject == SUBJECT_ANY
-                                                           ? "any subject"
-                                                           : event_subject_form(info->subject));
+        own.text = keep_help_text(
+            "subject of the event: %s",
+            info->subject == SUBJECT_ANY ? "any subject" : event_subject_form(info->subject));
     } else if (option->field != NULL) {
         own.argument = argument_of(message, option->field);
-        own.text = text_for(message, option->field);
+        own.text = help_of_field(message, option->field);
     }
     return own;
 }
@@ -510,7 +515,7 @@ static void make_command(const struct workflow *row, struct cli_command *command
         .options = own,
         .options_count = make_options(row, own),
         .summary = row->summary,
-        .description = text_of(
+        .description = keep_help_text(
             "Records the event %s: %s.%s%s%s\n\n"
             "The receipt and retries work as in 'tally append'.",
             info->name, info->text,
@@ -519,7 +524,7 @@ static void make_command(const struct workflow *row, struct cli_command *command
                 : " Identify the artifact by its directory (DIR) or by its manifest root "
                   "(ROOT), the 64 hexadecimal digits that 'tally adapter root' prints.",
             row->text[0] == '\0' ? "" : "\n\n", row->text),
-        .examples = text_of("tally %s --key=alice %s", row->name, row->example),
+        .examples = keep_help_text("tally %s --key=alice %s", row->name, row->example),
         CLI_EXITS(exits),
         .run = run_workflow,
     };

@@ -2,7 +2,6 @@
  * node. */
 #include <jansson.h>
 
-#include "command/commands.h"
 #include "command/options.h"
 #include "command/snapshot/server_state.h"
 #include "log/audit/audit.h"
@@ -10,6 +9,8 @@
 #include "log/mirror/mirror.h"
 #include "log/recoveries.h"
 #include "output/out.h"
+
+extern const struct cli_command command_audit, command_snapshot_status;
 
 /* The facts that the output needs in addition to the audit's result. */
 struct seen {

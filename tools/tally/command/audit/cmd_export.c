@@ -4,7 +4,6 @@
 #include <sys/stat.h>
 
 #include "command/audit/export_steps.h"
-#include "command/commands.h"
 #include "command/options.h"
 
 /* Audits a finished export, and updates its store from that of --documents. */

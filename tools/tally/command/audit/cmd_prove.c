@@ -6,7 +6,6 @@
 #include "base/os/disk.h"
 #include "base/os/file.h"
 #include "client/receipt_renew.h"
-#include "command/commands.h"
 #include "command/options.h"
 #include "log/cluster.h"
 #include "log/confirm.h"
@@ -170,19 +169,15 @@ static enum tally_err prove(struct cli *cli, struct tally_client *client, struct
 static enum tally_err run_prove(struct cli *cli)
 {
     struct tally_client *client = NULL;
-    struct arena *arena = NULL;
 
-    enum tally_err err = arena_open(ARENA_SIZE_MAX, &arena);
-    if (err != TALLY_OK) return cli_fail(cli, err, NULL);
-    if (cli_text(cli, "refresh") != NULL) {
-        err = refresh(cli, arena);
-    } else if (cli_text(cli, "from-log") != NULL) {
-        err = cli_failf(cli, TALLY_E_INVALID, "--from-log applies only to --refresh");
-    } else if ((err = options_open_cluster(cli, false, &client)) == TALLY_OK) {
-        err = prove(cli, client, arena);
-        cluster_calls->close(client);
-    }
-    arena_close(arena);
+    if (cli_text(cli, "refresh") != NULL) return refresh(cli, cli->arena);
+    if (cli_text(cli, "from-log") != NULL)
+        return cli_failf(cli, TALLY_E_INVALID, "--from-log applies only to --refresh");
+    enum tally_err err = options_open_cluster(cli, false, &client);
+
+    if (err != TALLY_OK) return err;
+    err = prove(cli, client, cli->arena);
+    cluster_calls->close(client);
     return err;
 }
 
@@ -236,5 +231,6 @@ const struct cli_command command_prove = {
                 "--trust=acme.trust --out=12.tlog-proof\n"
                 "tally prove --trust=acme.trust --refresh=12.tlog-proof",
     CLI_EXITS(prove_exits),
+    .arena_size_max = ARENA_SIZE_MAX,
     .run = run_prove,
 };

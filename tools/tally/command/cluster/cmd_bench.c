@@ -7,7 +7,6 @@
 #include "base/limits.h"
 #include "base/os/clock.h"
 #include "command/cluster/bench.h"
-#include "command/commands.h"
 #include "command/options.h"
 #include "crypto/hash.h"
 #include "formats/event/draft.h"
@@ -311,19 +310,12 @@ static enum tally_err bench(struct cli *cli, struct user_key *key, struct arena 
 static enum tally_err run(struct cli *cli)
 {
     struct tally_diag diag = {""};
-    struct arena *arena = NULL;
     struct user_key key;
+    enum tally_err err = keyfile_user_load(cli_text(cli, "key"), &key, &diag);
 
-    enum tally_err err = arena_open(ARENA_SIZE_MAX, &arena);
-    if (err == TALLY_OK) err = sign_init();
-    if (err == TALLY_OK) err = keyfile_user_load(cli_text(cli, "key"), &key, &diag);
-    if (err != TALLY_OK) {
-        (void)cli_fail(cli, err, &diag);
-    } else {
-        err = bench(cli, &key, arena);
-        keyfile_user_wipe(&key);
-    }
-    arena_close(arena);
+    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
+    err = bench(cli, &key, cli->arena);
+    keyfile_user_wipe(&key);
     return err;
 }
 
@@ -367,5 +359,6 @@ const struct cli_command command_bench = {
     .examples =
         "tally bench --key=alice --clients=8 --batch=64 --duration=10s --disk=/var/lib/tally",
     CLI_EXITS(exits),
+    .arena_size_max = ARENA_SIZE_MAX,
     .run = run,
 };

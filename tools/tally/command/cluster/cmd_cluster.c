@@ -1,5 +1,9 @@
-/* `tally cluster status` and `tally cluster watch`: show whether the ledger accepts events, and
- * the state of each node. */
+/* `tally cluster status` and `tally cluster watch`: show whether the ledger accepts events,
+ * and the state of each node. cluster/cluster_view.c judges the nodes' responses.
+ *
+ * `watch` polls once a second. On a terminal it redraws the text of `status`, and restores
+ * the terminal before it returns; otherwise it prints one line per change. It installs
+ * signal handlers, so only one watch may run at a time. */
 #include <errno.h>
 #include <jansson.h>
 #include <poll.h>
@@ -14,18 +18,9 @@
 #include "cli/cli.h"
 #include "cluster/cluster_view.h"
 #include "cluster/nodes.h"
-#include "command/commands.h"
 #include "command/options.h"
 #include "log/recoveries.h"
 #include "output/out.h"
-
-/* ---- watch ----------------------------------------------------------------------------- */
-
-/* Polls the nodes once a second for `tally cluster watch`.
- *
- * On a terminal it redraws a status screen; otherwise it prints one line per change.
- * watch_nodes() restores the terminal before it returns. It is not thread-safe, and only one
- * watch may run at a time. */
 
 /* Prints one frame of the status screen to cli->output->out. */
 typedef void watch_print(struct cli *cli, const struct nodes *nodes,
@@ -107,8 +102,8 @@ static void print_rate(struct screen *screen, const struct nodes *nodes)
     screen->at_ms = now_ms;
 }
 
-static enum tally_err show(struct screen *screen, const struct nodes *nodes,
-                           const struct health *health, watch_print *print)
+static enum tally_err show_frame(struct screen *screen, const struct nodes *nodes,
+                                 const struct health *health, watch_print *print)
 {
     struct cli *cli = screen->cli;
     FILE *terminal = cli->output->out;
@@ -134,7 +129,8 @@ static enum tally_err show(struct screen *screen, const struct nodes *nodes,
 /* ---- line output ----------------------------------------------------------------------- */
 
 /* Prints one line if the health differs from the previous poll. */
-static enum tally_err tell(struct cli *cli, const struct health *health, struct health *last)
+static enum tally_err print_change(struct cli *cli, const struct health *health,
+                                   struct health *last)
 {
     char time[OUT_TIME_SIZE];
 
@@ -202,7 +198,8 @@ static enum tally_err watch_nodes(struct cli *cli, uint32_t timeout_ms, watch_pr
             err = cli_fail(cli, TALLY_E_INVALID, &nodes.list[0].diag);
         if (err != TALLY_OK) break;
         health_of(&nodes, &health);
-        err = live ? show(&screen, &nodes, &health, print) : tell(cli, &health, &last);
+        err = live ? show_frame(&screen, &nodes, &health, print)
+                   : print_change(cli, &health, &last);
         nodes_free(&nodes);
         if (err == TALLY_OK) done = wait_for_key(screen.has_keys, next_ms);
     }
@@ -212,7 +209,7 @@ static enum tally_err watch_nodes(struct cli *cli, uint32_t timeout_ms, watch_pr
     return err;
 }
 
-/* ---- cmd cluster ----------------------------------------------------------------------- */
+/* ---- the status as text ---------------------------------------------------------------- */
 
 enum { TIMEOUT_S = 5, WATCH_TIMEOUT_S = 1 };
 
@@ -311,6 +308,8 @@ static void print_text(struct cli *cli, const struct nodes *nodes, const struct 
     if (leader != NULL && strcmp(leader->role, "leader") == 0) print_members(cli, leader);
 }
 
+/* ---- the commands ---------------------------------------------------------------------- */
+
 static enum tally_err run(struct cli *cli)
 {
     const uint32_t timeout_ms = (uint32_t)cli_duration_ms(cli, "timeout", TIMEOUT_S);
@@ -332,8 +331,6 @@ static enum tally_err run(struct cli *cli)
     cluster_view_free(&view);
     return err;
 }
-
-/* ---- watch ----------------------------------------------------------------------------- */
 
 static enum tally_err run_watch(struct cli *cli)
 {

@@ -5,7 +5,6 @@
 #include "cluster/cluster_view.h"
 #include "cluster/publication.h"
 #include "command/cluster/change.h"
-#include "command/commands.h"
 #include "command/options.h"
 #include "crypto/keys/keyfile.h"
 #include "formats/event/level.h"

@@ -1,5 +1,10 @@
-/* `tally cluster recover`: audits a snapshot, has the root keys sign its recovery, and writes
- * the files from which a new cluster continues the ledger. */
+/* `tally cluster recover`: audits a snapshot, has the root keys sign its recovery, and
+ * writes the files from which a new cluster continues the ledger.
+ *
+ * The holders of the root keys may sign on different machines. Until all have signed, the
+ * event stays in recovery.pending, and a repeated command must reproduce it byte for byte,
+ * so that nobody signs for one snapshot and recovers another. The trust file is written only
+ * then. */
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,7 +15,6 @@
 #include "base/os/file.h"
 #include "base/text/text.h"
 #include "cluster/publication.h"
-#include "command/commands.h"
 #include "command/options.h"
 #include "command/readers/reader_folder.h"
 #include "command/setup/requirement.h"
@@ -20,14 +24,9 @@
 #include "submit/recovery_build.h"
 #include "submit/signers.h"
 
-/* ---- steps ----------------------------------------------------------------------------- */
+/* ---- what the recovery does not carry over --------------------------------------------- */
 
-/* Tells the operator what a recovery did not carry over, and what the operators
- * of outside witnesses must do.
- *
- * Call the functions after recovery_build_end(). `event` is the ledger.recovered event. */
-
-struct json_t;
+/* These run after recovery_build_end(). `event` is the ledger.recovered event. */
 
 enum { LOSSES_MAX = NEW_TRUST_LOSSES_MAX + 3 };
 
@@ -56,8 +55,7 @@ static uint32_t list_losses(const struct recovery_build *build,
 }
 
 /* Warns if the snapshot's rules for reading will apply. It needs only the audit. */
-static void recover_steps_warn_of_readers(const struct recovery_build *build,
-                                          struct output *output)
+static void warn_of_readers(const struct recovery_build *build, struct output *output)
 {
     char time[OUT_TIME_SIZE];
 
@@ -74,8 +72,7 @@ static void recover_steps_warn_of_readers(const struct recovery_build *build,
 }
 
 /* Prints the requirements and settings that the operator must restore. */
-static void recover_steps_print_settings(const struct recovery_build *build,
-                                         struct output *output)
+static void print_settings(const struct recovery_build *build, struct output *output)
 {
     const struct trust *trust = build->trust.trust;
     const char *losses[LOSSES_MAX];
@@ -89,8 +86,8 @@ static void recover_steps_print_settings(const struct recovery_build *build,
 }
 
 /* Prints nothing if the trust file has no outside witnesses. */
-static void recover_steps_print_witnesses(const struct recovery_build *build,
-                                          const struct event *event, struct output *output)
+static void print_witnesses(const struct recovery_build *build, const struct event *event,
+                            struct output *output)
 {
     const struct trust *trust = build->trust.trust;
     char hex[OUT_HEX_SIZE];
@@ -121,8 +118,8 @@ static void recover_steps_print_witnesses(const struct recovery_build *build,
 }
 
 /* Adds the same facts to the command's result, which may be NULL. */
-static void recover_steps_add_json(const struct recovery_build *build,
-                                   const struct event *event, json_t *object)
+static void add_steps_json(const struct recovery_build *build, const struct event *event,
+                           json_t *object)
 {
     const struct trust *trust = build->trust.trust;
     json_t *witnesses = json_array(), *lost = json_array();
@@ -146,8 +143,6 @@ static void recover_steps_add_json(const struct recovery_build *build,
                   "witnesses_needed", (int)trust_outsiders_needed(trust), "not_kept", lost));
 }
 
-/* ---- cmd recover ----------------------------------------------------------------------- */
-
 struct recover {
     struct cli *cli;
     const char *directory;
@@ -165,10 +160,10 @@ struct recover {
 
 static enum tally_err take_paths(struct recover *recover)
 {
-    const char *out = cli_text(recover->cli, "out");
+
     struct tally_diag diag = {""};
 
-    recover->directory = out == NULL ? "recovered" : out;
+    recover->directory = cli_text_or(recover->cli, "out", "recovered");
     (void)snprintf(recover->genesis_path, DISK_PATH_MAX, "%s/ledger.genesis",
                    recover->directory);
     (void)snprintf(recover->trust_path, DISK_PATH_MAX, "%s/ledger.trust", recover->directory);
@@ -254,7 +249,7 @@ static enum tally_err take_authorities(struct recover *recover)
 /* ---- the event ------------------------------------------------------------------------- */
 
 /* A repeated command continues with the event of the first run, which it must reproduce. */
-static enum tally_err resume(struct recover *recover, struct tally_diag *diag)
+static enum tally_err resume_event(struct recover *recover, struct tally_diag *diag)
 {
     const struct event *event = &recover->pending.event;
     struct arena *arena = recover->source.arena;
@@ -275,7 +270,7 @@ static enum tally_err resume(struct recover *recover, struct tally_diag *diag)
                 recover->pending_path);
 }
 
-static enum tally_err begin(struct recover *recover, struct tally_diag *diag)
+static enum tally_err begin_event(struct recover *recover, struct tally_diag *diag)
 {
     const uint64_t now_ms = clock_wall_ms(), newest_ms = recover->build.newest_ms;
     struct tally_hash ids[LIMIT_EVENT_SIGNERS];
@@ -290,10 +285,10 @@ static enum tally_err begin(struct recover *recover, struct tally_diag *diag)
                            : err;
 }
 
-static enum tally_err sign(struct recover *recover, struct tally_diag *diag)
+static enum tally_err sign_event(struct recover *recover, struct tally_diag *diag)
 {
-    enum tally_err err =
-        disk_exists(recover->pending_path) ? resume(recover, diag) : begin(recover, diag);
+    enum tally_err err = disk_exists(recover->pending_path) ? resume_event(recover, diag)
+                                                            : begin_event(recover, diag);
 
     for (uint32_t i = 0; i < recover->signers_count && err == TALLY_OK; i++) {
         bool added;
@@ -328,7 +323,7 @@ static enum tally_err print_json(struct recover *recover, bool complete, const c
         submit_json_missing(&recover->pending), REQUIREMENT_KEY,
         former_members_need_proofs(&build->past, recover->source.trust));
 
-    if (complete) recover_steps_add_json(build, &recover->pending.event, object);
+    if (complete) add_steps_json(build, &recover->pending.event, object);
     return out_json(recover->cli->output, snapshot_manifest_json(&recover->manifest, object));
 }
 
@@ -354,7 +349,7 @@ static enum tally_err print(struct recover *recover, bool complete)
     requirement_print(cli->output,
                       former_members_need_proofs(&recover->build.past, recover->source.trust),
                       recover->build.past.feature_level);
-    recover_steps_print_settings(&recover->build, cli->output);
+    print_settings(&recover->build, cli->output);
     (void)fputs(
         "Copy the genesis next to each node's configuration file, and start the node:\n",
         cli->output->out);
@@ -372,16 +367,16 @@ static enum tally_err print(struct recover *recover, bool complete)
     (void)fputs("If you run 'tally serve', put the new URLs under `cluster` in its "
                 "configuration, and\nrestart it.\n",
                 cli->output->out);
-    recover_steps_print_witnesses(&recover->build, &recover->pending.event, cli->output);
+    print_witnesses(&recover->build, &recover->pending.event, cli->output);
     return TALLY_OK;
 }
 
-static enum tally_err finish(struct recover *recover)
+static enum tally_err sign_and_write(struct recover *recover)
 {
     struct cli *cli = recover->cli;
     struct tally_diag diag = {""};
     struct bytes trust = {0};
-    enum tally_err err = sign(recover, &diag);
+    enum tally_err err = sign_event(recover, &diag);
 
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     if (recover->pending.signers_count < recover->pending.event.signers_count) {
@@ -422,16 +417,13 @@ static void warn_of_newer(struct recover *recover)
 
 static enum tally_err run(struct cli *cli)
 {
-    struct recover *recover = calloc(1, sizeof *recover);
-    enum tally_err err = recover == NULL ? TALLY_E_NO_MEMORY : sign_init();
+    struct recover *recover = arena_zalloc(cli->arena, 1, sizeof *recover);
 
-    if (err != TALLY_OK) {
-        free(recover);
-        return cli_fail(cli, err, NULL);
-    }
+    if (recover == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
     recover->cli = cli;
     recover->source.asked = SOURCE_EARLIER;
-    err = take_members(recover);
+    enum tally_err err = take_members(recover);
+
     if (err == TALLY_OK) err = take_signers(recover, "key");
     if (err == TALLY_OK) err = take_signers(recover, "with");
     if (err == TALLY_OK)
@@ -443,13 +435,12 @@ static enum tally_err run(struct cli *cli)
         err = recovery_build_audit(&recover->build, cli->output, &recover->source,
                                    options_threads(cli), recover->genesis_path);
     if (err == TALLY_OK) warn_of_newer(recover);
-    if (err == TALLY_OK) recover_steps_warn_of_readers(&recover->build, cli->output);
-    if (err == TALLY_OK) err = finish(recover);
+    if (err == TALLY_OK) warn_of_readers(&recover->build, cli->output);
+    if (err == TALLY_OK) err = sign_and_write(recover);
     recovery_build_close(&recover->build);
     source_close(&recover->source);
     for (uint32_t i = 0; i < recover->signers_count; i++)
         keyfile_user_wipe(&recover->signers[i].key);
-    free(recover);
     return err;
 }
 

@@ -3,7 +3,6 @@
 #include <jansson.h>
 #include <string.h>
 
-#include "command/commands.h"
 #include "command/options.h"
 #include "formats/event/level.h"
 #include "governance/eligibility/verdict.h"

@@ -5,10 +5,12 @@
 #include <string.h>
 
 #include "client/documents/documents_client.h"
-#include "command/commands.h"
 #include "command/options.h"
 #include "log/audit/reconcile.h"
 #include "output/out.h"
+
+extern const struct cli_command command_documents_check, command_documents_add,
+    command_documents_purge, command_documents_upload;
 
 static enum tally_err print_json(struct cli *cli, const struct documents *store, json_t *object)
 {

@@ -5,7 +5,7 @@
 
 #include "base/limits.h"
 #include "base/os/file.h"
-#include "command/commands.h"
+#include "cli/cli.h"
 #include "formats/note/trust.h"
 #include "log/audit/reconcile.h"
 #include "output/out.h"
@@ -84,7 +84,7 @@ static enum tally_err run(struct cli *cli)
 {
     const char *hex = cli->arguments[0];
     struct tally_diag diag = {""};
-    struct arena *arena = NULL;
+
     struct document document;
     struct documents store;
     struct tally_hash hash;
@@ -93,9 +93,8 @@ static enum tally_err run(struct cli *cli)
         return cli_failf(cli, TALLY_E_INVALID,
                          "'%.200s' is not the hash of a document (64 lower-case hex digits)",
                          hex);
-    if (arena_open(0, &arena) != TALLY_OK) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
-    enum tally_err err = open_store(cli, arena, &store);
-    arena_close(arena);
+    enum tally_err err = open_store(cli, cli->arena, &store);
+
     if (err != TALLY_OK) return err;
     err = documents_find(&store, &hash, &document, &diag);
     if (err == TALLY_E_NOT_FOUND)

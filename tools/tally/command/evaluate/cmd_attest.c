@@ -1,3 +1,10 @@
+/* `tally attest`: verifies a signature or another statement about an artifact, and records
+ * the verdict.
+ *
+ * The steps are to read the document, verify its signature, compare its digests with --dir,
+ * and compare that directory with the subject's registration. Policies accept the verdict
+ * "verified" as evidence, so it requires all of them. A key or certificate inside the
+ * document is never trusted. */
 #include <inttypes.h>
 #include <jansson.h>
 #include <stdbool.h>
@@ -9,10 +16,10 @@
 
 #include "artifact/manifest.h"
 #include "artifact/statements/attest.h"
+#include "base/assert.h"
 #include "base/os/file.h"
 #include "client/build/register/folder.h"
 #include "client/build/workflow_documents.h"
-#include "command/commands.h"
 #include "command/options.h"
 #include "crypto/hash.h"
 #include "crypto/x509/pem.h"
@@ -21,12 +28,6 @@
 #include "output/out.h"
 #include "output/output.h"
 #include "submit/signers.h"
-
-/* ---- text ------------------------------------------------------------------------------ */
-
-/* Formats the result of verifying an attestation, as text and as JSON. */
-
-struct json_t;
 
 enum attest_verdict {
     ATTEST_VERIFIED = 1,
@@ -63,14 +64,7 @@ static const struct {
     [ATTEST_NOT_COMPARED] = {"not compared", "ATTESTATION_VERDICT_TIME_UNPROVEN"},
 };
 
-/* Returns the verdict's name in the event, such as "ATTESTATION_VERDICT_VERIFIED". The string
- * is static. */
-static const char *attest_verdict_name(enum attest_verdict verdict)
-{
-    return verdicts[verdict].name;
-}
-
-/* ---- lines --------------------------------------------------------------------------- */
+/* ---- the result as text ---------------------------------------------------------------- */
 
 static void print_signature(struct output *output, const struct attest_found *found)
 {
@@ -113,7 +107,7 @@ static void print_files(struct output *output, const struct attest_found *found)
 }
 
 /* Prints on standard output which checks were made and which were not. */
-static void attest_print(struct output *output, const struct attest_found *found)
+static void print_result(struct output *output, const struct attest_found *found)
 {
     char hex[OUT_HEX_SIZE];
 
@@ -132,7 +126,7 @@ static void attest_print(struct output *output, const struct attest_found *found
 }
 
 /* Prints a note for each of the first 10 files that do not match the statement. */
-static void attest_warn(struct output *output, const struct attest_found *found)
+static void warn_of_files(struct output *output, const struct attest_found *found)
 {
     static const char *const words[] = {
         [COMPARE_DIFFERS] = "differs from the statement",
@@ -168,7 +162,7 @@ static void attest_warn(struct output *output, const struct attest_found *found)
     if (left > 0) output_note(output, "and %" PRIu32 " more", left);
 }
 
-/* ---- JSON ---------------------------------------------------------------------------- */
+/* ---- the result as JSON ---------------------------------------------------------------- */
 
 static json_t *json_files(const struct attest_found *found)
 {
@@ -187,7 +181,7 @@ static json_t *json_files(const struct attest_found *found)
 }
 
 /* Returns {"attestation": {...}}, or NULL if memory runs out. */
-static json_t *attest_json(const struct attest_found *found)
+static json_t *json_result(const struct attest_found *found)
 {
     const struct attest_view *view = &found->view;
     json_t *object =
@@ -209,8 +203,6 @@ static json_t *attest_json(const struct attest_found *found)
         (void)json_object_set_new(object, "why", json_string(found->why.text));
     return json_pack("{s:o}", "attestation", object);
 }
-
-/* ---- cmd attest ------------------------------------------------------------------------ */
 
 /* The verifier's name in the record also shows whether the files were compared. */
 static const char verifier[] = "tally-" TALLY_VERSION;
@@ -324,7 +316,8 @@ static enum tally_err load_trust(struct cli *cli, struct attest_found *found,
 }
 
 /* A signature that does not verify is recorded only with --record-failed. */
-static enum tally_err judge(struct cli *cli, enum tally_err err, struct attest_found *found)
+static enum tally_err judge_signature(struct cli *cli, enum tally_err err,
+                                      struct attest_found *found)
 {
     if (err == TALLY_OK) {
         found->verdict = found->result.time_unproven ? ATTEST_TIME_UNPROVEN : ATTEST_VERIFIED;
@@ -336,7 +329,7 @@ static enum tally_err judge(struct cli *cli, enum tally_err err, struct attest_f
                      found->why.text);
 }
 
-static enum tally_err verify(struct cli *cli, struct arena *arena, struct attest_found *found)
+static enum tally_err verify_signature(struct cli *cli, struct attest_found *found)
 {
     struct dsse_trust trust = {.now_s = (uint64_t)time(NULL)};
     struct pem_root *root = NULL;
@@ -352,8 +345,9 @@ static enum tally_err verify(struct cli *cli, struct arena *arena, struct attest
     if (err == TALLY_OK) {
         trust.key = key;
         trust.root = root;
-        err = judge(
-            cli, dsse_verify(&found->view.envelope, &trust, arena, &found->result, &found->why),
+        err = judge_signature(
+            cli,
+            dsse_verify(&found->view.envelope, &trust, cli->arena, &found->result, &found->why),
             found);
     }
     pem_key_free(key);
@@ -364,7 +358,7 @@ static enum tally_err verify(struct cli *cli, struct arena *arena, struct attest
 /* ---- the directory ------------------------------------------------------------------- */
 
 /* Reports how the directory differs from the statement. */
-static enum tally_err refuse_other(struct cli *cli, const struct attest_found *found)
+static enum tally_err fail_on_other_files(struct cli *cli, const struct attest_found *found)
 {
     const uint32_t *counts = found->compared.counts;
 
@@ -380,7 +374,7 @@ static enum tally_err refuse_other(struct cli *cli, const struct attest_found *f
                      cli->arguments[0], found->compared.unsigned_count, cli_text(cli, "dir"));
 }
 
-static enum tally_err compare(struct cli *cli, struct arena *arena, struct attest_found *found)
+static enum tally_err compare_files(struct cli *cli, struct attest_found *found)
 {
     const struct statement *statement = &found->view.statement;
     const char *directory = cli_text(cli, "dir");
@@ -391,12 +385,12 @@ static enum tally_err compare(struct cli *cli, struct arena *arena, struct attes
     if (err != TALLY_OK) return err;
     found->has_directory = true;
     folder_tell(&cli->context, &found->manifest);
-    err = compare_directory(&found->view, &found->manifest, arena, &found->compared);
+    err = compare_directory(&found->view, &found->manifest, cli->arena, &found->compared);
     if (err != TALLY_OK) return cli_fail(cli, err, NULL);
-    if (statement->files_count > 0) attest_warn(cli->output, found);
+    if (statement->files_count > 0) warn_of_files(cli->output, found);
     if (found->compared.answer == COMPARE_OTHER) {
         (void)folder_check(&cli->context, directory, &found->manifest, true);
-        return refuse_other(cli, found);
+        return fail_on_other_files(cli, found);
     }
     return TALLY_OK;
 }
@@ -439,7 +433,7 @@ static bool recorded_without_it(const struct attest_found *found, struct arena *
 /* Fetches the subject's manifest root, if it has one, and checks --dir against it. The event
  * must contain that root. */
 static enum tally_err find_root(struct cli *cli, struct submit *submit,
-                                const struct attest_found *found, struct arena *arena,
+                                const struct attest_found *found,
                                 uint8_t ret_root[TALLY_HASH_BYTES], bool *ret_has_root)
 {
     const char *subject = cli_text(cli, "subject");
@@ -460,7 +454,7 @@ static enum tally_err find_root(struct cli *cli, struct submit *submit,
                          "--dir cannot be used because the subject '%s' has no registered "
                          "artifact; omit --dir",
                          subject);
-    const bool same = recorded_without_it(found, arena, ret_root) ||
+    const bool same = recorded_without_it(found, cli->arena, ret_root) ||
                       folder_recorded(&cli->context, cli_text(cli, "dir"), &found->manifest,
                                       ret_root, &whole) != NULL;
 
@@ -482,7 +476,7 @@ static json_t *make_draft(struct cli *cli, const struct attest_found *found,
     json_t *payload =
         json_pack("{s:s, s:o, s:s, s:s}", "kind", attest_kind_name(found->view.kind), "digest",
                   out_json_hex(found->view.digest.bytes, TALLY_HASH_BYTES), "verdict",
-                  attest_verdict_name(found->verdict), "verifier",
+                  verdicts[found->verdict].name, "verifier",
                   found->verdict == ATTEST_NOT_COMPARED ? signature_only : verifier);
 
     if (found->trust_option != NULL)
@@ -498,12 +492,12 @@ static json_t *make_draft(struct cli *cli, const struct attest_found *found,
                      payload);
 }
 
-static enum tally_err record(struct cli *cli, struct submit *submit,
-                             const struct attest_found *found, struct arena *arena)
+static enum tally_err append_event(struct cli *cli, struct submit *submit,
+                                   const struct attest_found *found)
 {
     uint8_t root[TALLY_HASH_BYTES];
     bool has_root = false;
-    enum tally_err err = find_root(cli, submit, found, arena, root, &has_root);
+    enum tally_err err = find_root(cli, submit, found, root, &has_root);
 
     if (err != TALLY_OK) return err;
     json_t *draft = make_draft(cli, found, has_root ? root : NULL);
@@ -511,8 +505,8 @@ static enum tally_err record(struct cli *cli, struct submit *submit,
     err = signers_draft(submit, EVENT_ATTESTATION_ATTACHED, draft);
     json_decref(draft);
     if (err != TALLY_OK) return err;
-    if (!cli_flag(cli, "json")) attest_print(cli->output, found);
-    submit->extra = attest_json(found);
+    if (!cli_flag(cli, "json")) print_result(cli->output, found);
+    submit->extra = json_result(found);
     if (submit->extra == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
     err = submit_send(submit);
     json_decref(submit->extra);
@@ -522,27 +516,26 @@ static enum tally_err record(struct cli *cli, struct submit *submit,
 static enum tally_err run(struct cli *cli)
 {
     struct attest_found found = {.trust_option = NULL};
-    struct arena *arena = NULL;
+
     char receipt[DISK_PATH_MAX];
     struct submit submit;
     enum tally_err err = check_options(cli);
 
-    if (err == TALLY_OK && arena_open(0, &arena) != TALLY_OK)
-        err = cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
     if (err != TALLY_OK) return err;
     options_name_receipt(cli, cli_text(cli, "subject"), EVENT_ATTESTATION_ATTACHED, 0, receipt);
     err = options_open_submit(cli, &submit);
-    struct workflow_run staging = {.context = &cli->context, .arena = arena};
+    struct workflow_run staging = {.context = &cli->context, .arena = cli->arena};
     submit.run = &staging;
     if (err == TALLY_OK) err = read_document(cli, &staging, &found);
-    if (err == TALLY_OK) err = verify(cli, arena, &found);
-    if (err == TALLY_OK) err = compare(cli, arena, &found);
+    if (err == TALLY_OK) err = verify_signature(cli, &found);
+    if (err == TALLY_OK) err = compare_files(cli, &found);
     if (err == TALLY_OK) lower_verdict(cli, &found);
-    if (err == TALLY_OK) err = record(cli, &submit, &found, arena);
+    ASSERT(err != TALLY_OK || found.verdict != ATTEST_VERIFIED || found.has_directory);
+    if (err == TALLY_OK) err = append_event(cli, &submit, &found);
     workflow_drop_staged(&staging);
     tally_manifest_free(&found.manifest);
     submit_close(&submit);
-    arena_close(arena);
+
     return err;
 }
 

@@ -2,7 +2,6 @@
 
 #include "base/limits.h"
 #include "base/os/disk.h"
-#include "command/commands.h"
 #include "command/options.h"
 #include "formats/event/draft.h"
 #include "submit/signers.h"

@@ -4,7 +4,6 @@
 #include <stdlib.h>
 
 #include "base/arena.h"
-#include "command/commands.h"
 #include "command/workflow_command.h"
 #include "formats/event/event.h"
 #include "formats/event/json/event_describe.h"

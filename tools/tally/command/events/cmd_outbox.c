@@ -118,7 +118,6 @@ static enum tally_err send_all(struct cli *cli, const char *path)
     struct shown shown = {.cli = cli};
     struct tally_service *service = NULL;
     struct tally_diag diag = {""};
-    struct arena *arena = NULL;
     struct bytes trust = {0};
 
     if (urls == NULL || trust_path == NULL)
@@ -128,9 +127,8 @@ static enum tally_err send_all(struct cli *cli, const char *path)
         return cli_failf(cli, TALLY_E_NOT_FOUND, "outbox file %s does not exist", path);
     const struct cluster_options cluster = options_cluster(cli);
     enum tally_err err = cluster_check_ca(&cluster, &diag);
-    if (err == TALLY_OK) err = arena_open(0, &arena);
     if (err == TALLY_OK)
-        err = disk_read_trust(trust_path, LIMIT_TRUST_FILE_SIZE, arena, &trust, &diag);
+        err = disk_read_trust(trust_path, LIMIT_TRUST_FILE_SIZE, cli->arena, &trust, &diag);
     const struct tally_service_options options = {.urls = urls,
                                                   .ca_file = cluster_ca(&cluster),
                                                   .trust = trust.data,
@@ -140,7 +138,6 @@ static enum tally_err send_all(struct cli *cli, const char *path)
                                                   .left_over = sent,
                                                   .left_over_context = &shown};
     if (err == TALLY_OK) err = tally_service_open(&options, &service, &diag);
-    arena_close(arena);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     while (tally_service_wait(service, 200) != TALLY_OK && clock_monotonic_ms() < until_ms) {
     }

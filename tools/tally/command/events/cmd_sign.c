@@ -1,7 +1,6 @@
 #include <jansson.h>
 
 #include "base/fail.h"
-#include "command/commands.h"
 #include "command/options.h"
 #include "crypto/keys/keyfile.h"
 #include "output/out.h"
@@ -136,30 +135,24 @@ static enum tally_err sign(struct cli *cli, const struct event *shown, struct ar
 
 static enum tally_err run(struct cli *cli)
 {
-    json_t *object = json_pack("{s:o}", "effects", effects_json(NULL));
     struct tally_diag diag = {""};
-    struct arena *arena = NULL;
     struct pending pending;
-    enum tally_err err =
-        object == NULL ? TALLY_E_NO_MEMORY : arena_open(ARENA_SIZE_MAX, &arena);
+    enum tally_err err = pending_read(cli->arguments[0], cli->arena, &pending, &diag);
 
-    if (err == TALLY_OK) err = sign_init();
-    if (err == TALLY_OK) err = pending_read(cli->arguments[0], arena, &pending, &diag);
-    if (err != TALLY_OK) {
-        (void)cli_fail(cli, err, &diag);
-    } else {
-        if (!cli_flag(cli, "json")) print_event(cli, &pending.event, arena);
-        /* No node decides a recovery. */
-        if (pending.event.type != EVENT_LEDGER_RECOVERED)
-            err = dry_run(cli, &pending.event, arena, object);
-        else if (cli_flag(cli, "dry-run"))
-            err = cli_failf(
-                cli, TALLY_E_INVALID,
-                "a recovery has no dry run, because no node decides it; omit --dry-run");
-        if (err == TALLY_OK) err = sign(cli, &pending.event, arena, object);
-    }
+    if (err != TALLY_OK) return cli_fail(cli, err, &diag);
+    json_t *object = json_pack("{s:o}", "effects", effects_json(NULL));
+
+    if (object == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
+    if (!cli_flag(cli, "json")) print_event(cli, &pending.event, cli->arena);
+    /* No node decides a recovery. */
+    if (pending.event.type != EVENT_LEDGER_RECOVERED)
+        err = dry_run(cli, &pending.event, cli->arena, object);
+    else if (cli_flag(cli, "dry-run"))
+        err =
+            cli_failf(cli, TALLY_E_INVALID,
+                      "a recovery has no dry run, because no node decides it; omit --dry-run");
+    if (err == TALLY_OK) err = sign(cli, &pending.event, cli->arena, object);
     json_decref(object);
-    arena_close(arena);
     return err;
 }
 
@@ -200,5 +193,6 @@ const struct cli_command command_sign = {
                    "confirmation, so run it with --dry-run first.",
     .examples = "tally sign --key=bob approval.tlog-proof.pending",
     CLI_EXITS(exits),
+    .arena_size_max = ARENA_SIZE_MAX,
     .run = run,
 };

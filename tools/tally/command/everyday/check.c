@@ -1,3 +1,9 @@
+/* The check of `tally check` and `tally exec`. lib/client/gate decides; this file turns
+ * options into its question, and its answer into files and text.
+ *
+ * A yes is printed last: by then the proof, the copies and the saved roots are complete, and
+ * a failure of any of them gives an error instead. Copying can take minutes, so a caller
+ * that goes on to watch the answer asks again afterwards. */
 #include "command/everyday/check.h"
 
 #include <errno.h>
@@ -17,7 +23,7 @@
 #include "status/answer.h"
 #include "submit/submit_receipt.h"
 
-/* ---- roots file ------------------------------------------------------------------------ */
+/* ---- the file of --save-roots and --roots ---------------------------------------------- */
 
 /* The file of 'tally check --save-roots' and '--roots', with which a later check
  * asks about the same artifact without reading its files. docs/reference/check.md has the
@@ -165,7 +171,7 @@ static bool retry_base(void *context)
     return ask_again(context, question_has_other_base);
 }
 
-static enum tally_err ask(struct check *check)
+static enum tally_err ask_with_retries(struct check *check)
 {
     struct question *question = &check->question;
     struct tally_diag diag = {""};
@@ -207,7 +213,7 @@ enum tally_err check_write_proof(struct cli *cli, const struct tally_gate_result
 
 /* Print the answer, and return it as the exit status. An unknown folder is read a second
  * time, for its weights. */
-static enum tally_err print(const struct check *check)
+static enum tally_err print_answer(const struct check *check)
 {
     struct cli *cli = check->cli;
     const struct tally_gate_result *result = check->result;
@@ -240,9 +246,10 @@ static enum tally_err print(const struct check *check)
 
 /* Copy exactly the files that were checked to the folder that the option names. It must be
  * separate from the other checked folder, and from the copy of that unless it is NULL. */
-static enum tally_err copy(struct cli *cli, const char *option,
-                           const struct question_artifact *artifact,
-                           const struct question_artifact *other, const char *other_copy)
+static enum tally_err copy_checked(struct cli *cli, const char *option,
+                                   const struct question_artifact *artifact,
+                                   const struct question_artifact *other,
+                                   const char *other_copy)
 {
     const char *to = cli_text(cli, option);
     struct tally_diag diag = {""};
@@ -281,7 +288,7 @@ static enum tally_err confirm_base_name(const struct check *check,
 
 /* Copying can take minutes, and a server must not start on a yes that ended meanwhile. The
  * question of that yes has the weight digests, so the files are not read again. */
-static enum tally_err renew(struct check *check)
+static enum tally_err ask_after_copy(struct check *check)
 {
     struct tally_gate_result *result = NULL;
     struct tally_gate gate = check->gate;
@@ -333,7 +340,7 @@ static enum tally_err save_roots(const struct check *check)
 }
 
 /* A yes is printed last, so that its reader finds the proof and the complete copies. */
-static enum tally_err tell(struct check *check, bool watches)
+static enum tally_err deliver_answer(struct check *check, bool watches)
 {
     const struct tally_answer *answer = check->result->answer;
     const struct question_artifact *artifact = &check->question.artifact,
@@ -343,16 +350,17 @@ static enum tally_err tell(struct check *check, bool watches)
     if (err == TALLY_OK && answer->check.answer == TALLY_OK) {
         err = confirm_base_name(check, answer);
         /* The base comes first, so that a server never finds the adapter without it. */
-        if (err == TALLY_OK) err = copy(check->cli, "copy-base", base, artifact, NULL);
+        if (err == TALLY_OK) err = copy_checked(check->cli, "copy-base", base, artifact, NULL);
         if (err == TALLY_OK)
-            err = copy(check->cli, "copy", artifact, base, cli_text(check->cli, "copy-base"));
+            err = copy_checked(check->cli, "copy", artifact, base,
+                               cli_text(check->cli, "copy-base"));
         if (err == TALLY_OK && watches &&
             (cli_flag(check->cli, "copy") || cli_flag(check->cli, "copy-base")))
-            err = renew(check);
+            err = ask_after_copy(check);
         if (err == TALLY_OK && check->result->answer->check.answer == TALLY_OK)
             err = save_roots(check);
     }
-    return err == TALLY_OK ? print(check) : err;
+    return err == TALLY_OK ? print_answer(check) : err;
 }
 
 /* ---- the options ---- */
@@ -455,8 +463,8 @@ enum tally_err check_run(struct cli *cli, const char *directory, bool watches,
     check->question.asked.check.proof = cli_text(cli, "out") != NULL;
     if (err == TALLY_OK) err = options_open_cluster(cli, true, &check->client);
     if (err == TALLY_OK) err = question_find_base(cli, check->client, &check->question);
-    if (err == TALLY_OK) err = ask(check);
-    return err == TALLY_OK ? tell(check, watches) : err;
+    if (err == TALLY_OK) err = ask_with_retries(check);
+    return err == TALLY_OK ? deliver_answer(check, watches) : err;
 }
 
 void check_close(struct check *check)

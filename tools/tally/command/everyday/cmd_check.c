@@ -1,5 +1,5 @@
 /* The command 'tally check', which reports whether an artifact may run in an environment. */
-#include "command/commands.h"
+#include "cli/cli.h"
 #include "command/everyday/follow.h"
 #include "server/supervisor/supervisor.h"
 

@@ -3,7 +3,6 @@
 
 #include "client/build/workflow.h"
 #include "client/documents/documents_client.h"
-#include "command/commands.h"
 #include "command/options.h"
 #include "crypto/keys/keyfile.h"
 #include "diff/diff.h"

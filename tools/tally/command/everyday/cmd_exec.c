@@ -1,4 +1,9 @@
-/* The command 'tally exec', which runs a server for as long as its artifact may run. */
+/* `tally exec`: runs a server for as long as its artifact may run.
+ *
+ * The paths are resolved once, before the check, so that the check and the server use the
+ * same folders even if a symbolic link is moved. The server starts only after a yes, and is
+ * stopped when the yes ends. server/supervisor also stops it if this process is killed or
+ * suspended. */
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,22 +16,17 @@
 #include "base/os/file.h"
 #include "base/text/duration.h"
 #include "cli/cli.h"
-#include "command/commands.h"
 #include "command/everyday/follow.h"
 #include "server/supervisor/supervisor.h"
 #include "submit/observer.h"
 
-/* ---- checked paths --------------------------------------------------------------------- */
-
-/* Resolves the paths of 'tally exec' once, before the check, so that the check
- * and the server use the same folders even if a symbolic link is moved. One thread. */
+/* ---- paths ----------------------------------------------------------------------------- */
 
 /* The paths of the artifact or of its base. It must not be copied, and must outlive the use of
  * the command line. */
 struct checked_path {
     const char *served; /* what the server loads: the copy or the source; NULL: no path */
 
-    /* The other fields are private. */
     char source[PATH_MAX], copy[PATH_MAX], file[PATH_MAX];
 };
 
@@ -34,7 +34,7 @@ struct checked_paths {
     struct checked_path artifact, base;
 };
 
-static void replace(struct cli *cli, const char *option, const char *value)
+static void replace_option(struct cli *cli, const char *option, const char *value)
 {
     for (size_t i = 0; i < cli->command->options_count; i++)
         if (strcmp(cli->command->options[i].name, option) == 0) cli->options[i].value = value;
@@ -61,20 +61,20 @@ static void resolve_copy(struct cli *cli, const char *option, struct checked_pat
 
     if (given == NULL) return;
     to->served = file_resolve(given, false, to->copy) ? to->copy : given;
-    replace(cli, option, to->served);
+    replace_option(cli, option, to->served);
 }
 
 /* Resolves DIR, --base, --copy and --copy-base, and replaces them in `cli`. */
-static void checked_paths_resolve(struct cli *cli, struct checked_paths *ret_paths)
+static void resolve_paths(struct cli *cli, struct checked_paths *ret_paths)
 {
     ret_paths->artifact.served = ret_paths->base.served = NULL;
     cli->arguments[0] = resolve_source(cli->arguments[0], &ret_paths->artifact);
-    replace(cli, "base", resolve_source(cli_text(cli, "base"), &ret_paths->base));
+    replace_option(cli, "base", resolve_source(cli_text(cli, "base"), &ret_paths->base));
     resolve_copy(cli, "copy", &ret_paths->artifact);
     resolve_copy(cli, "copy-base", &ret_paths->base);
 }
 
-static enum tally_err confirm(struct cli *cli, const struct checked_path *path)
+static enum tally_err confirm_path(struct cli *cli, const struct checked_path *path)
 {
     char now[PATH_MAX];
 
@@ -88,14 +88,12 @@ static enum tally_err confirm(struct cli *cli, const struct checked_path *path)
 /* Call it after the check. A .gguf file is checked under the name that was given, so a link to
  * a file with another name cannot be replaced. Errors, which it reports: TALLY_E_MISMATCH if
  * that link has moved. */
-static enum tally_err checked_paths_confirm(struct cli *cli, const struct checked_paths *paths)
+static enum tally_err confirm_paths(struct cli *cli, const struct checked_paths *paths)
 {
-    const enum tally_err err = confirm(cli, &paths->artifact);
+    const enum tally_err err = confirm_path(cli, &paths->artifact);
 
-    return err == TALLY_OK ? confirm(cli, &paths->base) : err;
+    return err == TALLY_OK ? confirm_path(cli, &paths->base) : err;
 }
-
-/* ---- cmd exec -------------------------------------------------------------------------- */
 
 enum {
     GRACE_S = 10,
@@ -176,7 +174,7 @@ static enum tally_err open_observer(struct exec *exec)
 /* ---- running ---- */
 
 /* Returns false if the command could not be started. */
-static bool start(struct exec *exec)
+static bool start_server(struct exec *exec)
 {
     const struct check *check = &exec->follow.check;
     const int error = supervisor_start(&exec->supervisor);
@@ -193,7 +191,7 @@ static bool start(struct exec *exec)
     return true;
 }
 
-static enum tally_err stop(struct exec *exec)
+static enum tally_err stop_server(struct exec *exec)
 {
     struct cli *cli = exec->cli;
     uint64_t stuck_ms =
@@ -217,9 +215,9 @@ static enum tally_err supervise(struct exec *exec)
     struct cli *cli = exec->cli;
 
     if (!follow_next(&exec->follow, 0)) return follow_report(&exec->follow);
-    if (start(exec))
+    if (start_server(exec))
         while (!supervisor_wait(&exec->supervisor, 0))
-            if (!follow_next(&exec->follow, TURN_MS)) return stop(exec);
+            if (!follow_next(&exec->follow, TURN_MS)) return stop_server(exec);
     if (exec->supervisor.end == SUPERVISOR_EXPIRED)
         return cli_failf(cli, TALLY_E_TIMEOUT,
                          "'%s' was stopped, because this process was suspended for longer "
@@ -243,13 +241,13 @@ static enum tally_err run(struct cli *cli)
     struct exec exec = {.cli = cli, .follow.check.cli = cli};
 
     cli->output->out = cli->output->err; /* standard output belongs to the command */
-    checked_paths_resolve(cli, &exec.paths);
+    resolve_paths(cli, &exec.paths);
     enum tally_err err = check_options(cli);
     if (err == TALLY_OK) err = open_supervisor(&exec);
     if (err != TALLY_OK) return err;
     err = open_observer(&exec);
     if (err == TALLY_OK) err = follow_open(cli, &exec.follow);
-    if (err == TALLY_OK) err = checked_paths_confirm(cli, &exec.paths);
+    if (err == TALLY_OK) err = confirm_paths(cli, &exec.paths);
     if (err == TALLY_OK) err = supervise(&exec);
     supervisor_close(&exec.supervisor);
     const bool closed = observer_close(exec.observer);

@@ -8,7 +8,6 @@
 #include "client/build/result_file.h"
 #include "client/build/workflow.h"
 #include "client/documents/documents_client.h"
-#include "command/commands.h"
 #include "command/options.h"
 #include "crypto/keys/keyfile.h"
 #include "diff/diff_print.h"

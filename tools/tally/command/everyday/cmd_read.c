@@ -1,4 +1,10 @@
-/* The commands that read records: get, log. */
+/* `tally get` and `tally log`: print records and the state of a subject, as a node reports
+ * them.
+ *
+ * Only `log --complete` verifies anything: it compares the records with the cosigned count
+ * and hash of their subject. The other reads are linearizable if there is a quorum, and warn
+ * otherwise. `log` fetches the next page on a second thread while it prints one, so it must
+ * wait for that thread before it uses the client itself. */
 #include <jansson.h>
 #include <string.h>
 #include <tally/status.h>
@@ -7,7 +13,6 @@
 #include "base/os/disk.h"
 #include "base/pool.h"
 #include "cli/cli.h"
-#include "command/commands.h"
 #include "command/options.h"
 #include "formats/event/event_types.h"
 #include "formats/record/record.h"
@@ -19,11 +24,7 @@
 #include "status/answer.h"
 #include "status/denial.h"
 
-/* ---- record reader --------------------------------------------------------------------- */
-
-/* The connection and the printing that `tally get` and `tally log` share.
- *
- * Errors are reported through cli_fail. One thread, apart from the prefetch. */
+/* ---- the connection -------------------------------------------------------------------- */
 
 enum { RECORD_READER_ARENA_SIZE = 32 * 1024 * 1024 }; /* in bytes */
 
@@ -52,13 +53,13 @@ static enum tally_err record_reader_open(struct cli *cli, bool fresh,
 }
 
 /* Makes the further reads linearizable if there is a quorum, and warns otherwise. */
-static void record_reader_confirm(struct record_reader *reader)
+static void confirm_reads(struct record_reader *reader)
 {
     if (!cli_flag(reader->cli, "fresh")) confirm_or_warn(reader->cli->output, reader->client);
 }
 
 /* Waits for the prefetch. */
-static void record_reader_wait(struct record_reader *reader)
+static void wait_for_prefetch(struct record_reader *reader)
 {
     if (reader->pool != NULL) pool_wait(reader->pool, &reader->asking);
 }
@@ -73,8 +74,7 @@ static void record_reader_close(struct record_reader *reader)
 
 /* ---- printing a record --------------------------------------------------------------- */
 
-static enum tally_err record_reader_print_json(struct record_reader *reader,
-                                               struct bytes record, bool pretty)
+static enum tally_err print_json(struct record_reader *reader, struct bytes record, bool pretty)
 {
     struct cli *cli = reader->cli;
     struct tally_diag diag = {""};
@@ -100,7 +100,7 @@ static void print_passkeys(struct cli *cli, const struct record *record)
 }
 
 /* Prints the record's index, time and content on one line. */
-static enum tally_err record_reader_print_line(struct record_reader *reader, struct bytes bytes)
+static enum tally_err print_line(struct record_reader *reader, struct bytes bytes)
 {
     struct cli *cli = reader->cli;
     struct arena *arena = reader->arena;
@@ -122,7 +122,7 @@ static enum tally_err record_reader_print_line(struct record_reader *reader, str
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     const struct event_type_info *info = event_type_info(event->type);
     if (record->event.decision.failed_rules_count > 0)
-        record_reader_wait(reader); /* looking up rule names needs the client */
+        wait_for_prefetch(reader); /* looking up rule names needs the client */
     (void)fprintf(cli->output->out, "%s %s by %s", info == NULL ? "(cut)" : info->name,
                   event->subject, out_actor(event->actor));
     print_passkeys(cli, record);
@@ -131,7 +131,13 @@ static enum tally_err record_reader_print_line(struct record_reader *reader, str
     return TALLY_OK;
 }
 
-/* ---- cmd read -------------------------------------------------------------------------- */
+/* `pretty` indents the JSON. */
+static enum tally_err print_record(struct record_reader *reader, struct bytes record,
+                                   bool pretty)
+{
+    return cli_flag(reader->cli, "json") ? print_json(reader, record, pretty)
+                                         : print_line(reader, record);
+}
 
 enum {
     PAGE = 500,                /* records per response; 500 times 64 KiB fits its size limit */
@@ -163,7 +169,7 @@ static enum tally_err get_subject(struct record_reader *reader)
     const struct tally_subject_result *result = NULL;
     struct tally_diag diag = {""};
 
-    record_reader_confirm(reader);
+    confirm_reads(reader);
     enum tally_err err = tally_client_subject(reader->client, subject, &result, &diag);
 
     if (err != TALLY_OK) return cluster_fail(cli->output, err, &diag);
@@ -196,13 +202,12 @@ static enum tally_err get_record(struct record_reader *reader)
                          event);
     err = ask_record(reader, event == NULL ? NULL : hash, &result, &diag);
     if (err == TALLY_E_NOT_FOUND) { /* only a record's absence can be out of date */
-        record_reader_confirm(reader);
+        confirm_reads(reader);
         err = ask_record(reader, event == NULL ? NULL : hash, &result, &diag);
     }
     if (err != TALLY_OK) return cluster_fail(cli->output, err, &diag);
     const struct bytes record = bytes_of(result->record.data, result->record.size);
-    err = cli_flag(cli, "json") ? record_reader_print_json(reader, record, true)
-                                : record_reader_print_line(reader, record);
+    err = print_record(reader, record, true);
     tally_client_result_free(result);
     return err;
 }
@@ -299,9 +304,7 @@ static enum tally_err print_page(struct record_reader *reader,
         const struct bytes record = bytes_of(result->records[i].data, result->records[i].size);
 
         arena_reset(reader->arena, RECORD_READER_ARENA_SIZE);
-        const enum tally_err err = cli_flag(cli, "json")
-                                       ? record_reader_print_json(reader, record, false)
-                                       : record_reader_print_line(reader, record);
+        const enum tally_err err = print_record(reader, record, false);
         if (err != TALLY_OK) return err;
     }
     return fflush(cli->output->out) == 0 && ferror(cli->output->out) == 0
@@ -320,7 +323,7 @@ static enum tally_err print_log(struct record_reader *reader, struct tally_log_q
                         .left = cli_number(cli, "limit", UINT64_MAX)};
     enum tally_err err = TALLY_OK;
 
-    record_reader_confirm(reader);
+    confirm_reads(reader);
     for (bool more = is_wanted(&next), asked = false, first = true; more && err == TALLY_OK;) {
         if (!asked) ask_page(&next);
         if (next.err == TALLY_OK && follow && query.to == 0 && next.result->records_count == 0)
@@ -353,7 +356,7 @@ static enum tally_err print_log(struct record_reader *reader, struct tally_log_q
                 (reader->pool != NULL || pool_open(1, &reader->pool) == TALLY_OK);
         if (asked) pool_submit(reader->pool, &reader->asking, ask_page, &next);
         err = print_page(reader, result, count);
-        record_reader_wait(reader);
+        wait_for_prefetch(reader);
         tally_client_result_free(result);
         if (err != TALLY_OK && asked && next.err == TALLY_OK)
             tally_client_result_free(next.result);
@@ -364,9 +367,10 @@ static enum tally_err print_log(struct record_reader *reader, struct tally_log_q
 /* ---- log --complete ------------------------------------------------------------------ */
 
 /* Prints the page's records about exactly this subject, until `count` records are printed. */
-static enum tally_err print_told(struct record_reader *reader,
-                                 const struct tally_log_result *result, const char *subject,
-                                 uint64_t count, struct tally_story *story)
+static enum tally_err print_story_page(struct record_reader *reader,
+                                       const struct tally_log_result *result,
+                                       const char *subject, uint64_t count,
+                                       struct tally_story *story)
 {
     struct record *record = arena_zalloc(reader->arena, 1, sizeof *record);
     struct event *event = arena_zalloc(reader->arena, 1, sizeof *event);
@@ -382,8 +386,7 @@ static enum tally_err print_told(struct record_reader *reader,
         /* Genesis registers principals, and is about them, too. */
         if (record->index > 0 && strcmp(event->subject, subject) != 0) continue;
         tally_story_add(story, bytes.data, bytes.size);
-        err = cli_flag(reader->cli, "json") ? record_reader_print_json(reader, bytes, false)
-                                            : record_reader_print_line(reader, bytes);
+        err = print_record(reader, bytes, false);
         if (err != TALLY_OK) return err;
     }
     return TALLY_OK;
@@ -440,7 +443,7 @@ static enum tally_err print_complete(struct record_reader *reader, const char *s
         arena_reset(reader->arena, RECORD_READER_ARENA_SIZE);
         err = tally_client_log(reader->client, &query, &result, &diag);
         if (err != TALLY_OK) return cluster_fail(cli->output, err, &diag);
-        err = print_told(reader, result, subject, all.records, &told);
+        err = print_story_page(reader, result, subject, all.records, &told);
         const bool end = result->next >= result->size || result->next <= query.from;
         query.from = result->next;
         tally_client_result_free(result);
@@ -459,7 +462,7 @@ static enum tally_err print_complete(struct record_reader *reader, const char *s
     return note_recoveries(reader);
 }
 
-static enum tally_err check_complete(struct cli *cli)
+static enum tally_err check_complete_options(struct cli *cli)
 {
     static const char *const others[] = {"from", "to", "type", "limit"};
     const char *subject = cli_text(cli, "subject"), *fault = NULL;
@@ -496,7 +499,7 @@ static enum tally_err run_log(struct cli *cli)
         return cli_failf(cli, TALLY_E_INVALID,
                          "unknown event type '%s'; run 'tally events' to list the types", type);
     const bool complete = cli_flag(cli, "complete");
-    enum tally_err err = complete ? check_complete(cli) : TALLY_OK;
+    enum tally_err err = complete ? check_complete_options(cli) : TALLY_OK;
     if (err != TALLY_OK) return err;
     /* A node other than the one that made the proof may not have all records yet. */
     err = record_reader_open(cli, complete || cli_flag(cli, "fresh"), &reader);

@@ -1,6 +1,5 @@
 #include "client/build/register/contents.h"
 #include "client/build/register/prompts.h"
-#include "command/commands.h"
 #include "command/options.h"
 #include "command/workflow_command.h"
 #include "submit/signers.h"

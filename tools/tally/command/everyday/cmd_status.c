@@ -5,7 +5,6 @@
 #include "artifact/weights.h"
 #include "base/text/text.h"
 #include "client/build/workflow.h"
-#include "command/commands.h"
 #include "command/everyday/question.h"
 #include "command/options.h"
 #include "crypto/keys/keyfile.h"
@@ -89,11 +88,11 @@ static enum tally_err find_me(struct cli *cli, char ret_me[LIMIT_SUBJECT_SIZE + 
 {
     struct tally_diag diag = {""};
     struct user_key key;
-    enum tally_err err = sign_init();
 
     ret_me[0] = '\0';
-    if (err != TALLY_OK || cli_text(cli, "key") == NULL) return err;
-    err = keyfile_user_load(cli_text(cli, "key"), &key, &diag);
+    if (cli_text(cli, "key") == NULL) return TALLY_OK;
+    const enum tally_err err = keyfile_user_load(cli_text(cli, "key"), &key, &diag);
+
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     (void)snprintf(ret_me, LIMIT_SUBJECT_SIZE + 1, "principal/%s", key.name);
     keyfile_user_wipe(&key);

@@ -1,3 +1,10 @@
+/* `tally verify`: verifies a receipt, a status proof, an evidence pack or a fork proof
+ * against a trust file, offline.
+ *
+ * The file's content selects among a receipt, a pack and a fork proof. Only --environment or
+ * --endpoint asks whether an artifact may run, because a receipt proves that something was
+ * recorded and not that it still holds. A script may rely on the exit status alone, so a
+ * valid proof of a denial, of an internal record or of a fork never gives 0. */
 #include <jansson.h>
 #include <stdio.h>
 #include <string.h>
@@ -12,7 +19,6 @@
 #include "base/text/duration.h"
 #include "cli/cli.h"
 #include "client/build/register/folder.h"
-#include "command/commands.h"
 #include "command/everyday/question.h"
 #include "crypto/hash.h"
 #include "crypto/webauthn.h"
@@ -27,9 +33,7 @@
 #include "output/output.h"
 #include "status/answer.h"
 
-/* ---- receipt output -------------------------------------------------------------------- */
-
-/* Prints a verified receipt for `tally verify`. One thread. */
+/* ---- printing a receipt ---------------------------------------------------------------- */
 
 enum { TEXT_SIZE = 2048 };
 
@@ -78,7 +82,7 @@ static json_t *json_people(const struct tally_receipt *receipt, json_t *cosigner
 }
 
 /* Errors: those of out_json(). */
-static enum tally_err receipt_output_json(struct cli *cli, const struct tally_receipt *receipt)
+static enum tally_err print_receipt_json(struct cli *cli, const struct tally_receipt *receipt)
 {
     json_t *cosigners = json_array();
     json_t *signers = json_people(receipt, cosigners);
@@ -149,7 +153,7 @@ static bool is_of_version(const struct tally_receipt *receipt)
             strcmp(receipt->type, "stage.transitioned") == 0);
 }
 
-static void receipt_output_text(struct cli *cli, const struct tally_receipt *receipt)
+static void print_receipt(struct cli *cli, const struct tally_receipt *receipt)
 {
     char time[OUT_TIME_SIZE], hex[OUT_HEX_SIZE], text[TEXT_SIZE];
     const bool event = strcmp(receipt->kind, "event") == 0;
@@ -182,10 +186,7 @@ static void receipt_output_text(struct cli *cli, const struct tally_receipt *rec
     print_cosigners(cli, receipt);
 }
 
-/* ---- folder differences ---------------------------------------------------------------- */
-
-/* Reports the files in which a directory differs from a recorded
- * artifact. */
+/* ---- the files in which a directory differs -------------------------------------------- */
 
 enum { DIFFERENCES_MAX = 20 };
 
@@ -228,9 +229,9 @@ static size_t find_differences(const struct tally_manifest_file *recorded, size_
 /* Prints a note for each of the first 20 files that differ between `manifest` and `recorded`,
  * the artifact in the record. `receipt` is the path of the receipt; the recorded file list
  * (file_list.h) is read from that path with ".files" appended. */
-static void folder_differences(struct output *output, const char *receipt,
-                               const struct event_artifact *recorded,
-                               const struct tally_manifest *manifest)
+static void note_differences(struct output *output, const char *receipt,
+                             const struct event_artifact *recorded,
+                             const struct tally_manifest *manifest)
 {
     const struct tally_manifest_file *files = NULL;
     struct difference found[DIFFERENCES_MAX];
@@ -262,7 +263,7 @@ static void folder_differences(struct output *output, const char *receipt,
     arena_close(arena);
 }
 
-/* ---- cmd verify ------------------------------------------------------------------------ */
+/* ---- receipts -------------------------------------------------------------------------- */
 
 enum { ARENA_SIZE_MAX = 8 * 1024 * 1024, MAX_AGE_MS = 24 * 3600 * 1000 };
 
@@ -286,7 +287,7 @@ static enum tally_err check_expiry(struct cli *cli, const struct tally_receipt *
 }
 
 /* Returns the exit status for a valid receipt. */
-static enum tally_err judge(struct cli *cli, const struct tally_receipt *receipt)
+static enum tally_err status_of_verdict(struct cli *cli, const struct tally_receipt *receipt)
 {
     const enum tally_err err = check_expiry(cli, receipt);
 
@@ -315,26 +316,26 @@ static enum tally_err judge(struct cli *cli, const struct tally_receipt *receipt
 }
 
 /* Returns the record's artifact, or NULL. With --adapter, only an adapter is returned. */
-static const struct event_artifact *find_bytes(struct cli *cli, struct arena *arena,
-                                               const struct tally_receipt *receipt)
+static const struct event_artifact *find_artifact(struct cli *cli,
+                                                  const struct tally_receipt *receipt)
 {
-    struct record *record = arena_alloc(arena, sizeof *record);
-    struct event *event = arena_alloc(arena, sizeof *event);
+    struct record *record = arena_alloc(cli->arena, sizeof *record);
+    struct event *event = arena_alloc(cli->arena, sizeof *event);
     const char *role = "adapter";
 
     if (record == NULL || event == NULL ||
-        record_decode(bytes_of(receipt->record, receipt->record_size), arena, record, NULL) !=
-            TALLY_OK ||
-        record->kind != RECORD_EVENT || record_event(record, arena, event, NULL) != TALLY_OK)
+        record_decode(bytes_of(receipt->record, receipt->record_size), cli->arena, record,
+                      NULL) != TALLY_OK ||
+        record->kind != RECORD_EVENT ||
+        record_event(record, cli->arena, event, NULL) != TALLY_OK)
         return NULL;
     if (cli_text(cli, "adapter") == NULL) role = event_type_info(event->type)->artifact;
     return role == NULL ? NULL : event_artifact(event, role);
 }
 
 /* Checks that the directory matches the recorded artifact. */
-static enum tally_err compare(struct cli *cli, struct arena *arena,
-                              const struct tally_receipt *receipt,
-                              const struct tally_manifest *manifest)
+static enum tally_err compare_directory(struct cli *cli, const struct tally_receipt *receipt,
+                                        const struct tally_manifest *manifest)
 {
     const char *directory = directory_of(cli);
     const struct event_artifact *recorded = NULL;
@@ -342,7 +343,7 @@ static enum tally_err compare(struct cli *cli, struct arena *arena,
     char then[OUT_HEX_SIZE], now[OUT_HEX_SIZE];
 
     if (directory == NULL) return TALLY_OK;
-    recorded = find_bytes(cli, arena, receipt);
+    recorded = find_artifact(cli, receipt);
     if (recorded == NULL)
         return cli_failf(
             cli, TALLY_E_MISMATCH,
@@ -361,14 +362,14 @@ static enum tally_err compare(struct cli *cli, struct arena *arena,
     (void)cli_failf(
         cli, TALLY_E_MISMATCH, "the recorded manifest root is %s, but the directory's is %s",
         out_hex(recorded->files_root.bytes, then), out_hex(manifest->root.bytes, now));
-    folder_differences(cli->output, cli_text(cli, "proof"), recorded, manifest);
+    note_differences(cli->output, cli_text(cli, "proof"), recorded, manifest);
     folder_tell(&cli->context, manifest);
     (void)folder_check(&cli->context, directory, manifest, true);
     return TALLY_E_MISMATCH;
 }
 
-static enum tally_err check(struct cli *cli, struct arena *arena, struct bytes trust,
-                            struct bytes proof, const struct tally_manifest *manifest)
+static enum tally_err check_receipt(struct cli *cli, struct bytes trust, struct bytes proof,
+                                    const struct tally_manifest *manifest)
 {
     struct tally_receipt *receipt = NULL;
     enum tally_verdict verdict = TALLY_VERDICT_NONE;
@@ -381,12 +382,12 @@ static enum tally_err check(struct cli *cli, struct arena *arena, struct bytes t
         cli_note(cli,
                  "this file is a status proof; add --environment=NAME or --endpoint=NAME to "
                  "check whether the artifact may run there");
-    err = compare(cli, arena, receipt, manifest);
+    err = compare_directory(cli, receipt, manifest);
     if (err == TALLY_OK && cli_flag(cli, "json"))
-        err = receipt_output_json(cli, receipt);
+        err = print_receipt_json(cli, receipt);
     else if (err == TALLY_OK)
-        receipt_output_text(cli, receipt);
-    if (err == TALLY_OK) err = judge(cli, receipt);
+        print_receipt(cli, receipt);
+    if (err == TALLY_OK) err = status_of_verdict(cli, receipt);
     tally_receipt_free(receipt);
     return err;
 }
@@ -479,12 +480,11 @@ static enum tally_err check_status_proof(struct cli *cli, struct bytes trust,
 /* ---- fork proofs --------------------------------------------------------------------- */
 
 /* The status is never 0, so that a script cannot take a fork proof for a receipt. */
-static enum tally_err check_fork_proof(struct cli *cli, struct arena *arena, struct bytes trust,
-                                       struct bytes proof)
+static enum tally_err check_fork_proof(struct cli *cli, struct bytes trust, struct bytes proof)
 {
     const struct fork_verdict *verdict = NULL;
     struct tally_diag diag = {""};
-    enum tally_err err = fork_proof_verify(trust, proof, arena, &verdict, &diag);
+    enum tally_err err = fork_proof_verify(trust, proof, cli->arena, &verdict, &diag);
 
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     if (cli_flag(cli, "json"))
@@ -497,12 +497,14 @@ static enum tally_err check_fork_proof(struct cli *cli, struct arena *arena, str
     return err;
 }
 
+/* ---- the command ----------------------------------------------------------------------- */
+
 /* Reads an input file. A file that is too large is reported as malformed. */
-static enum tally_err load(struct cli *cli, const char *path, size_t size_max,
-                           struct arena *arena, struct bytes *ret_data)
+static enum tally_err read_input(struct cli *cli, const char *path, size_t size_max,
+                                 struct bytes *ret_data)
 {
     struct tally_diag diag = {""};
-    const enum tally_err err = disk_read(path, size_max, arena, ret_data, &diag);
+    const enum tally_err err = disk_read(path, size_max, cli->arena, ret_data, &diag);
 
     if (err == TALLY_OK) return TALLY_OK;
     return cli_fail(cli, err == TALLY_E_TOO_LARGE ? TALLY_E_MALFORMED : err, &diag);
@@ -529,7 +531,6 @@ static enum tally_err run(struct cli *cli)
     const bool present = at_endpoint || cli_text(cli, "environment") != NULL;
     struct tally_manifest manifest = {0};
     struct bytes trust = {0}, proof = {0};
-    struct arena *arena = NULL;
 
     if (cli_text(cli, "adapter") != NULL && cli_text(cli, "dir") != NULL)
         return cli_failf(cli, TALLY_E_INVALID, "give either --adapter or --dir, but not both");
@@ -548,28 +549,19 @@ static enum tally_err run(struct cli *cli)
     if (present && cli_text(cli, "hosted") == NULL && (directory != NULL) == (root != NULL))
         return cli_failf(cli, TALLY_E_INVALID,
                          "give either DIR or --root to identify the artifact, but not both");
-    enum tally_err err = arena_open(ARENA_SIZE_MAX, &arena);
-    if (err != TALLY_OK) return cli_fail(cli, err, NULL);
-    err = load(cli, cli_text(cli, "trust"), LIMIT_TRUST_FILE_SIZE, arena, &trust);
-    if (err == TALLY_OK && !present && directory == NULL &&
-        (pack_is(file) || pack_archive_is(file))) {
-        err = (pack_is(file) ? pack_verify : pack_archive_verify)(cli->output, file, trust);
-        arena_close(arena);
-        return err;
-    }
-    if (err == TALLY_OK) err = load(cli, file, LIMIT_PROOF_FILE_SIZE, arena, &proof);
-    if (err == TALLY_OK && !present && directory == NULL && fork_file_is(proof)) {
-        err = check_fork_proof(cli, arena, trust, proof);
-        arena_close(arena);
-        return err;
-    }
-    if (err == TALLY_OK && !present && directory != NULL)
-        err = folder_or_file_read(&cli->context, directory, &manifest);
-    if (err == TALLY_OK)
-        err = present ? check_status_proof(cli, trust, proof)
-                      : check(cli, arena, trust, proof, &manifest);
+    enum tally_err err = read_input(cli, cli_text(cli, "trust"), LIMIT_TRUST_FILE_SIZE, &trust);
+    const bool alone = !present && directory == NULL;
+
+    if (err != TALLY_OK) return err;
+    if (alone && pack_is(file)) return pack_verify(cli->output, file, trust);
+    if (alone && pack_archive_is(file)) return pack_archive_verify(cli->output, file, trust);
+    err = read_input(cli, file, LIMIT_PROOF_FILE_SIZE, &proof);
+    if (err != TALLY_OK) return err;
+    if (present) return check_status_proof(cli, trust, proof);
+    if (alone && fork_file_is(proof)) return check_fork_proof(cli, trust, proof);
+    if (directory != NULL) err = folder_or_file_read(&cli->context, directory, &manifest);
+    if (err == TALLY_OK) err = check_receipt(cli, trust, proof, &manifest);
     tally_manifest_free(&manifest);
-    arena_close(arena);
     return err;
 }
 
@@ -669,5 +661,6 @@ const struct cli_command command_verify = {
                 "tally verify --trust=acme.trust --environment=production --max-age=10m "
                 "scorer.status ./credit-scorer-lora",
     CLI_EXITS(exits),
+    .arena_size_max = ARENA_SIZE_MAX,
     .run = run,
 };

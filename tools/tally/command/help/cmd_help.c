@@ -1,20 +1,19 @@
-/* cmd_help - The commands `help`, `man` and `version`. */
+/* `tally help`, `tally man` and `tally version`, and the table of the options that commands
+ * share. All help is generated from the tables that the parser and the rules use, so it
+ * cannot disagree with them. */
 #include <jansson.h>
 #include <string.h>
 
 #include "base/build_id.h"
 #include "base/text/text.h"
 #include "cli/cli_help.h"
-#include "command/commands.h"
 #include "command/options.h"
 #include "command/workflow_command.h"
 #include "explain/policy_load.h"
 #include "governance/rule_table/rules.h"
 #include "output/out.h"
 
-/* ---- common options -------------------------------------------------------------------- */
-
-/* common_options - The table behind cli_common_at(). No two entries have the same name. */
+/* The table behind cli_common_at(). No two entries have the same name. */
 
 static const struct cli_option common[] = {
     /* connecting */
@@ -43,7 +42,7 @@ const struct cli_option *cli_common_at(size_t n)
     return n < COUNT(common) ? &common[n] : NULL;
 }
 
-/* ---- cmd help -------------------------------------------------------------------------- */
+/* ---- the signatures that commands need ------------------------------------------------- */
 
 enum { LINE_SIZE = 1024 };
 
@@ -98,6 +97,8 @@ static enum tally_err print_rules(struct cli *cli, const char *which)
                      "rules, and the rules of a policy are in its YAML file",
                      which);
 }
+
+/* ---- the commands ---------------------------------------------------------------------- */
 
 static enum tally_err run_help(struct cli *cli)
 {

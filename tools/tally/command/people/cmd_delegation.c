@@ -4,7 +4,6 @@
 #include "base/os/clock.h"
 #include "client/build/workflow.h"
 #include "client/read/delegations.h"
-#include "command/commands.h"
 #include "command/options.h"
 #include "log/cluster.h"
 #include "output/out.h"

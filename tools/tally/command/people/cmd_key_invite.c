@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "base/text/text.h"
+#include "cli/cli.h"
 #include "client/build/workflow.h"
-#include "command/commands.h"
 #include "crypto/keys/keyfile.h"
 #include "crypto/keys/public_file.h"
 #include "output/out.h"
@@ -135,9 +135,8 @@ static enum tally_err run_show(struct cli *cli)
     struct tally_diag diag = {""};
     struct public_file file;
     struct tally_hash id;
-    enum tally_err err = sign_init();
 
-    if (err == TALLY_OK) err = public_file_load(cli->arguments[0], &file, &diag);
+    enum tally_err err = public_file_load(cli->arguments[0], &file, &diag);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     const struct bytes key = pubkey_bytes(&file.key), origin = pubkey_origin(key);
     pubkey_id(key, &id);

@@ -10,7 +10,7 @@
 #include "base/fail.h"
 #include "base/os/disk.h"
 #include "base/os/file.h"
-#include "command/commands.h"
+#include "cli/cli.h"
 #include "crypto/keys/key_source.h"
 #include "crypto/keys/keyfile.h"
 #include "crypto/keys/passphrase.h"
@@ -176,10 +176,9 @@ static enum tally_err run(struct cli *cli)
     char public_path[DISK_PATH_MAX];
     struct tally_diag diag = {""};
     struct key_spec spec = {.name = ""};
-    enum tally_err err = sign_init();
 
     (void)snprintf(public_path, sizeof public_path, "%s.pub", path);
-    if (err == TALLY_OK) err = check_options(cli, &diag);
+    enum tally_err err = check_options(cli, &diag);
     if (err == TALLY_OK) err = make_key(cli, &spec, &diag);
     if (err == TALLY_OK) err = key_spec_create(path, &spec, &diag);
     secret_wipe(spec.secret, sizeof spec.secret);
@@ -300,8 +299,7 @@ static enum tally_err run_passphrase(struct cli *cli)
     if (cli_flag(cli, "remove") && cli_text(cli, "new-passphrase-file") != NULL)
         return cli_failf(cli, TALLY_E_INVALID,
                          "give either --remove or --new-passphrase-file, but not both");
-    enum tally_err err = sign_init();
-    if (err == TALLY_OK) err = change(cli, &spec, &diag);
+    enum tally_err err = change(cli, &spec, &diag);
     secret_wipe(spec.secret, sizeof spec.secret);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     if (cli_flag(cli, "json"))

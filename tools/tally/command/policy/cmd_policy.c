@@ -4,7 +4,7 @@
 
 #include "base/os/file.h"
 #include "base/text/duration.h"
-#include "command/commands.h"
+#include "cli/cli.h"
 #include "explain/policy_load.h"
 #include "governance/policy/policy_monitor.h"
 #include "output/out.h"

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "command/commands.h"
+#include "cli/cli.h"
 #include "explain/policy_load.h"
 #include "explain/policy_result.h"
 #include "governance/policy/policy_gate.h"

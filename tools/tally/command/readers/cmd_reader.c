@@ -1,5 +1,11 @@
-/* `tally reader init`, `issue`, `revoke` and `list`: manage the certificates with which clients
- * read from nodes that restrict access. */
+/* `tally reader`: manages the certificates with which clients read from nodes that restrict
+ * access. renew.c has `reader renew`.
+ *
+ * Two places hold that state: the authority's folder, which issues and revokes, and the
+ * ledger, which records the admitted authorities and the revocations. A revocation changes
+ * the folder first and then the ledger, and repeating the command completes it. If the
+ * ledger decides who may read and lacks the revocation, the command fails. A restriction
+ * that would lock out its own caller needs --force. */
 #include <jansson.h>
 #include <string.h>
 
@@ -9,7 +15,6 @@
 #include "base/text/duration.h"
 #include "base/text/text.h"
 #include "cli/cli.h"
-#include "command/commands.h"
 #include "command/options.h"
 #include "command/readers/reader_folder.h"
 #include "config/node_config.h"
@@ -23,12 +28,12 @@
 #include "submit/signers.h"
 #include "submit/submit_receipt.h"
 
-/* Records in the ledger who may read from its members. One thread. */
+/* ---- recording in the ledger: restrict, open ------------------------------------------- */
 
-/* ---- reading --------------------------------------------------------------------------- */
-
-/* `tally reader restrict` and `open`, and the part of `tally reader revoke` that needs the
- * cluster: record in the ledger who may read from its members. */
+static const char *folder_of(const struct cli *cli)
+{
+    return cli_text_or(cli, "authority", READER_FOLDER);
+}
 
 struct recording {
     struct submit submit;
@@ -36,9 +41,9 @@ struct recording {
     char receipt[DISK_PATH_MAX];
 };
 
-/* The receipt is named after `name`. Call finish() even after an error. */
-static enum tally_err begin(struct cli *cli, const char *name, enum event_type type,
-                            struct recording *recording)
+/* The receipt is named after `name`. Call end_recording() even after an error. */
+static enum tally_err begin_recording(struct cli *cli, const char *name, enum event_type type,
+                                      struct recording *recording)
 {
     recording->now.status = NULL;
     options_name_receipt(cli, name, type, 0, recording->receipt);
@@ -50,8 +55,8 @@ static enum tally_err begin(struct cli *cli, const char *name, enum event_type t
 }
 
 /* Takes ownership of `payload`. `reason` may be NULL. */
-static enum tally_err append(struct recording *recording, enum event_type type,
-                             const char *reason, const char *field, json_t *payload)
+static enum tally_err append_event(struct recording *recording, enum event_type type,
+                                   const char *reason, const char *field, json_t *payload)
 {
     json_t *draft = json_pack("{s:s+, s:s*, s:o}", "subject", "ledger/",
                               recording->now.status->ledger, "reason", reason, field, payload);
@@ -63,7 +68,7 @@ static enum tally_err append(struct recording *recording, enum event_type type,
     return err;
 }
 
-static enum tally_err finish(struct recording *recording, enum tally_err err)
+static enum tally_err end_recording(struct recording *recording, enum tally_err err)
 {
     err = submit_status(&recording->submit, err);
     members_free(&recording->now);
@@ -74,22 +79,24 @@ static enum tally_err finish(struct recording *recording, enum tally_err err)
 /* Append a reader.revoked for `serials`, of 8 bytes each, with the command's --key. If the
  * ledger does not record its readers, it appends nothing, and *ret_index is 0. Errors are
  * reported. */
-static enum tally_err reading_revoke(struct cli *cli, struct bytes serials, uint64_t *ret_index)
+static enum tally_err record_revocation(struct cli *cli, struct bytes serials,
+                                        uint64_t *ret_index)
 {
     char reason[128]; /* tells an auditor whose certificates these are */
     struct recording recording;
-    enum tally_err err = begin(cli, cli->arguments[0], EVENT_READER_REVOKED, &recording);
+    enum tally_err err =
+        begin_recording(cli, cli->arguments[0], EVENT_READER_REVOKED, &recording);
 
     (void)snprintf(reason, sizeof reason, "reader-%s", cli->arguments[0]);
     *ret_index = 0;
     if (err == TALLY_OK &&
         (recording.now.status->reading_flags & TALLY_READING_RECORDED) != 0) {
-        err = append(&recording, EVENT_READER_REVOKED,
-                     event_segment_valid(reason) ? reason : NULL, "reader_revoked",
-                     json_pack("{s:o}", "serials", message_json_bytes(serials)));
+        err = append_event(&recording, EVENT_READER_REVOKED,
+                           event_segment_valid(reason) ? reason : NULL, "reader_revoked",
+                           json_pack("{s:o}", "serials", message_json_bytes(serials)));
         if (err == TALLY_OK) *ret_index = recording.submit.index;
     }
-    return finish(&recording, err);
+    return end_recording(&recording, err);
 }
 
 /* What `tally reader restrict` is about to record. */
@@ -98,8 +105,8 @@ struct admission {
 };
 
 /* Lists those of `these` authorities that are, or are not, among `others`. */
-static void tell(struct submit *submit, const char *what, struct bytes these,
-                 struct bytes others, bool among)
+static void list_authorities(struct submit *submit, const char *what, struct bytes these,
+                             struct bytes others, bool among)
 {
     char label[AUTHORITY_LABEL_SIZE];
     json_t *labels = json_array();
@@ -135,8 +142,8 @@ static bool admits_caller(struct cli *cli, const struct recording *recording,
 }
 
 /* Prints how the authorities change, and refuses to lock the caller out. */
-static enum tally_err review(struct cli *cli, struct recording *recording,
-                             const struct admission *admission)
+static enum tally_err review_admission(struct cli *cli, struct recording *recording,
+                                       const struct admission *admission)
 {
     struct submit *submit = &recording->submit;
     struct tally_diag diag = {""};
@@ -144,9 +151,9 @@ static enum tally_err review(struct cli *cli, struct recording *recording,
     const enum tally_err err = recorded_read(submit->client, submit->arena, &before, &diag);
 
     if (err != TALLY_OK) return cluster_fail(cli->output, err, &diag);
-    tell(submit, "adds", admission->authorities, before.authorities, false);
-    tell(submit, "keeps", admission->authorities, before.authorities, true);
-    tell(submit, "drops", before.authorities, admission->authorities, false);
+    list_authorities(submit, "adds", admission->authorities, before.authorities, false);
+    list_authorities(submit, "keeps", admission->authorities, before.authorities, true);
+    list_authorities(submit, "drops", before.authorities, admission->authorities, false);
     if (cli_flag(cli, "force") || admits_caller(cli, recording, admission)) return TALLY_OK;
     return cli_failf(
         cli, TALLY_E_CONFLICT,
@@ -157,12 +164,12 @@ static enum tally_err review(struct cli *cli, struct recording *recording,
 
 /* Takes ownership of `payload`. `reading` is the JSON value, and `text` explains it.
  * `admission` is NULL if the ledger is opened. */
-static enum tally_err change(struct cli *cli, json_t *payload,
-                             const struct admission *admission, const char *reading,
-                             const char *text)
+static enum tally_err change_reading(struct cli *cli, json_t *payload,
+                                     const struct admission *admission, const char *reading,
+                                     const char *text)
 {
     struct recording recording;
-    enum tally_err err = begin(cli, reading, EVENT_READING_CHANGED, &recording);
+    enum tally_err err = begin_recording(cli, reading, EVENT_READING_CHANGED, &recording);
 
     json_t *result = json_object();
 
@@ -172,10 +179,11 @@ static enum tally_err change(struct cli *cli, json_t *payload,
                         "a ledger records who may read from feature level %d on, but this one "
                         "is at level %u; run 'tally cluster upgrade' first",
                         LEVEL_READERS, (unsigned)recording.now.status->feature_level);
-    if (err == TALLY_OK && admission != NULL) err = review(cli, &recording, admission);
+    if (err == TALLY_OK && admission != NULL)
+        err = review_admission(cli, &recording, admission);
     if (err == TALLY_OK)
-        err = append(&recording, EVENT_READING_CHANGED, NULL, "reading_changed",
-                     json_incref(payload));
+        err = append_event(&recording, EVENT_READING_CHANGED, NULL, "reading_changed",
+                           json_incref(payload));
     json_decref(payload);
     if (err == TALLY_OK && cli_flag(cli, "json")) {
         (void)json_object_update_new(result,
@@ -187,26 +195,24 @@ static enum tally_err change(struct cli *cli, json_t *payload,
         out_line(cli->output, "record", "%llu", (unsigned long long)recording.submit.index);
         out_line(cli->output, "next", "check that 'tally cluster status' says \"%s\"", reading);
     }
-    err = finish(&recording, err);
+    err = end_recording(&recording, err);
     json_decref(result);
     return err;
 }
 
 static enum tally_err run_restrict(struct cli *cli)
 {
-    const char *folders =
-        cli_text(cli, "authority") != NULL ? cli_text(cli, "authority") : READER_FOLDER;
+    const char *folders = folder_of(cli);
     uint8_t certificates[LIMIT_READER_AUTHORITIES_SIZE], serials[LIMIT_READER_SERIALS_SIZE];
     struct bytes_writer authorities = bytes_writer(certificates, sizeof certificates);
     struct bytes_writer revoked = bytes_writer(serials, sizeof serials);
     struct tally_diag diag = {""};
-    struct arena *arena = NULL;
+
     char folder[DISK_PATH_MAX];
-    enum tally_err err = arena_open(0, &arena);
+    enum tally_err err = TALLY_OK;
 
     while (err == TALLY_OK && text_part(&folders, folder, sizeof folder))
-        err = reader_folder_public(folder, arena, &authorities, &revoked, &diag);
-    arena_close(arena);
+        err = reader_folder_public(folder, cli->arena, &authorities, &revoked, &diag);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     if (authorities.bad || revoked.bad)
         return cli_failf(cli, TALLY_E_TOO_LARGE,
@@ -216,7 +222,7 @@ static enum tally_err run_restrict(struct cli *cli)
     const struct admission admission = {bytes_of(certificates, authorities.at),
                                         bytes_of(serials, revoked.at)};
 
-    return change(
+    return change_reading(
         cli,
         json_pack("{s:s, s:o, s:o*}", "reading", "READING_RESTRICTED", "authorities",
                   message_json_bytes(admission.authorities), "revoked",
@@ -227,9 +233,10 @@ static enum tally_err run_restrict(struct cli *cli)
 
 static enum tally_err run_open(struct cli *cli)
 {
-    return change(cli, json_pack("{s:s}", "reading", "READING_OPEN"), NULL, "open",
-                  "open: anyone can read the whole ledger from a node whose configuration has "
-                  "no 'readers'");
+    return change_reading(
+        cli, json_pack("{s:s}", "reading", "READING_OPEN"), NULL, "open",
+        "open: anyone can read the whole ledger from a node whose configuration has "
+        "no 'readers'");
 }
 
 #define CHANGE_OPTIONS                                                                         \
@@ -283,18 +290,14 @@ const struct cli_command command_reader_open = {
         "stays restricted until you remove that section and restart it.\n\n"
         "The signers must be administrators who could together publish a policy.",
     .examples = "tally reader open --key=alice --with=bob",
-    CLI_EXITS(exits) - 1, /* the last one applies only to a restriction */
+    .exits = exits,
+    .exits_count = COUNT(exits) - 1, /* the last one applies only to a restriction */
     .run = run_open,
 };
 
-/* ---- cmd reader ------------------------------------------------------------------------ */
+/* ---- the authority: init, issue, revoke, list ------------------------------------------ */
 
 enum { SERIAL_SIZE = 17, DAY_S = 24 * 60 * 60, VALID_DAYS_MAX = 36500 };
-
-static const char *folder_of(const struct cli *cli)
-{
-    return cli_text(cli, "authority") != NULL ? cli_text(cli, "authority") : READER_FOLDER;
-}
 
 static const char *serial_of(const struct issued *reader, char ret_text[SERIAL_SIZE])
 {
@@ -392,7 +395,7 @@ static enum tally_err issue(struct cli *cli, struct reader_folder *folder)
     struct tally_diag diag = {""};
     struct issued reader = {.serial = 0};
     char own[sizeof reader.name + 8];
-    const char *out = cli_text(cli, "out") != NULL ? cli_text(cli, "out") : own;
+    const char *out = cli_text_or(cli, "out", own);
 
     recorded_warn(cli->output, folder);
     enum tally_err err = read_issue(cli, &reader);
@@ -453,7 +456,7 @@ static enum tally_err record_selected(struct cli *cli, const struct reader_folde
         return cli_failf(
             cli, TALLY_E_TOO_LARGE,
             "one event cannot revoke so many certificates; select them with --serial");
-    return reading_revoke(cli, bytes_of(serials, writer.at), ret_index);
+    return record_revocation(cli, bytes_of(serials, writer.at), ret_index);
 }
 
 static enum tally_err revoke_in_folder(struct cli *cli, struct reader_folder *folder)

@@ -1,3 +1,8 @@
+/* The folder of a readers' authority, and what a ledger records about authorities.
+ *
+ * A certificate is appended to issued.pem before its own file is written, so none exists
+ * that cannot be revoked. An exclusive lock on the folder keeps two commands from losing
+ * each other's entries. Private keys are wiped after use. */
 #include "command/readers/reader_folder.h"
 
 #include <errno.h>
@@ -13,11 +18,12 @@
 #include "base/os/clock.h"
 #include "base/os/disk.h"
 #include "base/os/file.h"
+#include "base/text/text.h"
 #include "crypto/secret.h"
 #include "crypto/x509/authority.h"
 #include "formats/event/event_types.h"
 
-/* ---- recorded -------------------------------------------------------------------------- */
+/* ---- what the ledger records ----------------------------------------------------------- */
 
 enum tally_err recorded_read(struct tally_client *client, struct arena *arena,
                              struct recorded *ret_recorded, struct tally_diag *diag)
@@ -99,18 +105,11 @@ bool recorded_excludes(const struct recorded *recorded, const struct reader_fold
            !authority_signed(recorded->authorities, folder->certificate);
 }
 
-static const char *variable(const char *name)
-{
-    const char *value = getenv(name);
-
-    return value == NULL || value[0] == '\0' ? NULL : value;
-}
-
 void recorded_warn(struct output *output, const struct reader_folder *folder)
 {
-    const struct cluster_options options = {.urls = variable("TALLY_CLUSTER"),
-                                            .ca_file = variable("TALLY_CA"),
-                                            .trust_file = variable("TALLY_TRUST"),
+    const struct cluster_options options = {.urls = text_or_null(getenv("TALLY_CLUSTER")),
+                                            .ca_file = text_or_null(getenv("TALLY_CA")),
+                                            .trust_file = text_or_null(getenv("TALLY_TRUST")),
                                             .timeout_ms = RECORDED_TIMEOUT_S * 1000};
     struct tally_diag diag = {""};
     struct recorded recorded;
@@ -124,7 +123,7 @@ void recorded_warn(struct output *output, const struct reader_folder *folder)
                     folder->path);
 }
 
-/* ---- reader folder --------------------------------------------------------------------- */
+/* ---- the folder ------------------------------------------------------------------------ */
 
 enum { FILE_SIZE_MAX = 32 * 1024 * 1024, PATH_SIZE = DISK_PATH_MAX + 32 };
 
@@ -195,7 +194,7 @@ enum tally_err reader_folder_public(const char *path, struct arena *arena,
                 path);
 }
 
-static enum tally_err load(struct reader_folder *folder, struct tally_diag *diag)
+static enum tally_err read_files(struct reader_folder *folder, struct tally_diag *diag)
 {
     struct issuer_files files = {0};
     char file[PATH_SIZE];
@@ -243,7 +242,7 @@ enum tally_err reader_folder_open(const char *path, struct reader_folder *ret_fo
     }
     const enum tally_err err = arena_open(0, &ret_folder->arena);
 
-    return err == TALLY_OK ? load(ret_folder, diag) : err;
+    return err == TALLY_OK ? read_files(ret_folder, diag) : err;
 }
 
 void reader_folder_close(struct reader_folder *folder)
@@ -254,7 +253,7 @@ void reader_folder_close(struct reader_folder *folder)
 }
 
 /* The data is NULL if out of memory. */
-static struct bytes join(struct arena *arena, struct bytes first, struct bytes second)
+static struct bytes concatenate(struct arena *arena, struct bytes first, struct bytes second)
 {
     uint8_t *both = arena_alloc(arena, first.size + second.size);
 
@@ -279,8 +278,8 @@ enum tally_err reader_folder_issue(struct reader_folder *folder, struct issued *
     if (!issuer_issue(folder->issuer, reader, clock_wall_ms() / 1000, folder->arena,
                       &certificate, &key))
         return TALLY_E_NO_MEMORY;
-    const struct bytes issued = join(folder->arena, folder->issued, certificate),
-                       both = join(folder->arena, certificate, key);
+    const struct bytes issued = concatenate(folder->arena, folder->issued, certificate),
+                       both = concatenate(folder->arena, certificate, key);
     enum tally_err err =
         issued.data == NULL || both.data == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 

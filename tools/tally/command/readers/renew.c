@@ -10,7 +10,7 @@
 #include "base/os/clock.h"
 #include "base/os/disk.h"
 #include "base/os/file.h"
-#include "command/commands.h"
+#include "cli/cli.h"
 #include "command/readers/reader_folder.h"
 #include "crypto/secret.h"
 #include "output/out.h"
@@ -242,13 +242,13 @@ static enum tally_err finish(const struct renewing *renewing)
 
 static enum tally_err run(struct cli *cli)
 {
-    const char *authority = cli_text(cli, "authority"), *out = cli_text(cli, "out");
+
     struct renewing renewing = {.cli = cli,
-                                .out = out != NULL ? out : "renewed",
+                                .out = cli_text_or(cli, "out", "renewed"),
                                 .now_s = clock_wall_ms() / 1000,
                                 .renewed = cli_flag(cli, "json") ? json_array() : NULL,
                                 .expired = cli_flag(cli, "json") ? json_array() : NULL};
-    enum tally_err err = reader_folder_open(authority != NULL ? authority : READER_FOLDER,
+    enum tally_err err = reader_folder_open(cli_text_or(cli, "authority", READER_FOLDER),
                                             &renewing.folder, &renewing.diag);
 
     if (err == TALLY_OK) recorded_warn(cli->output, &renewing.folder);

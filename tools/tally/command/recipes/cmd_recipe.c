@@ -5,7 +5,6 @@
 #include "base/os/clock.h"
 #include "client/build/workflow.h"
 #include "client/read/history.h"
-#include "command/commands.h"
 #include "command/options.h"
 #include "crypto/hash.h"
 #include "log/cluster.h"

@@ -2,7 +2,7 @@
 
 #include "artifact/manifest.h"
 #include "artifact/weights.h"
-#include "command/commands.h"
+#include "cli/cli.h"
 #include "output/out.h"
 
 static json_t *json_files(const struct tally_manifest *manifest)

@@ -1,3 +1,8 @@
+/* `tally adapter show`: prints the manifest root, configuration, weights and pickle files of
+ * a directory.
+ *
+ * It describes a broken file too, and only then fails. The text abbreviates long lists, and
+ * --json has them whole. */
 #include <jansson.h>
 #include <stdio.h>
 #include <string.h>
@@ -6,16 +11,13 @@
 #include "artifact/adapter.h"
 #include "artifact/kind.h"
 #include "base/arena.h"
+#include "cli/cli.h"
 #include "client/build/register/adapter_text.h"
 #include "client/build/register/folder.h"
-#include "command/commands.h"
 #include "output/out.h"
 #include "output/output.h"
 
-/* ---- print ----------------------------------------------------------------------------- */
-
-/* Prints the manifest root, configuration, weights and pickle files of an
- * adapter directory as text on standard output. */
+/* ---- as text --------------------------------------------------------------------------- */
 
 enum { SHOWN_MAX = 24, LIST_SIZE = 2048, DECIMAL_SIZE = 64 };
 
@@ -150,7 +152,7 @@ static void print_weights(struct output *output, const struct adapter_weights *w
                  view->metadata_count - SHOWN_MAX);
 }
 
-static void adapter_print(struct output *output, const struct tally_manifest *manifest,
+static void print_adapter(struct output *output, const struct tally_manifest *manifest,
                           const struct adapter *adapter)
 {
     char hex[OUT_HEX_SIZE];
@@ -168,18 +170,17 @@ static void adapter_print(struct output *output, const struct tally_manifest *ma
                  pickle_text(adapter->pickles[i].kind));
 }
 
-/* ---- cmd adapter show ------------------------------------------------------------------ */
+/* ---- the command ----------------------------------------------------------------------- */
 
-static enum tally_err show(struct cli *cli, const struct tally_manifest *manifest,
-                           struct arena *arena)
+static enum tally_err show(struct cli *cli, const struct tally_manifest *manifest)
 {
     struct adapter adapter = {.pickles_count = 0};
     struct kind_view kind = {.calls_count = 0};
     struct tally_diag diag = {""};
-    enum tally_err err = adapter_read(cli->arguments[0], manifest, arena, &adapter, &diag);
+    enum tally_err err = adapter_read(cli->arguments[0], manifest, cli->arena, &adapter, &diag);
 
     if (err == TALLY_OK)
-        err = kind_find(cli->arguments[0], manifest, &adapter, arena, &kind, &diag);
+        err = kind_find(cli->arguments[0], manifest, &adapter, cli->arena, &kind, &diag);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     const char *word = kind_word(kind_of(&kind));
 
@@ -191,7 +192,7 @@ static enum tally_err show(struct cli *cli, const struct tally_manifest *manifes
         err = out_json(cli->output, object);
         if (err != TALLY_OK) return err;
     } else {
-        adapter_print(cli->output, manifest, &adapter);
+        print_adapter(cli->output, manifest, &adapter);
         out_line(cli->output, "kind", "%s",
                  word[0] == '\0' ? "cannot be determined from the files" : word);
     }
@@ -207,13 +208,11 @@ static enum tally_err show(struct cli *cli, const struct tally_manifest *manifes
 static enum tally_err run(struct cli *cli)
 {
     struct tally_manifest manifest = {0};
-    struct arena *arena = NULL;
+
     enum tally_err err = folder_read(&cli->context, cli->arguments[0], NULL, &manifest);
 
     if (err != TALLY_OK) return err;
-    err = arena_open(0, &arena);
-    err = err == TALLY_OK ? show(cli, &manifest, arena) : cli_fail(cli, err, NULL);
-    arena_close(arena);
+    err = show(cli, &manifest);
     tally_manifest_free(&manifest);
     return err;
 }

@@ -11,7 +11,6 @@
 #include "base/text/duration.h"
 #include "cli/cli.h"
 #include "client/build/workflow.h"
-#include "command/commands.h"
 #include "command/options.h"
 #include "formats/event/event_types.h"
 #include "log/mirror/mirror.h"

@@ -1,5 +1,10 @@
-/* cmd_sandbox - The commands `sandbox start` and `sandbox stop`. `start` runs the same tally
- * and tallyd commands that an operator would run to set up a ledger. */
+/* `tally sandbox start` and `tally sandbox stop`: a throw-away ledger with one node and a
+ * sample history.
+ *
+ * `start` runs the same tally and tallyd commands that an operator would run, with options
+ * that override the caller's TALLY_* variables, so it never writes to a real ledger. After a
+ * failure it removes the sandbox and prints `false`, so that a shell that evaluates its
+ * output stops too. */
 #include <arpa/inet.h>
 #include <errno.h>
 #include <jansson.h>
@@ -19,7 +24,7 @@
 #include "base/os/clock.h"
 #include "base/os/file.h"
 #include "base/text/text.h"
-#include "command/commands.h"
+#include "cli/cli.h"
 #include "command/sandbox/sandbox.h"
 #include "command/sandbox/sandbox_node.h"
 #include "explain/builtin_policies.h"
@@ -28,9 +33,7 @@
 
 /* ---- samples --------------------------------------------------------------------------- */
 
-/* Writes the sample models, results and policy of a sandbox.
- *
- * The files are valid safetensors and JSON, but the weights are meaningless and the results are
+/* The files are valid safetensors and JSON, but the weights are meaningless and the results are
  * made up. Every call writes the same contents, so the manifest roots are the same in every
  * sandbox. One thread. */
 
@@ -148,7 +151,7 @@ static const char thresholds[] =
 #define LIVE SANDBOX_LIVE_MODEL "/1"
 /* The `tally` command lines that fill a new sandbox, followed by NULL. The last one waits for
  * its receipt, which shows that the node signs checkpoints. */
-static const char *const sandbox_sample_events[] = {
+static const char *const sample_events[] = {
     ("environment register --key=alice --with=bob --environment=" SANDBOX_ENVIRONMENT
      " --kind=production --ack=committed"),
     ("base register --key=alice --base=" SANDBOX_BASE
@@ -287,7 +290,7 @@ static enum tally_err write_policy(const char *directory, struct tally_diag *dia
 /* Create the folders `base`, `adapter`, `live-adapter` and `sample-results` and the file
  * policy.yaml in `directory`. After an error, some files may exist.
  * Errors: TALLY_E_IO, TALLY_E_NO_MEMORY. */
-static enum tally_err sandbox_samples_write(const char *directory, struct tally_diag *diag)
+static enum tally_err write_samples(const char *directory, struct tally_diag *diag)
 {
     enum tally_err err = make_folder(directory, "sample-results", diag);
 
@@ -298,9 +301,7 @@ static enum tally_err sandbox_samples_write(const char *directory, struct tally_
     return err == TALLY_OK ? write_policy(directory, diag) : err;
 }
 
-/* ---- server ---------------------------------------------------------------------------- */
-
-/* Starts `tally serve` for a sandbox, on a free port of localhost. */
+/* ---- the server ------------------------------------------------------------------------ */
 
 enum { SANDBOX_CONSOLE_SIZE = 64 };
 
@@ -339,9 +340,9 @@ static bool read_url(const struct sandbox *sandbox, char ret_url[SANDBOX_CONSOLE
 
 /* Returns when the server listens. `tally` is the program's path, and `cluster` the node's URL.
  * Errors, which it prints: TALLY_E_IO, TALLY_E_TIMEOUT. */
-static enum tally_err sandbox_serve(struct sandbox *sandbox, const char *tally,
-                                    const char *cluster, uint64_t timeout_ms,
-                                    char ret_url[SANDBOX_CONSOLE_SIZE])
+static enum tally_err start_server(struct sandbox *sandbox, const char *tally,
+                                   const char *cluster, uint64_t timeout_ms,
+                                   char ret_url[SANDBOX_CONSOLE_SIZE])
 {
     const uint64_t deadline_ms = clock_monotonic_ms() + timeout_ms;
     char config[CONFIG_SIZE];
@@ -372,8 +373,6 @@ static enum tally_err sandbox_serve(struct sandbox *sandbox, const char *tally,
     if (err != TALLY_OK) sandbox_print_log(sandbox, SANDBOX_SERVER_LOG);
     return err;
 }
-
-/* ---- cmd sandbox ----------------------------------------------------------------------- */
 
 #define NEXT                                                                                   \
     "tally register --key=alice --model=" SANDBOX_MODEL                                        \
@@ -424,20 +423,20 @@ static enum tally_err record_events(const struct start *start)
 {
     enum tally_err err = TALLY_OK;
 
-    for (size_t i = 0; err == TALLY_OK && sandbox_sample_events[i] != NULL; i++) {
+    for (size_t i = 0; err == TALLY_OK && sample_events[i] != NULL; i++) {
         char line[LINE_SIZE];
 
         (void)snprintf(line, sizeof line,
                        "%s --documents=documents --cluster=%s --ca=" SANDBOX_TRUST
                        " --trust=" SANDBOX_TRUST " --timeout=%llums",
-                       sandbox_sample_events[i], start->node.url,
+                       sample_events[i], start->node.url,
                        (unsigned long long)start->node.timeout_ms);
         err = sandbox_node_run(&start->node, start->node.tally, line);
     }
     return err;
 }
 
-static enum tally_err build(struct start *start)
+static enum tally_err start_all(struct start *start)
 {
     struct sandbox *sandbox = &start->node.sandbox;
     struct tally_diag diag = {""};
@@ -446,7 +445,7 @@ static enum tally_err build(struct start *start)
 
     if (err == TALLY_OK) err = sandbox_create(sandbox, cli_text(sandbox->cli, "dir"));
     if (err != TALLY_OK) return err;
-    err = sandbox_samples_write(sandbox->directory, &diag);
+    err = write_samples(sandbox->directory, &diag);
     if (err != TALLY_OK) return cli_fail(sandbox->cli, err, &diag);
     err = sandbox_node_set_up(&start->node, "");
     if (err == TALLY_OK) err = set_up_ledger(start);
@@ -454,8 +453,8 @@ static enum tally_err build(struct start *start)
     if (err == TALLY_OK) err = sandbox_node_wait(&start->node, SANDBOX_TALLYD);
     if (err == TALLY_OK) err = record_events(start);
     if (err != TALLY_OK || !cli_flag(sandbox->cli, "serve")) return err;
-    err = sandbox_serve(sandbox, start->node.tally, start->node.url, start->node.timeout_ms,
-                        start->console);
+    err = start_server(sandbox, start->node.tally, start->node.url, start->node.timeout_ms,
+                       start->console);
     return err != TALLY_OK ? err : sandbox_node_check_signals(&start->node);
 }
 
@@ -573,7 +572,7 @@ static enum tally_err run_start(struct cli *cli)
     sigset_t before;
 
     sandbox_node_block_signals(&before);
-    enum tally_err err = build(&start);
+    enum tally_err err = start_all(&start);
     if (err == TALLY_OK) err = print_result(&start);
     if (err != TALLY_OK) {
         (void)sandbox_destroy(&start.node.sandbox);

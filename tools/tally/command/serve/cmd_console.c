@@ -1,7 +1,6 @@
 /* `tally console`: the preset of the server that serves the web console. */
 
 #include "base/text/text.h"
-#include "command/commands.h"
 #include "command/serve/server_options.h"
 #include "server/console/pages.h"
 #include "server/serve/server.h"

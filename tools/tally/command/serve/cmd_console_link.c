@@ -1,6 +1,6 @@
 /* `tally console link`: creates a signed access link for a console that requires one. */
 
-#include "command/commands.h"
+#include "cli/cli.h"
 #include "crypto/keys/keyfile.h"
 #include "server/console/readers.h"
 #include "wire/http/url.h"
@@ -11,8 +11,7 @@ static enum tally_err make(struct cli *cli, const struct http_url *url, const st
     struct tally_diag diag = {""};
     struct user_key key;
 
-    enum tally_err err = sign_init();
-    if (err == TALLY_OK) err = keyfile_user_load(cli_text(cli, "key"), &key, &diag);
+    enum tally_err err = keyfile_user_load(cli_text(cli, "key"), &key, &diag);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     err = link_sign(link, url->host, &key.signer, text, &diag);
     keyfile_user_wipe(&key);

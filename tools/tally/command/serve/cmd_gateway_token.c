@@ -1,7 +1,7 @@
 /* `tally gateway token`: creates or revokes a bearer token. */
 #include <jansson.h>
 
-#include "command/commands.h"
+#include "cli/cli.h"
 #include "crypto/secret.h"
 #include "crypto/sign.h"
 #include "output/out.h"
@@ -38,9 +38,8 @@ static enum tally_err create_token(struct cli *cli)
     if (cli_text(cli, "expires") != NULL && cli_time(cli, "expires", &expires_ms) != TALLY_OK)
         return TALLY_E_INVALID;
     expires_ms -= expires_ms % 1000;
-    enum tally_err err = sign_init();
-    if (err == TALLY_OK)
-        err = tokens_add(cli_text(cli, "tokens"), name, access, expires_ms, token, &diag);
+    enum tally_err err =
+        tokens_add(cli_text(cli, "tokens"), name, access, expires_ms, token, &diag);
     if (err != TALLY_OK)
         (void)cli_fail(cli, err, &diag);
     else if (cli_flag(cli, "json"))

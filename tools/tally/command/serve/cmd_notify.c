@@ -3,7 +3,6 @@
 #include <limits.h>
 
 #include "base/text/text.h"
-#include "command/commands.h"
 #include "command/options.h"
 #include "output/out.h"
 #include "server/notify/notifier.h"
@@ -58,10 +57,8 @@ static enum tally_err serve(struct cli *cli, const struct notify_settings *notif
 static enum tally_err run(struct cli *cli)
 {
     struct notify_settings settings;
-    enum tally_err err = sign_init();
+    enum tally_err err = notify_settings_load(cli->output, cli_text(cli, "config"), &settings);
 
-    if (err != TALLY_OK) return cli_fail(cli, err, NULL);
-    err = notify_settings_load(cli->output, cli_text(cli, "config"), &settings);
     if (err == TALLY_OK && cli_text(cli, "test") != NULL)
         err = notify_send_test(cli->output, &settings, cli_text(cli, "test"));
     else if (err == TALLY_OK)

@@ -1,7 +1,7 @@
 /* `tally serve`: serves the console, the API, documents, tiles and notifications. */
 #include <jansson.h>
 
-#include "command/commands.h"
+#include "cli/cli.h"
 #include "output/out.h"
 #include "server/notify/notifier.h"
 #include "server/serve/config.h"
@@ -32,9 +32,6 @@ static enum tally_err print_parts(struct cli *cli, const struct server_settings 
 
 static enum tally_err send_test(struct cli *cli, const struct server_settings *settings)
 {
-    const enum tally_err err = sign_init();
-
-    if (err != TALLY_OK) return cli_fail(cli, err, NULL);
     if (settings->notifier == NULL)
         return cli_failf(cli, TALLY_E_NOT_FOUND,
                          "this server sends no notifications; add 'notify' with 'targets'");

@@ -2,13 +2,14 @@
 #include <inttypes.h>
 #include <jansson.h>
 
-#include "command/commands.h"
 #include "command/options.h"
 #include "command/serve/server_options.h"
 #include "output/out.h"
 #include "server/witness/recovery.h"
 #include "server/witness/service.h"
 #include "server/witness/witness.h"
+
+extern const struct cli_command command_witness_init;
 
 /* ---- init and status ---- */
 
@@ -58,17 +59,12 @@ static enum tally_err run_status(struct cli *cli)
 static enum tally_err run_init(struct cli *cli)
 {
     struct tally_diag diag = {""};
-    struct arena *arena = NULL;
     struct bytes trust = {0};
-    enum tally_err err = sign_init();
+    enum tally_err err = disk_read_trust(cli_text(cli, "trust"), LIMIT_TRUST_FILE_SIZE,
+                                         cli->arena, &trust, &diag);
 
-    if (err == TALLY_OK) err = arena_open(0, &arena);
-    if (err == TALLY_OK)
-        err = disk_read_trust(cli_text(cli, "trust"), LIMIT_TRUST_FILE_SIZE, arena, &trust,
-                              &diag);
     if (err == TALLY_OK)
         err = witness_create(cli->arguments[0], cli_text(cli, "name"), trust, &diag);
-    arena_close(arena);
     return err == TALLY_OK ? run_status(cli) : cli_fail(cli, err, &diag);
 }
 

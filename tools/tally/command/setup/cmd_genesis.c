@@ -4,8 +4,8 @@
 #include "base/os/clock.h"
 #include "base/os/disk.h"
 #include "base/os/file.h"
+#include "cli/cli.h"
 #include "cluster/publication.h"
-#include "command/commands.h"
 #include "command/setup/requirement.h"
 #include "config/config.h"
 #include "crypto/keys/keyfile.h"
@@ -94,38 +94,22 @@ static enum tally_err print_unsealed(struct cli *cli, const struct genesis *gene
 }
 
 /* Reads and checks the genesis file in the first argument. Reports errors through cli_fail. */
-static enum tally_err load_genesis(struct cli *cli, struct arena *arena, struct bytes *ret_file,
+static enum tally_err load_genesis(struct cli *cli, struct bytes *ret_file,
                                    struct genesis *ret_genesis)
 {
     struct tally_diag diag = {""};
     enum tally_err err =
-        disk_read(cli->arguments[0], LIMIT_GENESIS_SIZE, arena, ret_file, &diag);
+        disk_read(cli->arguments[0], LIMIT_GENESIS_SIZE, cli->arena, ret_file, &diag);
 
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
-    err = genesis_decode(*ret_file, arena, ret_genesis, &diag);
+    err = genesis_decode(*ret_file, cli->arena, ret_genesis, &diag);
     return err == TALLY_OK ? TALLY_OK
                            : cli_failf(cli, err, "%s: %s", cli->arguments[0], diag.text);
 }
 
-/* Run a command's work with an arena. */
-static enum tally_err with_arena(struct cli *cli,
-                                 enum tally_err (*work)(struct cli *cli, struct arena *arena))
-{
-    struct arena *arena = NULL;
-    enum tally_err err = arena_open(ARENA_SIZE_MAX, &arena);
-
-    if (err == TALLY_OK) err = sign_init();
-    if (err != TALLY_OK)
-        (void)cli_fail(cli, err, NULL);
-    else
-        err = work(cli, arena);
-    arena_close(arena);
-    return err;
-}
-
 /* ---- genesis new --------------------------------------------------------------------- */
 
-static enum tally_err work_new(struct cli *cli, struct arena *arena)
+static enum tally_err run_new(struct cli *cli)
 {
     const char *path = cli_text(cli, "config");
     struct tally_diag diag = {""};
@@ -137,19 +121,14 @@ static enum tally_err work_new(struct cli *cli, struct arena *arena)
     enum tally_err err = config_open(path, &config, &diag);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     err = genesis_build(config, (uint32_t)cli_number(cli, "stolen-keys", 0), (struct bytes){0},
-                        clock_wall_ms(), arena, &file, &policy, &diag);
+                        clock_wall_ms(), cli->arena, &file, &policy, &diag);
     if (err == TALLY_E_MALFORMED) (void)fputs(config_faults(config), cli->output->err);
     config_close(config);
     if (err == TALLY_E_MALFORMED) return err;
-    if (err == TALLY_OK) err = genesis_decode(file, arena, &genesis, &diag);
+    if (err == TALLY_OK) err = genesis_decode(file, cli->arena, &genesis, &diag);
     if (err == TALLY_OK) err = file_create(cli_text(cli, "out"), file, 0644, &diag);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     return print_unsealed(cli, &genesis, cli_text(cli, "out"), policy);
-}
-
-static enum tally_err run_new(struct cli *cli)
-{
-    return with_arena(cli, work_new);
 }
 
 static const struct cli_option new_options[] = {
@@ -196,43 +175,39 @@ const struct cli_command command_genesis_new = {
                    "down then delays receipts, but not the recording of events.",
     .examples = "tally genesis new --config=genesis.yaml --stolen-keys=1 --out=genesis",
     CLI_EXITS(new_exits),
+    .arena_size_max = ARENA_SIZE_MAX,
     .run = run_new,
 };
 
 /* ---- genesis sign -------------------------------------------------------------------- */
 
 /* Add the signature of --key. */
-static enum tally_err add_signature(struct cli *cli, struct arena *arena,
-                                    struct bytes *ret_file, struct genesis *genesis)
+static enum tally_err add_signature(struct cli *cli, struct bytes *ret_file,
+                                    struct genesis *genesis)
 {
     struct tally_diag diag = {""};
     struct user_key key;
 
     enum tally_err err = keyfile_user_load(cli_text(cli, "key"), &key, &diag);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
-    err = genesis_sign(genesis, &key.signer, arena, ret_file, &diag);
+    err = genesis_sign(genesis, &key.signer, cli->arena, ret_file, &diag);
     keyfile_user_wipe(&key);
-    if (err == TALLY_OK) err = genesis_decode(*ret_file, arena, genesis, &diag);
+    if (err == TALLY_OK) err = genesis_decode(*ret_file, cli->arena, genesis, &diag);
     return err == TALLY_OK ? TALLY_OK : cli_fail(cli, err, &diag);
 }
 
-static enum tally_err work_sign(struct cli *cli, struct arena *arena)
+static enum tally_err run_sign(struct cli *cli)
 {
     struct tally_diag diag = {""};
     struct genesis genesis = {0};
     struct bytes file = {0};
 
-    enum tally_err err = load_genesis(cli, arena, &file, &genesis);
-    if (err == TALLY_OK) err = add_signature(cli, arena, &file, &genesis);
+    enum tally_err err = load_genesis(cli, &file, &genesis);
+    if (err == TALLY_OK) err = add_signature(cli, &file, &genesis);
     if (err != TALLY_OK) return err;
     err = file_write(cli->arguments[0], file, 0644, &diag);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     return print_unsealed(cli, &genesis, cli->arguments[0], NULL);
-}
-
-static enum tally_err run_sign(struct cli *cli)
-{
-    return with_arena(cli, work_sign);
 }
 
 static const struct cli_option sign_options[] = {
@@ -258,6 +233,7 @@ const struct cli_command command_genesis_sign = {
                    "before the genesis can be sealed.",
     .examples = "tally genesis sign --key=root genesis",
     CLI_EXITS(sign_exits),
+    .arena_size_max = ARENA_SIZE_MAX,
     .run = run_sign,
 };
 
@@ -289,7 +265,7 @@ static enum tally_err print_sealed(struct cli *cli, const struct genesis *genesi
     return TALLY_OK;
 }
 
-static enum tally_err work_seal(struct cli *cli, struct arena *arena)
+static enum tally_err run_seal(struct cli *cli)
 {
     struct bytes file = {0};
     struct genesis_trust trust;
@@ -297,9 +273,9 @@ static enum tally_err work_seal(struct cli *cli, struct arena *arena)
     struct genesis genesis = {0};
     uint32_t missing[LIMIT_GENESIS_SIGNERS];
 
-    enum tally_err err = load_genesis(cli, arena, &file, &genesis);
+    enum tally_err err = load_genesis(cli, &file, &genesis);
     if (err == TALLY_OK && cli_text(cli, "key") != NULL)
-        err = add_signature(cli, arena, &file, &genesis);
+        err = add_signature(cli, &file, &genesis);
     if (err != TALLY_OK) return err;
     if (genesis_missing(&genesis, missing) > 0) {
         if (!cli_flag(cli, "json")) print_missing(cli, &genesis);
@@ -309,16 +285,11 @@ static enum tally_err work_seal(struct cli *cli, struct arena *arena)
                          genesis_missing(&genesis, missing),
                          genesis.event.genesis.root_keys_count, cli->arguments[0]);
     }
-    err = genesis_trust_make(&genesis, arena, &trust, &diag);
+    err = genesis_trust_make(&genesis, cli->arena, &trust, &diag);
     if (err == TALLY_OK) err = file_create(cli_text(cli, "out"), file, 0644, &diag);
     if (err == TALLY_OK) err = file_create(cli_text(cli, "trust"), trust.text, 0644, &diag);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     return print_sealed(cli, &genesis, &trust.ledger_id, trust.trust);
-}
-
-static enum tally_err run_seal(struct cli *cli)
-{
-    return with_arena(cli, work_seal);
 }
 
 static const struct cli_option seal_options[] = {
@@ -350,5 +321,6 @@ const struct cli_command command_genesis_seal = {
         "file and rely on it completely, so give it to them over a channel that they trust.",
     .examples = "tally genesis seal --key=root --out=acme.genesis --trust=acme.trust genesis",
     CLI_EXITS(seal_exits),
+    .arena_size_max = ARENA_SIZE_MAX,
     .run = run_seal,
 };

@@ -3,21 +3,21 @@
 
 #include "base/os/disk.h"
 #include "base/text/text.h"
-#include "command/commands.h"
+#include "cli/cli.h"
 #include "command/readers/reader_folder.h"
 #include "command/setup/server_files.h"
 #include "formats/receipt/trust_chain.h"
 #include "output/out.h"
 #include "wire/wire.h"
 
-static enum tally_err read_ledger(struct cli *cli, struct arena *arena,
-                                  struct server_files *files, struct tally_diag *diag)
+static enum tally_err read_ledger(struct cli *cli, struct server_files *files,
+                                  struct tally_diag *diag)
 {
     const char *cluster = files->cluster;
     struct trust_chain *chain = NULL;
     char url[2 * LIMIT_URL_SIZE];
-    enum tally_err err = disk_read_trust(cli_text(cli, "trust"), LIMIT_TRUST_FILE_SIZE, arena,
-                                         &files->trust, diag);
+    enum tally_err err = disk_read_trust(cli_text(cli, "trust"), LIMIT_TRUST_FILE_SIZE,
+                                         cli->arena, &files->trust, diag);
 
     if (err == TALLY_OK) err = trust_chain_open(files->trust, &chain, diag);
     trust_chain_close(chain);
@@ -49,8 +49,7 @@ static enum tally_err print(struct cli *cli, const struct server_files *files)
 
 static enum tally_err run(struct cli *cli)
 {
-    struct server_files files = {.folder = cli_text(cli, "out") != NULL ? cli_text(cli, "out")
-                                                                        : SERVER_FOLDER,
+    struct server_files files = {.folder = cli_text_or(cli, "out", SERVER_FOLDER),
                                  .url = cli_text(cli, "server"),
                                  .certificate = cli_text(cli, "tls-cert"),
                                  .key = cli_text(cli, "tls-key"),
@@ -58,16 +57,13 @@ static enum tally_err run(struct cli *cli)
                                  .linkers = cli_text(cli, "links-by"),
                                  .authority = cli_text(cli, "authority")};
     struct tally_diag diag = {""};
-    struct arena *arena = NULL;
-    enum tally_err err = arena_open(0, &arena);
 
     if (files.authority == NULL && disk_exists(READER_FOLDER)) files.authority = READER_FOLDER;
-    if (err == TALLY_OK) err = read_ledger(cli, arena, &files, &diag);
+    enum tally_err err = read_ledger(cli, &files, &diag);
+
     if (err == TALLY_OK) err = server_files_check(&files, &diag);
     if (err == TALLY_OK) err = server_files_write(&files, &diag);
-    err = err == TALLY_OK ? print(cli, &files) : cli_fail(cli, err, &diag);
-    arena_close(arena);
-    return err;
+    return err == TALLY_OK ? print(cli, &files) : cli_fail(cli, err, &diag);
 }
 
 static const struct cli_option options[] = {

@@ -1,5 +1,10 @@
 /* `tally setup`: combines `genesis new` and `genesis seal`. It builds the genesis from the
- * lines that `tallyd setup` printed, and generates keys for the initial people. */
+ * lines that `tallyd setup` printed, and generates keys for the initial people. It generates
+ * the YAML input of `genesis new`, so that both commands validate it alike.
+ *
+ * Every file is new; none is overwritten. A failure before the genesis is written removes
+ * the generated keys, so the command can be repeated. From then on the ledger exists, and a
+ * failure removes nothing. */
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,7 +15,6 @@
 #include "base/text/text.h"
 #include "cli/cli.h"
 #include "cluster/publication.h"
-#include "command/commands.h"
 #include "command/readers/reader_folder.h"
 #include "command/setup/requirement.h"
 #include "command/setup/server_files.h"
@@ -20,8 +24,6 @@
 #include "formats/note/trust_edit.h"
 #include "output/out.h"
 #include "submit/genesis_build.h"
-
-/* What `tally setup` has created, which cmd_setup.c fills and setup_print.c prints. */
 
 #define SETUP_GENESIS "ledger.genesis"
 #define SETUP_TRUST   "ledger.trust"
@@ -50,12 +52,12 @@ struct setup {
     struct publication_margin margin;
 };
 
-static inline bool setup_restricted(const struct setup *setup)
+static bool is_restricted(const struct setup *setup)
 {
     return cli_flag(setup->cli, "restrict-reading");
 }
 
-/* ---- print ----------------------------------------------------------------------------- */
+/* ---- the result and the next steps ----------------------------------------------------- */
 
 #define NODE_FILES READER_FOLDER "/readers.ca " READER_FOLDER "/readers.crl"
 
@@ -83,7 +85,7 @@ static enum tally_err print_json(struct setup *setup)
                               "genesis", SETUP_GENESIS, "trust", SETUP_TRUST, "members",
                               members, "keys", keys, "cluster", setup->cluster, "receipts",
                               publication_json(&setup->margin), "authority",
-                              setup_restricted(setup) ? READER_FOLDER : NULL, REQUIREMENT_KEY,
+                              is_restricted(setup) ? READER_FOLDER : NULL, REQUIREMENT_KEY,
                               setup->trust.trust->needs_proofs, "server_config",
                               setup->server.url != NULL ? SERVER_FOLDER "/server.yaml" : NULL));
 }
@@ -136,14 +138,14 @@ static void print_check(const struct setup *setup)
     } else {
         out_line(output, NULL, "    export TALLY_CLUSTER=%s TALLY_TRUST=$PWD/" SETUP_TRUST,
                  setup->cluster);
-        if (setup_restricted(setup))
+        if (is_restricted(setup))
             out_line(output, NULL, "    export TALLY_CERT=$PWD/%s.pem", setup->people.names[0]);
     }
     out_line(output, NULL, "    tally cluster status");
 }
 
 /* Prints the files and the next steps, or their JSON. */
-static enum tally_err setup_print(struct setup *setup)
+static enum tally_err print_result(struct setup *setup)
 {
     const struct ledger_config *config = &setup->genesis.config;
     struct cli *cli = setup->cli;
@@ -162,7 +164,7 @@ static enum tally_err setup_print(struct setup *setup)
     if (setup->made.count > 1)
         out_line(cli->output, "keys", "%s (give each person their own key)", keys);
     out_line(cli->output, "root key", "root (store it securely, not on a node)");
-    if (setup_restricted(setup)) {
+    if (is_restricted(setup)) {
         out_line(cli->output, "readers", "NAME.pem (give each person their own certificate)");
         out_line(cli->output, "authority", READER_FOLDER " (store it securely, not on a node)");
     }
@@ -179,7 +181,7 @@ static enum tally_err setup_print(struct setup *setup)
     return TALLY_OK;
 }
 
-/* ---- cmd setup ------------------------------------------------------------------------- */
+/* ---- keys ------------------------------------------------------------------------------ */
 
 enum {
     ARENA_SIZE_MAX = 16 * 1024 * 1024,
@@ -233,8 +235,8 @@ static enum tally_err plan_person(struct setup *setup, const char *name)
     char path[NAMED_SIZE];
     enum tally_err err = TALLY_OK;
 
-    if (setup_restricted(setup)) err = check_absent(setup, file_of(name, ".pem", path));
-    if (err == TALLY_OK && setup_restricted(setup)) err = check_absent(setup, READER_FOLDER);
+    if (is_restricted(setup)) err = check_absent(setup, file_of(name, ".pem", path));
+    if (err == TALLY_OK && is_restricted(setup)) err = check_absent(setup, READER_FOLDER);
     if (err == TALLY_OK && setup->server.url != NULL)
         err = check_absent(setup, file_of(name, ".env", path));
     if (err != TALLY_OK) return err;
@@ -276,7 +278,7 @@ static enum tally_err write_settings(const struct setup *setup, const char *name
     for (const char *at = setup->cluster; *at != '\0'; at++)
         text_put(&text, "%s%c", *at == '\'' ? "'\\'" : "", *at);
     text_put(&text, "'\nexport TALLY_TRUST=\"$tally_files/" SETUP_TRUST "\"\n");
-    if (setup_restricted(setup))
+    if (is_restricted(setup))
         text_put(&text, "export TALLY_CERT=\"$tally_files/%s.pem\"\n", name);
     text_put(&text,
              "if [ -f \"$tally_files/%s\" ]; then export TALLY_KEY=\"$tally_files/%s\"; fi\n",
@@ -294,7 +296,7 @@ static enum tally_err write_other_files(struct setup *setup)
 
     for (uint32_t i = 0; i < config->members_count; i++)
         text_put(&cluster, "%s%s", i == 0 ? "" : ",", config->members[i].client_url);
-    enum tally_err err = setup_restricted(setup) ? issue_certificates(setup, &diag) : TALLY_OK;
+    enum tally_err err = is_restricted(setup) ? issue_certificates(setup, &diag) : TALLY_OK;
 
     if (err == TALLY_OK && setup->server.url != NULL) {
         setup->server.trust = setup->trust.text;
@@ -320,7 +322,7 @@ static enum tally_err plan_server(struct setup *setup)
     server->key = cli_text(setup->cli, "tls-key");
     server->cluster = setup->cluster;
     server->linkers = setup->admins[0] != '\0' ? setup->admins : NULL;
-    server->authority = setup_restricted(setup) ? READER_FOLDER : NULL;
+    server->authority = is_restricted(setup) ? READER_FOLDER : NULL;
     if (server->url == NULL && server->certificate == NULL && server->key == NULL)
         return TALLY_OK;
     if (server->url == NULL)
@@ -391,8 +393,7 @@ static enum tally_err put_person(struct setup *setup, const char *word)
     }
     err = keyfile_user_public_load(path, &vkey, &diag);
     if (err != TALLY_OK) return cli_fail(setup->cli, err, &diag);
-    if (setup_restricted(setup) || setup->server.url != NULL)
-        err = plan_person(setup, vkey.name);
+    if (is_restricted(setup) || setup->server.url != NULL) err = plan_person(setup, vkey.name);
     if (err != TALLY_OK) return err;
     text_put(&setup->yaml, "  - {id: '%s', kind: human, keys: [", vkey.name);
     put_quoted(&setup->yaml, path, strlen(path));
@@ -411,7 +412,7 @@ static enum tally_err put_person(struct setup *setup, const char *word)
     return TALLY_OK;
 }
 
-static enum tally_err put_all(struct setup *setup)
+static enum tally_err write_yaml(struct setup *setup)
 {
     const char *people = cli_text(setup->cli, "people"),
                *policy = cli_text(setup->cli, "policy");
@@ -455,7 +456,7 @@ static void say_faults(struct cli *cli, const char *faults)
     }
 }
 
-static enum tally_err begin(struct setup *setup)
+static enum tally_err build_genesis(struct setup *setup)
 {
     struct config *config = NULL;
     struct tally_diag diag = {""};
@@ -501,40 +502,31 @@ static enum tally_err seal(struct setup *setup)
 
 static enum tally_err run(struct cli *cli)
 {
-    struct setup *setup = calloc(1, sizeof *setup);
-    enum tally_err err = setup == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+    struct setup *setup = arena_zalloc(cli->arena, 1, sizeof *setup);
+    char *yaml = arena_alloc(cli->arena, YAML_SIZE);
 
-    if (err == TALLY_OK) err = arena_open(ARENA_SIZE_MAX, &setup->arena);
-    if (err == TALLY_OK) err = sign_init();
-    char *yaml = err == TALLY_OK ? arena_alloc(setup->arena, YAML_SIZE) : NULL;
-    if (yaml == NULL) {
-        err = cli_fail(cli, err == TALLY_OK ? TALLY_E_NO_MEMORY : err, NULL);
-        goto out;
-    }
+    if (setup == NULL || yaml == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
+    if (disk_exists(SETUP_GENESIS) || disk_exists(SETUP_TRUST))
+        return cli_failf(cli, TALLY_E_CONFLICT,
+                         "%s or %s already exists in this directory; set up each ledger in its "
+                         "own directory",
+                         SETUP_GENESIS, SETUP_TRUST);
     setup->cli = cli;
+    setup->arena = cli->arena;
     setup->server.url = cli_text(cli, "server");
     setup->yaml = text_begin(yaml, YAML_SIZE);
-    if (disk_exists(SETUP_GENESIS) || disk_exists(SETUP_TRUST)) {
-        err = cli_failf(cli, TALLY_E_CONFLICT,
-                        "%s or %s already exists in this directory; set up each ledger in its "
-                        "own directory",
-                        SETUP_GENESIS, SETUP_TRUST);
-        goto out;
-    }
-    err = put_all(setup);
+    enum tally_err err = write_yaml(setup);
+
     if (err == TALLY_OK) err = plan_server(setup);
-    if (err == TALLY_OK && setup_restricted(setup) &&
+    if (err == TALLY_OK && is_restricted(setup) &&
         !issuer_create(clock_wall_ms() / 1000, setup->arena, &setup->authority))
         err = cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
-    if (err == TALLY_OK) err = begin(setup);
+    if (err == TALLY_OK) err = build_genesis(setup);
     if (err == TALLY_OK) err = seal(setup);
     if (err != TALLY_OK) forget_keys(&setup->made);
     if (err == TALLY_OK) err = write_other_files(setup);
-    if (err == TALLY_OK) err = setup_print(setup);
-out:
-    if (setup != NULL) reader_folder_wipe(setup->authority.key);
-    if (setup != NULL) arena_close(setup->arena);
-    free(setup);
+    if (err == TALLY_OK) err = print_result(setup);
+    reader_folder_wipe(setup->authority.key);
     return err;
 }
 
@@ -590,5 +582,6 @@ const struct cli_command command_setup = {
         "write a genesis configuration instead (see 'tally help genesis new').",
     .examples = "tally setup --name=acme --people=alice:admin,bob:admin $(cat lines)",
     CLI_EXITS(exits),
+    .arena_size_max = ARENA_SIZE_MAX,
     .run = run,
 };

@@ -5,7 +5,6 @@
 #include "base/fail.h"
 #include "base/os/disk.h"
 #include "base/os/file.h"
-#include "command/commands.h"
 #include "command/options.h"
 #include "command/setup/requirement.h"
 #include "crypto/sign.h"

@@ -2,8 +2,8 @@
 #include <jansson.h>
 
 #include "base/os/file.h"
+#include "cli/cli.h"
 #include "client/documents/documents_client.h"
-#include "command/commands.h"
 #include "formats/note/trust_edit.h"
 #include "output/out.h"
 
@@ -30,14 +30,11 @@ static enum tally_err run(struct cli *cli)
 {
     const char *path = cli_text(cli, "trust"), *url = cli->arguments[0];
     struct tally_diag diag = {""};
-    struct arena *arena = NULL;
 
     if ((url == NULL) != cli_flag(cli, "remove"))
         return cli_failf(cli, TALLY_E_INVALID, "give either the server's URL or --remove");
-    enum tally_err err = arena_open(0, &arena);
+    const enum tally_err err = change(path, url == NULL ? "" : url, cli->arena, &diag);
 
-    if (err == TALLY_OK) err = change(path, url == NULL ? "" : url, arena, &diag);
-    arena_close(arena);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     if (cli_flag(cli, "json"))
         return out_json(cli->output, json_pack("{s:s, s:s?}", "trust", path, "documents", url));

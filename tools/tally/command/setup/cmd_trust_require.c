@@ -3,7 +3,7 @@
 
 #include "base/os/disk.h"
 #include "base/os/file.h"
-#include "command/commands.h"
+#include "cli/cli.h"
 #include "command/setup/requirement.h"
 #include "formats/note/trust_edit.h"
 #include "formats/receipt/trust_chain.h"
@@ -22,17 +22,17 @@ static enum tally_err print(struct cli *cli, const char *path, bool added)
     return TALLY_OK;
 }
 
-static enum tally_err work(struct cli *cli, struct arena *arena, struct trust_chain **chain)
+static enum tally_err edit_file(struct cli *cli, struct trust_chain **chain)
 {
     const char *path = cli_text(cli, "trust"), *out = cli_text(cli, "out");
     const struct trust_edit edit = {.require_proofs = true};
-    uint8_t *space = arena_alloc(arena, LIMIT_TRUST_FILE_SIZE);
+    uint8_t *space = arena_alloc(cli->arena, LIMIT_TRUST_FILE_SIZE);
     struct tally_diag diag = {""};
     struct bytes old = {0};
 
     if (space == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
     struct bytes_writer writer = bytes_writer(space, LIMIT_TRUST_FILE_SIZE);
-    enum tally_err err = disk_read_trust(path, LIMIT_TRUST_FILE_SIZE, arena, &old, &diag);
+    enum tally_err err = disk_read_trust(path, LIMIT_TRUST_FILE_SIZE, cli->arena, &old, &diag);
 
     if (err == TALLY_OK) err = trust_chain_open(old, chain, &diag);
     if (err == TALLY_OK) err = trust_edit(old, trust_chain_now(*chain), &edit, &writer, &diag);
@@ -50,13 +50,9 @@ static enum tally_err work(struct cli *cli, struct arena *arena, struct trust_ch
 static enum tally_err run(struct cli *cli)
 {
     struct trust_chain *chain = NULL;
-    struct arena *arena = NULL;
-
-    if (arena_open(0, &arena) != TALLY_OK) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
-    const enum tally_err err = work(cli, arena, &chain);
+    const enum tally_err err = edit_file(cli, &chain);
 
     trust_chain_close(chain);
-    arena_close(arena);
     return err;
 }
 

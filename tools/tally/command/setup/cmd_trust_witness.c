@@ -4,7 +4,7 @@
 
 #include "base/os/disk.h"
 #include "base/os/file.h"
-#include "command/commands.h"
+#include "cli/cli.h"
 #include "command/setup/requirement.h"
 #include "formats/note/trust_edit.h"
 #include "formats/receipt/trust_chain.h"
@@ -36,18 +36,16 @@ static enum tally_err check_log_url(struct cli *cli, const char *text)
 }
 
 /* Reads --add, which is a key or a whole `witness` line, and --name and --url. */
-static enum tally_err read_witness(struct cli *cli, struct arena *arena,
-                                   struct trust_witness *ret_witness)
+static enum tally_err read_witness(struct cli *cli, struct trust_witness *ret_witness)
 {
     const char *given = cli_text(cli, "add"), *name = cli_text(cli, "name"),
                *url = cli_text(cli, "url");
-    char *copy = arena_zalloc(arena, strlen(given) + 1, 1), *rest = NULL;
+    char *copy = arena_strdup(cli->arena, given), *rest = NULL;
     const char *words[WORDS_MAX + 1] = {NULL};
     struct tally_diag diag = {""};
     size_t count = 0;
 
     if (copy == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
-    memcpy(copy, given, strlen(given) + 1);
     while (count <= WORDS_MAX &&
            (words[count] = strtok_r(count == 0 ? copy : NULL, " \t\r\n", &rest)) != NULL)
         count++;
@@ -80,8 +78,8 @@ static enum tally_err read_witness(struct cli *cli, struct arena *arena,
     return check_url(cli, url);
 }
 
-static enum tally_err read_edit(struct cli *cli, struct arena *arena,
-                                struct trust_witness *witness, struct trust_edit *ret_edit)
+static enum tally_err read_edit(struct cli *cli, struct trust_witness *witness,
+                                struct trust_edit *ret_edit)
 {
     const char *log_url = cli_text(cli, "log-url");
     enum tally_err err = TALLY_OK;
@@ -95,7 +93,7 @@ static enum tally_err read_edit(struct cli *cli, struct arena *arena,
         ret_edit->log_url = "";
     else if (log_url != NULL)
         err = check_log_url(cli, log_url);
-    if (err == TALLY_OK && ret_edit->add != NULL) return read_witness(cli, arena, witness);
+    if (err == TALLY_OK && ret_edit->add != NULL) return read_witness(cli, witness);
     if (err == TALLY_OK && (cli_text(cli, "name") != NULL || cli_text(cli, "url") != NULL))
         return cli_failf(
             cli, TALLY_E_INVALID,
@@ -152,9 +150,9 @@ static enum tally_err print(struct cli *cli, const struct trust *trust, const ch
 
 /* Replaces *chain with the changed file, and writes that. */
 static enum tally_err change(struct cli *cli, const struct trust_edit *edit, struct bytes text,
-                             struct arena *arena, struct trust_chain **chain)
+                             struct trust_chain **chain)
 {
-    uint8_t *space = arena_alloc(arena, LIMIT_TRUST_FILE_SIZE);
+    uint8_t *space = arena_alloc(cli->arena, LIMIT_TRUST_FILE_SIZE);
     struct tally_diag diag = {""};
 
     if (space == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
@@ -174,22 +172,22 @@ static enum tally_err change(struct cli *cli, const struct trust_edit *edit, str
     return err == TALLY_OK ? TALLY_OK : cli_fail(cli, err, &diag);
 }
 
-static enum tally_err work(struct cli *cli, struct arena *arena, struct trust_chain **chain)
+static enum tally_err edit_file(struct cli *cli, struct trust_chain **chain)
 {
     const char *path = cli_text(cli, "trust"), *out = cli_text(cli, "out");
     struct trust_witness witness = {.line = 0};
     struct tally_diag diag = {""};
     struct trust_edit edit;
     struct bytes text = {0};
-    enum tally_err err = read_edit(cli, arena, &witness, &edit);
+    enum tally_err err = read_edit(cli, &witness, &edit);
 
     if (err != TALLY_OK) return err;
-    err = disk_read_trust(path, LIMIT_TRUST_FILE_SIZE, arena, &text, &diag);
+    err = disk_read_trust(path, LIMIT_TRUST_FILE_SIZE, cli->arena, &text, &diag);
     if (err == TALLY_OK) err = trust_chain_open(text, chain, &diag);
     if (err != TALLY_OK) return cli_fail(cli, err, &diag);
     if (edit.add != NULL || edit.remove != NULL || edit.log_url != NULL || edit.has_need ||
         out != NULL)
-        err = change(cli, &edit, text, arena, chain);
+        err = change(cli, &edit, text, chain);
     return err == TALLY_OK ? print(cli, trust_chain_now(*chain), out == NULL ? path : out)
                            : err;
 }
@@ -197,13 +195,9 @@ static enum tally_err work(struct cli *cli, struct arena *arena, struct trust_ch
 static enum tally_err run(struct cli *cli)
 {
     struct trust_chain *chain = NULL;
-    struct arena *arena = NULL;
-
-    if (arena_open(0, &arena) != TALLY_OK) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
-    const enum tally_err err = work(cli, arena, &chain);
+    const enum tally_err err = edit_file(cli, &chain);
 
     trust_chain_close(chain);
-    arena_close(arena);
     return err;
 }
 

@@ -283,18 +283,15 @@ static enum tally_err print(const struct drill *drill)
 
 static enum tally_err run(struct cli *cli)
 {
-    struct drill *drill = calloc(1, sizeof *drill);
-    enum tally_err err = drill == NULL ? TALLY_E_NO_MEMORY : sign_init();
+    struct drill *drill = arena_zalloc(cli->arena, 1, sizeof *drill);
     sigset_t before;
 
-    if (err != TALLY_OK) {
-        free(drill);
-        return cli_fail(cli, err, NULL);
-    }
+    if (drill == NULL) return cli_fail(cli, TALLY_E_NO_MEMORY, NULL);
     drill->cli = drill->node.sandbox.cli = cli;
     drill->node.timeout_ms = cli_duration_ms(cli, "timeout", TIMEOUT_S);
     sandbox_node_block_signals(&before);
-    err = open_snapshot(drill);
+    enum tally_err err = open_snapshot(drill);
+
     if (err == TALLY_OK) err = set_up(drill);
     if (err == TALLY_OK) err = recover(drill);
     if (err == TALLY_OK) err = check_documents(drill);
@@ -307,7 +304,6 @@ static enum tally_err run(struct cli *cli)
     json_decref(drill->documents.listed);
     inventory_close(&drill->inventory);
     source_close(&drill->source);
-    free(drill);
     return err;
 }
 

@@ -11,7 +11,6 @@
 #include "base/os/state_folder.h"
 #include "client/documents/documents_client.h"
 #include "command/audit/export_steps.h"
-#include "command/commands.h"
 #include "command/options.h"
 #include "command/snapshot/server_state.h"
 #include "server/serve/config.h"
