@@ -67,6 +67,8 @@ START_TEST(clean_messages)
 {
     ck_assert_int_eq(cli_run("x\033[31m\ny"), 64);
     ck_assert(said("'x?[31m?y' is not a command"));
+    ck_assert_int_eq(cli_run("x\xe2\x80\xaey\xc2\x9bz"), 64); /* U+202E and U+009B */
+    ck_assert(said("'x?y?z' is not a command"));
 }
 END_TEST
 

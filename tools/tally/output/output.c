@@ -1,9 +1,15 @@
+/* Errors, notes and progress on standard error.
+ *
+ * Every message passes through output_note(), which removes secret keys and characters that
+ * a terminal would act on, and writes the line with one call. */
 #include "output/output.h"
 
 #include <stdarg.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "base/os/clock.h"
+#include "base/text/inert.h"
 #include "base/text/redact.h"
 #include "base/text/text.h"
 
@@ -56,7 +62,7 @@ void progress_end(struct progress *progress)
     progress->shown = false;
 }
 
-/* ---- output ---------------------------------------------------------------------------- */
+/* ---- errors and notes ------------------------------------------------------------------ */
 
 /* These codes have many causes, so their general text adds nothing to a detailed message. The
  * value of an option is not "malformed data" either. */
@@ -106,8 +112,7 @@ void output_note(struct output *output, const char *format, ...)
     redact(text, sizeof text);
     if (output->shorten != NULL) output->shorten(output->shorten_context, text);
     /* Replace control characters: the text may come from an untrusted file. */
-    for (char *at = text; *at != '\0'; at++)
-        if ((unsigned char)*at < 0x20 || *at == 0x7f) *at = '?';
+    (void)inert_copy(bytes_of(text, strlen(text)), false, text);
     /* One call writes the line, so that no other thread's note can divide it. */
     (void)fprintf(output->err, "tally%s%s: %s\n", output->command == NULL ? "" : " ",
                   output->command == NULL ? "" : output->command, text);
@@ -115,7 +120,7 @@ void output_note(struct output *output, const char *format, ...)
 
 /* ---- callbacks for lib/client/build, which prints nothing itself ---- */
 
-static void say(void *context, enum tally_err err, const char *text)
+static void report_line(void *context, enum tally_err err, const char *text)
 {
     if (err == TALLY_OK)
         output_note(context, "%s", text);
@@ -128,7 +133,7 @@ static struct progress begin_progress(const struct output *output)
     return progress_begin(output->err, !output->json, PROGRESS_BYTES, 0, clock_monotonic_ms());
 }
 
-static void show(void *context, uint64_t done, uint64_t total)
+static void report_progress(void *context, uint64_t done, uint64_t total)
 {
     struct output *output = context;
 
@@ -146,5 +151,5 @@ void output_begin(struct output *output)
     const bool watched = begin_progress(output).to != NULL;
 
     output->reporter = (struct command_context){
-        .say = say, .progress = watched ? show : NULL, .context = output};
+        .say = report_line, .progress = watched ? report_progress : NULL, .context = output};
 }
