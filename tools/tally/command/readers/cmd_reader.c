@@ -394,7 +394,7 @@ static enum tally_err issue(struct cli *cli, struct reader_folder *folder)
 {
     struct tally_diag diag = {""};
     struct issued reader = {.serial = 0};
-    char own[sizeof reader.name + 8];
+    char own[sizeof reader.name + 8] = "";
     const char *out = cli_text_or(cli, "out", own);
 
     recorded_warn(cli->output, folder);
