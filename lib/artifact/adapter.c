@@ -1,4 +1,13 @@
-/* Inspects the files of an adapter directory. adapter_config.c parses the configuration. */
+/* Inspects the files of an adapter directory: its configuration, its safetensors headers and
+ * its pickles.
+ *
+ * Several libraries use the same file name for different formats, so the format of a
+ * configuration is recognised by its keys. An entry without a field of its own is kept as a
+ * setting. The base model's name is a hint, never an identity, and a rank or method that the
+ * tensors contradict is not recorded.
+ *
+ * Only files of the manifest are read. A configuration must still have the manifest's digest,
+ * and every file its size. */
 #include "artifact/adapter.h"
 
 #include <errno.h>
@@ -9,6 +18,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "artifact/faults_internal.h"
 #include "artifact/formats/pickle.h"
 #include "artifact/location.h"
 #include "base/bytes.h"
@@ -19,9 +29,7 @@
 #include "base/text/text.h"
 #include "crypto/hash.h"
 
-/* ---- base ------------------------------------------------------------------------------ */
-
-/* Interprets the base model name in a configuration. The name is a hint, never an identity. */
+/* ---- the name of the base model -------------------------------------------------------- */
 
 enum { LETTERS_MAX = 256 };
 
@@ -32,7 +40,7 @@ enum adapter_base adapter_base_kind(const char *name)
     if (name[0] == '\0') return ADAPTER_BASE_NONE;
     for (const char *c = name; *c != '\0'; c++) slashes += *c == '/' ? 1 : 0;
     if (name[0] == '/' || name[0] == '.' || name[0] == '~' || strchr(name, '\\') != NULL ||
-        (name[0] != '\0' && name[1] == ':') || slashes > 1 || name[strlen(name) - 1] == '/')
+        name[1] == ':' || slashes > 1 || name[strlen(name) - 1] == '/')
         return ADAPTER_BASE_PATH; /* a hub's name has one slash at most */
     return ADAPTER_BASE_NAME;
 }
@@ -54,7 +62,7 @@ static char lower(char c)
     return c >= 'A' && c <= 'Z' ? (char)(c + 32) : c;
 }
 
-static bool plain(char c)
+static bool is_letter_or_digit(char c)
 {
     return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9');
 }
@@ -70,8 +78,8 @@ bool adapter_base_subject(const char *name, char *to, size_t to_size)
     for (size_t i = 0; i < size; i++) {
         const char c = lower(part[i]);
 
-        if (at == 5 && !plain(c)) continue; /* not "." or "..", nor an option */
-        to[at++] = plain(c) || c == '.' || c == '_' || c == '-' ? c : '-';
+        if (at == 5 && !is_letter_or_digit(c)) continue; /* not "." or "..", nor an option */
+        to[at++] = is_letter_or_digit(c) || c == '.' || c == '_' || c == '-' ? c : '-';
     }
     to[at] = '\0';
     return at > 5;
@@ -83,7 +91,7 @@ static void letters(const char *name, size_t size, char to[LETTERS_MAX])
     size_t at = 0;
 
     for (size_t i = 0; i < size && at + 1 < LETTERS_MAX; i++)
-        if (plain(lower(name[i]))) to[at++] = lower(name[i]);
+        if (is_letter_or_digit(lower(name[i]))) to[at++] = lower(name[i]);
     to[at] = '\0';
 }
 
@@ -101,7 +109,7 @@ bool adapter_base_differs(const char *subject, const char *name)
     return strstr(theirs, ours) == NULL && strstr(ours, last) == NULL;
 }
 
-/* ---- tensors --------------------------------------------------------------------------- */
+/* ---- LoRA tensors ---------------------------------------------------------------------- */
 
 static bool contains(struct bytes name, const char *part)
 {
@@ -109,7 +117,7 @@ static bool contains(struct bytes name, const char *part)
 }
 
 /* A tensor visitor that fills the LoRA fields of `weights`, a zeroed struct adapter_weights. */
-static void adapter_visit_tensor(void *weights, const struct tensor_entry *entry)
+static void visit_tensor(void *weights, const struct tensor_entry *entry)
 {
     struct adapter_weights *to = weights;
     uint64_t rank = 0;
@@ -139,7 +147,7 @@ static bool same_folder(const char *a, const char *b)
 
 /* Clear the rank or the method in the configuration if the safetensors files in its folder
  * contradict it, and set `config.contradiction`. */
-static void adapter_reconcile(struct adapter *adapter)
+static void reconcile_with_tensors(struct adapter *adapter)
 {
     struct adapter_view *config = &adapter->config;
     bool read = false, lora = false, ranked = false, agrees = false;
@@ -168,12 +176,6 @@ static void adapter_reconcile(struct adapter *adapter)
     config->contradiction =
         "no LoRA tensor has the rank that it states, so the rank is not recorded";
 }
-
-/* ---- config ---------------------------------------------------------------------------- */
-
-/* Parses adapter configurations. Several libraries use the same file name for different
- * formats, so the format is recognised by its keys. An entry without a field of its own is kept
- * as a setting. */
 
 /* ---- settings ------------------------------------------------------------------------ */
 
@@ -234,7 +236,7 @@ static enum tally_err take_settings(const struct object *object, struct adapter_
     return TALLY_OK;
 }
 
-/* ---- calls --------------------------------------------------------------------------- */
+/* ---- code that a configuration runs ---------------------------------------------------- */
 
 /* Members at any depth; `usual` is the value that every file has. */
 static const struct {
@@ -254,8 +256,8 @@ static const struct {
 
 /* Return the value of an item that enables something, as text. Returns NULL for other items, or
  * if out of memory. */
-static const char *asked(struct json_scan scan, const struct json_item *item,
-                         struct arena *arena)
+static const char *enabling_value(struct json_scan scan, const struct json_item *item,
+                                  struct arena *arena)
 {
     const size_t start = scan.at - 1;
 
@@ -276,7 +278,7 @@ static uint32_t find_calls(struct bytes json, struct arena *arena, struct adapte
     while (json_scan_next(&scan, &item) > JSON_KIND_DONE) {
         for (size_t i = 0; i < COUNT(calls); i++) {
             if (!json_string_is(item.key, calls[i].name)) continue;
-            const char *value = asked(scan, &item, arena);
+            const char *value = enabling_value(scan, &item, arena);
 
             if (value == NULL || value[0] == '\0' || strcmp(value, "{}") == 0 ||
                 strcmp(value, calls[i].usual) == 0)
@@ -312,9 +314,7 @@ static struct object_number peft_alpha(const struct object *root, const char *me
 
     if (!alpha.found) alpha = object_number(root, "alpha");
     if (alpha.found || strlen(method) + 7 > sizeof name) return alpha;
-    for (; method[size] != '\0'; size++)
-        name[size] = (char)(method[size] >= 'A' && method[size] <= 'Z' ? method[size] + 32
-                                                                       : method[size]);
+    for (; method[size] != '\0'; size++) name[size] = lower(method[size]);
     memcpy(name + size, "_alpha", 7);
     return object_number(root, name);
 }
@@ -446,7 +446,7 @@ enum tally_err adapter_parse(struct bytes json, struct arena *arena,
     return err;
 }
 
-/* ---- adapter --------------------------------------------------------------------------- */
+/* ---- the folder ------------------------------------------------------------------------ */
 
 #define CONFIG_NAME "adapter_config.json"
 enum { PATH_CAPACITY = 8192 };
@@ -458,21 +458,14 @@ struct reading {
     struct tally_diag *diag;
 };
 
-static bool ends_with(const char *text, const char *end)
-{
-    const size_t size = strlen(text), end_size = strlen(end);
-
-    return size > end_size && strcasecmp(text + size - end_size, end) == 0;
-}
-
-static enum tally_err join(const struct reading *reading, const char *name,
-                           char to[PATH_CAPACITY])
+static enum tally_err full_path(const struct reading *reading, const char *name,
+                                char to[PATH_CAPACITY])
 {
     if (location_path(reading->directory, name, to, PATH_CAPACITY)) return TALLY_OK;
     return fail(reading->diag, TALLY_E_IO, "%s: the path is too long", reading->directory);
 }
 
-static enum tally_err changed(const struct reading *reading, const char *path)
+static enum tally_err fail_changed(const struct reading *reading, const char *path)
 {
     return fail(reading->diag, TALLY_E_MISMATCH,
                 "%s: the file changed while the folder was being read; try again", path);
@@ -483,9 +476,7 @@ static enum tally_err changed(const struct reading *reading, const char *path)
 /* Does the file, in any folder, have the name that loaders look for? */
 static bool is_named(const struct tally_manifest_file *file)
 {
-    const char *slash = strrchr(file->path, '/');
-
-    return strcmp(slash == NULL ? file->path : slash + 1, CONFIG_NAME) == 0;
+    return strcmp(text_last_segment(file->path), CONFIG_NAME) == 0;
 }
 
 /* Parse one file. A file that is not a JSON object is ignored, unless it has the standard name,
@@ -496,11 +487,10 @@ static enum tally_err read_config(const struct reading *reading,
 {
     char path[PATH_CAPACITY];
     struct tally_diag why = {{0}};
-    struct adapter_view view;
     struct tally_hash digest;
     uint8_t *data = NULL;
     size_t size = 0;
-    enum tally_err err = join(reading, file->path, path);
+    enum tally_err err = full_path(reading, file->path, path);
 
     ret_view->found = false;
     if (err != TALLY_OK) return err;
@@ -509,16 +499,12 @@ static enum tally_err read_config(const struct reading *reading,
     hash_sha256(data, size, &digest);
     if (!hash_equal(&digest, &file->digest)) {
         free(data);
-        return changed(reading, path);
+        return fail_changed(reading, path);
     }
-    err = adapter_parse(bytes_of(data, size), reading->arena, &view, &why);
+    err = adapter_parse(bytes_of(data, size), reading->arena, ret_view, &why);
     free(data);
-    if (err == TALLY_OK) {
-        view.file = file->path;
-        *ret_view = view;
-        return TALLY_OK;
-    }
-    if (!is_named(file)) return TALLY_OK;
+    ret_view->file = file->path;
+    if (err == TALLY_OK || !is_named(file)) return TALLY_OK;
     return fail(reading->diag, err, "%s: %s", file->path, why.text);
 }
 
@@ -529,10 +515,10 @@ static bool may_be_config(const struct tally_manifest_file *file, bool top)
 {
     if ((strchr(file->path, '/') == NULL) != top) return false;
     if (is_named(file)) return true;
-    return top && ends_with(file->path, ".json") && file->size <= ADAPTER_CONFIG_SIZE_MAX;
+    return top && faults_ends(file->path, ".json") && file->size <= ADAPTER_CONFIG_SIZE_MAX;
 }
 
-static bool known(const struct adapter_view *view)
+static bool has_known_schema(const struct adapter_view *view)
 {
     return view->found && strcmp(view->schema, "unknown") != 0;
 }
@@ -575,10 +561,12 @@ static enum tally_err find_config(const struct reading *reading, bool top,
         if (!may_be_config(file, top)) continue;
         err = read_config(reading, file, &view);
         if (err != TALLY_OK) return err;
-        if (known(&view)) configs++;
-        if (known(&view) && known(&best) && other == NULL && !same_view(&best, &view))
+        if (has_known_schema(&view)) configs++;
+        if (has_known_schema(&view) && has_known_schema(&best) && other == NULL &&
+            !same_view(&best, &view))
             other = named ? best.file : view.file;
-        if (known(&view) ? named || !known(&best) : view.found && named && !known(&best))
+        if (has_known_schema(&view) ? named || !has_known_schema(&best)
+                                    : view.found && named && !has_known_schema(&best))
             best = view;
         best.other = other;
     }
@@ -594,7 +582,7 @@ static enum tally_err open_file(const struct reading *reading,
 {
     char path[PATH_CAPACITY];
     struct stat status;
-    enum tally_err err = join(reading, file->path, path);
+    enum tally_err err = full_path(reading, file->path, path);
     int fd;
 
     if (err != TALLY_OK) return err;
@@ -606,7 +594,7 @@ static enum tally_err open_file(const struct reading *reading,
     }
     if (!S_ISREG(status.st_mode) || (uint64_t)status.st_size != file->size) {
         close(fd);
-        return changed(reading, path);
+        return fail_changed(reading, path);
     }
     *ret_fd = fd;
     return TALLY_OK;
@@ -618,9 +606,8 @@ static enum tally_err read_weights(const struct reading *reading, int fd,
                                    struct adapter_weights *weights)
 {
     struct safetensors_view *view = arena_alloc(reading->arena, sizeof *view);
-    const struct tensor_visitor visitor = {.visit = adapter_visit_tensor, .context = weights};
+    const struct tensor_visitor visitor = {.visit = visit_tensor, .context = weights};
     struct tally_diag why = {{0}};
-    struct bytes text;
 
     if (view == NULL) return TALLY_E_NO_MEMORY;
     weights->err = safetensors_visit(fd, &visitor, reading->arena, view, &why);
@@ -630,20 +617,14 @@ static enum tally_err read_weights(const struct reading *reading, int fd,
         weights->view = view;
         return TALLY_OK;
     }
-    text = arena_copy(reading->arena, bytes_of(why.text, strlen(why.text)));
-    if (text.data == NULL) return TALLY_E_NO_MEMORY;
-    weights->fault = (const char *)text.data;
-    return TALLY_OK;
+    weights->fault = arena_strdup(reading->arena, why.text);
+    return weights->fault == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
 
-static bool is_safetensors(const char *path)
-{
-    return ends_with(path, ".safetensors");
-}
-
-static enum tally_err look_at(const struct reading *reading,
-                              const struct tally_manifest_file *file, struct adapter *adapter,
-                              struct adapter_pickle *pickles, struct adapter_weights *weights)
+static enum tally_err inspect_file(const struct reading *reading,
+                                   const struct tally_manifest_file *file,
+                                   struct adapter *adapter, struct adapter_pickle *pickles,
+                                   struct adapter_weights *weights)
 {
     enum pickle_kind kind = PICKLE_NONE;
     int fd = -1;
@@ -656,7 +637,7 @@ static enum tally_err look_at(const struct reading *reading,
     if (kind == PICKLE_ZIP && pickle_holds_only_settings(fd, file->size)) kind = PICKLE_NONE;
     if (kind != PICKLE_NONE)
         pickles[adapter->pickles_count++] = (struct adapter_pickle){file->path, kind};
-    if (err == TALLY_OK && is_safetensors(file->path)) {
+    if (err == TALLY_OK && faults_ends(file->path, ".safetensors")) {
         weights[adapter->weights_count].path = file->path;
         err = read_weights(reading, fd, &weights[adapter->weights_count++]);
     }
@@ -677,18 +658,18 @@ enum tally_err adapter_read(const char *directory, const struct tally_manifest *
     enum tally_err err;
 
     for (size_t i = 0; i < manifest->files_count; i++)
-        count += is_safetensors(manifest->files[i].path) ? 1 : 0;
+        count += faults_ends(manifest->files[i].path, ".safetensors") ? 1 : 0;
     weights = arena_zalloc(arena, count, sizeof *weights);
     if (pickles == NULL || weights == NULL) return TALLY_E_NO_MEMORY;
     err = find_config(&reading, true, &adapter.config);
     if (err == TALLY_OK && !adapter.config.found)
         err = find_config(&reading, false, &adapter.config);
     for (size_t i = 0; i < manifest->files_count && err == TALLY_OK; i++)
-        err = look_at(&reading, &manifest->files[i], &adapter, pickles, weights);
+        err = inspect_file(&reading, &manifest->files[i], &adapter, pickles, weights);
     if (err != TALLY_OK) return err;
     adapter.pickles = pickles;
     adapter.weights = weights;
-    adapter_reconcile(&adapter);
+    reconcile_with_tensors(&adapter);
     *ret_adapter = adapter;
     return TALLY_OK;
 }

@@ -1,4 +1,10 @@
-/* Finds inconsistencies between the files of a folder. faults_file.c checks single files. */
+/* Finds what makes a folder incomplete or damaged: in the names of its files, in their first
+ * and last bytes, between configurations, indexes and shards, and in the download records of
+ * huggingface_hub.
+ *
+ * A path has at most one fault. A fault that prevents recording replaces a warning, both for
+ * its own path and when the list is full. An unreadable file is an error of the search, and
+ * not a fault. */
 #include "artifact/faults.h"
 
 #include <dirent.h>
@@ -25,13 +31,22 @@
 #include "base/fail.h"
 #include "base/os/disk.h"
 #include "base/os/file.h"
+#include "base/text/text.h"
 
-/* ---- faults ---------------------------------------------------------------------------- */
+/* ---- the list of faults ---------------------------------------------------------------- */
 
 enum {
     INDEX_SIZE_MAX = 256 * 1024 * 1024,
     CONFIG_SIZE_MAX = 4 * 1024 * 1024,
     PATH_CAPACITY = 8192
+};
+
+struct search {
+    const char *directory;
+    const struct tally_manifest *manifest;
+    struct arena *arena; /* holds the results */
+    struct faults *faults;
+    struct tally_diag *diag;
 };
 
 /* Return the slot for a new fault, or NULL if the fault is to be dropped. A warning (TALLY_OK)
@@ -52,7 +67,7 @@ static struct fault *slot_for(struct faults *faults, enum tally_err err, const c
 
 /* Add a fault, unless the path already has one. */
 __attribute__((format(printf, 4, 5))) static void
-faults_add(struct search *search, enum tally_err err, const char *path, const char *format, ...)
+add_fault(struct search *search, enum tally_err err, const char *path, const char *format, ...)
 {
     char why[512];
     va_list arguments;
@@ -60,15 +75,15 @@ faults_add(struct search *search, enum tally_err err, const char *path, const ch
     va_start(arguments, format);
     (void)vsnprintf(why, sizeof why, format, arguments);
     va_end(arguments);
-    const struct bytes where = arena_copy(search->arena, bytes_of(path, strlen(path)));
-    const struct bytes text = arena_copy(search->arena, bytes_of(why, strlen(why)));
-
+    const struct fault fault = {arena_strdup(search->arena, path),
+                                arena_strdup(search->arena, why), err};
     struct fault *slot =
-        where.data == NULL || text.data == NULL ? NULL : slot_for(search->faults, err, path);
+        fault.path == NULL || fault.why == NULL ? NULL : slot_for(search->faults, err, path);
 
-    if (slot != NULL)
-        *slot = (struct fault){(const char *)where.data, (const char *)text.data, err};
+    if (slot != NULL) *slot = fault;
 }
+
+/* ---- files by their names ------------------------------------------------------------ */
 
 bool faults_ends(const char *path, const char *end)
 {
@@ -91,34 +106,18 @@ bool faults_are_weights(const char *path)
     return ends_with_one(path, ends);
 }
 
-/* ---- files by their names ------------------------------------------------------------ */
-
-/* Returns NULL if the manifest has no such file. */
-static const struct tally_manifest_file *find(const struct search *search, const char *path)
-{
-    return manifest_find(search->manifest, path);
-}
-
 /* Is there a file with this path, or a folder with something in it? */
 static bool exists_at_all(const struct search *search, const char *path)
 {
-    const size_t size = strlen(path);
-
-    for (size_t i = 0; i < search->manifest->files_count; i++) {
-        const char *other = search->manifest->files[i].path;
-
-        if (strncmp(path, other, size) == 0 && (other[size] == '\0' || other[size] == '/'))
-            return true;
-    }
+    for (size_t i = 0; i < search->manifest->files_count; i++)
+        if (text_is_below(search->manifest->files[i].path, path)) return true;
     return false;
 }
 
 /* The size of the folder's part of a path, with its slash. */
 static size_t folder_size(const char *path)
 {
-    const char *slash = strrchr(path, '/');
-
-    return slash == NULL ? 0 : (size_t)(slash - path) + 1;
+    return (size_t)(text_last_segment(path) - path);
 }
 
 /* ---- unfinished downloads ------------------------------------------------------------ */
@@ -145,16 +144,15 @@ static void look_at_name(struct search *search, const char *path)
     char data[PATH_CAPACITY];
 
     if (ends_with_one(path, parts) || is_partial(path))
-        faults_add(search, TALLY_E_INVALID, path,
-                   "this file belongs to an unfinished download; finish the download or remove "
-                   "the file");
+        add_fault(search, TALLY_E_INVALID, path,
+                  "this file belongs to an unfinished download; finish the download or remove "
+                  "the file");
     if (!faults_ends(path, ".dvc") || strlen(path) >= sizeof data) return;
     (void)snprintf(data, sizeof data, "%.*s", (int)(strlen(path) - 4), path);
     if (folder_size(data) < strlen(data) && !exists_at_all(search, data))
-        faults_add(
-            search, TALLY_OK, data,
-            "the file is missing, and only its DVC pointer %s is present; run 'dvc pull'",
-            path);
+        add_fault(search, TALLY_OK, data,
+                  "the file is missing, and only its DVC pointer %s is present; run 'dvc pull'",
+                  path);
 }
 
 /* ---- whole folders ------------------------------------------------------------------- */
@@ -165,19 +163,18 @@ static void look_for_cache(struct search *search)
     static const char inner[] = "snapshots/";
     char path[PATH_CAPACITY];
 
-    if (find(search, "refs/main") == NULL) return;
+    if (manifest_find(search->manifest, "refs/main") == NULL) return;
     for (size_t i = 0; i < search->manifest->files_count; i++) {
         const char *name = search->manifest->files[i].path;
-        const char *end = strncmp(name, inner, sizeof inner - 1) == 0
-                              ? strchr(name + sizeof inner - 1, '/')
-                              : NULL;
+        const char *end =
+            text_begins(name, inner) ? strchr(name + sizeof inner - 1, '/') : NULL;
 
         if (end == NULL) continue;
         (void)snprintf(path, sizeof path, "%.*s", (int)(end - name), name);
-        faults_add(search, TALLY_E_INVALID, path,
-                   "this folder holds the model, inside a Hugging Face cache; pass this folder "
-                   "instead of %s",
-                   search->directory);
+        add_fault(search, TALLY_E_INVALID, path,
+                  "this folder holds the model, inside a Hugging Face cache; pass this folder "
+                  "instead of %s",
+                  search->directory);
         return;
     }
 }
@@ -211,49 +208,24 @@ static void look_for_parts(struct search *search, const char *index, const struc
         (void)snprintf(path, sizeof path, "%.*s%s", (int)folder_size(index), index,
                        member->name);
         if (!exists_at_all(search, path))
-            faults_add(
-                search, TALLY_OK, path,
-                "the file is missing although %s lists it; run 'hf download' to fetch it",
-                index);
+            add_fault(search, TALLY_OK, path,
+                      "the file is missing although %s lists it; run 'hf download' to fetch it",
+                      index);
     }
 }
 
 /* Check a configuration, which libraries fetch first. An interrupted download has it, but no
  * weights. */
-static enum tally_err look_at_config(struct search *search,
-                                     const struct tally_manifest_file *file)
+static void look_at_config(struct search *search, const char *path, const struct object *root)
 {
-    const char *name = file->path + folder_size(file->path);
-    const bool pipeline = strcmp(name, "model_index.json") == 0;
-    struct tally_diag why = {""};
-    struct object root = {0};
-    struct arena *arena = NULL;
-    char path[PATH_CAPACITY];
-    uint8_t *data = NULL;
-    size_t size = 0;
-
-    if (file->size > CONFIG_SIZE_MAX || (!pipeline && strcmp(name, "config.json") != 0))
-        return TALLY_OK;
-    (void)location_path(search->directory, file->path, path, sizeof path);
-    enum tally_err err = file_read(path, CONFIG_SIZE_MAX, &data, &size, search->diag);
-    if (err == TALLY_OK) err = arena_open(0, &arena);
-    if (err == TALLY_OK) {
-        if (object_read(bytes_of(data, size), arena, &root, &why) != TALLY_OK)
-            faults_add(search, TALLY_OK, file->path,
-                       "%s; libraries will not be able to load this file", why.text);
-        else if (pipeline)
-            look_for_parts(search, file->path, &root);
-        else if (!has_weights(search, file->path, true) &&
-                 (object_find(&root, "model_type") != NULL ||
-                  object_find(&root, "architectures") != NULL ||
-                  object_find(&root, "_class_name") != NULL))
-            faults_add(search, TALLY_OK, file->path,
-                       "this file describes a model whose weights are missing; run 'hf "
-                       "download' to fetch them");
-    }
-    free(data);
-    arena_close(arena);
-    return err;
+    if (strcmp(text_last_segment(path), "model_index.json") == 0)
+        look_for_parts(search, path, root);
+    else if (!has_weights(search, path, true) && (object_find(root, "model_type") != NULL ||
+                                                  object_find(root, "architectures") != NULL ||
+                                                  object_find(root, "_class_name") != NULL))
+        add_fault(search, TALLY_OK, path,
+                  "this file describes a model whose weights are missing; run 'hf "
+                  "download' to fetch them");
 }
 
 /* ---- indexes ------------------------------------------------------------------------- */
@@ -290,14 +262,13 @@ static struct shards read_shards(struct search *search, const char *index,
         if (shards.count++ == 0) shards.first = name;
         shards.last = name;
         (void)snprintf(path, sizeof path, "%.*s%s", (int)folder_size(index), index, name);
-        file = find(search, path);
+        file = manifest_find(search->manifest, path);
         shards.missing += file == NULL ? 1 : 0;
         shards.size += file == NULL ? 0 : file->size;
         if (file == NULL && report)
-            faults_add(
-                search, err, path,
-                "the file is missing although %s lists it; run 'hf download' to fetch it",
-                index);
+            add_fault(search, err, path,
+                      "the file is missing although %s lists it; run 'hf download' to fetch it",
+                      index);
     }
     return shards;
 }
@@ -319,11 +290,11 @@ static void compare_sizes(struct search *search, const char *index, const struct
     if (total.exponent != 0 || total.value <= 0 || (uint64_t)total.value <= shards->size ||
         faults_ends(shards->last, ".safetensors"))
         return;
-    faults_add(search, TALLY_OK, index,
-               "the index lists %lld bytes of tensors, but the shards %.100s to %.100s hold "
-               "only %llu; one of them may be truncated",
-               (long long)total.value, shards->first, shards->last,
-               (unsigned long long)shards->size);
+    add_fault(search, TALLY_OK, index,
+              "the index lists %lld bytes of tensors, but the shards %.100s to %.100s hold "
+              "only %llu; one of them may be truncated",
+              (long long)total.value, shards->first, shards->last,
+              (unsigned long long)shards->size);
 }
 
 /* A download may leave out one of two formats: then all files of its index are missing, and
@@ -346,9 +317,15 @@ static void look_at_shards(struct search *search, const char *index, const struc
                               : TALLY_E_INVALID);
 }
 
-static enum tally_err look_at_index(struct search *search,
-                                    const struct tally_manifest_file *file)
+/* Parse and check the file if it is an index or a configuration. */
+static enum tally_err look_at_json(struct search *search,
+                                   const struct tally_manifest_file *file)
 {
+    const char *name = text_last_segment(file->path);
+    const bool is_index = faults_is_index(file->path);
+    const bool is_config =
+        file->size <= CONFIG_SIZE_MAX &&
+        (strcmp(name, "config.json") == 0 || strcmp(name, "model_index.json") == 0);
     struct object root = {0};
     struct tally_diag why = {""};
     struct arena *arena = NULL;
@@ -356,15 +333,25 @@ static enum tally_err look_at_index(struct search *search,
     uint8_t *data = NULL;
     size_t size = 0;
 
+    if (!is_index && !is_config) return TALLY_OK;
     (void)location_path(search->directory, file->path, path, sizeof path);
-    enum tally_err err = file_read(path, INDEX_SIZE_MAX, &data, &size, search->diag);
+    enum tally_err err = file_read(path, is_index ? INDEX_SIZE_MAX : CONFIG_SIZE_MAX, &data,
+                                   &size, search->diag);
+
     if (err == TALLY_OK) err = arena_open(0, &arena);
     if (err == TALLY_OK) {
-        if (object_read(bytes_of(data, size), arena, &root, &why) == TALLY_OK)
+        const bool valid = object_read(bytes_of(data, size), arena, &root, &why) == TALLY_OK;
+
+        if (valid && is_index)
             look_at_shards(search, file->path, &root);
+        else if (valid)
+            look_at_config(search, file->path, &root);
+        else if (is_index)
+            add_fault(search, TALLY_E_MALFORMED, file->path, "%s; download the file again",
+                      why.text);
         else
-            faults_add(search, TALLY_E_MALFORMED, file->path, "%s; download the file again",
-                       why.text);
+            add_fault(search, TALLY_OK, file->path,
+                      "%s; libraries will not be able to load this file", why.text);
     }
     free(data);
     arena_close(arena);
@@ -428,52 +415,25 @@ static void look_at_neighbours(struct search *search, const char *path)
     if (!is_numbered(path, &numbered)) return;
     const bool weights = faults_are_weights(path);
     const bool from_0 =
-        find(search, sibling(&numbered, 0, other)) != NULL ||
-        (!weights && find(search, sibling(&numbered, numbered.count, other)) == NULL);
+        manifest_find(search->manifest, sibling(&numbered, 0, other)) != NULL ||
+        (!weights &&
+         manifest_find(search->manifest, sibling(&numbered, numbered.count, other)) == NULL);
     const uint64_t first = from_0 ? 0 : 1, last = numbered.count - (from_0 ? 1 : 0);
 
     for (int step = -1; step <= 1; step += 2) {
         if (numbered.number == (step < 0 ? first : last) || numbered.number > last) continue;
-        if (find(search, sibling(&numbered, numbered.number + (uint64_t)step, other)) != NULL)
+        if (manifest_find(search->manifest,
+                          sibling(&numbered, numbered.number + (uint64_t)step, other)) != NULL)
             continue;
-        faults_add(search, weights ? TALLY_E_INVALID : TALLY_OK, other,
-                   "this shard is missing from a set of %llu; run 'hf download' to fetch it",
-                   (unsigned long long)numbered.count);
+        add_fault(search, weights ? TALLY_E_INVALID : TALLY_OK, other,
+                  "this shard is missing from a set of %llu; run 'hf download' to fetch it",
+                  (unsigned long long)numbered.count);
     }
 }
 
-static enum tally_err faults_file(struct search *search,
-                                  const struct tally_manifest_file *file);
+/* ---- the content of one file ----------------------------------------------------------- */
 
-static void faults_hub(struct search *search);
-
-/* ---- all ----------------------------------------------------------------------------- */
-
-enum tally_err faults_find(const char *directory, const struct tally_manifest *manifest,
-                           struct arena *arena, struct faults *ret_faults,
-                           struct tally_diag *diag)
-{
-    struct search search = {directory, manifest, arena, ret_faults, diag};
-    enum tally_err err = TALLY_OK;
-
-    ret_faults->count = 0;
-    look_for_cache(&search);
-    faults_hub(&search);
-    for (size_t i = 0; i < manifest->files_count && err == TALLY_OK; i++) {
-        const struct tally_manifest_file *file = &manifest->files[i];
-
-        look_at_name(&search, file->path);
-        err = faults_file(&search, file);
-        if (err == TALLY_OK && faults_is_index(file->path)) err = look_at_index(&search, file);
-        if (err == TALLY_OK) err = look_at_config(&search, file);
-        look_at_neighbours(&search, file->path);
-    }
-    return err;
-}
-
-/* ---- file ------------------------------------------------------------------------------ */
-
-enum { START_SIZE = 64, POINTER_SIZE_MAX = 1024, FILE_PATH_CAPACITY = 8192 };
+enum { START_SIZE = 64, POINTER_SIZE_MAX = 1024 };
 
 /* Pointer files that stand for large files in a clone. */
 static const struct {
@@ -518,15 +478,15 @@ static enum tally_err look_at_safetensors(struct search *search, int fd, const c
 
     if (err == TALLY_OK) err = safetensors_read(fd, arena, &view, &why);
     if (err == TALLY_E_MALFORMED && !begins_as_safetensors(fd))
-        faults_add(search, TALLY_OK, path, "despite its name, this is not a safetensors file");
+        add_fault(search, TALLY_OK, path, "despite its name, this is not a safetensors file");
     else if (err == TALLY_E_MALFORMED)
-        faults_add(search, err, path, "%s; download or save the file again", why.text);
+        add_fault(search, err, path, "%s; download or save the file again", why.text);
     else if (err == TALLY_OK && view.hollow != NULL)
-        faults_add(search, TALLY_E_INVALID, path,
-                   "the weight tensor '%.100s' has no elements, %s", view.hollow, ungathered);
+        add_fault(search, TALLY_E_INVALID, path,
+                  "the weight tensor '%.100s' has no elements, %s", view.hollow, ungathered);
     else if (err == TALLY_OK && view.parameters == 0)
-        faults_add(search, TALLY_E_INVALID, path, "the file contains no weights, %s",
-                   ungathered);
+        add_fault(search, TALLY_E_INVALID, path, "the file contains no weights, %s",
+                  ungathered);
     arena_close(arena);
     return err == TALLY_E_MALFORMED ? TALLY_OK : err;
 }
@@ -535,14 +495,13 @@ static enum tally_err look_at_safetensors(struct search *search, int fd, const c
  * name indicates a model, because trainers save their settings in the same format. */
 static void look_at_zip(struct search *search, int fd, uint64_t size, const char *path)
 {
-    const char *slash = strrchr(path, '/');
-    const char *name = slash == NULL ? path : slash + 1;
+    const char *name = text_last_segment(path);
     struct zip zip = {0};
     struct zip_entry entry;
     bool has_pickle = false, has_numbers = false;
 
     if (!zip_open(fd, size, &zip)) {
-        faults_add(
+        add_fault(
             search, TALLY_E_MALFORMED, path,
             "the zip file is truncated (its central directory is missing); download it again");
         return;
@@ -556,8 +515,8 @@ static void look_at_zip(struct search *search, int fd, uint64_t size, const char
     }
     zip_close(&zip);
     if (has_pickle && !has_numbers && faults_are_weights(path) && strstr(name, "model") != NULL)
-        faults_add(search, TALLY_E_INVALID, path, "the file contains no weights, %s",
-                   ungathered);
+        add_fault(search, TALLY_E_INVALID, path, "the file contains no weights, %s",
+                  ungathered);
 }
 
 static void look_at_gguf(struct search *search, int fd, uint64_t size, const char *path)
@@ -566,13 +525,12 @@ static void look_at_gguf(struct search *search, int fd, uint64_t size, const cha
     struct gguf_view view;
 
     if (gguf_read(fd, size, &view, &why) != TALLY_OK)
-        faults_add(search, TALLY_E_MALFORMED, path, "%s; download the file again", why.text);
+        add_fault(search, TALLY_E_MALFORMED, path, "%s; download the file again", why.text);
     else if (view.end_unchecked)
-        faults_add(
-            search, TALLY_OK, path,
-            "its last tensor has the unknown GGUF type %u, so Tally cannot check whether "
-            "the file is complete after byte %llu; compare its size with the original's",
-            view.last_type, (unsigned long long)view.last_at);
+        add_fault(search, TALLY_OK, path,
+                  "its last tensor has the unknown GGUF type %u, so Tally cannot check whether "
+                  "the file is complete after byte %llu; compare its size with the original's",
+                  view.last_type, (unsigned long long)view.last_at);
 }
 
 static void look_at_end(struct search *search, int fd, uint64_t size, const char *path,
@@ -584,8 +542,8 @@ static void look_at_end(struct search *search, int fd, uint64_t size, const char
         if (size <= marks[i].size || memcmp(start, marks[i].mark, marks[i].size) != 0) continue;
         if (!file_read_at(fd, end, marks[i].size, size - marks[i].size) ||
             memcmp(end, marks[i].mark, marks[i].size) != 0)
-            faults_add(search, TALLY_E_MALFORMED, path,
-                       "the file is truncated (its end marker is missing); download it again");
+            add_fault(search, TALLY_E_MALFORMED, path,
+                      "the file is truncated (its end marker is missing); download it again");
     }
 }
 
@@ -625,17 +583,17 @@ static enum tally_err look_inside(struct search *search, int fd,
         if (file->size > POINTER_SIZE_MAX || size < begin ||
             memcmp(start, pointers[i].begin, begin) != 0)
             continue;
-        faults_add(search, TALLY_E_INVALID, file->path, "%s", pointers[i].what);
+        add_fault(search, TALLY_E_INVALID, file->path, "%s", pointers[i].what);
         return TALLY_OK;
     }
     const char *answer =
         faults_are_weights(file->path) ? server_error_kind((char *)start) : NULL;
 
     if (answer != NULL) {
-        faults_add(search, TALLY_E_INVALID, file->path,
-                   "the file contains %s instead of weights; download it again, and log in "
-                   "first if the server requires that",
-                   answer);
+        add_fault(search, TALLY_E_INVALID, file->path,
+                  "the file contains %s instead of weights; download it again, and log in "
+                  "first if the server requires that",
+                  answer);
         return TALLY_OK;
     }
     if (faults_ends(file->path, ".safetensors"))
@@ -650,27 +608,28 @@ static enum tally_err look_inside(struct search *search, int fd,
 }
 
 /* Check the content of a single file. Errors: TALLY_E_IO, TALLY_E_NO_MEMORY. */
-static enum tally_err faults_file(struct search *search, const struct tally_manifest_file *file)
+static enum tally_err look_at_file(struct search *search,
+                                   const struct tally_manifest_file *file)
 {
-    char path[FILE_PATH_CAPACITY];
-    enum tally_err err = TALLY_E_IO;
-    int fd;
+    char path[PATH_CAPACITY];
 
     if (file->size == 0) {
         if (faults_are_weights(file->path))
-            faults_add(search, TALLY_E_INVALID, file->path,
-                       "the file is empty; download it again");
+            add_fault(search, TALLY_E_INVALID, file->path,
+                      "the file is empty; download it again");
         return TALLY_OK;
     }
     (void)location_path(search->directory, file->path, path, sizeof path);
-    fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
-    if (fd < 0) return fail(search->diag, err, "%s: %s", path, strerror(errno));
-    err = look_inside(search, fd, file);
+    const int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+
+    if (fd < 0) return fail(search->diag, TALLY_E_IO, "%s: %s", path, strerror(errno));
+    const enum tally_err err = look_inside(search, fd, file);
+
     close(fd);
     return err;
 }
 
-/* ---- hub ------------------------------------------------------------------------------- */
+/* ---- downloads from the hub ------------------------------------------------------------ */
 
 /* Detects unfinished downloads of huggingface_hub. A file appears in its folder only when it is
  * complete, so the evidence lies outside the manifest. hub.c shows the layout of the cache. */
@@ -726,9 +685,9 @@ static void look_for_incomplete(struct search *search, const char *directory,
             is_finished(directory, entry->d_name) ||
             snprintf(path, sizeof path, "%s/%s", directory, entry->d_name) >= DISK_PATH_MAX)
             continue;
-        faults_add(search, TALLY_E_INVALID, path,
-                   "a download from the hub is unfinished, so files may be missing; finish it "
-                   "with 'hf download', or remove this file if it is not needed");
+        add_fault(search, TALLY_E_INVALID, path,
+                  "a download from the hub is unfinished, so files may be missing; finish it "
+                  "with 'hf download', or remove this file if it is not needed");
     }
     (void)closedir(entries);
 }
@@ -755,18 +714,18 @@ static void look_at_snapshot(struct search *search, const char *real)
     const char *end = repository == NULL ? NULL : strchr(repository + 1, '/');
     char blobs[DISK_PATH_MAX];
 
-    if (end == NULL || strncmp(end, inner, sizeof inner - 1) != 0) return;
+    if (end == NULL || !text_begins(end, inner)) return;
     if (snprintf(blobs, sizeof blobs, "%.*s/blobs", (int)(end - real), real) < DISK_PATH_MAX)
         look_for_incomplete(search, blobs, blob_exists);
     if (model != NULL && strchr(end + sizeof inner - 1, '/') == NULL &&
         !has_model_file(search->manifest))
-        faults_add(search, TALLY_E_INVALID, real,
-                   "this snapshot of the hub has no weights, so its download is unfinished; "
-                   "finish it with 'hf download'");
+        add_fault(search, TALLY_E_INVALID, real,
+                  "this snapshot of the hub has no weights, so its download is unfinished; "
+                  "finish it with 'hf download'");
 }
 
 /* Look for unfinished downloads from the Hugging Face hub. */
-static void faults_hub(struct search *search)
+static void look_for_downloads(struct search *search)
 {
     char *real = realpath(search->directory, NULL);
     char downloads[DISK_PATH_MAX];
@@ -776,4 +735,27 @@ static void faults_hub(struct search *search)
     if (snprintf(downloads, sizeof downloads, "%s/.cache/huggingface/download",
                  search->directory) < DISK_PATH_MAX)
         look_for_incomplete(search, downloads, metadata_exists);
+}
+
+/* ---- the search ------------------------------------------------------------------------ */
+
+enum tally_err faults_find(const char *directory, const struct tally_manifest *manifest,
+                           struct arena *arena, struct faults *ret_faults,
+                           struct tally_diag *diag)
+{
+    struct search search = {directory, manifest, arena, ret_faults, diag};
+    enum tally_err err = TALLY_OK;
+
+    ret_faults->count = 0;
+    look_for_cache(&search);
+    look_for_downloads(&search);
+    for (size_t i = 0; i < manifest->files_count && err == TALLY_OK; i++) {
+        const struct tally_manifest_file *file = &manifest->files[i];
+
+        look_at_name(&search, file->path);
+        err = look_at_file(&search, file);
+        if (err == TALLY_OK) err = look_at_json(&search, file);
+        look_at_neighbours(&search, file->path);
+    }
+    return err;
 }

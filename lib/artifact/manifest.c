@@ -1,4 +1,10 @@
-/* The directory walk is iterative: directories are queued and opened one at a time. */
+/* Computes the manifest of a folder, of a list of files, or of one file.
+ *
+ * The files of a manifest are sorted by the bytes of their paths, and no two paths differ only
+ * in letter case, so the root depends neither on the file system nor on the order of reading.
+ * The walk is iterative: directories are queued and opened one at a time, and the depth, the
+ * size of a path and the number of files are limited. All files are listed before the first is
+ * hashed. */
 #include "artifact/manifest.h"
 
 #include <dirent.h>
@@ -18,6 +24,7 @@
 #include "artifact/location.h"
 #include "artifact/manifest_copy.h"
 #include "artifact/manifest_hash.h"
+#include "base/alloc.h"
 #include "base/arena.h"
 #include "base/assert.h"
 #include "base/bytes.h"
@@ -27,12 +34,12 @@
 #include "crypto/hash.h"
 #include "formats/merkle/merkle.h"
 
-/* ---- volume ---------------------------------------------------------------------------- */
+/* ---- mounted volumes ------------------------------------------------------------------- */
 
 /* Recognises the top-level entries that a mounted volume adds to a folder.
  *
  * A manifest cannot include any of these entries, so ignoring them changes no manifest root.
- * `directory` is the open folder. Thread-safe: no shared state. */
+ * `directory` is the open folder. */
 
 static const char data_link[] = "..data/";
 static const char timestamped[] = "..[0-9][0-9][0-9][0-9]_[0-9][0-9]_[0-9][0-9]_*";
@@ -81,17 +88,14 @@ static bool volume_links_directory(int directory, const char *name)
 {
     char target[PATH_MAX];
 
-    return read_link(directory, name, target) &&
-           strncmp(target, data_link, sizeof data_link - 1) == 0 &&
+    return read_link(directory, name, target) && text_begins(target, data_link) &&
            strcmp(target + sizeof data_link - 1, name) == 0 && is_directory(directory, name) &&
            is_kubernetes(directory);
 }
 
-/* ---- manifest -------------------------------------------------------------------------- */
+/* ---- walking a folder ------------------------------------------------------------------ */
 
-enum {
-    FILES_MAX = 10 * 1000 * 1000,
-};
+enum { FILES_MAX = 10 * 1000 * 1000 };
 
 struct list {
     const char **items;
@@ -116,111 +120,74 @@ struct walk {
     struct tally_diag *diag;
 };
 
-static bool list_add(struct list *list, const char *item)
+static enum tally_err list_add(struct list *list, const char *item)
 {
-    if (list->count == list->capacity) {
-        const size_t capacity = list->capacity == 0 ? 64 : 2 * list->capacity;
-        const char **items = realloc(list->items, capacity * sizeof *items);
-
-        if (items == NULL) return false;
-        list->items = items;
-        list->capacity = capacity;
-    }
+    if (!ARRAY_RESERVE(list->items, list->capacity, list->count + 1)) return TALLY_E_NO_MEMORY;
     list->items[list->count++] = item;
-    return true;
+    return TALLY_OK;
 }
 
-static bool file_add(struct walk *walk, const char *path, uint64_t size)
-{
-    if (walk->files_count == walk->files_capacity) {
-        const size_t capacity = walk->files_capacity == 0 ? 64 : 2 * walk->files_capacity;
-        struct tally_manifest_file *files =
-            realloc(walk->files, capacity * sizeof *walk->files);
-
-        if (files == NULL) return false;
-        walk->files = files;
-        walk->files_capacity = capacity;
-    }
-    walk->files[walk->files_count++] = (struct tally_manifest_file){.path = path, .size = size};
-    walk->size += size;
-    return true;
-}
-
-static enum tally_err refuse(const struct walk *walk, enum tally_err err, const char *path,
-                             const char *why)
+static enum tally_err refuse_entry(const struct walk *walk, enum tally_err err,
+                                   const char *path, const char *why)
 {
     return fail(walk->diag, err, "%s/%s: %s", walk->directory, path, why);
 }
 
 static enum tally_err refuse_errno(const struct walk *walk, const char *path)
 {
-    return refuse(walk, TALLY_E_IO, path, strerror(errno));
+    return refuse_entry(walk, TALLY_E_IO, path, strerror(errno));
 }
 
-/* `directory`/`name` in the arena, just `name` at the top. NULL without memory. */
-static char *join(struct arena *arena, const char *directory, const char *name)
+static enum tally_err add_entry(struct walk *walk, int directory, const char *above,
+                                const char *name)
 {
-    const size_t before = strlen(directory), after = strlen(name);
-    char *path = arena_alloc(arena, before + 1 + after + 1);
+    const bool top = above[0] == '\0';
+    const char *path = arena_printf(walk->arena, "%s%s%s", above, top ? "" : "/", name);
+    struct stat status;
 
-    if (path == NULL) return NULL;
-    memcpy(path, directory, before);
-    if (before > 0) path[before] = '/';
-    strcpy(path + before + (before > 0 ? 1 : 0), name);
-    return path;
-}
-
-static enum tally_err take_entry(struct walk *walk, int directory, const char *above,
-                                 const char *name)
-{
-    char *path;
-    struct stat status, target;
-    bool added, dangles;
-
-    path = join(walk->arena, above, name);
     if (path == NULL) return TALLY_E_NO_MEMORY;
     if (!bytes_utf8(path, strlen(path))) {
-        return refuse(walk, TALLY_E_INVALID, path,
-                      "the file name is not valid UTF-8; rename the file");
+        return refuse_entry(walk, TALLY_E_INVALID, path,
+                            "the file name is not valid UTF-8; rename the file");
     }
     if (strlen(path) > MANIFEST_PATH_MAX)
-        return refuse(walk, TALLY_E_INVALID, name, "the path is too long");
+        return refuse_entry(walk, TALLY_E_INVALID, name, "the path is too long");
     if (fstatat(directory, name, &status, AT_SYMLINK_NOFOLLOW) != 0)
         return refuse_errno(walk, path);
-    target = status;
-    dangles = S_ISLNK(status.st_mode) && fstatat(directory, name, &target, 0) != 0;
-    const bool top = above[0] == '\0';
+    struct stat target = status;
+    const bool dangles = S_ISLNK(status.st_mode) && fstatat(directory, name, &target, 0) != 0;
+
     if (top && S_ISLNK(status.st_mode) && volume_links_directory(directory, name))
         status = target;
     if ((top && volume_ignores(directory, name)) ||
         (top && walk->copy != NULL && copy_target_ignores(walk->copy, name)) ||
         (walk->whole ? leftover_always(path)
-                     : leftover(path, S_ISDIR(status.st_mode), (uint64_t)target.st_size))) {
-        added = list_add(&walk->ignored, path);
-        return added ? TALLY_OK : TALLY_E_NO_MEMORY;
-    }
-    if (S_ISDIR(status.st_mode)) {
-        added = list_add(&walk->directories, path);
-        return added ? TALLY_OK : TALLY_E_NO_MEMORY;
-    }
+                     : leftover(path, S_ISDIR(status.st_mode), (uint64_t)target.st_size)))
+        return list_add(&walk->ignored, path);
+    if (S_ISDIR(status.st_mode)) return list_add(&walk->directories, path);
     if (dangles) {
-        return refuse(walk, TALLY_E_INVALID, path,
-                      "the target of this symbolic link does not exist; fetch the target or "
-                      "remove the link");
+        return refuse_entry(
+            walk, TALLY_E_INVALID, path,
+            "the target of this symbolic link does not exist; fetch the target or "
+            "remove the link");
     }
     if (!S_ISREG(target.st_mode)) {
-        return refuse(
+        return refuse_entry(
             walk, TALLY_E_INVALID, path,
             S_ISLNK(status.st_mode)
                 ? "the target of this symbolic link is not a regular file; remove the link"
                 : "this is not a regular file; remove it");
     }
     if (walk->files_count == FILES_MAX) {
-        return refuse(walk, TALLY_E_INVALID, path,
-                      "the folder contains more than ten million files");
+        return refuse_entry(walk, TALLY_E_INVALID, path,
+                            "the folder contains more than ten million files");
     }
-    added = file_add(walk, path, (uint64_t)target.st_size);
-    return added ? TALLY_OK : TALLY_E_NO_MEMORY;
+    if (!ARRAY_RESERVE(walk->files, walk->files_capacity, walk->files_count + 1))
+        return TALLY_E_NO_MEMORY;
+    walk->files[walk->files_count++] =
+        (struct tally_manifest_file){.path = path, .size = (uint64_t)target.st_size};
+    walk->size += (uint64_t)target.st_size;
+    return TALLY_OK;
 }
 
 static enum tally_err read_directory(struct walk *walk, int root, const char *path)
@@ -236,21 +203,21 @@ static enum tally_err read_directory(struct walk *walk, int root, const char *pa
     for (const char *at = path; *at != '\0'; at++) depth += *at == '/' ? 1 : 0;
     if (fd < 0) return refuse_errno(walk, path);
     directory = fdopendir(fd);
-    if (directory == NULL || depth > MANIFEST_DEPTH_MAX) {
-        err = directory == NULL ? refuse_errno(walk, path)
-                                : refuse(walk, TALLY_E_INVALID, path,
-                                         "the directories are nested too deeply");
-        if (directory == NULL) close(fd);
-        if (directory != NULL) closedir(directory);
+    if (directory == NULL) {
+        err = refuse_errno(walk, path);
+        close(fd);
         return err;
     }
+    if (depth > MANIFEST_DEPTH_MAX)
+        err =
+            refuse_entry(walk, TALLY_E_INVALID, path, "the directories are nested too deeply");
     while (err == TALLY_OK) {
         errno = 0;
         entry = readdir(directory);
         if (entry == NULL && errno != 0) err = refuse_errno(walk, path);
         if (entry == NULL) break;
         if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0) continue;
-        err = take_entry(walk, fd, path, entry->d_name);
+        err = add_entry(walk, fd, path, entry->d_name);
     }
     closedir(directory);
     return err;
@@ -264,7 +231,7 @@ static int compare_files(const void *a, const void *b)
 }
 
 /* Compare two `const char *` for qsort(), as strcmp() does but with A-Z as a-z. */
-static int manifest_compare_folded(const void *a, const void *b)
+static int compare_folded_paths(const void *a, const void *b)
 {
     const char *x = *(const char *const *)a, *y = *(const char *const *)b;
 
@@ -286,10 +253,10 @@ static enum tally_err check_collisions(const struct walk *walk)
 
     if (folded == NULL) return TALLY_E_NO_MEMORY;
     for (size_t i = 0; i < count; i++) folded[i] = walk->files[i].path;
-    qsort(folded, count, sizeof *folded, manifest_compare_folded);
+    qsort(folded, count, sizeof *folded, compare_folded_paths);
     for (size_t i = 1; i < count && err == TALLY_OK; i++) {
-        if (manifest_compare_folded(&folded[i - 1], &folded[i]) == 0) {
-            err = refuse(
+        if (compare_folded_paths(&folded[i - 1], &folded[i]) == 0) {
+            err = refuse_entry(
                 walk, TALLY_E_INVALID, folded[i],
                 "another path differs from this one only in letter case; rename one of them");
         }
@@ -330,16 +297,14 @@ void manifest_root(const struct tally_manifest_file *files, size_t count,
 
 /* Reuse the sizes and digests of files in `known`, and copy the other files to `rest`. Returns
  * the number of files in `rest`. */
-static size_t take_known(const struct tally_manifest *known, struct tally_manifest_file *files,
-                         size_t count, struct tally_manifest_file *rest)
+static size_t reuse_known(const struct tally_manifest *known, struct tally_manifest_file *files,
+                          size_t count, struct tally_manifest_file *rest)
 {
     size_t rest_count = 0;
 
     for (size_t i = 0; i < count; i++) {
         const struct tally_manifest_file *file =
-            known == NULL ? NULL
-                          : bsearch(&files[i], known->files, known->files_count,
-                                    sizeof *known->files, compare_files);
+            known == NULL ? NULL : manifest_find(known, files[i].path);
 
         if (file == NULL) {
             rest[rest_count++] = files[i];
@@ -376,7 +341,7 @@ static enum tally_err hash_files(const struct walk *walk, int root,
 
     if (files == NULL) return TALLY_E_NO_MEMORY;
     memcpy(files, walk->files, count * sizeof *files);
-    rest_count = take_known(walk->known, files, count, rest);
+    rest_count = reuse_known(walk->known, files, count, rest);
     if (rest_count > 0) err = manifest_hash(&how, rest, rest_count, walk->diag);
     if (err != TALLY_OK) return err;
     for (size_t i = 0, next = 0; i < count; i++) {
@@ -391,14 +356,11 @@ static enum tally_err hash_files(const struct walk *walk, int root,
 
 static enum tally_err read_all(struct walk *walk, int root, struct tally_manifest *manifest)
 {
-    const char **ignored;
-    enum tally_err err;
+    enum tally_err err = list_add(&walk->directories, "");
 
-    if (!list_add(&walk->directories, "")) return TALLY_E_NO_MEMORY;
-    for (size_t next = 0; next < walk->directories.count; next++) {
+    for (size_t next = 0; err == TALLY_OK && next < walk->directories.count; next++)
         err = read_directory(walk, root, walk->directories.items[next]);
-        if (err != TALLY_OK) return err;
-    }
+    if (err != TALLY_OK) return err;
     if (walk->files_count == 0)
         return fail(walk->diag, TALLY_E_NOT_FOUND, "%s: the folder contains no files%s",
                     walk->directory,
@@ -412,7 +374,8 @@ static enum tally_err read_all(struct walk *walk, int root, struct tally_manifes
     }
     err = check_collisions(walk);
     if (err != TALLY_OK) return err;
-    ignored = arena_zalloc(walk->arena, walk->ignored.count, sizeof *ignored);
+    const char **ignored = arena_zalloc(walk->arena, walk->ignored.count, sizeof *ignored);
+
     if (ignored == NULL) return TALLY_E_NO_MEMORY;
     for (size_t i = 0; i < walk->ignored.count; i++) ignored[i] = walk->ignored.items[i];
     manifest->ignored = ignored;
@@ -542,9 +505,7 @@ void tally_manifest_free(struct tally_manifest *manifest)
     *manifest = (struct tally_manifest){0};
 }
 
-/* ---- list ------------------------------------------------------------------------------ */
-
-/* Builds a manifest from a list of files instead of a folder. */
+/* ---- a list of files ------------------------------------------------------------------- */
 
 /* Returns why no folder can contain this path, or NULL. */
 static const char *fault_of(const char *path)
@@ -589,23 +550,16 @@ static bool any_folder(const char *path, folder_test *test,
     return false;
 }
 
-static enum tally_err list_refuse(const char *path, const char *why, struct tally_diag *diag)
+static enum tally_err refuse_listed(const char *path, const char *why, struct tally_diag *diag)
 {
     return fail(diag, TALLY_E_INVALID, "the path '%.120s' is invalid: %s", path, why);
 }
 
-static int list_compare_paths(const void *a, const void *b)
+static int compare_folded_files(const void *a, const void *b)
 {
     const struct tally_manifest_file *x = a, *y = b;
 
-    return strcmp(x->path, y->path);
-}
-
-static int compare_folded(const void *a, const void *b)
-{
-    const struct tally_manifest_file *x = a, *y = b;
-
-    return manifest_compare_folded(&x->path, &y->path);
+    return compare_folded_paths(&x->path, &y->path);
 }
 
 enum tally_err manifest_of_list(struct tally_manifest_file *files, size_t count,
@@ -617,32 +571,32 @@ enum tally_err manifest_of_list(struct tally_manifest_file *files, size_t count,
         const struct tally_manifest_file file = files[i];
         const char *fault = fault_of(file.path);
 
-        if (fault != NULL) return list_refuse(file.path, fault, diag);
+        if (fault != NULL) return refuse_listed(file.path, fault, diag);
         if (leftover(file.path, false, file.size) || any_folder(file.path, is_ignored, NULL))
             continue;
         if (file.size > INT64_MAX - manifest.size)
-            return list_refuse(file.path, "the total size exceeds 2^63 - 1 bytes", diag);
+            return refuse_listed(file.path, "the total size exceeds 2^63 - 1 bytes", diag);
         manifest.size += file.size;
         files[manifest.files_count++] = file;
     }
     if (manifest.files_count == 0)
         return fail(diag, TALLY_E_INVALID,
                     "the list contains no files other than ignored ones");
-    qsort(files, manifest.files_count, sizeof *files, compare_folded);
+    qsort(files, manifest.files_count, sizeof *files, compare_folded_files);
     for (size_t i = 1; i < manifest.files_count; i++)
-        if (compare_folded(&files[i - 1], &files[i]) == 0)
-            return list_refuse(files[i].path,
-                               "it is listed twice, perhaps in another letter case", diag);
-    qsort(files, manifest.files_count, sizeof *files, list_compare_paths);
+        if (compare_folded_files(&files[i - 1], &files[i]) == 0)
+            return refuse_listed(files[i].path,
+                                 "it is listed twice, perhaps in another letter case", diag);
+    qsort(files, manifest.files_count, sizeof *files, compare_files);
     for (size_t i = 0; i < manifest.files_count; i++)
         if (any_folder(files[i].path, is_file, &manifest))
-            return list_refuse(files[i].path, "one of its folders is listed as a file", diag);
+            return refuse_listed(files[i].path, "one of its folders is listed as a file", diag);
     manifest_root(files, manifest.files_count, &manifest.root);
     *ret_manifest = manifest;
     return TALLY_OK;
 }
 
-/* ---- file ------------------------------------------------------------------------------ */
+/* ---- one file -------------------------------------------------------------------------- */
 
 bool manifest_is_file(const char *path, char ret_directory[DISK_PATH_MAX])
 {
@@ -655,14 +609,14 @@ bool manifest_is_file(const char *path, char ret_directory[DISK_PATH_MAX])
                     slash == path ? 1 : (int)(slash - path), path) < DISK_PATH_MAX;
 }
 
-static enum tally_err hash_into(const struct manifest_hash *how, const char *name,
-                                struct tally_manifest *manifest, struct tally_diag *diag)
+static enum tally_err hash_one_file(const struct manifest_hash *how, const char *name,
+                                    struct tally_manifest *manifest, struct tally_diag *diag)
 {
     struct tally_manifest_file *file = arena_zalloc(manifest->memory, 1, sizeof *file);
-    const struct bytes copy = arena_copy(manifest->memory, bytes_of(name, strlen(name)));
+    const char *path = arena_strdup(manifest->memory, name);
 
-    if (file == NULL || copy.data == NULL) return TALLY_E_NO_MEMORY;
-    *file = (struct tally_manifest_file){.path = (const char *)copy.data, .size = how->size};
+    if (file == NULL || path == NULL) return TALLY_E_NO_MEMORY;
+    *file = (struct tally_manifest_file){.path = path, .size = how->size};
     const enum tally_err err = manifest_hash(how, file, 1, diag);
 
     if (err != TALLY_OK) return err;
@@ -677,7 +631,7 @@ enum tally_err tally_manifest_read_file(const char *path, tally_manifest_progres
                                         void *context, struct tally_manifest *ret_manifest,
                                         struct tally_diag *diag)
 {
-    const char *slash = strrchr(path, '/'), *name = slash == NULL ? path : slash + 1;
+    const char *name = text_last_segment(path);
     char directory[DISK_PATH_MAX];
     struct arena *arena = NULL;
     struct stat status;
@@ -700,7 +654,7 @@ enum tally_err tally_manifest_read_file(const char *path, tally_manifest_progres
     enum tally_err err = arena_open(0, &arena);
     struct tally_manifest manifest = {.memory = arena};
 
-    if (err == TALLY_OK) err = hash_into(&how, name, &manifest, diag);
+    if (err == TALLY_OK) err = hash_one_file(&how, name, &manifest, diag);
     (void)close(how.root);
     if (err == TALLY_OK)
         *ret_manifest = manifest;

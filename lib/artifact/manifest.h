@@ -65,12 +65,6 @@ TALLY_NODISCARD enum tally_err manifest_of_list(struct tally_manifest_file *file
 void manifest_root(const struct tally_manifest_file *files, size_t count,
                    struct tally_hash *ret_root);
 
-/* ---- file ------------------------------------------------------------------------------ */
-
-/* Helpers for the manifest of one file (tally/inputs.h).
- *
- * Thread-safe: no shared state. */
-
 /* Is `path` a regular file, or a link to one? If so, write the path of its directory. */
 bool manifest_is_file(const char *path, char ret_directory[DISK_PATH_MAX]);
 

@@ -1,4 +1,10 @@
-/* Copies the files of a manifest. copy_target.h describes how processes share a target. */
+/* Copies the files of a manifest into a directory, and verifies each while it is written.
+ *
+ * A process locks the directory, and keeps a marker file with a unique name in it until its
+ * copy is complete. The next process that finds a marker takes the directory over by removing
+ * it. The lock only makes processes wait for each other, because a shared file system may
+ * ignore it. Safety rests on the marker: a copy is complete only if its owner removed the
+ * marker itself. */
 #include "artifact/manifest_copy.h"
 
 #include <dirent.h>
@@ -25,27 +31,29 @@
 #include "base/text/text.h"
 #include "crypto/hash.h"
 
-/* ---- target ---------------------------------------------------------------------------- */
+/* ---- ownership of the target ----------------------------------------------------------- */
 
-static const char prefix[] = ".tally-unfinished-copy";
+/* The functions of a target set errno when they return false. */
+struct copy_target {
+    const char *path; /* borrowed */
+    int fd;           /* of the directory */
+    int marker_fd;
+    char marker[48]; /* "" without a marker */
+};
+
+static const char marker_prefix[] = ".tally-unfinished-copy";
 
 /* Is this top-level entry a marker? */
-static bool copy_target_is_marker(const char *name)
+static bool is_marker(const char *name)
 {
-    return strncmp(name, prefix, sizeof prefix - 1) == 0;
+    return text_begins(name, marker_prefix);
 }
 
 bool copy_target_ignores(const struct tally_manifest *original, const char *name)
 {
-    const size_t size = strlen(name);
-
-    if (!file_belongs_to_volume(name)) return copy_target_is_marker(name);
-    for (size_t i = 0; i < original->files_count; i++) {
-        const char *path = original->files[i].path;
-
-        if (strncmp(path, name, size) == 0 && (path[size] == '/' || path[size] == '\0'))
-            return false;
-    }
+    if (!file_belongs_to_volume(name)) return is_marker(name);
+    for (size_t i = 0; i < original->files_count; i++)
+        if (text_is_below(original->files[i].path, name)) return false;
     return true;
 }
 
@@ -82,8 +90,8 @@ static bool each_marker(const struct copy_target *target, bool (*visit)(int, con
     *ret_any = false;
     if (directory == NULL) return false;
     while ((entry = readdir(directory)) != NULL) {
-        if (copy_target_is_marker(entry->d_name) &&
-            strcmp(entry->d_name, target->marker) != 0 && visit(target->fd, entry->d_name))
+        if (is_marker(entry->d_name) && strcmp(entry->d_name, target->marker) != 0 &&
+            visit(target->fd, entry->d_name))
             *ret_any = true;
     }
     (void)closedir(directory);
@@ -91,9 +99,8 @@ static bool each_marker(const struct copy_target *target, bool (*visit)(int, con
 }
 
 /* Creates and opens the directory, and waits for other copies into it. *ret_unfinished is set
- * if it contains a marker. Call copy_target_close() even after a failure. */
-static bool copy_target_open(const char *path, struct copy_target *ret_target,
-                             bool *ret_unfinished)
+ * if it contains a marker. Call close_target() even after a failure. */
+static bool open_target(const char *path, struct copy_target *ret_target, bool *ret_unfinished)
 {
     *ret_target = (struct copy_target){.path = path, .fd = -1, .marker_fd = -1};
     if (mkdir(path, 0755) != 0 && errno != EEXIST) return false;
@@ -103,7 +110,7 @@ static bool copy_target_open(const char *path, struct copy_target *ret_target,
     return each_marker(ret_target, wait_for, ret_unfinished);
 }
 
-static void copy_target_close(struct copy_target *target)
+static void close_target(struct copy_target *target)
 {
     own_file_close(target->marker_fd);
     own_file_close(target->fd);
@@ -111,11 +118,11 @@ static void copy_target_close(struct copy_target *target)
 
 /* Creates this process's marker and removes all others. *ret_taken_over is set if it removed
  * one, which means that the files in the directory belong to an unfinished copy. */
-static bool copy_target_claim(struct copy_target *target, bool *ret_taken_over)
+static bool claim_target(struct copy_target *target, bool *ret_taken_over)
 {
     char path[PATH_MAX + sizeof target->marker + 1];
 
-    (void)snprintf(target->marker, sizeof target->marker, "%s-%016llx", prefix,
+    (void)snprintf(target->marker, sizeof target->marker, "%s-%016llx", marker_prefix,
                    (unsigned long long)file_unique_number());
     (void)snprintf(path, sizeof path, "%s/%s", target->path, target->marker);
     /* A bucket shows a new file to other machines only after it is closed. */
@@ -127,13 +134,13 @@ static bool copy_target_claim(struct copy_target *target, bool *ret_taken_over)
 }
 
 /* Returns false if another process has taken the directory over. */
-static bool copy_target_owned(const struct copy_target *target)
+static bool owns_target(const struct copy_target *target)
 {
     return faccessat(target->fd, target->marker, F_OK, 0) == 0;
 }
 
 /* Removes the marker. It fails with ENOENT if another process has taken the directory over. */
-static bool copy_target_release(struct copy_target *target)
+static bool release_target(struct copy_target *target)
 {
     /* NFS and FUSE would keep a removed file that is open under another name. */
     own_file_close(target->marker_fd);
@@ -143,11 +150,11 @@ static bool copy_target_release(struct copy_target *target)
 
 static bool is_kept(const char *name)
 {
-    return file_belongs_to_volume(name) || copy_target_is_marker(name) || leftover_always(name);
+    return file_belongs_to_volume(name) || is_marker(name) || leftover_always(name);
 }
 
 /* Removes the files of a copy, but not markers, lost+found, receipts or git's files. */
-static bool copy_target_empty(const struct copy_target *target)
+static bool empty_target(const struct copy_target *target)
 {
     char *const roots[] = {(char *)(uintptr_t)target->path, NULL};
     FTS *tree = fts_open(roots, FTS_PHYSICAL | FTS_COMFOLLOW | FTS_NOCHDIR, NULL);
@@ -159,7 +166,7 @@ static bool copy_target_empty(const struct copy_target *target)
         if (entry->fts_level == 1 && is_kept(entry->fts_name))
             (void)fts_set(tree, entry, FTS_SKIP);
         else if (entry->fts_level > 0 && entry->fts_info != FTS_D &&
-                 (!copy_target_owned(target) || remove(entry->fts_path) != 0))
+                 (!owns_target(target) || remove(entry->fts_path) != 0))
             error = errno;
     }
     (void)fts_close(tree);
@@ -167,7 +174,7 @@ static bool copy_target_empty(const struct copy_target *target)
     return error == 0;
 }
 
-/* ---- manifest copy --------------------------------------------------------------------- */
+/* ---- copying --------------------------------------------------------------------------- */
 
 enum { PART_SIZE = 256 * 1024 };
 
@@ -182,8 +189,8 @@ struct copying {
     struct tally_diag *diag;
 };
 
-static enum tally_err refuse(struct copying *copying, enum tally_err err, const char *directory,
-                             const char *path, const char *why)
+static enum tally_err refuse_path(struct copying *copying, enum tally_err err,
+                                  const char *directory, const char *path, const char *why)
 {
     return fail(copying->diag, err, "%.100s/%.80s: %s", directory, path, why);
 }
@@ -200,11 +207,11 @@ static enum tally_err copy_bytes(struct copying *copying, int from, int to, cons
 
         if (size < 0 && errno == EINTR) continue;
         if (size < 0)
-            return refuse(copying, TALLY_E_IO, copying->from_name, path, strerror(errno));
+            return refuse_path(copying, TALLY_E_IO, copying->from_name, path, strerror(errno));
         if (size == 0) break;
         hash_update(&state, copying->part, (size_t)size);
         if (!file_write_on(to, bytes_of(copying->part, (size_t)size)))
-            return refuse(copying, TALLY_E_IO, copying->to_name, path, strerror(errno));
+            return refuse_path(copying, TALLY_E_IO, copying->to_name, path, strerror(errno));
         copying->done += (uint64_t)size;
         if (copying->progress != NULL)
             copying->progress(copying->context, copying->done, copying->total);
@@ -234,7 +241,8 @@ static enum tally_err copy_file(struct copying *copying, const struct tally_mani
 
     if (from < 0 || fstat(from, &status) != 0) {
         if (from >= 0) (void)close(from);
-        return refuse(copying, TALLY_E_IO, copying->from_name, file->path, strerror(errno));
+        return refuse_path(copying, TALLY_E_IO, copying->from_name, file->path,
+                           strerror(errno));
     }
     const mode_t mode = (status.st_mode & S_IXUSR) != 0 ? 0755 : 0644;
     const int to =
@@ -242,20 +250,20 @@ static enum tally_err copy_file(struct copying *copying, const struct tally_mani
             ? -1
             : openat(copying->to, file->path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode);
     if (to < 0)
-        err = refuse(copying, TALLY_E_IO, copying->to_name, file->path, strerror(errno));
+        err = refuse_path(copying, TALLY_E_IO, copying->to_name, file->path, strerror(errno));
     if (err == TALLY_OK) err = copy_bytes(copying, from, to, file->path, &digest);
     if (to >= 0 && close(to) != 0 && err == TALLY_OK)
-        err = refuse(copying, TALLY_E_IO, copying->to_name, file->path, strerror(errno));
+        err = refuse_path(copying, TALLY_E_IO, copying->to_name, file->path, strerror(errno));
     (void)close(from);
     if (err == TALLY_OK && !hash_equal(&digest, &file->digest))
-        err = refuse(copying, TALLY_E_MISMATCH, copying->from_name, file->path,
-                     "the file changed after it was checked");
+        err = refuse_path(copying, TALLY_E_MISMATCH, copying->from_name, file->path,
+                          "the file changed after it was checked");
     return err;
 }
 
 static enum tally_err refuse_target(struct copying *copying)
 {
-    return refuse(copying, TALLY_E_IO, copying->to_name, "", strerror(errno));
+    return refuse_path(copying, TALLY_E_IO, copying->to_name, "", strerror(errno));
 }
 
 static enum tally_err refuse_taken_over(struct copying *copying)
@@ -295,7 +303,7 @@ static enum tally_err copy_empty_folders(struct copying *copying)
         if (!empty) continue;
         (void)snprintf(path, sizeof path, "%s/", name);
         if (!make_directories(copying->to, path))
-            err = refuse(copying, TALLY_E_IO, copying->to_name, path, strerror(errno));
+            err = refuse_path(copying, TALLY_E_IO, copying->to_name, path, strerror(errno));
     }
     if (tree != NULL) (void)fts_close(tree);
     return err;
@@ -328,7 +336,8 @@ static enum tally_err refuse_links(struct copying *copying,
 
 /* Returns TALLY_OK if the target holds exactly these files, TALLY_E_NOT_FOUND if it holds no
  * files, and otherwise the reason why it cannot be used. */
-static enum tally_err look(struct copying *copying, const struct tally_manifest *manifest)
+static enum tally_err compare_target(struct copying *copying,
+                                     const struct tally_manifest *manifest)
 {
     struct tally_manifest found = {0};
     struct tally_diag why = {""};
@@ -350,8 +359,8 @@ static enum tally_err copy_files(struct copying *copying, const struct tally_man
     enum tally_err err = TALLY_OK;
 
     for (size_t i = 0; i < manifest->files_count && err == TALLY_OK; i++)
-        err = copy_target_owned(&copying->target) ? copy_file(copying, &manifest->files[i])
-                                                  : refuse_taken_over(copying);
+        err = owns_target(&copying->target) ? copy_file(copying, &manifest->files[i])
+                                            : refuse_taken_over(copying);
     return err;
 }
 
@@ -361,14 +370,13 @@ static enum tally_err claim_and_copy(struct copying *copying,
     struct copy_target *target = &copying->target;
     bool taken_over = false;
 
-    if (!copy_target_claim(target, &taken_over)) return refuse_target(copying);
+    if (!claim_target(target, &taken_over)) return refuse_target(copying);
     /* Without locks, another process may have completed a copy since the first look. */
-    enum tally_err err = look(copying, manifest);
+    enum tally_err err = compare_target(copying, manifest);
     if (err == TALLY_E_CONFLICT && taken_over) {
-        if (!copy_target_empty(target))
-            return copy_target_owned(target) ? refuse_target(copying)
-                                             : refuse_taken_over(copying);
-        err = look(copying, manifest);
+        if (!empty_target(target))
+            return owns_target(target) ? refuse_target(copying) : refuse_taken_over(copying);
+        err = compare_target(copying, manifest);
     }
     const bool writes = err == TALLY_E_NOT_FOUND;
     if (writes) err = copy_files(copying, manifest);
@@ -378,9 +386,8 @@ static enum tally_err claim_and_copy(struct copying *copying,
     if (err == TALLY_OK && syncfs(copying->to) != 0 && !file_unsupported(errno))
         err = refuse_target(copying);
     /* Files that cannot be removed stay marked as unfinished. */
-    if (err != TALLY_OK && writes && !copy_target_empty(target) && copy_target_owned(target))
-        return err;
-    if (copy_target_release(target)) return err;
+    if (err != TALLY_OK && writes && !empty_target(target) && owns_target(target)) return err;
+    if (release_target(target)) return err;
     return errno == ENOENT ? refuse_taken_over(copying) : refuse_target(copying);
 }
 
@@ -430,10 +437,11 @@ static enum tally_err copy_all(struct copying *copying, const struct tally_manif
 {
     bool unfinished = false;
 
-    if (!copy_target_open(copying->to_name, &copying->target, &unfinished))
+    if (!open_target(copying->to_name, &copying->target, &unfinished))
         return refuse_target(copying);
     copying->to = copying->target.fd;
-    const enum tally_err err = unfinished ? TALLY_E_NOT_FOUND : look(copying, manifest);
+    const enum tally_err err =
+        unfinished ? TALLY_E_NOT_FOUND : compare_target(copying, manifest);
     if (err == TALLY_E_NOT_FOUND) return claim_and_copy(copying, manifest);
     return err == TALLY_OK ? copy_empty_folders(copying) : err;
 }
@@ -452,18 +460,19 @@ enum tally_err tally_manifest_copy(const struct tally_manifest *manifest, const 
 
     if (err != TALLY_OK) return err;
     for (size_t i = 0; i < manifest->files_count; i++) {
-        if (copy_target_is_marker(manifest->files[i].path))
-            return refuse(&copying, TALLY_E_CONFLICT, directory, manifest->files[i].path,
-                          "this file marks the source as an unfinished copy");
+        if (is_marker(manifest->files[i].path))
+            return refuse_path(&copying, TALLY_E_CONFLICT, directory, manifest->files[i].path,
+                               "this file marks the source as an unfinished copy");
     }
     copying.from = location_open_root(directory);
-    if (copying.from < 0) return refuse(&copying, TALLY_E_IO, directory, "", strerror(errno));
+    if (copying.from < 0)
+        return refuse_path(&copying, TALLY_E_IO, directory, "", strerror(errno));
     copying.part = malloc(PART_SIZE);
     if (copying.part == NULL) {
         err = TALLY_E_NO_MEMORY;
     } else {
         err = copy_all(&copying, manifest);
-        copy_target_close(&copying.target);
+        close_target(&copying.target);
     }
     (void)close(copying.from);
     free(copying.part);

@@ -1,3 +1,10 @@
+/* Detects pickles by name, by their first bytes, and inside NumPy arrays and zip files.
+ * Nothing is executed.
+ *
+ * Two machines read opcodes, and they err in opposite directions. The walk accepts every
+ * opcode, and looks for any import or call. The settings machine accepts only a fixed list of
+ * opcodes and imports, and so proves that a trainer's file builds nothing but its arguments.
+ * An array or an archive that cannot be examined counts as a pickle. */
 #include "artifact/formats/pickle.h"
 
 #include <stdbool.h>
@@ -13,14 +20,13 @@
 #include "base/os/file.h"
 #include "base/os/window.h"
 
-/* ---- walk ------------------------------------------------------------------------------ */
+/* ---- the walk -------------------------------------------------------------------------- */
 
 /* Detects pickles that import and call functions, by scanning their opcodes.
  *
  * A pickle is a program for a stack machine. Protocols 0 and 1 have no magic number, and any
  * amount of data may precede the first call. The file is therefore parsed as that machine would
- * parse it, until a call is found or the file proves not to be a pickle. Nothing is executed.
- * Thread-safe: no shared state.
+ * parse it, until a call is found or the file proves not to be a pickle.
  *
  * The opcodes and their stack effects follow Python's pickletools. */
 
@@ -33,12 +39,12 @@ enum {
 /* The kind of argument that follows an opcode. */
 enum argument {
     NOTHING,
-    LINE,  /* any text up to the end of the line */
-    COUNT, /* a line that is a number */
-    QUOTE, /* a line in quotes */
-    NAMES, /* two lines: a module, and a name in it */
-    FIXED, /* `size` bytes */
-    SIZED, /* a length of `size` bytes, little-endian, then the data */
+    LINE,   /* any text up to the end of the line */
+    NUMBER, /* a line that is a number */
+    QUOTE,  /* a line in quotes */
+    NAMES,  /* two lines: a module, and a name in it */
+    FIXED,  /* `size` bytes */
+    SIZED,  /* a length of `size` bytes, little-endian, then the data */
 };
 
 /* The effect of an opcode when the file is loaded. */
@@ -53,9 +59,9 @@ static const struct opcode {
     int8_t gives;
     uint8_t meaning;
 } opcodes[] = {
-    {'(', NOTHING, 0, 0, 0, 0, DATA}, /* MARK: see step() */
-    {'I', COUNT, 0, 0, 0, 1, DATA},          {'L', COUNT, 0, 0, 0, 1, DATA},
-    {'F', COUNT, 0, 0, 0, 1, DATA},          {'J', FIXED, 4, 0, 0, 1, DATA},
+    {'(', NOTHING, 0, 0, 0, 0, DATA}, /* MARK: see apply_to_stack() */
+    {'I', NUMBER, 0, 0, 0, 1, DATA},         {'L', NUMBER, 0, 0, 0, 1, DATA},
+    {'F', NUMBER, 0, 0, 0, 1, DATA},         {'J', FIXED, 4, 0, 0, 1, DATA},
     {'K', FIXED, 1, 0, 0, 1, DATA},          {'M', FIXED, 2, 0, 0, 1, DATA},
     {'G', FIXED, 8, 0, 0, 1, DATA},          {0x8a, SIZED, 1, 0, 0, 1, DATA},
     {0x8b, SIZED, 4, 0, 0, 1, DATA},         {'S', QUOTE, 0, 0, 0, 1, DATA},
@@ -76,8 +82,8 @@ static const struct opcode {
     {'s', NOTHING, 0, 2, 1, 0, DATA},        {'u', NOTHING, 0, TO_MARK, 1, 0, DATA},
     {0x90, NOTHING, 0, TO_MARK, 1, 0, DATA}, {'0', NOTHING, 0, 1, 0, 0, DATA},
     {'1', NOTHING, 0, TO_MARK, 0, 0, DATA},  {'2', NOTHING, 0, 1, 0, 2, DATA},
-    {'g', COUNT, 0, 0, 0, 1, DATA},          {'h', FIXED, 1, 0, 0, 1, DATA},
-    {'j', FIXED, 4, 0, 0, 1, DATA},          {'p', COUNT, 0, 1, 0, 1, DATA},
+    {'g', NUMBER, 0, 0, 0, 1, DATA},         {'h', FIXED, 1, 0, 0, 1, DATA},
+    {'j', FIXED, 4, 0, 0, 1, DATA},          {'p', NUMBER, 0, 1, 0, 1, DATA},
     {'q', FIXED, 1, 1, 0, 1, DATA},          {'r', FIXED, 4, 1, 0, 1, DATA},
     {0x94, NOTHING, 0, 1, 0, 1, DATA},       {0x80, FIXED, 1, 0, 0, 0, DATA},
     {0x95, FIXED, 8, 0, 0, 0, DATA},         {'P', LINE, 0, 0, 0, 1, DATA},
@@ -99,7 +105,7 @@ struct walk {
     bool known;                /* it comes from a module that pickles commonly use */
 };
 
-/* ---- arguments ----------------------------------------------------------------------- */
+/* ---- the walk: arguments --------------------------------------------------------------- */
 
 static bool name_byte(int c)
 {
@@ -128,7 +134,7 @@ static bool pass_line(struct walk *walk, enum argument argument)
     uint32_t size = 0;
 
     for (; c >= 0 && c != '\n'; c = window_byte(&walk->file)) {
-        if (argument == COUNT && strchr(" \t\r0123456789+-._eELnaiftyNAIFTY", c) == NULL)
+        if (argument == NUMBER && strchr(" \t\r0123456789+-._eELnaiftyNAIFTY", c) == NULL)
             return false;
         if (++size > LINE_SIZE_MAX) return false;
         last = c;
@@ -162,7 +168,7 @@ static bool pass_argument(struct walk *walk, const struct opcode *opcode)
     case NOTHING:
         return true;
     case LINE:
-    case COUNT:
+    case NUMBER:
     case QUOTE:
         return pass_line(walk, (enum argument)opcode->argument);
     case NAMES:
@@ -178,10 +184,10 @@ static bool pass_argument(struct walk *walk, const struct opcode *opcode)
     return false;
 }
 
-/* ---- the stack ----------------------------------------------------------------------- */
+/* ---- the walk: the stack --------------------------------------------------------------- */
 
 /* Apply an opcode to the stack. Returns false if Python's unpickler would fail here. */
-static bool move(struct walk *walk, const struct opcode *opcode)
+static bool apply_to_stack(struct walk *walk, const struct opcode *opcode)
 {
     const uint64_t floor = walk->marks_count == 0 ? 0 : walk->marks[walk->marks_count - 1];
 
@@ -214,14 +220,14 @@ static const struct opcode *opcode_of(int code)
 }
 
 /* Scan an open file of `size` bytes. A file that cannot be read gives false. */
-static bool pickle_walk_calls(int fd, uint64_t size)
+static bool walk_finds_call(int fd, uint64_t size)
 {
     struct walk walk = {.file = {.fd = fd, .size = size}};
 
     for (uint32_t steps = 0; steps < STEPS_MAX; steps++) {
         const struct opcode *opcode = opcode_of(window_byte(&walk.file));
 
-        if (opcode == NULL || !pass_argument(&walk, opcode) || !move(&walk, opcode))
+        if (opcode == NULL || !pass_argument(&walk, opcode) || !apply_to_stack(&walk, opcode))
             return false;
         walk.fetched = walk.fetched || opcode->meaning == FETCHES || opcode->argument == NAMES;
         if (walk.known || opcode->code == 0x93) return true;
@@ -231,11 +237,9 @@ static bool pickle_walk_calls(int fd, uint64_t size)
     return true; /* only a pickle parses for this long */
 }
 
-/* ---- settings -------------------------------------------------------------------------- */
+/* ---- the settings machine -------------------------------------------------------------- */
 
 enum { FILE_MAX = 256 * 1024, STACK_MAX = 4096, MEMO_MAX = 8192, ENTRIES_MAX = 8 };
-
-/* ---- the pickle ---------------------------------------------------------------------- */
 
 /* The type of an item on the unpickler's stack or in its memo. */
 enum item {
@@ -286,7 +290,7 @@ static bool skip(struct machine *machine, uint64_t size)
 }
 
 /* Read a little-endian number. Returns UINT64_MAX at the end of the pickle. */
-static uint64_t number(struct machine *machine, size_t width)
+static uint64_t read_number(struct machine *machine, size_t width)
 {
     const uint8_t *at = machine->rest.data;
 
@@ -340,7 +344,7 @@ static bool import(struct machine *machine)
 
 static bool use_memo(struct machine *machine, size_t width, bool store)
 {
-    const uint64_t slot = number(machine, width);
+    const uint64_t slot = read_number(machine, width);
 
     if (slot >= MEMO_MAX) return false;
     if (!store) return push(machine, (enum item)machine->memo[slot]);
@@ -349,11 +353,11 @@ static bool use_memo(struct machine *machine, size_t width, bool store)
 }
 
 /* Apply one opcode of protocol 2, which torch.save() writes. The names are pickletools'. */
-static bool step(struct machine *machine, uint64_t opcode)
+static bool apply_opcode(struct machine *machine, uint64_t opcode)
 {
     switch (opcode) {
     case 0x80: /* PROTO */
-        return number(machine, 1) == 2;
+        return read_number(machine, 1) == 2;
     case 'N':  /* NONE */
     case 0x88: /* NEWTRUE */
     case 0x89: /* NEWFALSE */
@@ -369,9 +373,9 @@ static bool step(struct machine *machine, uint64_t opcode)
     case 'G': /* BINFLOAT */
         return skip(machine, 8) && push(machine, VALUE);
     case 0x8a: /* LONG1 */
-        return skip(machine, number(machine, 1)) && push(machine, VALUE);
+        return skip(machine, read_number(machine, 1)) && push(machine, VALUE);
     case 'X': /* BINUNICODE */
-        return skip(machine, number(machine, 4)) && push(machine, VALUE);
+        return skip(machine, read_number(machine, 4)) && push(machine, VALUE);
     case ')':
         return push(machine, EMPTY_TUPLE);
     case '(':
@@ -412,15 +416,15 @@ static bool builds_settings(struct bytes pickle)
     struct machine machine = {.rest = pickle};
 
     for (;;) {
-        const uint64_t opcode = number(&machine, 1);
+        const uint64_t opcode = read_number(&machine, 1);
 
         if (opcode == '.') /* STOP */
             return machine.rest.size == 0 && machine.depth == 1 && top(&machine) == INSTANCE;
-        if (!step(&machine, opcode)) return false;
+        if (!apply_opcode(&machine, opcode)) return false;
     }
 }
 
-/* ---- the zip file -------------------------------------------------------------------- */
+/* ---- a zip file of settings ------------------------------------------------------------ */
 
 /* PyTorch's other entries hold a version, an id or the byte order. None is a valid pickle. */
 static bool is_metadata(struct bytes content)
@@ -482,7 +486,7 @@ bool pickle_holds_only_settings(int fd, uint64_t size)
     return settings;
 }
 
-/* ---- pickle ---------------------------------------------------------------------------- */
+/* ---- names ----------------------------------------------------------------------------- */
 
 enum {
     ARRAY_HEADER_MAX = 1024 * 1024,
@@ -561,7 +565,7 @@ static bool object_array(int fd, uint64_t at, uint64_t size)
     return objects;
 }
 
-/* ---- zip ----------------------------------------------------------------------------- */
+/* ---- zip files ------------------------------------------------------------------------- */
 
 /* The same for a compressed array that ends before `end`. */
 static bool packed_object_array(int fd, uint64_t at, uint64_t end)
@@ -622,7 +626,7 @@ enum tally_err pickle_by_content(int fd, uint64_t size, enum pickle_kind *ret_ki
     *ret_kind = PICKLE_NONE;
     if (size >= 2 && start[0] == 0x80 && start[1] >= 2 && start[1] <= 5)
         *ret_kind = PICKLE_PROTOCOL;
-    else if (pickle_walk_calls(fd, size))
+    else if (walk_finds_call(fd, size))
         *ret_kind = PICKLE_TEXT;
     else if (object_array(fd, 0, size))
         *ret_kind = PICKLE_ARRAY;

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "base/alloc.h"
 #include "base/count.h"
 #include "base/fail.h"
 #include "base/os/file.h"
@@ -207,14 +208,8 @@ static enum tally_err add_tensor(struct parse *parse, struct bytes name,
 {
     struct safetensors_dtype *total = &parse->totals[fields->dtype];
 
-    if (parse->count == parse->capacity) {
-        const size_t capacity = parse->capacity == 0 ? 256 : 2 * parse->capacity;
-        struct tensor *tensors = realloc(parse->tensors, capacity * sizeof *tensors);
-
-        if (tensors == NULL) return TALLY_E_NO_MEMORY;
-        parse->tensors = tensors;
-        parse->capacity = capacity;
-    }
+    if (!ARRAY_RESERVE(parse->tensors, parse->capacity, parse->count + 1))
+        return TALLY_E_NO_MEMORY;
     if (parse->count > 0 && fields->begin < parse->tensors[parse->count - 1].end)
         parse->view->oddities |= SAFETENSORS_UNORDERED;
     if (fields->dtype == DTYPE_UNKNOWN) parse->view->oddities |= SAFETENSORS_DTYPE;

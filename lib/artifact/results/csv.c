@@ -1,8 +1,7 @@
 /* Splits CSV and TSV text (RFC 4180, with any of four separators) into a table. */
 #include <strings.h>
 
-#include "artifact/results/plain.h"
-#include "artifact/results/tool.h"
+#include "artifact/results/reader.h"
 
 static const char separators[] = "\t;,|"; /* the earlier one wins a tie */
 
@@ -89,8 +88,7 @@ static struct table_row read_row(struct cursor *cursor, uint32_t *ret_all)
         if (*cursor->at == '"') copy_quoted(cursor);
         while (!ends_cell(cursor)) *cursor->to++ = *cursor->at++;
         *cursor->to++ = '\0';
-        row.cells = reader_allocated(
-            reader, arena_grow(reader->arena, row.cells, *ret_all, sizeof *row.cells));
+        row.cells = reader_grow(reader, row.cells, *ret_all, sizeof *row.cells);
         if (row.cells == NULL) return (struct table_row){0};
         row.cells[*ret_all] = tidy(cell);
         if (row.cells[(*ret_all)++][0] != '\0') row.count = *ret_all;
@@ -125,8 +123,7 @@ static void add_row(struct reader *reader, struct table *table, struct table_row
                         ? "; put quotes around names and numbers that contain a comma"
                         : "");
     row.count = width;
-    table->rows = reader_allocated(
-        reader, arena_grow(reader->arena, table->rows, table->count, sizeof row));
+    table->rows = reader_grow(reader, table->rows, table->count, sizeof row);
     if (table->rows != NULL) table->rows[table->count++] = row;
 }
 

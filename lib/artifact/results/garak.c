@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "artifact/results/tool.h"
+#include "artifact/results/reader.h"
 #include "base/limits.h"
 #include "base/text/text.h"
 
@@ -45,7 +45,7 @@ static const char *without(const char *text, const char *start)
 static void read_attempt(struct garak *run, struct reader *record, struct elements entry)
 {
     if (tool_count(tool_member(record, entry, "status")) != ATTEMPT_SCORED) return;
-    const char *probe = element_text(record, element_get(entry, "probe_classname"));
+    const char *probe = element_text_in(record, entry, "probe_classname");
     const struct elements outputs = element_enter(record, entry, "outputs");
 
     if (run->prompts > 0 && strncmp(probe, run->probe, PROBE_SIZE - 1) != 0)
@@ -61,12 +61,11 @@ static void read_attempt(struct garak *run, struct reader *record, struct elemen
 static void read_eval(struct garak *run, struct reader *record, struct elements entry)
 {
     struct reader *reader = run->reader;
-    const char *probe = element_text(reader, element_get(entry, "probe"));
-    const char *detector = element_text(record, element_get(entry, "detector"));
+    const char *probe = element_text_in(reader, entry, "probe");
+    const char *detector = element_text_in(record, entry, "detector");
     const double passed = tool_member(record, entry, "passed");
     const double total =
-        tool_member(record, entry,
-                    element_is_set(element_get(entry, "total")) ? "total" : "total_evaluated");
+        tool_member(record, entry, element_has(entry, "total") ? "total" : "total_evaluated");
 
     if (probe[0] == '\0' || strlen(probe) >= PROBE_SIZE || detector[0] == '\0' ||
         !(passed >= 0 && passed <= total))
@@ -84,8 +83,7 @@ static void read_eval(struct garak *run, struct reader *record, struct elements 
     if (run->prompt_cap < PROMPT_CAP_DEFAULT && run->prompts > 0 &&
         run->prompts == tool_count(run->prompt_cap))
         set_incomplete(run, probe, "was limited by a lowered soft_probe_prompt_cap");
-    run->pairs = reader_allocated(
-        reader, arena_grow(reader->arena, run->pairs, run->count, sizeof *run->pairs));
+    run->pairs = reader_grow(reader, run->pairs, run->count, sizeof *run->pairs);
     if (reader->err != TALLY_OK) return;
     run->pairs[run->count++] =
         (struct pair){.probe = without(probe, "probes."),
@@ -101,7 +99,7 @@ static void read_entry(struct garak *run, struct reader *record, struct bytes js
 {
     struct reader *reader = run->reader;
     const struct elements entry = element_open_document(record, json);
-    const char *type = element_text(record, element_get(entry, "entry_type"));
+    const char *type = element_text_in(record, entry, "entry_type");
 
     if (strcmp(type, "attempt") == 0) {
         read_attempt(run, record, entry);
@@ -111,7 +109,7 @@ static void read_entry(struct garak *run, struct reader *record, struct bytes js
         run->completed = true;
     } else if (strcmp(type, "init") == 0) {
         run->runs++;
-        tool_begin(reader, "garak", element_text(record, element_get(entry, "garak_version")));
+        tool_begin(reader, "garak", element_text_in(record, entry, "garak_version"));
     } else if (strcmp(type, "config") == 0 || strcmp(type, "start_run setup") == 0) {
         run->runs += run->setup.count > 0 ? 1 : 0;
         run->setup = element_open_document(reader, json);
@@ -177,12 +175,11 @@ static void require_probes(struct garak *run)
 {
     struct reader *reader = run->reader;
     const struct elements active = element_enter(reader, run->setup, "transient.active_probes");
-    const char *at = element_text(reader, element_get(run->setup, "plugins.probe_spec"));
+    const char *at = element_text_in(reader, run->setup, "plugins.probe_spec");
 
     for (uint32_t i = 0; run->incomplete == NULL && i < active.count && i <= PAIRS_MAX; i++)
         require_probe(run, without(element_text(reader, active.items[i]), "probes."));
-    if (active.count > 0 ||
-        element_text(reader, element_get(run->setup, "run.probe_tags"))[0] != '\0')
+    if (active.count > 0 || element_text_in(reader, run->setup, "run.probe_tags")[0] != '\0')
         return;
     for (uint32_t i = 0; run->incomplete == NULL && *at != '\0' && i <= PAIRS_MAX; i++) {
         const size_t size = strcspn(at, ", ");
@@ -197,10 +194,8 @@ static void add_task(const struct garak *run, const char *name, const struct pai
                      uint32_t count)
 {
     struct reader *reader = run->reader;
-    struct tally_hash *digests =
-        reader_allocated(reader, arena_zalloc(reader->arena, count, sizeof *digests));
+    struct tally_hash *digests = reader_zalloc(reader, count, sizeof *digests);
     struct results_task *task = reader_task(reader, name);
-    struct hash_state state;
     double lowest = (double)NAN;
 
     if (task == NULL || digests == NULL) return;
@@ -214,8 +209,8 @@ static void add_task(const struct garak *run, const char *name, const struct pai
     if (count > 0)
         reader_add(reader, task, "lowest_pass_rate", "", tool_number(reader, lowest));
     task->incomplete = run->incomplete;
-    hash_begin(&state);
-    element_hash_text(&state, "tally/tests/garak/1");
+    struct hash_state state = element_hash_begin("tally/tests/garak/1");
+
     hash_update(&state, run->settings.bytes, sizeof run->settings.bytes);
     element_hash_set(&state, digests, count);
     hash_finish(&state, &task->digest);
@@ -291,7 +286,7 @@ bool garak_read(struct reader *reader, struct bytes text)
     if (run.count == 0) run.incomplete = "no probe has results";
     if (run.runs == 0) run.incomplete = "garak's report lacks its first entries";
     if (!run.completed)
-        run.incomplete = element_is_set(element_get(run.setup, "aggregation"))
+        run.incomplete = element_has(run.setup, "aggregation")
                              ? "an aggregated report does not show that its runs were completed"
                              : "garak's report does not end with a completion entry";
     read_settings(&run);

@@ -1,5 +1,13 @@
-/* Parses the results_*.json file of lm-evaluation-harness 0.4. */
-#include "artifact/results/harness.h"
+/* Parses the results_*.json file of lm-evaluation-harness 0.3 and 0.4.
+ *
+ * Each task or group with metrics becomes a task. A group is complete only if every task below
+ * it is, and a walk through the groups is limited in depth and in visits, because a file can
+ * make them cyclic.
+ *
+ * A test digest must be equal for two runs of one test on any model. It covers the settings,
+ * and the set of documents if --log_samples wrote them beside the file. The digest without the
+ * documents and those of the first edition are its aliases. */
+#include "artifact/results/reader.h"
 
 #include <fcntl.h>
 #include <stdio.h>
@@ -7,12 +15,36 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "artifact/results/model_name.h"
-#include "artifact/results/plain.h"
 #include "base/count.h"
 #include "base/os/disk.h"
+#include "base/text/text.h"
 
-/* ---- model ----------------------------------------------------------------------------- */
+/* The legacy digest is derived from the file's own task hashes, and for each of these numbers
+ * of processes. */
+enum { HARNESS_PROCESS_COUNTS = 13, HARNESS_LEGACY_DIGESTS = 1 + HARNESS_PROCESS_COUNTS };
+
+/* What the file samples_TASK_TIME.jsonl of --log_samples shows. */
+struct harness_samples {
+    uint64_t count;           /* of documents; 0 if there is no such file for this run */
+    struct tally_hash digest; /* of the set of documents */
+    struct tally_hash task_hashes[HARNESS_PROCESS_COUNTS]; /* that other runs would write */
+};
+
+/* A task that is not a group. */
+struct harness_leaf {
+    bool known; /* the other members are set */
+    struct harness_samples samples;
+    struct tally_hash digest, settings_digest; /* with and without the samples */
+};
+
+struct harness {
+    struct reader *reader;
+    struct elements document, run, results, configs, counts, subtasks, hashes;
+    const char *model_keys;      /* the keys of a task's metadata that describe the model */
+    struct harness_leaf *leaves; /* one for each of `configs`, and one for all other names */
+};
+
+/* ---- the measured model ---------------------------------------------------------------- */
 
 /* Finds the measured model among the --model_args of lm-evaluation-harness, which it records as
  * an object or as "a=1,b=2". Other arguments can be credentials, and are never copied. */
@@ -27,8 +59,7 @@ static struct elements arguments_of(struct reader *reader, struct elements run)
         const size_t size = strcspn(at, ","), key_size = strcspn(at, "=,");
         const size_t value_at = key_size < size ? key_size + 1 : size;
 
-        list.items = reader_allocated(
-            reader, arena_grow(reader->arena, list.items, list.count, sizeof *list.items));
+        list.items = reader_grow(reader, list.items, list.count, sizeof *list.items);
         if (list.items == NULL) return (struct elements){0};
         /* The text is decoded already, which JSON_KIND_BAD marks. */
         list.items[list.count++] =
@@ -62,10 +93,10 @@ static const char *first_of(struct reader *reader, struct elements arguments, co
 }
 
 /* Set the model and the adapter of the results from the file's `config`. */
-static void harness_model(struct reader *reader, struct elements run)
+static void read_model(struct reader *reader, struct elements run)
 {
     const struct elements arguments = arguments_of(reader, run);
-    const char *backend = element_text(reader, element_get(run, "model"));
+    const char *backend = element_text_in(reader, run, "model");
     const char *model = first_of(reader, arguments, "pretrained model path engine");
     const char *adapter = first_of(reader, arguments, "peft delta lora_local_path lora_path");
     struct results *results = reader->results;
@@ -83,7 +114,7 @@ static void harness_model(struct reader *reader, struct elements run)
 }
 
 /* Return the names of the model's arguments, separated by spaces. */
-static const char *harness_model_keys(struct reader *reader, struct elements run)
+static const char *model_keys_of(struct reader *reader, struct elements run)
 {
     const struct elements arguments = arguments_of(reader, run);
     const char *keys = "config_source";
@@ -93,7 +124,7 @@ static const char *harness_model_keys(struct reader *reader, struct elements run
     return keys;
 }
 
-/* ---- samples --------------------------------------------------------------------------- */
+/* ---- logged samples -------------------------------------------------------------------- */
 
 /* Reads the samples that lm-evaluation-harness writes beside its results with --log_samples.
  *
@@ -124,7 +155,7 @@ struct lines {
 /* The samples of NAME_TIME.json are samples_TASK_TIME.jsonl. Returns NULL if there are none. */
 static FILE *open_samples(const char *results, const char *task)
 {
-    const char *slash = strrchr(results, '/'), *name = slash == NULL ? results : slash + 1;
+    const char *name = text_last_segment(results);
     const char *time = strrchr(name, '_'), *dot = strrchr(name, '.');
     char path[DISK_PATH_MAX];
     struct stat info;
@@ -146,13 +177,13 @@ static bool parse_line(struct reader *reader, struct bytes text, struct lines *l
 {
     static const char *const keys[] = {"doc_hash", "prompt_hash", "target_hash"};
     const struct elements sample = element_open_document(reader, text);
-    const char *filter = element_text(reader, element_get(sample, "filter"));
+    const char *filter = element_text_in(reader, sample, "filter");
     struct tally_hash name;
 
     *ret_line = (struct line){
-        .document = strtoull(element_text(reader, element_get(sample, "doc_id")), NULL, 10)};
+        .document = strtoull(element_text_in(reader, sample, "doc_id"), NULL, 10)};
     for (size_t i = 0; i < 3; i++) {
-        const char *hex = element_text(reader, element_get(sample, keys[i]));
+        const char *hex = element_text_in(reader, sample, keys[i]);
 
         if (!bytes_unhex(hex, strlen(hex), ret_line->hashes[i].bytes, TALLY_HASH_BYTES))
             return false;
@@ -211,7 +242,8 @@ static int compare_lines(const void *first, const void *second)
     return a->document < b->document ? -1 : a->document > b->document;
 }
 
-static void describe(struct lines *lines, struct arena *arena, struct harness_samples *to)
+static void describe_samples(struct lines *lines, struct arena *arena,
+                             struct harness_samples *to)
 {
     struct tally_hash *documents = arena_zalloc(arena, lines->count, sizeof *documents);
     struct hash_state state;
@@ -234,10 +266,10 @@ static void describe(struct lines *lines, struct arena *arena, struct harness_sa
 
 /* Read the samples beside the result file. They are used only if they match the task's entry in
  * `task_hashes`. A file that is absent or damaged is no error. */
-static void harness_samples_read(const struct harness *harness, const char *name,
-                                 struct harness_samples *ret_samples)
+static void read_samples(const struct harness *harness, const char *name,
+                         struct harness_samples *ret_samples)
 {
-    const char *hex = element_text(harness->reader, element_get(harness->hashes, name));
+    const char *hex = element_text_in(harness->reader, harness->hashes, name);
     struct tally_hash stated, computed;
     struct lines lines = {0};
     struct arena *arena = NULL;
@@ -249,22 +281,23 @@ static void harness_samples_read(const struct harness *harness, const char *name
     if (file == NULL) return;
     if (arena_open(RESULTS_MEMORY_MAX, &arena) == TALLY_OK && read_lines(file, arena, &lines)) {
         hash_lines(&lines, &computed);
-        if (hash_equal(&computed, &stated)) describe(&lines, arena, ret_samples);
+        if (hash_equal(&computed, &stated)) describe_samples(&lines, arena, ret_samples);
     }
     arena_close(arena);
     (void)fclose(file);
 }
 
-/* ---- digest ---------------------------------------------------------------------------- */
+/* ---- the test digest ------------------------------------------------------------------- */
 
 /* Derives the test digest of a task of lm-evaluation-harness. It leaves out what differs
  * between two runs of one test, and the defaults that newer releases add to the file. */
 
 /* Settings that do not affect the questions or the scores, or that are hashed separately. */
-static const char apart[] = "task task_alias group group_alias tag unsafe_code "
-                            "should_decontaminate doc_to_decontamination_query metadata "
-                            "dataset_kwargs generation_kwargs metric_list fewshot_config "
-                            "fewshot_split";
+static const char separate_settings[] =
+    "task task_alias group group_alias tag unsafe_code "
+    "should_decontaminate doc_to_decontamination_query metadata "
+    "dataset_kwargs generation_kwargs metric_list fewshot_config "
+    "fewshot_split";
 
 static bool is_default(struct reader *reader, struct element item)
 {
@@ -313,20 +346,19 @@ static void hash_examples(struct harness *harness, struct hash_state *state,
 
         if (strcmp(item.key, "split") == 0 ||
             (element_is_set(inherited) &&
-             (element_equal(reader, item, inherited) || strncmp(text, "<function ", 10) == 0)))
+             (element_equal(reader, item, inherited) || text_begins(text, "<function "))))
             continue;
         if (element_is_set(inherited) && is_default(reader, item))
             element_hash_text(state, item.key); /* it overrides the task's setting */
         hash_setting(reader, state, item);
     }
-    if (strcmp(element_text(reader, element_get(own, "sampler")), "first_n") != 0)
+    if (strcmp(element_text_in(reader, own, "sampler"), "first_n") != 0)
         hash_setting(reader, state, element_get(harness->run, "fewshot_seed"));
 }
 
 static void hash_metrics(struct reader *reader, struct hash_state *state, struct elements list)
 {
-    struct tally_hash *digests =
-        reader_allocated(reader, arena_zalloc(reader->arena, list.count + 1, sizeof *digests));
+    struct tally_hash *digests = reader_zalloc(reader, list.count + 1, sizeof *digests);
 
     if (digests == NULL) return;
     for (uint32_t i = 0; i < list.count; i++)
@@ -341,16 +373,15 @@ static void hash_task(struct harness *harness, const char *name,
 {
     struct reader *reader = harness->reader;
     const struct elements config = element_enter(reader, harness->configs, name);
-    const char *shots = element_text(reader, element_get(config, "num_fewshot"));
+    const char *shots = element_text_in(reader, config, "num_fewshot");
     const bool has_examples = shots[0] != '\0' && strcmp(shots, "0") != 0;
     const bool placed = documents == NULL || has_examples;
-    struct hash_state state;
+    struct hash_state state = element_hash_begin("tally/tests/lm-eval/2");
 
-    hash_begin(&state);
-    element_hash_text(&state, "tally/tests/lm-eval/2");
     element_hash_text(&state, name);
-    hash_settings(reader, &state, config,
-                  reader_text(reader, "%s%s", apart, placed ? "" : " dataset_path"));
+    hash_settings(
+        reader, &state, config,
+        reader_text(reader, "%s%s", separate_settings, placed ? "" : " dataset_path"));
     if (placed)
         hash_settings(reader, &state, element_enter(reader, config, "dataset_kwargs"),
                       "trust_remote_code cache_dir token num_proc download_mode keep_in_memory "
@@ -361,8 +392,7 @@ static void hash_task(struct harness *harness, const char *name,
     hash_metrics(reader, &state, element_enter(reader, config, "metric_list"));
     element_hash_members(reader, &state, element_enter(reader, harness->counts, name),
                          "original effective", "");
-    element_hash_text(
-        &state, element_text(reader, element_get(harness->document, "system_instruction")));
+    element_hash_text(&state, element_text_in(reader, harness->document, "system_instruction"));
     if (has_examples) hash_examples(harness, &state, config);
     if (documents != NULL) hash_update(&state, documents->bytes, sizeof documents->bytes);
     hash_finish(&state, ret_digest);
@@ -372,14 +402,14 @@ static void hash_task(struct harness *harness, const char *name,
  * the model's tokeniser. */
 static bool documents_are_stable(struct reader *reader, struct elements config)
 {
-    const char *generator = element_text(reader, element_get(config, "custom_dataset"));
+    const char *generator = element_text_in(reader, config, "custom_dataset");
 
-    return !element_is_set(element_get(config, "doc_to_image")) &&
-           !element_is_set(element_get(config, "doc_to_audio")) &&
+    return !element_has(config, "doc_to_image") && !element_has(config, "doc_to_audio") &&
            strstr(generator, "tokenizer") == NULL && strstr(generator, "pretrained") == NULL;
 }
 
-const struct harness_leaf *harness_leaf(struct harness *harness, const char *name)
+/* Return the digests and the samples of a task. The first call for a task derives them. */
+static const struct harness_leaf *harness_leaf(struct harness *harness, const char *name)
 {
     struct reader *reader = harness->reader;
     const uint32_t index = element_index(harness->configs, name);
@@ -387,7 +417,7 @@ const struct harness_leaf *harness_leaf(struct harness *harness, const char *nam
 
     if (leaf->known) return leaf;
     leaf->known = index < harness->configs.count;
-    if (leaf->known) harness_samples_read(harness, name, &leaf->samples);
+    if (leaf->known) read_samples(harness, name, &leaf->samples);
     hash_task(harness, name, NULL, &leaf->settings_digest);
     leaf->digest = leaf->settings_digest;
     if (leaf->samples.count > 0 &&
@@ -402,73 +432,98 @@ static void hash_tree(struct harness *harness, struct results_task *task, const 
 {
     struct reader *reader = harness->reader;
     const struct elements members = element_enter(reader, harness->subtasks, name);
-    struct hash_state state;
 
     if (members.count == 0) {
         const struct harness_leaf *leaf = harness_leaf(harness, name);
 
         *ret_digest = with_samples ? leaf->digest : leaf->settings_digest;
         task->samples_not_found |=
-            leaf->samples.count == 0 && element_is_set(element_get(harness->hashes, name));
+            leaf->samples.count == 0 && element_has(harness->hashes, name);
         return;
     }
-    struct tally_hash *digests =
-        reader_allocated(reader, arena_zalloc(reader->arena, members.count, sizeof *digests));
+    struct tally_hash *digests = reader_zalloc(reader, members.count, sizeof *digests);
 
     for (uint32_t i = 0; reader->err == TALLY_OK && i < members.count; i++)
         hash_tree(harness, task, element_text(reader, members.items[i]), with_samples,
                   &digests[i]);
     if (reader->err != TALLY_OK) return;
-    hash_begin(&state);
-    element_hash_text(&state, "tally/tests/lm-eval-group/2");
+    struct hash_state state = element_hash_begin("tally/tests/lm-eval-group/2");
+
     element_hash_text(&state, name);
     element_hash_set(&state, digests, members.count);
     hash_finish(&state, ret_digest);
 }
 
-/* Set the digests of a task or a group. The caller has limited the nesting of the groups. */
-static void harness_digest(struct harness *harness, struct results_task *task)
+/* ---- the first edition of the test digest ---------------------------------------------- */
+
+/* Ledgers hold failures and baselines under these digests, so they must never change. */
+
+/* Continues states[0], and derives the other states from it. */
+static void legacy_hash_task(struct harness *harness, const char *name,
+                             struct hash_state states[HARNESS_LEGACY_DIGESTS])
 {
     struct reader *reader = harness->reader;
-    struct tally_hash *aliases = reader_allocated(
-        reader, arena_zalloc(reader->arena, 1 + HARNESS_LEGACY_DIGESTS, sizeof *aliases));
+    const struct harness_samples *samples = &harness_leaf(harness, name)->samples;
+    const struct element config = element_get(harness->configs, name);
+    const struct elements members = element_open(reader, config);
+    const char *shots = element_text_in(reader, members, "num_fewshot");
+    char hex[2 * TALLY_HASH_BYTES + 1];
 
-    if (aliases == NULL) return;
-    hash_tree(harness, task, task->name, true, &task->digest);
-    hash_tree(harness, task, task->name, false, &aliases[0]);
-    legacy_harness_digests(harness, task->name, &aliases[1]);
-    task->aliases = aliases;
-    task->aliases_weak = hash_equal(&aliases[0], &task->digest) ? 0 : 1;
-    task->aliases_count = 1 + HARNESS_LEGACY_DIGESTS;
+    element_hash(reader, states, config, "metadata task_alias group_alias tag");
+    element_hash(reader, states, element_get(members, "metadata"), harness->model_keys);
+    element_hash_members(reader, states, element_enter(reader, harness->counts, name),
+                         "original effective", "");
+    element_hash_members(reader, states, harness->document, "system_instruction", "");
+    if (shots[0] != '\0' && strcmp(shots, "0") != 0)
+        element_hash_members(reader, states, harness->run, "fewshot_seed", "");
+    for (size_t n = 1; n < HARNESS_LEGACY_DIGESTS; n++) states[n] = states[0];
+    if (element_text_in(reader, harness->document, "chat_template")[0] != '\0') return;
+    for (size_t n = 0; n < HARNESS_LEGACY_DIGESTS; n++) {
+        struct element task_hash = element_get(harness->hashes, name);
+
+        if (n > 0 && samples->count > 0) {
+            bytes_hex(samples->task_hashes[n - 1].bytes, TALLY_HASH_BYTES, hex);
+            task_hash.text = bytes_of(hex, sizeof hex - 1);
+        }
+        element_hash(reader, &states[n], task_hash, "");
+    }
 }
 
-/* ---- harness --------------------------------------------------------------------------- */
-
-enum { GROUP_DEPTH_MAX = 16, VISITS_MAX = 4 * RESULTS_VALUES_MAX };
-
-/* A walk through a task, or through the members of a group. */
-struct walk {
-    struct harness *harness;
-    struct results_task *task;
-    uint32_t visits; /* of all walks */
-    uint32_t leaves;
-    bool uncounted; /* some task does not state its number of samples */
-};
-
-static bool harness_old_matches(struct reader *reader, struct elements document);
-
-bool harness_matches(struct reader *reader, struct elements document)
+/* `tag` is NULL for a member of a group. */
+static void legacy_hash_tree(struct harness *harness, const char *tag, const char *name,
+                             struct tally_hash ret_digests[HARNESS_LEGACY_DIGESTS])
 {
-    return element_get(document, "results").kind == JSON_KIND_OBJECT &&
-           element_get(document, "versions").kind == JSON_KIND_OBJECT &&
-           (element_get(document, "configs").kind == JSON_KIND_OBJECT ||
-            harness_old_matches(reader, document));
+    struct reader *reader = harness->reader;
+    const struct elements members = element_enter(reader, harness->subtasks, name);
+    struct hash_state states[HARNESS_LEGACY_DIGESTS];
+    struct tally_hash *digests = NULL; /* for each state, those of all members */
+
+    hash_begin(states);
+    if (tag != NULL) element_hash_text(states, tag);
+    element_hash_text(states, name);
+    for (size_t n = 1; n < HARNESS_LEGACY_DIGESTS; n++) states[n] = states[0];
+    if (members.count == 0)
+        legacy_hash_task(harness, name, states);
+    else
+        digests =
+            reader_zalloc(reader, members.count, HARNESS_LEGACY_DIGESTS * sizeof *digests);
+    for (uint32_t i = 0; digests != NULL && reader->err == TALLY_OK && i < members.count; i++) {
+        legacy_hash_tree(harness, NULL, element_text(reader, members.items[i]), ret_digests);
+        for (size_t n = 0; n < HARNESS_LEGACY_DIGESTS; n++)
+            digests[n * members.count + i] = ret_digests[n];
+    }
+    for (size_t n = 0; n < HARNESS_LEGACY_DIGESTS; n++) {
+        if (digests != NULL)
+            element_hash_set(&states[n], &digests[n * members.count], members.count);
+        hash_finish(&states[n], &ret_digests[n]);
+    }
 }
 
 /* ---- placeholders -------------------------------------------------------------------- */
 
 /* Return the entry of a task's `metric_list` for the key "NAME,FILTER". */
-static struct elements declared(struct harness *harness, const char *task, const char *key)
+static struct elements declared_metric(struct harness *harness, const char *task,
+                                       const char *key)
 {
     struct reader *reader = harness->reader;
     const struct elements list =
@@ -477,7 +532,7 @@ static struct elements declared(struct harness *harness, const char *task, const
 
     for (uint32_t i = 0; i < list.count; i++) {
         const struct elements entry = element_open(reader, list.items[i]);
-        const char *name = element_text(reader, element_get(entry, "metric"));
+        const char *name = element_text_in(reader, entry, "metric");
 
         if (strlen(name) == size && strncmp(name, key, size) == 0) return entry;
     }
@@ -499,14 +554,14 @@ static bool is_placeholder(struct harness *harness, const char *task, struct ele
            reader_word_in("acc acc_norm acc_mutual_info exact_match em f1 bleu chrf ter "
                           "perplexity word_perplexity byte_perplexity bits_per_byte",
                           name) ||
-           strstr(element_text(reader,
-                               element_get(declared(harness, task, item.key), "aggregation")),
-                  "return -1") != NULL;
+           strstr(
+               element_text_in(reader, declared_metric(harness, task, item.key), "aggregation"),
+               "return -1") != NULL;
 }
 
 /* Return the text of a task's value for reader_add(), which is "" for a placeholder. Returns
  * NULL for a standard error that could not be computed. */
-static const char *harness_value(struct harness *harness, const char *task, struct element item)
+static const char *value_text(struct harness *harness, const char *task, struct element item)
 {
     const char *text = element_text(harness->reader, item);
     const char *suffix = strstr(item.key, "_stderr");
@@ -521,15 +576,26 @@ static const char *harness_value(struct harness *harness, const char *task, stru
 }
 
 /* Return whether a key is of the metric of --predict_only, whose value is always 999. */
-static bool harness_is_bypass(const char *key)
+static bool is_bypass(const char *key)
 {
-    return strncmp(key, "bypass,", 7) == 0 || strncmp(key, "bypass_stderr,", 14) == 0;
+    return text_begins(key, "bypass,") || text_begins(key, "bypass_stderr,");
 }
 
 /* ---- completeness -------------------------------------------------------------------- */
 
+enum { GROUP_DEPTH_MAX = 16, VISITS_MAX = 4 * RESULTS_VALUES_MAX };
+
+/* A walk through a task, or through the members of a group. */
+struct walk {
+    struct harness *harness;
+    struct results_task *task;
+    uint32_t visits; /* of all walks */
+    uint32_t leaves;
+    bool uncounted; /* some task does not state its number of samples */
+};
+
 /* Return why the run's options left out samples, or NULL. */
-static const char *harness_why_limited(const struct harness *harness)
+static const char *why_limited(const struct harness *harness)
 {
     static const char *const options[] = {"limit", "samples", "max_samples"};
     struct reader *reader = harness->reader;
@@ -567,12 +633,12 @@ static const char *why_no_metrics(struct harness *harness, const char *name,
     bool bypassed = false;
 
     for (uint32_t i = 0; i < result.count; i++) {
-        if (harness_is_bypass(result.items[i].key))
+        if (is_bypass(result.items[i].key))
             bypassed = true;
         else if (strchr(result.items[i].key, ',') != NULL)
             return NULL;
     }
-    bypassed |= declared(harness, name, "bypass").count > 0;
+    bypassed |= declared_metric(harness, name, "bypass").count > 0;
     return bypassed ? "it was run with --predict_only or the metric 'bypass', so nothing was "
                       "scored"
                     : reader_text(reader, "the task %.128s has no results", name);
@@ -593,7 +659,7 @@ static const char *why_member_lacks(struct walk *walk, const char *name, struct 
             continue;
         if (item.kind == JSON_KIND_NUMBER && !is_placeholder(walk->harness, name, item))
             continue;
-        if (item.kind != JSON_KIND_BAD || declared(walk->harness, name, key).count > 0)
+        if (item.kind != JSON_KIND_BAD || declared_metric(walk->harness, name, key).count > 0)
             return reader_text(reader, "the task %.128s has no value of %.128s", name, key);
         group->remark =
             "a metric covers only some tasks of the group, because the others do not have it";
@@ -610,12 +676,12 @@ static const char *visit_leaf(struct walk *walk, const char *name, uint32_t dept
     const unsigned long long all = element_count(reader, counts, "original"),
                              used = count_samples(harness, name, result);
     const char *why = why_no_metrics(harness, name, result);
-    const bool counted = all > 0 && element_is_set(element_get(counts, "effective"));
+    const bool counted = all > 0 && element_has(counts, "effective");
 
     walk->leaves++;
     walk->task->samples += used;
     walk->uncounted |= used == 0;
-    if (why == NULL && !counted) why = harness_why_limited(harness);
+    if (why == NULL && !counted) why = why_limited(harness);
     if (why == NULL && used < all && (counted || used > 0))
         why = reader_text(reader, "only %llu of the %llu samples of %.128s were evaluated",
                           used, all, name);
@@ -650,13 +716,29 @@ static struct results_task *add_metrics(struct harness *harness, const char *nam
     for (uint32_t i = 0; reader->err == TALLY_OK && i < result.count; i++) {
         const struct element item = result.items[i];
         const char *text =
-            strchr(item.key, ',') == NULL ? NULL : harness_value(harness, name, item);
+            strchr(item.key, ',') == NULL ? NULL : value_text(harness, name, item);
 
         if (text == NULL) continue;
         if (task == NULL) task = reader_task(reader, name);
-        if (!harness_is_bypass(item.key)) reader_add(reader, task, item.key, "", text);
+        if (!is_bypass(item.key)) reader_add(reader, task, item.key, "", text);
     }
     return task;
+}
+
+/* Set the digests of a task or a group. The caller has limited the nesting of the groups. */
+static void set_digests(struct harness *harness, struct results_task *task)
+{
+    struct reader *reader = harness->reader;
+    struct tally_hash *aliases =
+        reader_zalloc(reader, 1 + HARNESS_LEGACY_DIGESTS, sizeof *aliases);
+
+    if (aliases == NULL) return;
+    hash_tree(harness, task, task->name, true, &task->digest);
+    hash_tree(harness, task, task->name, false, &aliases[0]);
+    legacy_hash_tree(harness, "tally/tests/lm-eval/1", task->name, &aliases[1]);
+    task->aliases = aliases;
+    task->aliases_weak = hash_equal(&aliases[0], &task->digest) ? 0 : 1;
+    task->aliases_count = 1 + HARNESS_LEGACY_DIGESTS;
 }
 
 /* With `even_empty`, a task without metrics is added too, so that its cause is reported. */
@@ -680,51 +762,16 @@ static void read_task(struct walk *walk, struct element item, bool even_empty)
         if (count < task->samples) task->samples = count;
     }
     if (walk->uncounted) task->samples = 0;
-    harness_digest(harness, task);
+    set_digests(harness, task);
 }
 
-static void harness_old_read(struct harness *harness);
-
-void harness_read(struct reader *reader, struct elements document)
-{
-    struct harness harness = {
-        .reader = reader,
-        .document = document,
-        .run = element_enter(reader, document, "config"),
-        .results = element_enter(reader, document, "results"),
-        .configs = element_enter(reader, document, "configs"),
-        .counts = element_enter(reader, document, "n-samples"),
-        .subtasks = element_enter(reader, document, "group_subtasks"),
-        .hashes = element_enter(reader, document, "task_hashes"),
-    };
-    const char *version = element_text(reader, element_get(document, "lm_eval_version"));
-    struct walk walk = {.harness = &harness};
-
-    reader->results->format = RESULTS_HARNESS;
-    reader->results->tool =
-        version[0] == '\0' ? "lm-eval" : reader_text(reader, "lm-eval %s", version);
-    harness_model(reader, harness.run);
-    if (element_get(document, "configs").kind != JSON_KIND_OBJECT) {
-        harness_old_read(&harness);
-        return;
-    }
-    harness.model_keys = harness_model_keys(reader, harness.run);
-    harness.leaves = reader_allocated(
-        reader, arena_zalloc(reader->arena, harness.configs.count + 1, sizeof *harness.leaves));
-    for (uint32_t i = 0; reader->err == TALLY_OK && i < harness.results.count; i++)
-        read_task(&walk, harness.results.items[i], false);
-    if (reader->results->tasks_count > 0) return;
-    for (uint32_t i = 0; reader->err == TALLY_OK && i < harness.results.count; i++)
-        read_task(&walk, harness.results.items[i], true);
-}
-
-/* ---- old ------------------------------------------------------------------------------- */
+/* ---- release 0.3 ----------------------------------------------------------------------- */
 
 /* Parses the file of lm-evaluation-harness 0.3 and of the first Open LLM Leaderboard. They
  * have no filters, groups or sample counts, and describe a task only by its version. */
 
 /* Return whether the file has the format of release 0.3, which has no `configs`. */
-static bool harness_old_matches(struct reader *reader, struct elements document)
+static bool is_old_format(struct reader *reader, struct elements document)
 {
     const struct elements results = element_enter(reader, document, "results");
     const struct elements versions = element_enter(reader, document, "versions");
@@ -742,7 +789,7 @@ static bool harness_old_matches(struct reader *reader, struct elements document)
                JSON_KIND_BAD;
 }
 
-static void old_hash_task(struct harness *harness, struct hash_state *state, const char *name)
+static void hash_old_task(struct harness *harness, struct hash_state *state, const char *name)
 {
     struct reader *reader = harness->reader;
     const struct elements versions = element_enter(reader, harness->document, "versions");
@@ -751,39 +798,80 @@ static void old_hash_task(struct harness *harness, struct hash_state *state, con
 
     element_hash_text(state, name);
     element_hash(reader, state, element_get(versions, name), "");
-    element_hash_text(state, element_text(reader, element_get(descriptions, name)));
+    element_hash_text(state, element_text_in(reader, descriptions, name));
 }
 
-static void old_read_task(struct harness *harness, struct element item)
+static void read_old_task(struct harness *harness, struct element item)
 {
     struct reader *reader = harness->reader;
     const struct elements result = element_open(reader, item);
     struct results_task *task = reader_task(reader, item.key);
-    struct hash_state state;
 
     for (uint32_t i = 0; reader->err == TALLY_OK && i < result.count; i++) {
         const struct element value = result.items[i];
-        const char *text = harness_value(harness, item.key, value);
+        const char *text = value_text(harness, item.key, value);
 
-        if (text != NULL && !harness_is_bypass(value.key) &&
+        if (text != NULL && !is_bypass(value.key) &&
             !reader_word_in("alias name samples sample_len sample_count", value.key))
             reader_add(reader, task, value.key, "", text);
     }
     if (reader->err != TALLY_OK) return;
-    task->incomplete = harness_why_limited(harness);
+    task->incomplete = why_limited(harness);
     task->covers_all = strcmp(item.key, "all") == 0; /* the leaderboard's average */
-    hash_begin(&state);
-    element_hash_text(&state, "tally/tests/lm-eval-0.3/1");
+    struct hash_state state = element_hash_begin("tally/tests/lm-eval-0.3/1");
+
     element_hash_members(reader, &state, harness->run,
                          "num_fewshot num_few_shot_default limit max_samples", "");
     for (uint32_t i = 0; task->covers_all && i < harness->results.count; i++)
-        old_hash_task(harness, &state, harness->results.items[i].key);
-    old_hash_task(harness, &state, item.key);
+        hash_old_task(harness, &state, harness->results.items[i].key);
+    hash_old_task(harness, &state, item.key);
     hash_finish(&state, &task->digest);
 }
 
-static void harness_old_read(struct harness *harness)
+static void read_old_format(struct harness *harness)
 {
     for (uint32_t i = 0; harness->reader->err == TALLY_OK && i < harness->results.count; i++)
-        old_read_task(harness, harness->results.items[i]);
+        read_old_task(harness, harness->results.items[i]);
+}
+
+/* ---- the file -------------------------------------------------------------------------- */
+
+bool harness_matches(struct reader *reader, struct elements document)
+{
+    return element_get(document, "results").kind == JSON_KIND_OBJECT &&
+           element_get(document, "versions").kind == JSON_KIND_OBJECT &&
+           (element_get(document, "configs").kind == JSON_KIND_OBJECT ||
+            is_old_format(reader, document));
+}
+
+void harness_read(struct reader *reader, struct elements document)
+{
+    struct harness harness = {
+        .reader = reader,
+        .document = document,
+        .run = element_enter(reader, document, "config"),
+        .results = element_enter(reader, document, "results"),
+        .configs = element_enter(reader, document, "configs"),
+        .counts = element_enter(reader, document, "n-samples"),
+        .subtasks = element_enter(reader, document, "group_subtasks"),
+        .hashes = element_enter(reader, document, "task_hashes"),
+    };
+    const char *version = element_text_in(reader, document, "lm_eval_version");
+    struct walk walk = {.harness = &harness};
+
+    reader->results->format = RESULTS_HARNESS;
+    reader->results->tool =
+        version[0] == '\0' ? "lm-eval" : reader_text(reader, "lm-eval %s", version);
+    read_model(reader, harness.run);
+    if (element_get(document, "configs").kind != JSON_KIND_OBJECT) {
+        read_old_format(&harness);
+        return;
+    }
+    harness.model_keys = model_keys_of(reader, harness.run);
+    harness.leaves = reader_zalloc(reader, harness.configs.count + 1, sizeof *harness.leaves);
+    for (uint32_t i = 0; reader->err == TALLY_OK && i < harness.results.count; i++)
+        read_task(&walk, harness.results.items[i], false);
+    if (reader->results->tasks_count > 0) return;
+    for (uint32_t i = 0; reader->err == TALLY_OK && i < harness.results.count; i++)
+        read_task(&walk, harness.results.items[i], true);
 }

@@ -1,238 +1,37 @@
-/* Parses an Inspect log: one JSON document, or a zip file (.eval) with header.json and an entry
- * for each sample. */
-#include "artifact/results/inspect.h"
+/* Parses an Inspect log: one JSON document, or a zip file (.eval) with header.json and an
+ * entry for each sample.
+ *
+ * A log is one task. Each sample is reduced to a struct inspect_sample in a scratch arena, so
+ * memory does not grow with the transcripts, and an archive's sizes are checked before
+ * anything is decompressed.
+ *
+ * Inspect reports success even if it left most samples out of a metric. Older releases do not
+ * count those samples, and a reducer hides an epoch without a score, so coverage is decided
+ * from the header and from the samples. */
+#include "artifact/results/reader.h"
 
 #include <stdlib.h>
 
 #include "artifact/formats/zip.h"
-#include "artifact/results/model_name.h"
 #include "base/text/text.h"
 
-/* ---- coverage -------------------------------------------------------------------------- */
+/* One epoch of one sample. */
+struct inspect_sample {
+    struct tally_hash key;            /* of its id and epoch */
+    uint32_t order;                   /* in the log; a later entry replaces an earlier one */
+    struct tally_hash digest, legacy; /* of its question and answer */
+    const char *fault; /* why its score is not the model's, to follow "samples"; or NULL */
+    uint32_t scores;   /* how many it has */
+    struct tally_hash fell_back_from; /* of the name of a model that did not answer, or zero */
+};
 
-/* Decides whether the metrics of an Inspect log cover the whole test. Inspect reports success
- * even if it left most samples out of a metric. Older releases do not count those samples, and
- * a reducer hides an epoch without a score, so the samples are examined too. */
+struct inspect_samples {
+    struct arena *scratch; /* for one sample; the caller closes it */
+    struct inspect_sample *items;
+    uint32_t count;
+};
 
-/* ---- samples ------------------------------------------------------------------------- */
-
-static bool is_nan(struct element value)
-{
-    return value.kind == JSON_KIND_NUMBER && bytes_equal(value.text, bytes_of("NaN", 3));
-}
-
-/* Some releases write NaN as null. Older model graders give "incorrect" if the grader named no
- * grade. */
-static bool is_unscored(struct reader *reader, struct elements score)
-{
-    static const char no_grade[] = "Grade not found in model output";
-    const struct element value = element_get(score, "value");
-
-    return is_nan(value) || value.kind == JSON_KIND_NULL ||
-           reader_word_in("grader_failed scoring_failed",
-                          element_text(reader, element_get(score, "reason"))) ||
-           strncmp(element_text(reader, element_get(score, "explanation")), no_grade,
-                   sizeof no_grade - 1) == 0;
-}
-
-static const char *fault_of(struct reader *reader, struct elements sample,
-                            struct elements scores)
-{
-    const struct elements limit = element_enter(reader, sample, "limit");
-
-    if (element_is_set(element_get(sample, "error"))) return "ended with an error";
-    if (element_is_set(element_get(sample, "invalidation"))) return "were invalidated";
-    if (strcmp(element_text(reader, element_get(limit, "type")), "operator") == 0)
-        return "were stopped by the operator";
-    for (uint32_t i = 0; i < scores.count; i++)
-        if (is_unscored(reader, element_open(reader, scores.items[i]))) return "are unscored";
-    return NULL;
-}
-
-/* Hashes a model's name without its provider. */
-static void hash_model(const char *name, struct tally_hash *ret_hash)
-{
-    const char *slash = strrchr(name, '/'), *bare = slash == NULL ? name : slash + 1;
-
-    hash_sha256(bare, strlen(bare), ret_hash);
-}
-
-static void inspect_sample_digest(struct reader *reader, struct elements sample,
-                                  struct tally_hash *ret_digest);
-
-static void parse_sample(struct reader *reader, struct bytes json, struct inspect_sample *to)
-{
-    const struct elements sample = element_open_document(reader, json);
-    const struct elements scores = element_enter(reader, sample, "scores");
-    const struct elements fallbacks = element_enter(reader, sample, "model_fallbacks");
-    struct hash_state state;
-
-    hash_begin(&state);
-    element_hash_members(reader, &state, sample, "id epoch", "");
-    if (!element_is_set(element_get(sample, "id")))
-        hash_update(&state, &to->order, sizeof to->order);
-    hash_finish(&state, &to->key);
-    inspect_sample_digest(reader, sample, &to->digest);
-    legacy_inspect_sample(reader, sample, &to->legacy);
-    to->fault = fault_of(reader, sample, scores);
-    to->scores = scores.count;
-    if (fallbacks.count > 0)
-        hash_model(element_text(reader,
-                                element_get(element_open(reader, fallbacks.items[0]), "model")),
-                   &to->fell_back_from);
-}
-
-static void inspect_add_sample(struct reader *reader, struct inspect_samples *samples,
-                               struct bytes json)
-{
-    struct arena *const arena = reader->arena;
-    struct inspect_sample sample = {.order = samples->count};
-
-    if (samples->scratch == NULL &&
-        arena_open(RESULTS_MEMORY_MAX, &samples->scratch) != TALLY_OK)
-        (void)reader_allocated(reader, NULL);
-    if (reader->err != TALLY_OK) return;
-    arena_reset(samples->scratch, RESULTS_MEMORY_MAX);
-    reader->arena = samples->scratch;
-    parse_sample(reader, json, &sample);
-    reader->arena = arena;
-    struct inspect_sample *items = reader_allocated(
-        reader, arena_grow(arena, samples->items, samples->count, sizeof sample));
-
-    if (items == NULL) return;
-    samples->items = items;
-    items[samples->count++] = sample;
-}
-
-static int compare_samples(const void *first, const void *second)
-{
-    const struct inspect_sample *a = first, *b = second;
-    const int order = memcmp(&a->key, &b->key, sizeof a->key);
-
-    return order != 0 ? order : a->order < b->order ? -1 : a->order > b->order;
-}
-
-/* Drop the entries that later ones replace. */
-static void inspect_settle_samples(struct inspect_samples *samples)
-{
-    struct inspect_sample *items = samples->items;
-    uint32_t kept = 0;
-
-    if (samples->count > 0) qsort(items, samples->count, sizeof *items, compare_samples);
-    for (uint32_t i = 0; i < samples->count; i++)
-        if (i + 1 == samples->count || !hash_equal(&items[i].key, &items[i + 1].key))
-            items[kept++] = items[i];
-    samples->count = kept;
-}
-
-static const char *why_samples(struct reader *reader, struct elements spec,
-                               const struct inspect_samples *samples)
-{
-    const char *first = NULL;
-    struct tally_hash model;
-    uint32_t scores = 0, count = 0;
-
-    hash_model(element_text(reader, element_get(spec, "model")), &model);
-    for (uint32_t i = 0; i < samples->count; i++)
-        if (samples->items[i].scores > scores) scores = samples->items[i].scores;
-    for (uint32_t i = 0; i < samples->count; i++) {
-        const struct inspect_sample *sample = &samples->items[i];
-        const char *fault = sample->fault;
-
-        if (fault == NULL && sample->scores < scores) fault = "are unscored";
-        if (fault == NULL && hash_equal(&sample->fell_back_from, &model))
-            fault = "were answered by a fallback model";
-        if (first == NULL) first = fault;
-        count += fault != NULL && strcmp(fault, first) == 0 ? 1 : 0;
-    }
-    return first == NULL
-               ? NULL
-               : reader_text(reader, "%u of %u samples %s", count, samples->count, first);
-}
-
-/* ---- the header ---------------------------------------------------------------------- */
-
-/* A score counts samples after their epochs were reduced, and otherwise every epoch. A sample
- * for which the scorer returned nothing is in neither of its counts. Lowers task->samples. */
-static const char *why_score(struct reader *reader, struct elements score,
-                             unsigned long long distinct, unsigned long long epochs,
-                             struct results_task *task)
-{
-    const unsigned long long scored = element_count(reader, score, "scored_samples"),
-                             unscored = element_count(reader, score, "unscored_samples");
-    const bool reduced = scored + unscored <= distinct;
-    const unsigned long long planned = reduced ? distinct : distinct * epochs;
-    const unsigned long long all = scored + unscored > planned ? scored + unscored : planned;
-    const char *name = element_text(reader, element_get(score, "name"));
-
-    if (!element_is_set(element_get(score, "scored_samples")))
-        return unscored == 0
-                   ? NULL
-                   : reader_text(reader, "%llu samples are unscored by %.40s", unscored, name);
-    if ((reduced ? scored : scored / epochs) < task->samples)
-        task->samples = reduced ? scored : scored / epochs;
-    return scored >= all ? NULL
-                         : reader_text(reader, "only %llu of %llu samples were scored by %.40s",
-                                       scored, all, name);
-}
-
-static const char *why_results(struct reader *reader, struct elements spec,
-                               struct elements results, struct results_task *task)
-{
-    const struct elements scores = element_enter(reader, results, "scores");
-    const struct elements stops =
-        element_enter(reader, element_enter(reader, results, "early_stopping"), "early_stops");
-    unsigned long long epochs = element_count(reader, element_enter(reader, spec, "config"),
-                                              "epochs"),
-                       all = element_count(reader, element_enter(reader, spec, "dataset"),
-                                           "samples"),
-                       completed = element_count(reader, results, "completed_samples");
-    const unsigned long long planned = element_count(reader, results, "total_samples"),
-                             logged = element_count(reader, results, "logged_samples");
-    const char *why = NULL;
-
-    if (epochs == 0) epochs = 1;
-    all = all * epochs > planned ? all * epochs : planned;
-    if (element_is_set(element_get(results, "logged_samples")) && logged < completed)
-        completed = logged;
-    task->samples = completed / epochs;
-    if (stops.count > 0)
-        why =
-            reader_text(reader, "early stopping skipped %u of %llu samples", stops.count, all);
-    else if (completed < all)
-        why = reader_text(reader, "only %llu of %llu samples were completed", completed, all);
-    else if (scores.count == 0)
-        why = "no sample was scored";
-    for (uint32_t i = 0; i < scores.count; i++) {
-        const char *lack = why_score(reader, element_open(reader, scores.items[i]),
-                                     all / epochs, epochs, task);
-
-        if (why == NULL) why = lack;
-    }
-    return why;
-}
-
-/* Set the task's number of samples, and why it is incomplete. */
-static void inspect_coverage(struct reader *reader, struct elements log,
-                             const struct inspect_samples *samples, struct results_task *task)
-{
-    const struct elements spec = element_enter(reader, log, "eval");
-    const char *status = element_text(reader, element_get(log, "status"));
-    const char *why = why_results(reader, spec, element_enter(reader, log, "results"), task);
-
-    if (strcmp(status, "success") != 0)
-        why = reader_text(reader, "the run has the status '%.20s'",
-                          status[0] == '\0' ? "started" : status);
-    else if (element_is_set(element_get(log, "invalidated")))
-        why = "samples were invalidated";
-    if (why == NULL) {
-        why = why_samples(reader, spec, samples);
-        if (why != NULL) task->samples = 0; /* the header's count is wrong */
-    }
-    task->incomplete = why;
-}
-
-/* ---- digest ---------------------------------------------------------------------------- */
+/* ---- the test digest ------------------------------------------------------------------- */
 
 /* Derives the test digest of an Inspect log. It leaves out what differs between two runs of one
  * test, and the defaults that newer releases add to the log. */
@@ -240,12 +39,10 @@ static void inspect_coverage(struct reader *reader, struct elements log,
 /* How to reach a grader, and whether a solver shuffles the choices. */
 static const char incidental[] = "base_url api_key max_connections shuffle";
 
-/* ---- samples ------------------------------------------------------------------------- */
-
 /* Inspect names the choices A to Z, and then 1, 2 and so on. Other targets are returned as they
  * are. */
-static struct element chosen(struct reader *reader, struct elements choices,
-                             struct element target)
+static struct element named_choice(struct reader *reader, struct elements choices,
+                                   struct element target)
 {
     const char *text = element_text(reader, target);
     unsigned long long index = UINT32_MAX;
@@ -263,18 +60,17 @@ static struct element chosen(struct reader *reader, struct elements choices,
 static void hash_choices(struct reader *reader, struct hash_state *state, struct elements list,
                          struct elements choices)
 {
-    struct tally_hash *digests =
-        reader_allocated(reader, arena_zalloc(reader->arena, list.count + 1, sizeof *digests));
+    struct tally_hash *digests = reader_zalloc(reader, list.count + 1, sizeof *digests);
 
     if (digests == NULL) return;
     for (uint32_t i = 0; i < list.count; i++)
-        element_digest(reader, chosen(reader, choices, list.items[i]), &digests[i]);
+        element_digest(reader, named_choice(reader, choices, list.items[i]), &digests[i]);
     element_hash_text(state, reader_text(reader, "%u", list.count));
     element_hash_set(state, digests, list.count);
 }
 
-static void inspect_sample_digest(struct reader *reader, struct elements sample,
-                                  struct tally_hash *ret_digest)
+static void hash_sample(struct reader *reader, struct elements sample,
+                        struct tally_hash *ret_digest)
 {
     const struct elements choices = element_enter(reader, sample, "choices");
     struct element target = element_get(sample, "target");
@@ -290,8 +86,6 @@ static void inspect_sample_digest(struct reader *reader, struct elements sample,
                  choices);
     hash_finish(&state, ret_digest);
 }
-
-/* ---- the header ---------------------------------------------------------------------- */
 
 static bool is_default(struct reader *reader, struct element item)
 {
@@ -323,8 +117,7 @@ static void hash_arguments(struct reader *reader, struct hash_state *state,
                            struct elements owner, const char *key, const char *data)
 {
     const struct elements arguments = element_enter(reader, owner, key);
-    const bool has_defaults =
-        element_is_set(element_get(owner, reader_text(reader, "%s_passed", key)));
+    const bool has_defaults = element_has(owner, reader_text(reader, "%s_passed", key));
 
     for (uint32_t i = 0; i < arguments.count; i++) {
         const struct element item = arguments.items[i];
@@ -343,7 +136,7 @@ static void hash_arguments(struct reader *reader, struct hash_state *state,
 
 static void hash_step(struct reader *reader, struct hash_state *state, struct elements step)
 {
-    element_hash_text(state, element_text(reader, element_get(step, "solver")));
+    element_hash_text(state, element_text_in(reader, step, "solver"));
     hash_arguments(reader, state, step, "params", NULL);
 }
 
@@ -373,16 +166,13 @@ static void hash_test(struct reader *reader, struct elements log, struct tally_h
     const struct elements steps = element_enter(reader, plan, "steps");
     const struct elements config = element_enter(reader, spec, "config");
     const struct elements data = element_enter(reader, spec, "dataset");
-    struct hash_state state;
+    struct hash_state state = element_hash_begin("tally/tests/inspect/2");
 
-    hash_begin(&state);
-    element_hash_text(&state, "tally/tests/inspect/2");
     /* The name has a prefix only if the task was run from an installed package. */
-    element_hash_text(&state,
-                      text_last_segment(element_text(reader, element_get(spec, "task"))));
+    element_hash_text(&state, text_last_segment(element_text_in(reader, spec, "task")));
     element_hash_members(reader, &state, spec, "task_version scorers metrics", incidental);
     hash_arguments(reader, &state, spec, "task_args",
-                   count == 0 ? NULL : element_text(reader, element_get(data, "location")));
+                   count == 0 ? NULL : element_text_in(reader, data, "location"));
     element_hash_members(reader, &state, data, count == 0 ? "name samples" : "samples", "");
     /* This count stands for --limit and --sample-id, which need not leave anything out. */
     element_hash_members(reader, &state, element_enter(reader, log, "results"), "total_samples",
@@ -401,30 +191,249 @@ static void hash_test(struct reader *reader, struct elements log, struct tally_h
     hash_finish(&state, ret_digest);
 }
 
-/* Set the task's digests. It settles the samples, because the legacy digest needs them all. */
-static void inspect_digest(struct reader *reader, struct elements log,
-                           struct inspect_samples *samples, struct results_task *task)
+/* ---- the first edition of the test digest ---------------------------------------------- */
+
+/* Ledgers hold failures and baselines under these digests, so they must never change. */
+
+static void legacy_hash_sample(struct reader *reader, struct elements sample,
+                               struct tally_hash *ret_digest)
 {
-    enum { ALIASES = 3 };
-    struct tally_hash *aliases = reader_allocated(
-        reader, arena_zalloc(reader->arena, ALIASES + samples->count, sizeof *aliases));
+    struct hash_state state;
 
-    if (aliases == NULL) return;
-    struct tally_hash *digests = aliases + ALIASES;
-
-    hash_test(reader, log, digests, 0, &aliases[0]);
-    legacy_inspect_digest(reader, log, digests, 0, &aliases[1]);
-    for (uint32_t i = 0; i < samples->count; i++) digests[i] = samples->items[i].legacy;
-    legacy_inspect_digest(reader, log, digests, samples->count, &aliases[2]);
-    inspect_settle_samples(samples);
-    for (uint32_t i = 0; i < samples->count; i++) digests[i] = samples->items[i].digest;
-    hash_test(reader, log, digests, samples->count, &task->digest);
-    task->aliases = aliases;
-    task->aliases_weak = samples->count == 0 ? 0 : 2;
-    task->aliases_count = ALIASES;
+    hash_begin(&state);
+    element_hash_members(reader, &state, sample, "input choices target", "id source");
+    hash_finish(&state, ret_digest);
 }
 
-/* ---- inspect --------------------------------------------------------------------------- */
+/* Sorts `samples`. */
+static void legacy_hash_test(struct reader *reader, struct elements log,
+                             struct tally_hash *samples, uint32_t count,
+                             struct tally_hash *ret_digest)
+{
+    const struct elements spec = element_enter(reader, log, "eval");
+    struct hash_state state = element_hash_begin("tally/tests/inspect/1");
+
+    element_hash_members(reader, &state, spec, "task task_version task_args scorers metrics",
+                         "");
+    element_hash_members(reader, &state, element_enter(reader, spec, "dataset"), "name samples",
+                         "");
+    element_hash_members(reader, &state, element_enter(reader, spec, "config"),
+                         "epochs epochs_reducer limit sample_id message_limit token_limit "
+                         "turn_limit time_limit working_limit cost_limit",
+                         "");
+    element_hash_members(reader, &state, element_enter(reader, log, "plan"), "steps finish",
+                         "params_passed");
+    element_hash_set(&state, samples, count);
+    hash_finish(&state, ret_digest);
+}
+
+/* ---- coverage of the samples ----------------------------------------------------------- */
+
+static bool is_nan(struct element value)
+{
+    return value.kind == JSON_KIND_NUMBER && bytes_equal(value.text, bytes_of("NaN", 3));
+}
+
+/* Some releases write NaN as null. Older model graders give "incorrect" if the grader named no
+ * grade. */
+static bool is_unscored(struct reader *reader, struct elements score)
+{
+    const struct element value = element_get(score, "value");
+
+    return is_nan(value) || value.kind == JSON_KIND_NULL ||
+           reader_word_in("grader_failed scoring_failed",
+                          element_text_in(reader, score, "reason")) ||
+           text_begins(element_text_in(reader, score, "explanation"),
+                       "Grade not found in model output");
+}
+
+static const char *fault_of(struct reader *reader, struct elements sample,
+                            struct elements scores)
+{
+    const struct elements limit = element_enter(reader, sample, "limit");
+
+    if (element_has(sample, "error")) return "ended with an error";
+    if (element_has(sample, "invalidation")) return "were invalidated";
+    if (strcmp(element_text_in(reader, limit, "type"), "operator") == 0)
+        return "were stopped by the operator";
+    for (uint32_t i = 0; i < scores.count; i++)
+        if (is_unscored(reader, element_open(reader, scores.items[i]))) return "are unscored";
+    return NULL;
+}
+
+/* Hashes a model's name without its provider. */
+static void hash_model(const char *name, struct tally_hash *ret_hash)
+{
+    const char *bare = text_last_segment(name);
+
+    hash_sha256(bare, strlen(bare), ret_hash);
+}
+
+static void parse_sample(struct reader *reader, struct bytes json, struct inspect_sample *to)
+{
+    const struct elements sample = element_open_document(reader, json);
+    const struct elements scores = element_enter(reader, sample, "scores");
+    const struct elements fallbacks = element_enter(reader, sample, "model_fallbacks");
+    struct hash_state state;
+
+    hash_begin(&state);
+    element_hash_members(reader, &state, sample, "id epoch", "");
+    if (!element_has(sample, "id")) hash_update(&state, &to->order, sizeof to->order);
+    hash_finish(&state, &to->key);
+    hash_sample(reader, sample, &to->digest);
+    legacy_hash_sample(reader, sample, &to->legacy);
+    to->fault = fault_of(reader, sample, scores);
+    to->scores = scores.count;
+    if (fallbacks.count > 0)
+        hash_model(element_text_in(reader, element_open(reader, fallbacks.items[0]), "model"),
+                   &to->fell_back_from);
+}
+
+static void add_sample(struct reader *reader, struct inspect_samples *samples,
+                       struct bytes json)
+{
+    struct inspect_sample sample = {.order = samples->count};
+    struct reader record = tool_begin_record(reader, &samples->scratch);
+
+    if (reader->err != TALLY_OK) return;
+    parse_sample(&record, json, &sample);
+    tool_end_record(reader, &record);
+    struct inspect_sample *items =
+        reader_grow(reader, samples->items, samples->count, sizeof sample);
+
+    if (items == NULL) return;
+    samples->items = items;
+    items[samples->count++] = sample;
+}
+
+static int compare_samples(const void *first, const void *second)
+{
+    const struct inspect_sample *a = first, *b = second;
+    const int order = memcmp(&a->key, &b->key, sizeof a->key);
+
+    return order != 0 ? order : a->order < b->order ? -1 : a->order > b->order;
+}
+
+/* Drop the entries that later ones replace. */
+static void settle_samples(struct inspect_samples *samples)
+{
+    struct inspect_sample *items = samples->items;
+    uint32_t kept = 0;
+
+    if (samples->count > 0) qsort(items, samples->count, sizeof *items, compare_samples);
+    for (uint32_t i = 0; i < samples->count; i++)
+        if (i + 1 == samples->count || !hash_equal(&items[i].key, &items[i + 1].key))
+            items[kept++] = items[i];
+    samples->count = kept;
+}
+
+static const char *why_samples(struct reader *reader, struct elements spec,
+                               const struct inspect_samples *samples)
+{
+    const char *first = NULL;
+    struct tally_hash model;
+    uint32_t scores = 0, count = 0;
+
+    hash_model(element_text_in(reader, spec, "model"), &model);
+    for (uint32_t i = 0; i < samples->count; i++)
+        if (samples->items[i].scores > scores) scores = samples->items[i].scores;
+    for (uint32_t i = 0; i < samples->count; i++) {
+        const struct inspect_sample *sample = &samples->items[i];
+        const char *fault = sample->fault;
+
+        if (fault == NULL && sample->scores < scores) fault = "are unscored";
+        if (fault == NULL && hash_equal(&sample->fell_back_from, &model))
+            fault = "were answered by a fallback model";
+        if (first == NULL) first = fault;
+        count += fault != NULL && strcmp(fault, first) == 0 ? 1 : 0;
+    }
+    return first == NULL
+               ? NULL
+               : reader_text(reader, "%u of %u samples %s", count, samples->count, first);
+}
+
+/* ---- coverage according to the header -------------------------------------------------- */
+
+/* A score counts samples after their epochs were reduced, and otherwise every epoch. A sample
+ * for which the scorer returned nothing is in neither of its counts. Lowers task->samples. */
+static const char *why_score(struct reader *reader, struct elements score,
+                             unsigned long long distinct, unsigned long long epochs,
+                             struct results_task *task)
+{
+    const unsigned long long scored = element_count(reader, score, "scored_samples"),
+                             unscored = element_count(reader, score, "unscored_samples");
+    const bool reduced = scored + unscored <= distinct;
+    const unsigned long long planned = reduced ? distinct : distinct * epochs;
+    const unsigned long long all = scored + unscored > planned ? scored + unscored : planned;
+    const char *name = element_text_in(reader, score, "name");
+
+    if (!element_has(score, "scored_samples"))
+        return unscored == 0
+                   ? NULL
+                   : reader_text(reader, "%llu samples are unscored by %.40s", unscored, name);
+    if ((reduced ? scored : scored / epochs) < task->samples)
+        task->samples = reduced ? scored : scored / epochs;
+    return scored >= all ? NULL
+                         : reader_text(reader, "only %llu of %llu samples were scored by %.40s",
+                                       scored, all, name);
+}
+
+static const char *why_results(struct reader *reader, struct elements spec,
+                               struct elements results, struct results_task *task)
+{
+    const struct elements scores = element_enter(reader, results, "scores");
+    const struct elements stops =
+        element_enter(reader, element_enter(reader, results, "early_stopping"), "early_stops");
+    unsigned long long epochs =
+        element_count(reader, element_enter(reader, spec, "config"), "epochs");
+    unsigned long long all =
+        element_count(reader, element_enter(reader, spec, "dataset"), "samples");
+    unsigned long long completed = element_count(reader, results, "completed_samples");
+    const unsigned long long planned = element_count(reader, results, "total_samples"),
+                             logged = element_count(reader, results, "logged_samples");
+    const char *why = NULL;
+
+    if (epochs == 0) epochs = 1;
+    all = all * epochs > planned ? all * epochs : planned;
+    if (element_has(results, "logged_samples") && logged < completed) completed = logged;
+    task->samples = completed / epochs;
+    if (stops.count > 0)
+        why =
+            reader_text(reader, "early stopping skipped %u of %llu samples", stops.count, all);
+    else if (completed < all)
+        why = reader_text(reader, "only %llu of %llu samples were completed", completed, all);
+    else if (scores.count == 0)
+        why = "no sample was scored";
+    for (uint32_t i = 0; i < scores.count; i++) {
+        const char *lack = why_score(reader, element_open(reader, scores.items[i]),
+                                     all / epochs, epochs, task);
+
+        if (why == NULL) why = lack;
+    }
+    return why;
+}
+
+/* Set the task's number of samples, and why it is incomplete. */
+static void set_coverage(struct reader *reader, struct elements log,
+                         const struct inspect_samples *samples, struct results_task *task)
+{
+    const struct elements spec = element_enter(reader, log, "eval");
+    const char *status = element_text_in(reader, log, "status");
+    const char *why = why_results(reader, spec, element_enter(reader, log, "results"), task);
+
+    if (strcmp(status, "success") != 0)
+        why = reader_text(reader, "the run has the status '%.20s'",
+                          status[0] == '\0' ? "started" : status);
+    else if (element_has(log, "invalidated"))
+        why = "samples were invalidated";
+    if (why == NULL) {
+        why = why_samples(reader, spec, samples);
+        if (why != NULL) task->samples = 0; /* the header's count is wrong */
+    }
+    task->incomplete = why;
+}
+
+/* ---- the log --------------------------------------------------------------------------- */
 
 enum { ENTRY_COST = 1024 }; /* bytes that each entry counts as, in addition to its size */
 
@@ -438,9 +447,9 @@ bool inspect_matches(struct elements document)
  * vLLM's may end in ":ADAPTER". */
 static void read_model(struct reader *reader, struct elements spec)
 {
-    const char *model = element_text(reader, element_get(spec, "model"));
-    const char *path = element_text(
-        reader, element_get(element_enter(reader, spec, "model_args"), "model_path"));
+    const char *model = element_text_in(reader, spec, "model");
+    const char *path =
+        element_text_in(reader, element_enter(reader, spec, "model_args"), "model_path");
     const bool is_vllm = text_begins(model, "vllm/"), is_hf = text_begins(model, "hf/");
     struct results *results = reader->results;
 
@@ -467,19 +476,17 @@ static bool has_overall(const struct results_task *task, const char *name)
 static void add_grouped(struct reader *reader, struct results_task *task, const char *prefix,
                         struct elements metric, struct elements parameters)
 {
-    const char *label = element_text(reader, element_get(metric, "name"));
-    const char *all = element_text(reader, element_get(parameters, "all_label"));
-    const char *value = element_text(reader, element_get(metric, "value"));
+    const char *label = element_text_in(reader, metric, "name");
+    const char *all = element_text_in(reader, parameters, "all_label");
+    const char *value = element_text_in(reader, metric, "value");
     const char *inner =
-        element_text(reader, element_get(element_enter(reader, parameters, "metric"), "name"));
-    const char *slash = strrchr(inner, '/');
-    const char *name = reader_text(reader, "%s%s", prefix, slash == NULL ? inner : slash + 1);
+        element_text_in(reader, element_enter(reader, parameters, "metric"), "name");
+    const char *name = reader_text(reader, "%s%s", prefix, text_last_segment(inner));
 
     if (strcmp(label, all[0] == '\0' ? "all" : all) != 0)
         reader_add(reader, task, name,
                    reader_text(reader, "%s=%s",
-                               element_text(reader, element_get(parameters, "group_key")),
-                               label),
+                               element_text_in(reader, parameters, "group_key"), label),
                    value);
     else if (!has_overall(task, name))
         reader_add(reader, task, name, "", value);
@@ -490,9 +497,9 @@ static void add_score(struct reader *reader, struct results_task *task, struct e
                       bool several)
 {
     const struct elements metrics = element_enter(reader, score, "metrics");
-    const char *name = element_text(reader, element_get(score, "name"));
-    const char *scorer = element_text(reader, element_get(score, "scorer"));
-    const char *reducer = element_text(reader, element_get(score, "reducer"));
+    const char *name = element_text_in(reader, score, "name");
+    const char *scorer = element_text_in(reader, score, "scorer");
+    const char *reducer = element_text_in(reader, score, "reducer");
     const bool own_name = strcmp(name, scorer) != 0;
     const char *prefix =
         !several ? ""
@@ -504,7 +511,7 @@ static void add_score(struct reader *reader, struct results_task *task, struct e
         const struct elements metric = element_open(reader, item);
         const struct elements parameters = element_enter(reader, metric, "params");
         const struct element value = element_get(metric, "value");
-        const bool grouped = element_is_set(element_get(parameters, "group_key")) &&
+        const bool grouped = element_has(parameters, "group_key") &&
                              element_get(parameters, "metric").kind == JSON_KIND_OBJECT;
 
         if (grouped != (n >= metrics.count)) continue;
@@ -516,23 +523,45 @@ static void add_score(struct reader *reader, struct results_task *task, struct e
     }
 }
 
+/* Set the task's digests. It settles the samples, because the legacy digest needs them all. */
+static void set_digests(struct reader *reader, struct elements log,
+                        struct inspect_samples *samples, struct results_task *task)
+{
+    enum { ALIASES = 3 };
+    struct tally_hash *aliases =
+        reader_zalloc(reader, ALIASES + samples->count, sizeof *aliases);
+
+    if (aliases == NULL) return;
+    struct tally_hash *digests = aliases + ALIASES;
+
+    hash_test(reader, log, digests, 0, &aliases[0]);
+    legacy_hash_test(reader, log, digests, 0, &aliases[1]);
+    for (uint32_t i = 0; i < samples->count; i++) digests[i] = samples->items[i].legacy;
+    legacy_hash_test(reader, log, digests, samples->count, &aliases[2]);
+    settle_samples(samples);
+    for (uint32_t i = 0; i < samples->count; i++) digests[i] = samples->items[i].digest;
+    hash_test(reader, log, digests, samples->count, &task->digest);
+    task->aliases = aliases;
+    task->aliases_weak = samples->count == 0 ? 0 : 2;
+    task->aliases_count = ALIASES;
+}
+
 static void read_log(struct reader *reader, struct elements log,
                      struct inspect_samples *samples)
 {
     const struct elements spec = element_enter(reader, log, "eval");
     const struct elements scores =
         element_enter(reader, element_enter(reader, log, "results"), "scores");
-    const char *version = element_text(
-        reader, element_get(element_enter(reader, spec, "packages"), "inspect_ai"));
-    struct results_task *task =
-        reader_task(reader, element_text(reader, element_get(spec, "task")));
+    const char *version =
+        element_text_in(reader, element_enter(reader, spec, "packages"), "inspect_ai");
+    struct results_task *task = reader_task(reader, element_text_in(reader, spec, "task"));
 
     reader->results->tool =
         version[0] == '\0' ? "inspect-ai" : reader_text(reader, "inspect-ai %s", version);
     if (task == NULL) return;
     read_model(reader, spec);
-    inspect_digest(reader, log, samples, task);
-    inspect_coverage(reader, log, samples, task);
+    set_digests(reader, log, samples, task);
+    set_coverage(reader, log, samples, task);
     for (uint32_t i = 0; reader->err == TALLY_OK && i < scores.count; i++)
         add_score(reader, task, element_open(reader, scores.items[i]), scores.count > 1);
 }
@@ -544,7 +573,7 @@ void inspect_read(struct reader *reader, struct elements document)
 
     reader->results->format = RESULTS_INSPECT;
     for (uint32_t i = 0; reader->err == TALLY_OK && i < list.count; i++)
-        inspect_add_sample(reader, &samples, list.items[i].text);
+        add_sample(reader, &samples, list.items[i].text);
     arena_close(samples.scratch);
     read_log(reader, document, &samples);
 }
@@ -619,8 +648,7 @@ void inspect_read_archive(struct reader *reader, int fd, uint64_t size)
     for (zip.at = 0; log != NULL && reader->err == TALLY_OK && zip_next(&zip, &entry);) {
         uint8_t *sample = is_sample(&entry) ? extract(reader, fd, &entry) : NULL;
 
-        if (sample != NULL)
-            inspect_add_sample(reader, &samples, bytes_of(sample, (size_t)entry.size));
+        if (sample != NULL) add_sample(reader, &samples, bytes_of(sample, (size_t)entry.size));
         free(sample);
     }
     if (log != NULL)

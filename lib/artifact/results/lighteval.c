@@ -2,7 +2,8 @@
  * adds the averages "[SUITE|]TASK:_average|SHOTS" of the subtasks "TASK:*", and "all". */
 #include <math.h>
 
-#include "artifact/results/tool.h"
+#include "artifact/results/reader.h"
+#include "base/text/text.h"
 
 enum { TASKS_MAX = 4096, NAME_SIZE_MAX = 256 };
 
@@ -49,13 +50,12 @@ static struct elements find_config(struct lighteval *run, const char *name)
 static void hash_config(const struct lighteval *run, struct elements config, struct leaf *leaf)
 {
     struct reader *reader = run->reader;
-    const struct elements metrics = element_enter(
-        reader, config, element_is_set(element_get(config, "metrics")) ? "metrics" : "metric");
-    struct hash_state state;
+    const struct elements metrics =
+        element_enter(reader, config, element_has(config, "metrics") ? "metrics" : "metric");
 
-    if (!element_is_set(element_get(config, "hf_repo"))) return;
-    hash_begin(&state);
-    element_hash_text(&state, "tally/tests/lighteval/1");
+    if (!element_has(config, "hf_repo")) return;
+    struct hash_state state = element_hash_begin("tally/tests/lighteval/1");
+
     element_hash_text(&state, leaf->name);
     element_hash_members(
         reader, &state, config,
@@ -99,7 +99,7 @@ static bool covers(const char *task, const char *mark, const char *leaf)
     const size_t size = (size_t)(mark - task);
 
     return strncmp(task, leaf, size) == 0 && (leaf[size] == ':' || leaf[size] == '|') &&
-           tool_ends(leaf, mark + strlen(average_mark) - 1);
+           text_ends(leaf, mark + strlen(average_mark) - 1);
 }
 
 /* Takes the completeness, samples and digest from the leaves that the task covers. */
@@ -154,7 +154,7 @@ static void read_task(struct lighteval *run, struct element result)
 
         if (text[0] == '\0')
             reader_ignore(reader, item.key);
-        else if (!tool_ends(item.key, "_stderr") || !isnan(tool_real(text)))
+        else if (!text_ends(item.key, "_stderr") || !isnan(tool_real(text)))
             reader_add(reader, task, item.key, "", text);
     }
     if (reader->err == TALLY_OK) describe_task(run, task);
@@ -164,10 +164,9 @@ static void name_model(const struct lighteval *run)
 {
     struct reader *reader = run->reader;
     const struct elements config = element_enter(reader, run->general, "model_config");
-    const char *name = element_text(reader, element_get(run->general, "model_name"));
-    const char *base = element_text(reader, element_get(config, "base_model"));
-    const bool adapted =
-        base[0] != '\0' && element_is_set(element_get(config, "adapter_weights"));
+    const char *name = element_text_in(reader, run->general, "model_name");
+    const char *base = element_text_in(reader, config, "base_model");
+    const bool adapted = base[0] != '\0' && element_has(config, "adapter_weights");
 
     reader->results->model = tool_public_name(adapted ? base : name);
     reader->results->adapter = adapted ? tool_public_name(name) : "";
@@ -182,7 +181,7 @@ bool lighteval_read(struct reader *reader, struct elements document)
         .results = element_enter(reader, document, "results"),
         .configs = element_enter(reader, document, "config_tasks"),
     };
-    const char *commit = element_text(reader, element_get(run.general, "lighteval_sha"));
+    const char *commit = element_text_in(reader, run.general, "lighteval_sha");
 
     tool_begin(reader, "lighteval", strcmp(commit, "?") == 0 ? "" : commit);
     name_model(&run);
@@ -191,12 +190,9 @@ bool lighteval_read(struct reader *reader, struct elements document)
     if (run.results.count > TASKS_MAX || run.configs.count > TASKS_MAX)
         reader_fail(reader, TALLY_E_TOO_LARGE, "it has more than %d tasks; run fewer at a time",
                     TASKS_MAX);
-    run.leaves = reader_allocated(
-        reader, arena_zalloc(reader->arena, run.results.count, sizeof *run.leaves));
-    run.digests = reader_allocated(
-        reader, arena_zalloc(reader->arena, run.results.count, sizeof *run.digests));
-    run.used =
-        reader_allocated(reader, arena_zalloc(reader->arena, run.configs.count, sizeof(bool)));
+    run.leaves = reader_zalloc(reader, run.results.count, sizeof *run.leaves);
+    run.digests = reader_zalloc(reader, run.results.count, sizeof *run.digests);
+    run.used = reader_zalloc(reader, run.configs.count, sizeof(bool));
     for (uint32_t i = 0; reader->err == TALLY_OK && i < run.results.count; i++)
         if (strlen(run.results.items[i].key) > NAME_SIZE_MAX)
             reader_fail(reader, TALLY_E_TOO_LARGE, "the name of a task is longer than %d bytes",

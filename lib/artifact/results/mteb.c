@@ -2,7 +2,7 @@
  * groups. */
 #include <math.h>
 
-#include "artifact/results/tool.h"
+#include "artifact/results/reader.h"
 #include "base/limits.h"
 #include "base/text/text.h"
 
@@ -27,7 +27,7 @@ struct split {
 /* A threshold of a pair classification is a setting that the evaluation chose. */
 static bool is_metric(const char *key)
 {
-    return !reader_word_in(not_metrics, key) && !tool_ends(key, "_threshold");
+    return !reader_word_in(not_metrics, key) && !text_ends(key, "_threshold");
 }
 
 static void add_subset(struct split *split, const char *name, struct elements scores)
@@ -39,8 +39,7 @@ static void add_subset(struct split *split, const char *name, struct elements sc
                     "it looks like a result of MTEB, but scores of the split %.60s name no "
                     "subset in 'hf_subset'; use the file as MTEB wrote it",
                     split->name);
-    split->subsets = reader_allocated(
-        reader, arena_grow(reader->arena, split->subsets, split->count, sizeof(struct subset)));
+    split->subsets = reader_grow(reader, split->subsets, split->count, sizeof(struct subset));
     if (split->subsets == NULL) return;
     split->subsets[split->count++] = (struct subset){name, scores};
     for (uint32_t i = 0; i < scores.count; i++)
@@ -122,15 +121,13 @@ static void add_groups(const struct split *split, struct results_task *task)
 
 static void hash_split(const struct split *split, struct tally_hash *ret_digest)
 {
-    struct tally_hash *names = reader_allocated(
-        split->reader, arena_zalloc(split->reader->arena, split->count, sizeof *names));
-    struct hash_state state;
+    struct tally_hash *names = reader_zalloc(split->reader, split->count, sizeof *names);
 
     if (names == NULL) return;
     for (uint32_t i = 0; i < split->count; i++)
         hash_sha256(split->subsets[i].name, strlen(split->subsets[i].name), &names[i]);
-    hash_begin(&state);
-    element_hash_text(&state, "tally/tests/mteb/1");
+    struct hash_state state = element_hash_begin("tally/tests/mteb/1");
+
     element_hash_text(&state, reader_text(split->reader, "%.200s", split->task));
     element_hash_text(&state, reader_text(split->reader, "%.200s", split->revision));
     element_hash_text(&state, split->name);
@@ -171,7 +168,7 @@ static void find_subsets(struct split *split, struct element list)
     for (uint32_t i = 0; reader->err == TALLY_OK && i < entries.count; i++) {
         const struct elements scores = element_open(reader, entries.items[i]);
 
-        add_subset(split, element_text(reader, element_get(scores, "hf_subset")), scores);
+        add_subset(split, element_text_in(reader, scores, "hf_subset"), scores);
     }
 }
 
@@ -193,7 +190,7 @@ static void find_old_subsets(struct split *split, struct element object)
 
 bool mteb_read(struct reader *reader, struct elements document)
 {
-    const bool old = element_is_set(element_get(document, "mteb_dataset_name"));
+    const bool old = element_has(document, "mteb_dataset_name");
 
     if (!old && (element_get(document, "scores").kind == JSON_KIND_BAD ||
                  (element_get(document, "mteb_version").kind == JSON_KIND_BAD &&
@@ -203,12 +200,11 @@ bool mteb_read(struct reader *reader, struct elements document)
     const struct elements splits = old ? document : element_enter(reader, document, "scores");
     const struct split common = {
         .reader = reader,
-        .task = element_text(reader,
-                             element_get(document, old ? "mteb_dataset_name" : "task_name")),
-        .revision = element_text(reader, element_get(document, "dataset_revision")),
+        .task = element_text_in(reader, document, old ? "mteb_dataset_name" : "task_name"),
+        .revision = element_text_in(reader, document, "dataset_revision"),
     };
 
-    tool_begin(reader, "mteb", element_text(reader, element_get(document, "mteb_version")));
+    tool_begin(reader, "mteb", element_text_in(reader, document, "mteb_version"));
     for (uint32_t i = 0; reader->err == TALLY_OK && i < splits.count; i++) {
         struct split split = common;
 

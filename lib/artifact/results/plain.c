@@ -1,12 +1,20 @@
-#include "artifact/results/plain.h"
+/* Parses JSON that no known tool wrote, and interprets the names in such JSON and in tables.
+ *
+ * Tally's own forms are an object with "metrics", a flat object of numbers, and a list of
+ * records, which is read as a table. Of other JSON it takes only what --select names, by paths
+ * such as "results/sums/acc" or "runs/0/f1"; without --select the error lists some paths.
+ *
+ * These files do not define what their numbers mean, so sample counts, settings and signs of
+ * an incomplete run are recognised by their names. */
+#include "artifact/results/reader.h"
 
 #include <stdlib.h>
 
 #include "base/text/text.h"
 
-/* ---- names ----------------------------------------------------------------------------- */
+/* ---- names of counts, settings and limits ---------------------------------------------- */
 
-/* Recognises the names of sample counts, settings and limits in plain JSON and in tables. */
+static const char own_members[] = "suite tool tests incomplete groups";
 
 static const char limits[] =
     "limit max_samples max_eval_samples max_test_samples max_predict_samples max_examples "
@@ -104,36 +112,27 @@ void plain_interpret(struct reader *reader)
     }
 }
 
-/* ---- paths ----------------------------------------------------------------------------- */
-
-/* Addresses the numbers of a JSON document by paths such as "results/sums/acc" or "runs/0/f1":
- * it adds those that --select names, and lists them for an error. */
-
-enum { LIST_SIZE = 300, LISTED_PER_OBJECT = 4, PATH_SIZE_MAX = 100, VISITS_MAX = 2000 };
+/* ---- adding the numbers of an object --------------------------------------------------- */
 
 static bool is_value(struct reader *reader, struct element item)
 {
-    enum results_number kind = RESULTS_MISSING;
-    char number[NUMBER_TEXT_SIZE];
+    const char *text = item.kind == JSON_KIND_STRING ? element_text(reader, item) : "";
 
     return item.kind == JSON_KIND_NUMBER || item.kind == JSON_KIND_NULL ||
-           (item.kind == JSON_KIND_STRING &&
-            number_parse(element_text(reader, item), &kind, number) && kind != RESULTS_MISSING);
+           number_is(text, RESULTS_FINITE) || number_is(text, RESULTS_NOT_FINITE);
 }
 
-void paths_add_members(struct reader *reader, const char *suite, struct elements object,
+void plain_add_members(struct reader *reader, const char *suite, struct elements object,
                        const char *prefix, const char *group, bool strict)
 {
     for (uint32_t i = 0; reader->err == TALLY_OK && i < object.count; i++) {
         const struct element item = object.items[i];
 
-        if (!strict && prefix[0] == '\0' &&
-            reader_word_in("suite tool tests incomplete groups", item.key))
-            continue;
+        if (!strict && prefix[0] == '\0' && reader_word_in(own_members, item.key)) continue;
         const char *name = reader_text(reader, "%s%s", prefix, item.key);
 
         if (item.kind == JSON_KIND_OBJECT)
-            paths_add_members(reader, suite, element_open(reader, item),
+            plain_add_members(reader, suite, element_open(reader, item),
                               reader_text(reader, "%s/", name), group, strict);
         else if (is_value(reader, item) || (strict && item.kind == JSON_KIND_STRING))
             reader_add(reader, reader_task(reader, suite), name, group,
@@ -143,107 +142,9 @@ void paths_add_members(struct reader *reader, const char *suite, struct elements
     }
 }
 
-/* ---- selecting ----------------------------------------------------------------------- */
+/* ---- listing paths for an error -------------------------------------------------------- */
 
-/* Keys can contain "/" and commas, so the longest key that matches wins. */
-static struct element step(struct elements items, bool is_array, const char **at)
-{
-    struct element found = {0};
-    size_t longest = 0;
-
-    if (is_array) {
-        uint64_t index = 0;
-
-        for (; (*at)[longest] >= '0' && (*at)[longest] <= '9' && index < items.count; longest++)
-            index = index * 10 + (uint64_t)((*at)[longest] - '0');
-        if (longest > 0 && index < items.count && strchr("/,", (*at)[longest]) != NULL)
-            found = items.items[index];
-    }
-    for (uint32_t i = 0; !is_array && i < items.count; i++) {
-        const size_t size = strlen(items.items[i].key);
-
-        if (size <= longest || strncmp(*at, items.items[i].key, size) != 0 ||
-            strchr("/,", (*at)[size]) == NULL)
-            continue;
-        found = items.items[i];
-        longest = size;
-    }
-    *at += longest;
-    return found;
-}
-
-/* Returns the value at the path that begins at *at, and advances *at only if there is one. */
-static struct element follow(struct reader *reader, struct elements items, bool is_array,
-                             const char **at)
-{
-    const char *rest = *at;
-    struct element found = step(items, is_array, &rest);
-
-    while (found.kind != JSON_KIND_BAD && *rest == '/') {
-        rest++;
-        found = step(element_open(reader, found), found.kind == JSON_KIND_ARRAY, &rest);
-    }
-    if (found.kind != JSON_KIND_BAD) *at = rest;
-    return found;
-}
-
-/* Resolves one selector. *ret_name receives its NAME, or else its path. */
-static struct element resolve(struct reader *reader, struct elements document, bool is_array,
-                              const char **at, const char **ret_name)
-{
-    const char *path = *at;
-    const struct element found = follow(reader, document, is_array, at);
-
-    if (found.kind != JSON_KIND_BAD) {
-        *ret_name = reader_text(reader, "%.*s", (int)(*at - path), path);
-        return found;
-    }
-    *ret_name = selector_name(reader, at);
-    return *ret_name == NULL ? found : follow(reader, document, is_array, at);
-}
-
-/* Return whether the first of the selectors is a path in the document. */
-static bool paths_match(struct reader *reader, struct elements document, bool is_array)
-{
-    const char *at = reader->select, *name = NULL;
-
-    return resolve(reader, document, is_array, &at, &name).kind != JSON_KIND_BAD;
-}
-
-static void paths_fail(struct reader *reader, struct elements document, bool is_array,
-                       const char *cause);
-
-/* Add the values that the selectors name to the task `suite`. */
-static void paths_select(struct reader *reader, struct elements document, bool is_array,
-                         const char *suite)
-{
-    reader->results->is_selected = true;
-    for (const char *at = reader->select; reader->err == TALLY_OK; at++) {
-        const char *selector = at, *name = "";
-        const struct element found = resolve(reader, document, is_array, &at, &name);
-        const int size = (int)(at - selector) + (int)strcspn(at, ",");
-        struct results_task *task = reader_task(reader, suite);
-
-        if (task == NULL) return;
-        const uint32_t before = task->metrics_count;
-
-        if (found.kind == JSON_KIND_OBJECT)
-            paths_add_members(reader, suite, element_open(reader, found),
-                              reader_text(reader, "%s/", name), "", false);
-        else if (is_value(reader, found))
-            reader_add(reader, task, name, "", element_text(reader, found));
-        if (reader->err == TALLY_OK && task->metrics_count == before)
-            paths_fail(reader, document, is_array,
-                       reader_text(reader,
-                                   "%s names '%.*s', which is neither a number nor an "
-                                   "object of numbers in it",
-                                   reader->results->select_name,
-                                   size > PATH_SIZE_MAX ? PATH_SIZE_MAX : size, selector));
-        if (*at == '\0') return;
-    }
-}
-
-/* ---- listing ------------------------------------------------------------------------- */
+enum { LIST_SIZE = 300, LISTED_PER_OBJECT = 4, PATH_SIZE_MAX = 100, VISITS_MAX = 2000 };
 
 struct listing {
     struct reader *reader;
@@ -303,8 +204,8 @@ static void list_items(struct listing *listing, struct elements items, bool is_a
 }
 
 /* Fail with `cause`, some paths of the document, and an option that selects one of them. */
-static void paths_fail(struct reader *reader, struct elements document, bool is_array,
-                       const char *cause)
+static void fail_with_paths(struct reader *reader, struct elements document, bool is_array,
+                            const char *cause)
 {
     char paths[LIST_SIZE];
     struct listing listing = {.reader = reader, .text = text_begin(paths, sizeof paths)};
@@ -325,14 +226,102 @@ static void paths_fail(struct reader *reader, struct elements document, bool is_
                     listing.more ? " and more" : "");
 }
 
-/* ---- json ------------------------------------------------------------------------------ */
+/* ---- selecting by path ----------------------------------------------------------------- */
 
-/* Parses JSON that no known tool wrote. Tally's own forms are an object with "metrics", a flat
- * object of numbers, and a list of records. Of other JSON it takes what --select names. */
+/* Keys can contain "/" and commas, so the longest key that matches wins. */
+static struct element follow_key(struct elements items, bool is_array, const char **at)
+{
+    struct element found = {0};
+    size_t longest = 0;
 
-enum { SIGN_DEPTH_MAX = 3, SIGN_SIZE_MAX = 1024 * 1024 };
+    if (is_array) {
+        uint64_t index = 0;
 
-static const char own_members[] = "suite tool tests incomplete groups";
+        for (; (*at)[longest] >= '0' && (*at)[longest] <= '9' && index < items.count; longest++)
+            index = index * 10 + (uint64_t)((*at)[longest] - '0');
+        if (longest > 0 && index < items.count && strchr("/,", (*at)[longest]) != NULL)
+            found = items.items[index];
+    }
+    for (uint32_t i = 0; !is_array && i < items.count; i++) {
+        const size_t size = strlen(items.items[i].key);
+
+        if (size <= longest || strncmp(*at, items.items[i].key, size) != 0 ||
+            strchr("/,", (*at)[size]) == NULL)
+            continue;
+        found = items.items[i];
+        longest = size;
+    }
+    *at += longest;
+    return found;
+}
+
+/* Returns the value at the path that begins at *at, and advances *at only if there is one. */
+static struct element follow_path(struct reader *reader, struct elements items, bool is_array,
+                                  const char **at)
+{
+    const char *rest = *at;
+    struct element found = follow_key(items, is_array, &rest);
+
+    while (found.kind != JSON_KIND_BAD && *rest == '/') {
+        rest++;
+        found = follow_key(element_open(reader, found), found.kind == JSON_KIND_ARRAY, &rest);
+    }
+    if (found.kind != JSON_KIND_BAD) *at = rest;
+    return found;
+}
+
+/* Resolves one selector. *ret_name receives its NAME, or else its path. */
+static struct element resolve_selector(struct reader *reader, struct elements document,
+                                       bool is_array, const char **at, const char **ret_name)
+{
+    const char *path = *at;
+    const struct element found = follow_path(reader, document, is_array, at);
+
+    if (found.kind != JSON_KIND_BAD) {
+        *ret_name = reader_text(reader, "%.*s", (int)(*at - path), path);
+        return found;
+    }
+    *ret_name = selector_name(reader, at);
+    return *ret_name == NULL ? found : follow_path(reader, document, is_array, at);
+}
+
+/* Return whether the first of the selectors is a path in the document. */
+static bool selects_path(struct reader *reader, struct elements document, bool is_array)
+{
+    const char *at = reader->select, *name = NULL;
+
+    return resolve_selector(reader, document, is_array, &at, &name).kind != JSON_KIND_BAD;
+}
+
+/* Add the values that the selectors name to the task `suite`. */
+static void add_selected(struct reader *reader, struct elements document, bool is_array,
+                         const char *suite)
+{
+    reader->results->is_selected = true;
+    for (const char *at = reader->select; reader->err == TALLY_OK; at++) {
+        const char *selector = at, *name = "";
+        const struct element found = resolve_selector(reader, document, is_array, &at, &name);
+        const int size = (int)(at - selector) + (int)strcspn(at, ",");
+        struct results_task *task = reader_task(reader, suite);
+
+        if (task == NULL) return;
+        const uint32_t before = task->metrics_count;
+
+        if (found.kind == JSON_KIND_OBJECT)
+            plain_add_members(reader, suite, element_open(reader, found),
+                              reader_text(reader, "%s/", name), "", false);
+        else if (is_value(reader, found))
+            reader_add(reader, task, name, "", element_text(reader, found));
+        if (reader->err == TALLY_OK && task->metrics_count == before)
+            fail_with_paths(reader, document, is_array,
+                            reader_text(reader,
+                                        "%s names '%.*s', which is neither a number nor an "
+                                        "object of numbers in it",
+                                        reader->results->select_name,
+                                        size > PATH_SIZE_MAX ? PATH_SIZE_MAX : size, selector));
+        if (*at == '\0') return;
+    }
+}
 
 /* ---- records ------------------------------------------------------------------------- */
 
@@ -363,8 +352,7 @@ static void add_records(struct reader *reader, const char *suite, struct element
         reader_fail(reader, TALLY_E_TOO_LARGE,
                     "it has more than %d records; use a file with only the aggregated metrics",
                     RESULTS_VALUES_MAX);
-    table.rows =
-        reader_allocated(reader, arena_zalloc(reader->arena, table.count, sizeof *table.rows));
+    table.rows = reader_zalloc(reader, table.count, sizeof *table.rows);
     if (reader->err != TALLY_OK || list.count == 0) return;
     table.rows[0] = (struct table_row){.cells = titles, .line = 1};
     for (uint32_t i = 0; reader->err == TALLY_OK && i < list.count; i++) {
@@ -380,15 +368,14 @@ static void add_records(struct reader *reader, const char *suite, struct element
         struct table_row *row = &table.rows[i + 1];
 
         *row = (struct table_row){.count = table.rows[0].count, .line = i + 1};
-        row->cells =
-            reader_allocated(reader, arena_zalloc(reader->arena, row->count, sizeof *titles));
+        row->cells = reader_zalloc(reader, row->count, sizeof *titles);
         for (uint32_t column = 0; row->cells != NULL && column < row->count; column++)
-            row->cells[column] = element_text(reader, element_get(record, titles[column]));
+            row->cells[column] = element_text_in(reader, record, titles[column]);
     }
     if (reader->err == TALLY_OK) table_read(reader, &table, suite);
 }
 
-/* ---- the form ------------------------------------------------------------------------ */
+/* ---- the forms of Tally ---------------------------------------------------------------- */
 
 bool plain_has_form(struct elements document)
 {
@@ -473,7 +460,7 @@ static void add_groups(struct reader *reader, const char *suite, struct elements
                 reader,
                 "the group '%s' is read as the overall values; rename it if it is a category",
                 groups.items[i].key);
-        paths_add_members(reader, suite, element_open(reader, groups.items[i]), "",
+        plain_add_members(reader, suite, element_open(reader, groups.items[i]), "",
                           groups.items[i].key, true);
     }
 }
@@ -485,9 +472,9 @@ static void add_object(struct reader *reader, const char *suite, struct elements
     if (metrics.kind == JSON_KIND_ARRAY)
         add_records(reader, suite, element_open(reader, metrics));
     else if (metrics.kind == JSON_KIND_OBJECT)
-        paths_add_members(reader, suite, element_open(reader, metrics), "", "", true);
+        plain_add_members(reader, suite, element_open(reader, metrics), "", "", true);
     else
-        paths_add_members(reader, suite, document, "", "", false);
+        plain_add_members(reader, suite, document, "", "", false);
     add_groups(reader, suite, document);
     if (!plain_has_form(document)) return;
     for (uint32_t i = 0; i < document.count; i++)
@@ -509,14 +496,15 @@ static void add_values(struct reader *reader, const char *suite, struct elements
         if (has_records
                 ? !are_records(reader, is_array ? document : element_open(reader, metrics))
                 : !has_form && !flat) {
-            paths_fail(reader, document, is_array,
-                       "its JSON has no known format, so Tally cannot tell metrics from other "
-                       "numbers");
+            fail_with_paths(
+                reader, document, is_array,
+                "its JSON has no known format, so Tally cannot tell metrics from other "
+                "numbers");
             return;
         }
     } else if (strcmp(reader->select, ".") != 0 && !flat &&
-               (!has_form || paths_match(reader, document, is_array))) {
-        paths_select(reader, document, is_array, suite);
+               (!has_form || selects_path(reader, document, is_array))) {
+        add_selected(reader, document, is_array, suite);
         return;
     }
     reader->results->certain = metrics.kind == JSON_KIND_OBJECT;
@@ -527,6 +515,8 @@ static void add_values(struct reader *reader, const char *suite, struct elements
 }
 
 /* ---- the run ------------------------------------------------------------------------- */
+
+enum { SIGN_DEPTH_MAX = 3, SIGN_SIZE_MAX = 1024 * 1024 };
 
 /* Looks for a member that shows an incomplete run, also in settings that are nested. */
 static const char *find_sign(struct reader *reader, struct elements items, uint32_t depth)
@@ -581,7 +571,6 @@ static void describe_tasks(struct reader *reader, struct elements document,
     uint64_t count = 0;
     const bool counted = plain_whole_number(element_text(reader, samples), &count);
     struct tally_hash digest = {0};
-    struct hash_state state;
 
     if (!counted && samples.kind == JSON_KIND_NUMBER && reader->results->certain)
         reader_fail(
@@ -589,8 +578,8 @@ static void describe_tasks(struct reader *reader, struct elements document,
             "'samples' must be a whole number, the count of the samples that were scored");
     if (element_is_set(tests) &&
         !bytes_unhex(hex, strlen(hex), digest.bytes, sizeof digest.bytes)) {
-        hash_begin(&state);
-        element_hash_text(&state, "tally/tests/json/1");
+        struct hash_state state = element_hash_begin("tally/tests/json/1");
+
         element_hash(reader, &state, tests, "");
         hash_finish(&state, &digest);
     }
@@ -611,11 +600,11 @@ void plain_json_read(struct reader *reader, struct elements document, bool is_ar
 {
     const struct elements members = is_array ? (struct elements){0} : document;
     const struct element model = element_get(members, "model");
-    const char *suite = element_text(reader, element_get(members, "suite"));
+    const char *suite = element_text_in(reader, members, "suite");
     const char *incomplete = plain_why_incomplete(reader, members);
 
     reader->results->incomplete = incomplete;
-    reader->results->tool = element_text(reader, element_get(members, "tool"));
+    reader->results->tool = element_text_in(reader, members, "tool");
     if (model.kind == JSON_KIND_STRING) plain_model(reader, element_text(reader, model));
     add_values(reader, suite, document, is_array);
     if (reader->results->tasks_count == 0) (void)reader_task(reader, suite);

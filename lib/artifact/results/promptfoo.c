@@ -1,7 +1,7 @@
 /* Parses the JSON output of promptfoo (results version 3). Each pair of a provider and a
  * prompt, which promptfoo shows as a column, is a task. */
 
-#include "artifact/results/tool.h"
+#include "artifact/results/reader.h"
 #include "base/text/text.h"
 
 enum { SUMMARY_VERSION = 3, REASON_ERROR = 2, COLUMNS_MAX = 1024 };
@@ -41,8 +41,8 @@ static bool grader_failed(struct reader *reader, struct elements grading)
 {
     const struct elements parts = element_enter(reader, grading, "componentResults");
     const struct elements metadata = element_enter(reader, grading, "metadata");
-    bool failed = element_is_set(element_get(metadata, "graderError")) ||
-                  element_is_set(element_get(metadata, "gradingIncomplete"));
+    bool failed =
+        element_has(metadata, "graderError") || element_has(metadata, "gradingIncomplete");
 
     for (uint32_t i = 0; !failed && i < parts.count; i++)
         failed = grader_failed(reader, element_open(reader, parts.items[i]));
@@ -67,18 +67,18 @@ static void read_row(struct promptfoo *run, struct reader *record, struct elemen
     struct column *column = &run->columns[(uint32_t)index];
 
     if (column->rows == 0)
-        column->model = reader_text(
-            reader, "%s",
-            element_text(record, element_get(element_enter(record, row, "provider"), "id")));
+        column->model =
+            reader_text(reader, "%s",
+                        element_text_in(record, element_enter(record, row, "provider"), "id"));
     column->passed += success.kind == JSON_KIND_TRUE ? 1 : 0;
     /* Older releases have no failureReason; an error is then a failure without a grade. */
-    if (element_is_set(element_get(row, "failureReason"))
+    if (element_has(row, "failureReason")
             ? tool_count(tool_member(record, row, "failureReason")) == REASON_ERROR
             : success.kind == JSON_KIND_FALSE && grading.count == 0)
         column->errors++;
     else
         column->errors += grader_failed(record, grading) ? 1 : 0;
-    if (strcmp(element_text(record, element_get(grading, "reason")), "No assertions") == 0)
+    if (strcmp(element_text_in(record, grading, "reason"), "No assertions") == 0)
         column->unchecked++;
     const struct element output = element_get(test, "providerOutput");
 
@@ -86,15 +86,13 @@ static void read_row(struct promptfoo *run, struct reader *record, struct elemen
     hash_begin(&state);
     element_hash_members(record, &state, test, "vars assert threshold options",
                          "sessionId _conversation __evalId __evalStepId __repeatIndex");
-    column->tests = reader_allocated(
-        reader, arena_grow(reader->arena, column->tests, column->rows, sizeof *column->tests));
+    column->tests = reader_grow(reader, column->tests, column->rows, sizeof *column->tests);
     if (column->tests != NULL) hash_finish(&state, &column->tests[column->rows++]);
 }
 
 static bool is_restricted(struct elements test)
 {
-    return element_is_set(element_get(test, "providers")) ||
-           element_is_set(element_get(test, "prompts"));
+    return element_has(test, "providers") || element_has(test, "prompts");
 }
 
 /* The configuration keeps the tests that a filter or an interruption left out. */
@@ -138,8 +136,7 @@ static const char *why_incomplete(const struct promptfoo *run, const struct colu
     if (column->rows < run->planned)
         return reader_text(reader, "only %u of %llu tests were run", column->rows,
                            (unsigned long long)run->planned);
-    if (element_is_set(element_get(run->options, "filterRange")))
-        return "it was run with --filter-range";
+    if (element_has(run->options, "filterRange")) return "it was run with --filter-range";
     if (column->rows == 0) return "no test was run";
     if (passed != column->passed || passed + failed != column->rows)
         return "its totals do not match its list of results";
@@ -160,8 +157,8 @@ static void add_named(const struct promptfoo *run, struct results_task *task,
     for (uint32_t i = 0; reader->err == TALLY_OK && i < sums.count; i++) {
         const char *name = sums.items[i].key;
         const double sum = tool_member(reader, sums, name);
-        const double weight = tool_member(
-            reader, element_is_set(element_get(weights, name)) ? weights : counts, name);
+        const double weight =
+            tool_member(reader, element_has(weights, name) ? weights : counts, name);
 
         if (element_get(run->derived, name).kind != JSON_KIND_BAD)
             reader_add(reader, task, name, "", tool_number(reader, sum));
@@ -196,7 +193,6 @@ static void add_column(const struct promptfoo *run, uint32_t index)
     struct column *column = &run->columns[index];
     const struct elements metrics = element_enter(reader, column->prompt, "metrics");
     struct results_task *task = reader_task(reader, name_column(run, index));
-    struct hash_state state;
 
     if (metrics.count == 0) fail_layout(reader, "a prompt has no metrics");
     if (task == NULL) return;
@@ -205,8 +201,8 @@ static void add_column(const struct promptfoo *run, uint32_t index)
         task->remark = "tests with 'providerOutput' supply their own output, so the file does "
                        "not show which model answered";
     task->incomplete = why_incomplete(run, column, metrics);
-    hash_begin(&state);
-    element_hash_text(&state, "tally/tests/promptfoo/1");
+    struct hash_state state = element_hash_begin("tally/tests/promptfoo/1");
+
     element_hash_members(reader, &state, column->prompt, "raw", "");
     element_hash_set(&state, column->tests, column->rows); /* which sorts them */
     hash_finish(&state, &task->digest);
@@ -228,7 +224,7 @@ static struct elements find_derived(struct reader *reader, struct elements confi
 
     for (uint32_t i = 0; i < list.count; i++)
         list.items[i].key =
-            element_text(reader, element_get(element_open(reader, list.items[i]), "name"));
+            element_text_in(reader, element_open(reader, list.items[i]), "name");
     element_sort(list);
     return list;
 }
@@ -255,19 +251,18 @@ bool promptfoo_read(struct reader *reader, struct elements document)
                             .count = prompts.count};
 
     tool_begin(reader, "promptfoo",
-               element_text(reader, element_get(element_enter(reader, document, "metadata"),
-                                                "promptfooVersion")));
+               element_text_in(reader, element_enter(reader, document, "metadata"),
+                               "promptfooVersion"));
     if (!is_summary(summary) ||
         tool_count(tool_member(reader, summary, "version")) != SUMMARY_VERSION)
         fail_layout(reader, "its results do not have the layout of version 3");
     if (run.count == 0 || run.count > COLUMNS_MAX)
         fail_layout(reader, "it has no prompts, or more than 1024");
     run.derived = find_derived(reader, run.config);
-    run.columns =
-        reader_allocated(reader, arena_zalloc(reader->arena, run.count, sizeof *run.columns));
+    run.columns = reader_zalloc(reader, run.count, sizeof *run.columns);
     for (uint32_t i = 0; reader->err == TALLY_OK && i < run.count; i++) {
         const struct elements prompt = element_open(reader, prompts.items[i]);
-        const char *provider = element_text(reader, element_get(prompt, "provider"));
+        const char *provider = element_text_in(reader, prompt, "provider");
 
         run.columns[i] = (struct column){
             .prompt = prompt, .provider = reader_text(reader, "%s", provider), .model = ""};

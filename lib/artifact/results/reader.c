@@ -1,17 +1,23 @@
+/* The helpers that the parsers of result files share: numbers, metrics, JSON values and
+ * --select.
+ *
+ * - The first error is permanent, and its message is printable ASCII.
+ * - A number stays decimal text, and nothing here depends on the locale.
+ * - A finished task has a digest, and its metrics are sorted and unique by name and group.
+ * - The members of an object are sorted and unique, so element_get() can search them.
+ * - The arena limits the memory, and reader->scanned limits the time. */
 #include "artifact/results/reader.h"
 
+#include <math.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <strings.h>
 
-#include "artifact/results/plain.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
 
-/* ---- number ---------------------------------------------------------------------------- */
-
-/* Parses numbers as tools and spreadsheets write them. Nothing here depends on the locale. */
+/* ---- numbers --------------------------------------------------------------------------- */
 
 enum { DIGITS_EXACT = 18, DIGITS_MAX = 60, EXPONENT_DIGITS_MAX = 4 };
 
@@ -62,7 +68,7 @@ static void shorten(struct scientific *number)
 }
 
 /* Parses an unsigned number and returns the text after it, or NULL. */
-static const char *scan(const char *at, struct scientific *number)
+static const char *scan_number(const char *at, struct scientific *number)
 {
     bool fraction = false, any = false;
 
@@ -101,7 +107,7 @@ bool number_parse(const char *written, enum results_number *ret_kind,
     at += minus_sign ? 3 : minus || *at == '+' ? 1 : 0;
     *ret_kind = RESULTS_NOT_FINITE;
     if (reader_word_in("nan inf infinity #div/0! #num! \xe2\x88\x9e", at)) return true;
-    at = scan(at, &number);
+    at = scan_number(at, &number);
     if (at == NULL) return false;
     at += strspn(at, " ");
     const bool percent = *at == '%';
@@ -124,7 +130,15 @@ bool number_parse(const char *written, enum results_number *ret_kind,
     return true;
 }
 
-/* ---- reader ---------------------------------------------------------------------------- */
+bool number_is(const char *written, enum results_number kind)
+{
+    enum results_number found;
+    char number[NUMBER_TEXT_SIZE];
+
+    return number_parse(written, &found, number) && found == kind;
+}
+
+/* ---- errors, remarks and metrics ------------------------------------------------------- */
 
 /* A message quotes the file, which may contain terminal escapes. */
 static const char *printable(char *text)
@@ -184,6 +198,16 @@ void *reader_allocated(struct reader *reader, void *memory)
     return memory;
 }
 
+void *reader_zalloc(struct reader *reader, size_t count, size_t size)
+{
+    return reader_allocated(reader, arena_zalloc(reader->arena, count, size));
+}
+
+void *reader_grow(struct reader *reader, void *items, uint32_t count, size_t size)
+{
+    return reader_allocated(reader, arena_grow(reader->arena, items, count, size));
+}
+
 const char *reader_text(struct reader *reader, const char *format, ...)
 {
     char text[1024];
@@ -192,9 +216,9 @@ const char *reader_text(struct reader *reader, const char *format, ...)
     va_start(arguments, format);
     (void)vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
-    char *copy = reader_allocated(reader, arena_alloc(reader->arena, strlen(text) + 1));
+    const char *copy = reader_allocated(reader, arena_strdup(reader->arena, text));
 
-    return copy == NULL ? "" : memcpy(copy, text, strlen(text) + 1);
+    return copy == NULL ? "" : copy;
 }
 
 bool reader_word_in(const char *words, const char *text)
@@ -224,8 +248,8 @@ struct results_task *reader_task(struct reader *reader, const char *name)
     for (uint32_t i = results->tasks_count; reader->err == TALLY_OK && i-- > 0;)
         if (strcmp(results->tasks[i].name, name) == 0) return &results->tasks[i];
     if (!count_value(reader)) return NULL;
-    struct results_task *tasks = reader_allocated(
-        reader, arena_grow(reader->arena, results->tasks, results->tasks_count, sizeof *tasks));
+    struct results_task *tasks =
+        reader_grow(reader, results->tasks, results->tasks_count, sizeof *tasks);
 
     if (tasks == NULL) return NULL;
     results->tasks = tasks;
@@ -245,8 +269,8 @@ void reader_add(struct reader *reader, struct results_task *task, const char *na
     if (task == NULL || !count_value(reader)) return;
     if (reader_word_in("overall all", group)) metric.group = "";
     metric.number = reader_text(reader, "%s", number);
-    struct results_metric *metrics = reader_allocated(
-        reader, arena_grow(reader->arena, task->metrics, task->metrics_count, sizeof metric));
+    struct results_metric *metrics =
+        reader_grow(reader, task->metrics, task->metrics_count, sizeof metric);
 
     if (metrics == NULL) return;
     task->metrics = metrics;
@@ -261,15 +285,14 @@ static int compare_metrics(const void *first, const void *second)
     return order != 0 ? order : strcmp(a->group, b->group);
 }
 
-static void reader_finish_task(struct reader *reader, struct results_task *task)
+static void finish_task(struct reader *reader, struct results_task *task)
 {
     const struct results_metric *metrics = task->metrics;
-    struct hash_state names;
 
     if (task->metrics_count > 0)
         qsort(task->metrics, task->metrics_count, sizeof *metrics, compare_metrics);
-    hash_begin(&names);
-    element_hash_text(&names, "tally/tests/names/1");
+    struct hash_state names = element_hash_begin("tally/tests/names/1");
+
     for (uint32_t i = 0; i < task->metrics_count; i++) {
         if (i == 0 || strcmp(metrics[i - 1].name, metrics[i].name) != 0)
             element_hash_text(&names, metrics[i].name);
@@ -292,7 +315,7 @@ void reader_finish(struct reader *reader)
     bool any = false;
 
     for (uint32_t i = 0; reader->err == TALLY_OK && i < results->tasks_count; i++) {
-        reader_finish_task(reader, &results->tasks[i]);
+        finish_task(reader, &results->tasks[i]);
         any |= results->tasks[i].metrics_count > 0 || results->tasks[i].incomplete != NULL;
     }
     if (!any)
@@ -301,7 +324,7 @@ void reader_finish(struct reader *reader)
                     "and JSON needs members such as {\"accuracy\": 0.93}");
 }
 
-/* ---- element --------------------------------------------------------------------------- */
+/* ---- JSON values ----------------------------------------------------------------------- */
 
 /* Gives access to the values of a JSON document one level at a time, so that large parts that
  * nobody needs take no memory. It accepts the bare NaN and Infinity that Python writes. */
@@ -314,7 +337,7 @@ static int compare_keys(const void *a, const void *b)
     return strcmp(((const struct element *)a)->key, ((const struct element *)b)->key);
 }
 
-static const char *decode(struct reader *reader, struct bytes written)
+static const char *decode_string(struct reader *reader, struct bytes written)
 {
     if (written.size == 0) return "";
     uint8_t *text = reader_allocated(reader, arena_alloc(reader->arena, written.size + 1));
@@ -371,14 +394,12 @@ struct elements element_open_document(struct reader *reader, struct bytes json)
         const size_t after_bracket = scan.at;
 
         valid = !scan.bad && json_scan_skip(&scan, &item);
-        values.items =
-            reader_allocated(reader, arena_grow(reader->arena, values.items, values.count,
-                                                sizeof(struct element)));
+        values.items = reader_grow(reader, values.items, values.count, sizeof(struct element));
         if (!valid || values.items == NULL) break;
         if (item.kind == JSON_KIND_OBJECT || item.kind == JSON_KIND_ARRAY)
             item.text = bytes_of(json.data + after_bracket - 1, scan.at - after_bracket + 1);
         values.items[values.count++] =
-            (struct element){item.kind, decode(reader, item.key), item.text};
+            (struct element){item.kind, decode_string(reader, item.key), item.text};
     }
     if (reader->err == TALLY_OK && (!valid || json_scan_next(&scan, &item) != JSON_KIND_DONE))
         fail_syntax(reader, &scan);
@@ -419,13 +440,18 @@ struct elements element_enter(struct reader *reader, struct elements object, con
 const char *element_text(struct reader *reader, struct element value)
 {
     return value.kind == JSON_KIND_STRING || value.kind == JSON_KIND_NUMBER
-               ? decode(reader, value.text)
+               ? decode_string(reader, value.text)
                : "";
+}
+
+const char *element_text_in(struct reader *reader, struct elements object, const char *key)
+{
+    return element_text(reader, element_get(object, key));
 }
 
 uint64_t element_count(struct reader *reader, struct elements object, const char *key)
 {
-    return strtoull(element_text(reader, element_get(object, key)), NULL, 10);
+    return strtoull(element_text_in(reader, object, key), NULL, 10);
 }
 
 bool element_is_set(struct element value)
@@ -434,9 +460,23 @@ bool element_is_set(struct element value)
            value.kind != JSON_KIND_FALSE;
 }
 
+bool element_has(struct elements object, const char *key)
+{
+    return element_is_set(element_get(object, key));
+}
+
 void element_hash_text(struct hash_state *state, const char *text)
 {
     hash_update(state, text, strlen(text) + 1);
+}
+
+struct hash_state element_hash_begin(const char *domain)
+{
+    struct hash_state state;
+
+    hash_begin(&state);
+    element_hash_text(&state, domain);
+    return state;
 }
 
 /* Python writes a function as "<function f at 0x7f3a5c>", with a new address in each run. */
@@ -535,9 +575,80 @@ void element_hash_set(struct hash_state *state, struct tally_hash *digests, uint
             hash_update(state, digests[i].bytes, sizeof digests[i].bytes);
 }
 
-/* ---- narrow ---------------------------------------------------------------------------- */
+/* ---- the files of tools ---------------------------------------------------------------- */
 
-/* Applies --select to the metrics of a task that has been read. */
+void tool_begin(struct reader *reader, const char *name, const char *version)
+{
+    reader->results->format = RESULTS_TOOL;
+    reader->results->certain = true;
+    reader->results->tool =
+        version[0] == '\0' ? name : reader_text(reader, "%s %.60s", name, version);
+}
+
+double tool_real(const char *written)
+{
+    enum results_number kind;
+    char number[NUMBER_TEXT_SIZE];
+
+    /* The parsed form has no decimal point, so the locale does not matter. */
+    return number_parse(written, &kind, number) && kind == RESULTS_FINITE ? strtod(number, NULL)
+                                                                          : (double)NAN;
+}
+
+double tool_member(struct reader *reader, struct elements object, const char *key)
+{
+    return tool_real(element_text_in(reader, object, key));
+}
+
+uint64_t tool_count(double value)
+{
+    return value >= 0 && value <= 0x1p53 && (double)(uint64_t)value >= value ? (uint64_t)value
+                                                                             : 0;
+}
+
+const char *tool_number(struct reader *reader, double value)
+{
+    char text[NUMBER_TEXT_SIZE];
+
+    if (!isfinite(value)) return "NaN";
+    /* number_parse() shortens an expansion of this length. */
+    (void)snprintf(text, sizeof text, "%+.24e", value);
+    return reader_text(reader, "%.2s.%s", text, text + 2 + strcspn(text + 2, "0123456789"));
+}
+
+const char *tool_public_name(const char *name)
+{
+    return strstr(name, "://") != NULL || strpbrk(name, " ?=&") != NULL ? "" : name;
+}
+
+struct reader tool_begin_record(struct reader *reader, struct arena **scratch)
+{
+    if (*scratch == NULL && arena_open(RESULTS_MEMORY_MAX, scratch) != TALLY_OK)
+        (void)reader_allocated(reader, NULL);
+    struct reader record = *reader;
+
+    if (*scratch != NULL) {
+        arena_reset(*scratch, RESULTS_MEMORY_MAX);
+        record.arena = *scratch;
+    }
+    return record;
+}
+
+void tool_end_record(struct reader *reader, const struct reader *record)
+{
+    if (reader->err == TALLY_OK) reader->err = record->err;
+    reader->scanned = record->scanned;
+}
+
+const char *model_name_or_none(const char *text)
+{
+    const char *url = strstr(text, "://");
+
+    return strpbrk(text, "<\n") != NULL || (url != NULL && strpbrk(url, "@?") != NULL) ? ""
+                                                                                       : text;
+}
+
+/* ---- applying --select to a task ------------------------------------------------------- */
 
 enum { NAMES_SIZE = 400 };
 
@@ -590,8 +701,8 @@ static void fail_unknown(struct reader *reader, const struct results_task *task,
 }
 
 /* Adds what the selector at `at` names to `kept`, and returns the text after the selector. */
-static const char *keep(struct reader *reader, const struct results_task *task, const char *at,
-                        struct results_task *kept)
+static const char *keep_selected(struct reader *reader, const struct results_task *task,
+                                 const char *at, struct results_task *kept)
 {
     const char *name = longest_selector(task, at) > 0 ? NULL : selector_name(reader, &at);
     const size_t size = longest_selector(task, at);
@@ -622,10 +733,10 @@ enum tally_err results_narrow(struct results *results, uint32_t index, const cha
     kept.metrics_count = 0;
     if (kept.digest_weak) kept.digest = (struct tally_hash){0};
     for (const char *at = select; reader.err == TALLY_OK; at++) {
-        at = keep(&reader, task, at, &kept);
+        at = keep_selected(&reader, task, at, &kept);
         if (*at == '\0') break;
     }
-    reader_finish_task(&reader, &kept);
+    finish_task(&reader, &kept);
     if (reader.err == TALLY_OK) *task = kept;
     return reader.err;
 }

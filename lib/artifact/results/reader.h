@@ -20,7 +20,7 @@ struct reader {
     uint64_t scanned; /* bytes of JSON, counting every pass */
 };
 
-/* ---- reader.c ---- */
+/* ---- errors, remarks and metrics ------------------------------------------------------- */
 
 void reader_fail(struct reader *reader, enum tally_err err, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
@@ -31,6 +31,9 @@ void reader_note(struct reader *reader, const char *format, ...)
 void reader_ignore(struct reader *reader, const char *name);
 /* Return `memory`, which the arena returned, and fail if it is NULL. */
 void *reader_allocated(struct reader *reader, void *memory);
+/* arena_zalloc() and arena_grow() with reader_allocated(). */
+void *reader_zalloc(struct reader *reader, size_t count, size_t size);
+void *reader_grow(struct reader *reader, void *items, uint32_t count, size_t size);
 /* Format a string in the arena. It is cut at 1,023 bytes, which no name may have. */
 const char *reader_text(struct reader *reader, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
@@ -44,7 +47,7 @@ void reader_add(struct reader *reader, struct results_task *task, const char *na
 /* Sort the metrics, refuse duplicates, and give a weak digest to each task that has none. */
 void reader_finish(struct reader *reader);
 
-/* ---- number.c ---- */
+/* ---- numbers --------------------------------------------------------------------------- */
 
 enum { NUMBER_TEXT_SIZE = 128 };
 
@@ -52,8 +55,10 @@ enum { NUMBER_TEXT_SIZE = 128 };
  * not finite value. Returns false for other text. */
 bool number_parse(const char *written, enum results_number *ret_kind,
                   char ret_number[NUMBER_TEXT_SIZE]);
+/* Return whether number_parse() accepts `written` as a number of this kind. */
+bool number_is(const char *written, enum results_number kind);
 
-/* ---- element.c ---- */
+/* ---- JSON values ----------------------------------------------------------------------- */
 
 /* A JSON value whose content is parsed on demand. An absent value is all zero. */
 struct element {
@@ -80,11 +85,15 @@ uint32_t element_index(struct elements object, const char *key);
 struct elements element_enter(struct reader *reader, struct elements object, const char *key);
 /* Return a string's decoded text or a number's text, and "" for other values. */
 const char *element_text(struct reader *reader, struct element value);
+/* element_text() of element_get(). */
+const char *element_text_in(struct reader *reader, struct elements object, const char *key);
 /* Return a member as a whole number, or 0 if it is absent. */
 uint64_t element_count(struct reader *reader, struct elements object, const char *key);
 /* Sort by key, as element_get() requires. */
 void element_sort(struct elements object);
 bool element_is_set(struct element value); /* neither absent, null nor false */
+/* element_is_set() of element_get(). */
+bool element_has(struct elements object, const char *key);
 /* Add a value to a digest in a form that does not depend on white space, escapes or the order
  * of members. Members that are null, or whose key is among the words of `without`, are left out
  * at every depth. */
@@ -100,8 +109,62 @@ void element_hash_members(struct reader *reader, struct hash_state *state,
 void element_hash_set(struct hash_state *state, struct tally_hash *digests, uint32_t count);
 /* Add a string and a NUL to a digest. */
 void element_hash_text(struct hash_state *state, const char *text);
+/* Begin a digest with element_hash_text() of its domain, such as "tally/tests/json/1". */
+struct hash_state element_hash_begin(const char *domain);
 
-/* ---- table.c ---- */
+/* ---- the files of tools ---------------------------------------------------------------- */
+
+/* Declare that the file is this tool's. `version` may be "". */
+void tool_begin(struct reader *reader, const char *name, const char *version);
+/* Return the value of a number's text; NaN unless it is finite. */
+double tool_real(const char *written);
+/* tool_real() of a member; NaN if it is absent. */
+double tool_member(struct reader *reader, struct elements object, const char *key);
+/* Return a whole number from 0 to 2^53 as it is, and 0 for any other value. */
+uint64_t tool_count(double value);
+/* Return a text that reader_add() reads as the shortest number that is this double. */
+const char *tool_number(struct reader *reader, double value);
+/* Return `name`, or "" if it may be an address or a command, which can contain credentials. */
+const char *tool_public_name(const char *name);
+/* Return `text`, or "" if it is Python's description of an object, or a URL that may contain
+ * credentials. */
+const char *model_name_or_none(const char *text);
+/* Return a reader for one record of a long file, whose memory the next call reuses. *scratch
+ * is NULL at first, and the caller closes it. Pass the result to tool_end_record(). */
+struct reader tool_begin_record(struct reader *reader, struct arena **scratch);
+void tool_end_record(struct reader *reader, const struct reader *record);
+
+/* ---- plain JSON and tables ------------------------------------------------------------- */
+
+/* Unlike the file of a tool, these do not define what their numbers mean. */
+
+/* Return whether a document has the member "metrics" of Tally's own form. */
+bool plain_has_form(struct elements document);
+/* Return why the members of a document show an incomplete run, or NULL. */
+const char *plain_why_incomplete(struct reader *reader, struct elements document);
+
+bool plain_is_count(const char *name);   /* of samples */
+bool plain_is_setting(const char *name); /* of the run, such as the seed */
+/* Parse a whole number from 0 on, which may be written as "12.0". */
+bool plain_whole_number(const char *written, uint64_t *ret_number);
+/* Return why a member or a column with this value shows an incomplete run, or NULL. A JSON
+ * Boolean is the text "true" or "false". */
+const char *plain_sign(struct reader *reader, const char *name, const char *value);
+/* Lower the task's number of samples to `count`. A count of 0 makes the task incomplete. */
+void plain_count(struct results_task *task, uint64_t count);
+/* Set the measured model, unless the text could contain arguments or credentials. */
+void plain_model(struct reader *reader, const char *model);
+/* Take sample counts, limits and settings from the names of all metrics. */
+void plain_interpret(struct reader *reader);
+/* Add the numbers of an object under `prefix`, joining the keys of nested objects with "/".
+ * Text that is no number is an error if the object is known to hold only metrics (`strict`). */
+void plain_add_members(struct reader *reader, const char *suite, struct elements object,
+                       const char *prefix, const char *group, bool strict);
+
+/* Remove "NAME=" from the beginning of a selector. Returns the name, or NULL if it has none. */
+const char *selector_name(struct reader *reader, const char **at);
+
+/* ---- tables ---------------------------------------------------------------------------- */
 
 struct table_row {
     const char **cells; /* without surrounding white space */
@@ -118,7 +181,7 @@ struct table {
 /* Add the metrics of a long or wide table. Rows without a suite go to the task `suite`. */
 void table_read(struct reader *reader, const struct table *table, const char *suite);
 
-/* ---- one file for each format ---- */
+/* ---- the parsers ----------------------------------------------------------------------- */
 
 void csv_read(struct reader *reader, struct bytes text);
 void plain_json_read(struct reader *reader, struct elements document, bool is_array);
@@ -128,5 +191,16 @@ bool inspect_matches(struct elements document);
 void inspect_read(struct reader *reader, struct elements document);
 /* Leaves the format as it is if the zip file is not an Inspect log. */
 void inspect_read_archive(struct reader *reader, int fd, uint64_t size);
+
+/* These return false for a file of another format. */
+bool mteb_read(struct reader *reader, struct elements document);
+bool lighteval_read(struct reader *reader, struct elements document);
+bool promptfoo_read(struct reader *reader, struct elements document);
+bool trainer_read(struct reader *reader, struct elements document);
+bool garak_read(struct reader *reader, struct bytes text);
+bool sklearn_read_json(struct reader *reader, struct elements document);
+bool sklearn_read_table(struct reader *reader, const struct table *table);
+/* `text` ends with a NUL. */
+bool sklearn_read_text(struct reader *reader, struct bytes text);
 
 #endif

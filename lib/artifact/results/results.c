@@ -1,4 +1,9 @@
-/* Reads a result file, decodes its text, and selects the parser. */
+/* Reads a result file, decodes its text and selects its parser, and finds the result files in
+ * an output folder.
+ *
+ * The content selects the format. The name only decides whether a file that cannot be parsed
+ * is an error or some other document. Sizes are checked before a file is read, and the parsers
+ * get UTF-8 without a byte-order mark that ends with a NUL. */
 #include "artifact/results/results.h"
 
 #include <dirent.h>
@@ -11,87 +16,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "artifact/results/plain.h"
-#include "artifact/results/tool.h"
+#include "artifact/results/reader.h"
 #include "base/count.h"
 #include "base/fail.h"
 #include "base/os/file.h"
-
-/* ---- output folder --------------------------------------------------------------------- */
-
-/* The harness writes FOLDER/MODEL/FILE, and lighteval FOLDER/results/OWNER/MODEL/FILE. */
-enum { DEPTH_MAX = 8 };
-
-/* Both the harness and Inspect put the time of the run into the name of a JSON file. */
-static bool is_result(const char *name)
-{
-    static const char *const patterns[] = {"*.eval", "results*.json",
-                                           "*[0-9]-[01][0-9]-[0-3][0-9]T[0-2][0-9][-:_]*.json"};
-
-    for (size_t i = 0; i < COUNT(patterns); i++)
-        if (fnmatch(patterns[i], name, 0) == 0) return true;
-    return false;
-}
-
-static bool comes_before(const char *path, const char *other)
-{
-    const int order = strcmp(strrchr(path, '/'), strrchr(other, '/'));
-
-    return (order != 0 ? order : strcmp(path, other)) > 0;
-}
-
-static void add(struct output_folder *found, const char *path)
-{
-    uint32_t at = found->count < OUTPUT_FOLDER_SHOWN ? found->count : OUTPUT_FOLDER_SHOWN;
-
-    found->count++;
-    for (; at > 0 && comes_before(path, found->paths[at - 1]); at--)
-        if (at < OUTPUT_FOLDER_SHOWN)
-            memcpy(found->paths[at], found->paths[at - 1], DISK_PATH_MAX);
-    if (at < OUTPUT_FOLDER_SHOWN) (void)snprintf(found->paths[at], DISK_PATH_MAX, "%s", path);
-}
-
-/* `path` is a buffer of DISK_PATH_MAX bytes, whose first `size` name the folder. */
-static enum tally_err search(char *path, size_t size, uint32_t depth,
-                             struct output_folder *found, struct tally_diag *diag)
-{
-    DIR *folder = opendir(size == 0 ? "/" : path);
-    enum tally_err err = TALLY_OK;
-    struct stat info;
-
-    if (folder == NULL)
-        return fail(diag, TALLY_E_IO, "cannot list %s: %s", path, strerror(errno));
-    for (const struct dirent *entry; err == TALLY_OK && (entry = readdir(folder)) != NULL;) {
-        if (entry->d_name[0] == '.' || strcmp(entry->d_name, "lost+found") == 0) continue;
-        const size_t end =
-            size + (size_t)snprintf(path + size, DISK_PATH_MAX - size, "/%s", entry->d_name);
-
-        if (end >= DISK_PATH_MAX) {
-            err = fail(diag, TALLY_E_TOO_LARGE, "a path in the folder is too long");
-        } else if (lstat(path, &info) == 0 && S_ISDIR(info.st_mode)) {
-            if (depth < DEPTH_MAX) err = search(path, end, depth + 1, found, diag);
-        } else if (is_result(entry->d_name)) {
-            add(found, path);
-        }
-    }
-    (void)closedir(folder);
-    return err;
-}
-
-enum tally_err output_folder_search(const char *folder, struct output_folder *ret_found,
-                                    struct tally_diag *diag)
-{
-    char path[DISK_PATH_MAX];
-
-    (void)snprintf(path, sizeof path, "%s", folder);
-    size_t size = strlen(path);
-
-    while (size > 0 && path[size - 1] == '/') path[--size] = '\0';
-    ret_found->count = 0;
-    return search(path, size, 0, ret_found, diag);
-}
-
-/* ---- results --------------------------------------------------------------------------- */
 
 enum { HEAD_SIZE = 256 };
 
@@ -155,6 +83,14 @@ static char first_character(struct bytes text)
     return ((const char *)text.data)[strspn((const char *)text.data, " \t\r\n")];
 }
 
+/* Returns false if no parser knows the document. */
+static bool read_tool_json(struct reader *reader, struct elements document)
+{
+    return mteb_read(reader, document) || lighteval_read(reader, document) ||
+           promptfoo_read(reader, document) || trainer_read(reader, document) ||
+           sklearn_read_json(reader, document);
+}
+
 static void read_json(struct reader *reader, struct bytes text)
 {
     if (garak_read(reader, text)) return;
@@ -164,7 +100,7 @@ static void read_json(struct reader *reader, struct bytes text)
         harness_read(reader, document);
     else if (inspect_matches(document))
         inspect_read(reader, document);
-    else if (plain_has_form(document) || !tool_read_json(reader, document))
+    else if (plain_has_form(document) || !read_tool_json(reader, document))
         plain_json_read(reader, document, first_character(text) == '[');
 }
 
@@ -257,4 +193,78 @@ enum tally_err results_read_selected(const char *path, const char *select,
     ret_results->format = RESULTS_OTHER; /* `why` keeps the reason */
     ret_results->tasks_count = 0;
     return TALLY_OK;
+}
+
+/* ---- output folders -------------------------------------------------------------------- */
+
+/* The harness writes FOLDER/MODEL/FILE, and lighteval FOLDER/results/OWNER/MODEL/FILE. */
+enum { DEPTH_MAX = 8 };
+
+/* Both the harness and Inspect put the time of the run into the name of a JSON file. */
+static bool is_result(const char *name)
+{
+    static const char *const patterns[] = {"*.eval", "results*.json",
+                                           "*[0-9]-[01][0-9]-[0-3][0-9]T[0-2][0-9][-:_]*.json"};
+
+    for (size_t i = 0; i < COUNT(patterns); i++)
+        if (fnmatch(patterns[i], name, 0) == 0) return true;
+    return false;
+}
+
+static bool comes_before(const char *path, const char *other)
+{
+    const int order = strcmp(strrchr(path, '/'), strrchr(other, '/'));
+
+    return (order != 0 ? order : strcmp(path, other)) > 0;
+}
+
+static void add_in_order(struct output_folder *found, const char *path)
+{
+    uint32_t at = found->count < OUTPUT_FOLDER_SHOWN ? found->count : OUTPUT_FOLDER_SHOWN;
+
+    found->count++;
+    for (; at > 0 && comes_before(path, found->paths[at - 1]); at--)
+        if (at < OUTPUT_FOLDER_SHOWN)
+            memcpy(found->paths[at], found->paths[at - 1], DISK_PATH_MAX);
+    if (at < OUTPUT_FOLDER_SHOWN) (void)snprintf(found->paths[at], DISK_PATH_MAX, "%s", path);
+}
+
+/* `path` is a buffer of DISK_PATH_MAX bytes, whose first `size` name the folder. */
+static enum tally_err search_folder(char *path, size_t size, uint32_t depth,
+                                    struct output_folder *found, struct tally_diag *diag)
+{
+    DIR *folder = opendir(size == 0 ? "/" : path);
+    enum tally_err err = TALLY_OK;
+    struct stat info;
+
+    if (folder == NULL)
+        return fail(diag, TALLY_E_IO, "cannot list %s: %s", path, strerror(errno));
+    for (const struct dirent *entry; err == TALLY_OK && (entry = readdir(folder)) != NULL;) {
+        if (entry->d_name[0] == '.' || strcmp(entry->d_name, "lost+found") == 0) continue;
+        const size_t end =
+            size + (size_t)snprintf(path + size, DISK_PATH_MAX - size, "/%s", entry->d_name);
+
+        if (end >= DISK_PATH_MAX) {
+            err = fail(diag, TALLY_E_TOO_LARGE, "a path in the folder is too long");
+        } else if (lstat(path, &info) == 0 && S_ISDIR(info.st_mode)) {
+            if (depth < DEPTH_MAX) err = search_folder(path, end, depth + 1, found, diag);
+        } else if (is_result(entry->d_name)) {
+            add_in_order(found, path);
+        }
+    }
+    (void)closedir(folder);
+    return err;
+}
+
+enum tally_err output_folder_search(const char *folder, struct output_folder *ret_found,
+                                    struct tally_diag *diag)
+{
+    char path[DISK_PATH_MAX];
+
+    (void)snprintf(path, sizeof path, "%s", folder);
+    size_t size = strlen(path);
+
+    while (size > 0 && path[size - 1] == '/') path[--size] = '\0';
+    ret_found->count = 0;
+    return search_folder(path, size, 0, ret_found, diag);
 }

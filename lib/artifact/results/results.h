@@ -1,6 +1,6 @@
-/* results - Parses the result files of evaluation tools: lm-evaluation-harness, Inspect, those
- * of tool.h, and plain JSON or CSV tables. docs/reference/result-files.md describes the
- * formats.
+/* results - Parses the result files of evaluation tools: lm-evaluation-harness, Inspect, MTEB,
+ * lighteval, promptfoo, garak, scikit-learn, the Trainer, and plain JSON or CSV tables.
+ * docs/reference/result-files.md describes the formats.
  *
  * Numbers stay text, so that they keep the digits that the tool wrote. Everything that a result
  * points to is in the caller's arena. Thread-safe: no shared state. */
@@ -33,7 +33,7 @@ enum results_format {
     RESULTS_JSON,
     RESULTS_HARNESS,
     RESULTS_INSPECT,
-    RESULTS_TOOL, /* of a tool in tool.h */
+    RESULTS_TOOL, /* of one of the other tools */
 };
 
 enum results_number {
@@ -108,12 +108,12 @@ TALLY_NODISCARD enum tally_err results_read_selected(const char *path, const cha
 TALLY_NODISCARD enum tally_err results_narrow(struct results *results, uint32_t index,
                                               const char *select, struct arena *arena);
 
-/* ---- output folder --------------------------------------------------------------------- */
+/* ---- output folders -------------------------------------------------------------------- */
 
 /* Finds the result files in the output folder of an evaluation tool.
  *
  * Files are recognised by their names, so that a damaged or unfinished result is found too and
- * an older one is not taken in its place. Thread-safe: no shared state. */
+ * an older one is not taken in its place. */
 
 enum { OUTPUT_FOLDER_SHOWN = 3 };
 

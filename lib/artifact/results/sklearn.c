@@ -2,7 +2,7 @@
  * dictionary in either orientation as JSON or CSV, and its printed text. */
 #include <math.h>
 
-#include "artifact/results/tool.h"
+#include "artifact/results/reader.h"
 #include "base/limits.h"
 
 enum { PRECISION, RECALL, F1, SUPPORT, FIELDS, TITLE_LINES_MAX = 2 };
@@ -55,8 +55,7 @@ static struct row *add_row(struct report *report, const char *label)
     if (report->count == RESULTS_VALUES_MAX)
         reader_fail(reader, TALLY_E_TOO_LARGE, "it has more than %d classes",
                     RESULTS_VALUES_MAX);
-    report->rows = reader_allocated(
-        reader, arena_grow(reader->arena, report->rows, report->count, sizeof *report->rows));
+    report->rows = reader_grow(reader, report->rows, report->count, sizeof *report->rows);
     if (reader->err != TALLY_OK) return NULL;
     report->rows[report->count] = (struct row){label, {"", "", "", ""}};
     return &report->rows[report->count++];
@@ -193,8 +192,7 @@ bool sklearn_read_json(struct reader *reader, struct elements document)
     struct elements columns[FIELDS];
     const struct elements average = element_open(reader, find_average(document));
 
-    if (element_is_set(element_get(average, fields[SUPPORT])) &&
-        element_is_set(element_get(average, fields[F1]))) {
+    if (element_has(average, fields[SUPPORT]) && element_has(average, fields[F1])) {
         /* With --select, a report with further values is plain JSON. */
         for (uint32_t i = 0; reader->select != NULL && i < document.count; i++)
             if (document.items[i].kind != JSON_KIND_OBJECT && is_class(document.items[i].key))
@@ -209,7 +207,7 @@ bool sklearn_read_json(struct reader *reader, struct elements document)
         struct row *row = add_row(&report, columns[F1].items[i].key);
 
         for (int field = 0; row != NULL && field < FIELDS; field++)
-            row->cells[field] = element_text(reader, element_get(columns[field], row->label));
+            row->cells[field] = element_text_in(reader, columns[field], row->label);
     }
     return add_report(&report);
 }

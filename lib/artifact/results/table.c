@@ -1,13 +1,15 @@
-/* The layout of a table of results: what each column means. Internal to
- * lib/artifact/results. One thread.
+/* Takes metrics from a long table, which has a row for each value, or from a wide table, which
+ * has a column for each metric.
  *
- * Takes metrics from a long table, which has a row for each value, or from a wide table, which
- * has a column for each metric. */
+ * Each column first gets a role from its title and its content, and the rows are then read
+ * under that layout. People write these tables in spreadsheets, so whatever could change the
+ * meaning of a value is refused or remarked on: totals and averages, empty or merged labels,
+ * and a separator that could mark thousands. Every row has the width of the header. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <strings.h>
 
-#include "artifact/results/plain.h"
+#include "artifact/results/reader.h"
 #include "crypto/hash.h"
 
 enum { NO_COLUMN = -1 };
@@ -32,20 +34,71 @@ struct layout {
     bool has_point, has_comma; /* some number certainly has this decimal separator */
 };
 
-/* ---- table.c ---- */
+/* ---- cells ----------------------------------------------------------------------------- */
 
-/* ---- table_columns.c ---- */
+static const char *cell_at(const struct layout *layout, uint32_t row, int column)
+{
+    return column == NO_COLUMN ? "" : layout->table->rows[row].cells[column];
+}
 
-/* ---- table_groups.c ---- */
+/* Return "line 4" or "record 3". */
+static const char *row_name(const struct layout *layout, uint32_t row)
+{
+    return reader_text(layout->reader, "%s %u", layout->table->separator ? "line" : "record",
+                       layout->table->rows[row].line);
+}
 
-/* ---- groups ---------------------------------------------------------------------------- */
+/* ---- numbers ------------------------------------------------------------------------- */
 
-/* Derives the group of a table's row from its labels, and finds the labels that would change
- * the meaning of the table: empty ones, totals and averages. */
+/* Parse a cell with either decimal separator. `to` receives it with a point. */
+static bool parse_cell(const char *cell, enum results_number *ret_kind,
+                       char to[NUMBER_TEXT_SIZE])
+{
+    char number[NUMBER_TEXT_SIZE];
+
+    if (strlen(cell) >= NUMBER_TEXT_SIZE) return false;
+    char *comma = strchr(memcpy(to, cell, strlen(cell) + 1), ',');
+
+    if (comma != NULL) *comma = '.';
+    return number_parse(to, ret_kind, number);
+}
+
+/* Returns whether the separator in a number such as 1,234 could be one of thousands. */
+static bool may_be_thousands(const char *cell)
+{
+    const char *at = cell + strcspn(cell, "0123456789.,");
+    const size_t before = strspn(at, "0123456789");
+
+    return before >= 1 && before <= 3 && *at != '0' && at[before] != '\0' &&
+           strchr(".,", at[before]) != NULL && strspn(at + before + 1, "0123456789") == 3 &&
+           strpbrk(at, "eE") == NULL;
+}
+
+static void learn_separators(struct layout *layout, int column)
+{
+    for (uint32_t row = layout->first; row < layout->table->count; row++) {
+        const char *cell = cell_at(layout, row, column);
+        enum results_number kind;
+        char number[NUMBER_TEXT_SIZE];
+
+        if (!parse_cell(cell, &kind, number) || may_be_thousands(cell)) continue;
+        layout->has_point |= strchr(cell, '.') != NULL;
+        layout->has_comma |= strchr(cell, ',') != NULL;
+    }
+}
+
+static bool is_ambiguous(const struct layout *layout, const char *cell)
+{
+    if (!may_be_thousands(cell)) return false;
+    if (strchr(cell, ',') != NULL) return !layout->has_comma || layout->has_point;
+    return layout->has_comma || (layout->table->separator == ';' && !layout->has_point);
+}
+
+/* ---- labels ---------------------------------------------------------------------------- */
 
 enum { WORD_SIZE = 32 };
 
-static bool table_means_overall(const char *label)
+static bool means_overall(const char *label)
 {
     return reader_word_in("overall all", label);
 }
@@ -106,34 +159,29 @@ static bool is_failed_measurement(const struct layout *layout, int column, const
     return after_metric && column != layout->group && reader_word_in("error timeout", cell);
 }
 
-static const char *table_cell(const struct layout *layout, uint32_t row, int column);
-
-static const char *table_row_name(const struct layout *layout, uint32_t row);
-
 static void check_label(const struct layout *layout, uint32_t row, int column)
 {
-    const char *cell = table_cell(layout, row, column);
+    const char *cell = cell_at(layout, row, column);
     char word[WORD_SIZE];
     const char *last = strrchr(word_of(cell, word), '_');
-    enum results_number kind;
-    char number[NUMBER_TEXT_SIZE];
 
     if (is_sum(word) || is_mean(word) || (last != NULL && is_sum(last + 1)))
         reader_fail(layout->reader, TALLY_E_INVALID,
                     "%s is labelled '%s', which may be a %s of the other rows; remove it, or "
                     "label it 'overall' if it has the values for all samples",
-                    table_row_name(layout, row), cell, is_mean(word) ? "statistic" : "sum");
+                    row_name(layout, row), cell, is_mean(word) ? "statistic" : "sum");
     else if (is_failed_measurement(layout, column, cell))
         reader_fail(layout->reader, TALLY_E_INVALID,
                     "%s has '%s', which is a failed measurement and not a group; correct it, "
                     "or remove its column",
-                    table_row_name(layout, row), cell);
-    else if (may_be_statistic(word) && !table_means_overall(cell))
+                    row_name(layout, row), cell);
+    else if (may_be_statistic(word) && !means_overall(cell))
         reader_note(layout->reader,
                     "%s is read as the group '%s'; if it summarises the other rows, remove it "
                     "or label it 'overall'",
-                    table_row_name(layout, row), cell);
-    else if (cell[0] != '\0' && number_parse(cell, &kind, number) && kind != RESULTS_FINITE)
+                    row_name(layout, row), cell);
+    else if (cell[0] != '\0' &&
+             (number_is(cell, RESULTS_MISSING) || number_is(cell, RESULTS_NOT_FINITE)))
         reader_note(layout->reader,
                     "the label '%s' is read as a group; write 'overall' for the values of all "
                     "samples",
@@ -141,12 +189,12 @@ static void check_label(const struct layout *layout, uint32_t row, int column)
 }
 
 /* Refuse or remark on a row that summarises the others, such as a spreadsheet's total. */
-static void table_check_summary(const struct layout *layout, uint32_t row)
+static void check_summary(const struct layout *layout, uint32_t row)
 {
     struct reader *reader = layout->reader;
 
     for (int column = 0; column < layout->width; column++) {
-        const char *cell = table_cell(layout, row, column);
+        const char *cell = cell_at(layout, row, column);
         const bool is_name = column == layout->name && reader->select == NULL;
         char word[WORD_SIZE];
 
@@ -158,7 +206,7 @@ static void table_check_summary(const struct layout *layout, uint32_t row)
             reader_fail(reader, TALLY_E_INVALID,
                         "%s is labelled '%s', which may be a sum of the other rows; remove "
                         "it%s",
-                        table_row_name(layout, row), cell,
+                        row_name(layout, row), cell,
                         is_name ? reader_text(reader,
                                               ", or name the metrics with %s ('.' is all rows)",
                                               reader->results->select_name)
@@ -167,7 +215,7 @@ static void table_check_summary(const struct layout *layout, uint32_t row)
             reader_note(reader,
                         "%s is read as the metric '%s'; remove it if it summarises the other "
                         "rows",
-                        table_row_name(layout, row), cell);
+                        row_name(layout, row), cell);
     }
 }
 
@@ -182,7 +230,7 @@ static int count_labels(const struct layout *layout, uint32_t row, int *ret_empt
     for (int column = 0; column < layout->width; column++) {
         if (layout->roles[column] != ROLE_LABEL) continue;
         count++;
-        *ret_empty += table_cell(layout, row, column)[0] == '\0' ? 1 : 0;
+        *ret_empty += cell_at(layout, row, column)[0] == '\0' ? 1 : 0;
     }
     return count;
 }
@@ -200,16 +248,16 @@ static bool lists_attributes_apart(const struct layout *layout)
 }
 
 /* Return the group of a row; "" for the overall values. */
-static const char *table_group(const struct layout *layout, uint32_t row)
+static const char *group_of(const struct layout *layout, uint32_t row)
 {
-    const char *group = table_cell(layout, row, layout->group);
+    const char *group = cell_at(layout, row, layout->group);
 
-    if (table_means_overall(group)) return "";
+    if (means_overall(group)) return "";
     for (int column = 0; column < layout->width; column++) {
-        const char *title = table_cell(layout, 0, column);
-        const char *cell = table_cell(layout, row, column);
+        const char *title = cell_at(layout, 0, column);
+        const char *cell = cell_at(layout, row, column);
 
-        if (layout->roles[column] != ROLE_LABEL || table_means_overall(cell)) continue;
+        if (layout->roles[column] != ROLE_LABEL || means_overall(cell)) continue;
         if (cell[0] != '\0')
             group =
                 reader_text(layout->reader, "%s%s%s%s%s", group, group[0] == '\0' ? "" : ",",
@@ -220,17 +268,11 @@ static const char *table_group(const struct layout *layout, uint32_t row)
                 "%s has an empty label in %s; write 'overall' for the values of all samples, a "
                 "label such as 'unknown' for a group, or the label of a merged cell; a header "
                 "must have only one row",
-                table_row_name(layout, row),
+                row_name(layout, row),
                 title[0] == '\0' ? "the index"
                                  : reader_text(layout->reader, "the column '%.60s'", title));
     }
     return group;
-}
-
-/* Set `labels_apart`, once the columns have their roles. */
-static void table_find_labels(struct layout *layout)
-{
-    layout->labels_apart = lists_attributes_apart(layout);
 }
 
 /* ---- overall values ------------------------------------------------------------------ */
@@ -275,7 +317,7 @@ static const char *doubtful_label(const struct layout *layout, uint32_t row)
     const char *found = NULL;
 
     for (int column = 0; column < layout->width; column++) {
-        const char *cell = table_cell(layout, row, column);
+        const char *cell = cell_at(layout, row, column);
 
         if (!is_label(layout, column)) continue;
         if (strcasecmp(cell, "overall") == 0) return NULL;
@@ -286,8 +328,8 @@ static const char *doubtful_label(const struct layout *layout, uint32_t row)
 
 /* After all values were added: refuse or remark on a row that was read as overall if its value
  * of the metric `name` suggests a group. Returns true if it has said something. */
-static bool table_doubt_overall(const struct layout *layout, uint32_t row,
-                                const struct results_task *task, const char *name)
+static bool doubt_overall(const struct layout *layout, uint32_t row,
+                          const struct results_task *task, const char *name)
 {
     const char *label = doubtful_label(layout, row);
 
@@ -296,7 +338,7 @@ static bool table_doubt_overall(const struct layout *layout, uint32_t row,
         layout->reader,
         "%s has %s%s%s, which means all samples, but its %.128s is outside the range of the "
         "groups; write 'overall' if that is right, or another label if the row is a group",
-        table_row_name(layout, row), label[0] == '\0' ? "an empty label" : "the label '", label,
+        row_name(layout, row), label[0] == '\0' ? "an empty label" : "the label '", label,
         label[0] == '\0' ? "" : "'", name);
 
     /* Some metrics, such as the AUC, can be outside that range, so the documented forms only
@@ -309,202 +351,7 @@ static bool table_doubt_overall(const struct layout *layout, uint32_t row,
     return true;
 }
 
-/* ---- table ----------------------------------------------------------------------------- */
-
-static const char *table_cell(const struct layout *layout, uint32_t row, int column)
-{
-    return column == NO_COLUMN ? "" : layout->table->rows[row].cells[column];
-}
-
-/* Return "line 4" or "record 3". */
-static const char *table_row_name(const struct layout *layout, uint32_t row)
-{
-    return reader_text(layout->reader, "%s %u", layout->table->separator ? "line" : "record",
-                       layout->table->rows[row].line);
-}
-
-/* ---- numbers ------------------------------------------------------------------------- */
-
-/* Parse a cell with either decimal separator. `to` receives it with a point. */
-static bool table_parse(const char *cell, enum results_number *ret_kind,
-                        char to[NUMBER_TEXT_SIZE])
-{
-    char number[NUMBER_TEXT_SIZE];
-
-    if (strlen(cell) >= NUMBER_TEXT_SIZE) return false;
-    char *comma = strchr(memcpy(to, cell, strlen(cell) + 1), ',');
-
-    if (comma != NULL) *comma = '.';
-    return number_parse(to, ret_kind, number);
-}
-
-/* Returns whether the separator in a number such as 1,234 could be one of thousands. */
-static bool may_be_thousands(const char *cell)
-{
-    const char *at = cell + strcspn(cell, "0123456789.,");
-    const size_t before = strspn(at, "0123456789");
-
-    return before >= 1 && before <= 3 && *at != '0' && at[before] != '\0' &&
-           strchr(".,", at[before]) != NULL && strspn(at + before + 1, "0123456789") == 3 &&
-           strpbrk(at, "eE") == NULL;
-}
-
-static void learn_separators(struct layout *layout, int column)
-{
-    for (uint32_t row = layout->first; row < layout->table->count; row++) {
-        const char *cell = table_cell(layout, row, column);
-        enum results_number kind;
-        char number[NUMBER_TEXT_SIZE];
-
-        if (!table_parse(cell, &kind, number) || may_be_thousands(cell)) continue;
-        layout->has_point |= strchr(cell, '.') != NULL;
-        layout->has_comma |= strchr(cell, ',') != NULL;
-    }
-}
-
-static bool is_ambiguous(const struct layout *layout, const char *cell)
-{
-    if (!may_be_thousands(cell)) return false;
-    if (strchr(cell, ',') != NULL) return !layout->has_comma || layout->has_point;
-    return layout->has_comma || (layout->table->separator == ';' && !layout->has_point);
-}
-
-/* ---- rows ---------------------------------------------------------------------------- */
-
-static void add_cell(const struct layout *layout, uint32_t row, int column, const char *name,
-                     const char *group, struct results_task *task)
-{
-    struct reader *reader = layout->reader;
-    const char *cell = table_cell(layout, row, column);
-    enum results_number kind;
-    char number[NUMBER_TEXT_SIZE];
-
-    if (!table_parse(cell, &kind, number))
-        reader_fail(
-            reader, TALLY_E_INVALID,
-            "%s: the value of %.128s is '%.60s', which is not a number; write it "
-            "without units and thousands separators, or name a column of groups 'group'",
-            table_row_name(layout, row), name, cell);
-    else if (is_ambiguous(layout, cell))
-        reader_fail(reader, TALLY_E_INVALID,
-                    "%s: the value of %.128s is '%s', where the separator could mark decimals "
-                    "or thousands; add a zero after decimals, or remove a thousands separator",
-                    table_row_name(layout, row), name, cell);
-    else if (name[0] == '\0')
-        reader_fail(reader, TALLY_E_INVALID, "%s: the value '%s' has no metric name",
-                    table_row_name(layout, row), cell);
-    else if (!reader->results->certain && name[strspn(name, "0123456789.,")] == '\0')
-        reader_fail(reader, TALLY_E_INVALID,
-                    "%s has the number '%s' in place of a metric name; if it is the label of a "
-                    "group, add a header such as group,auc",
-                    table_row_name(layout, row), name);
-    else
-        reader_add(reader, task, name, group, number);
-}
-
-static bool holds_values(const struct layout *layout, int column)
-{
-    return column == layout->value || layout->roles[column] == ROLE_METRIC;
-}
-
-static const char *metric_name(const struct layout *layout, uint32_t row, int column)
-{
-    return column == layout->value ? table_cell(layout, row, layout->name)
-                                   : table_cell(layout, 0, column);
-}
-
-static struct results_task *task_of(const struct layout *layout, uint32_t row,
-                                    const char *suite)
-{
-    const char *own = table_cell(layout, row, layout->suite);
-
-    return reader_task(layout->reader, own[0] == '\0' ? suite : own);
-}
-
-static void add_row(const struct layout *layout, uint32_t row, const char *suite)
-{
-    table_check_summary(layout, row);
-    const char *group = table_group(layout, row);
-    struct results_task *task = task_of(layout, row, suite);
-
-    for (int column = 0; task != NULL && column < layout->width; column++) {
-        const char *title = table_cell(layout, 0, column),
-                   *cell = table_cell(layout, row, column);
-        uint64_t count = 0;
-
-        if (holds_values(layout, column))
-            add_cell(layout, row, column, metric_name(layout, row, column), group, task);
-        else if (layout->roles[column] == ROLE_COUNT && group[0] == '\0' &&
-                 plain_whole_number(cell, &count))
-            plain_count(task, count);
-        /* Beside a metric's value, a column "limit" is its threshold. */
-        else if (layout->roles[column] == ROLE_IGNORED && task->incomplete == NULL &&
-                 !reader_word_in("limit", title))
-            task->incomplete = plain_sign(layout->reader, title, cell);
-    }
-}
-
-/* A merged cell leaves the rows below it empty. They would go to another task, or be read as
- * overall values. */
-static void check_merged(const struct layout *layout, uint32_t row, const char *suite)
-{
-    const bool no_suite = table_cell(layout, row, layout->suite)[0] == '\0';
-
-    if (suite[0] == '\0' && no_suite && table_cell(layout, row - 1, layout->suite)[0] != '\0')
-        reader_fail(layout->reader, TALLY_E_INVALID,
-                    "%s has an empty cell in the column '%s'; name the suite in every row",
-                    table_row_name(layout, row), table_cell(layout, 0, layout->suite));
-    if (layout->table->separator != 0 && layout->group < layout->name &&
-        table_cell(layout, row, layout->group)[0] == '\0' &&
-        table_cell(layout, row - 1, layout->group)[0] != '\0' &&
-        strcmp(table_cell(layout, row, layout->name),
-               table_cell(layout, row - 1, layout->name)) != 0)
-        reader_note(layout->reader, "an empty group below a label is read as the overall "
-                                    "value; if it is a merged cell, repeat the label");
-}
-
-static void check_overall_rows(const struct layout *layout, const char *suite)
-{
-    for (uint32_t row = layout->first;
-         layout->reader->err == TALLY_OK && row < layout->table->count; row++) {
-        if (table_group(layout, row)[0] != '\0') continue;
-        const struct results_task *task = task_of(layout, row, suite);
-
-        for (int column = 0; task != NULL && column < layout->width; column++)
-            if (holds_values(layout, column) &&
-                table_doubt_overall(layout, row, task, metric_name(layout, row, column)))
-                return;
-        if (layout->name == NO_COLUMN && layout->group != NO_COLUMN &&
-            layout->table->count > 2 && table_cell(layout, row, layout->group)[0] == '\0')
-            reader_note(layout->reader,
-                        "%s has an empty group, and is read as the overall values; write "
-                        "'overall', or a label if the row is a group",
-                        table_row_name(layout, row));
-    }
-}
-
-static void table_find_columns(struct layout *layout);
-
-void table_read(struct reader *reader, const struct table *table, const char *suite)
-{
-    struct layout layout = {
-        .reader = reader, .table = table, .first = 1, .width = (int)table->rows[0].count};
-
-    table_find_columns(&layout);
-    if (reader->err != TALLY_OK) return;
-    table_find_labels(&layout);
-    for (int column = 0; column < layout.width; column++)
-        if (holds_values(&layout, column)) learn_separators(&layout, column);
-    for (uint32_t row = layout.first; reader->err == TALLY_OK && row < table->count; row++) {
-        if (row > layout.first) check_merged(&layout, row, suite);
-        add_row(&layout, row, suite);
-    }
-    check_overall_rows(&layout, suite);
-}
-
-/* ---- columns --------------------------------------------------------------------------- */
-
-/* Decides what each column of a table means. */
+/* ---- the content of a column ----------------------------------------------------------- */
 
 enum { LABELS_CHECKED_MAX = 8 };
 
@@ -533,7 +380,7 @@ static bool is_number(const char *cell)
     enum results_number kind;
     char text[NUMBER_TEXT_SIZE];
 
-    return table_parse(cell, &kind, text) && kind != RESULTS_MISSING;
+    return parse_cell(cell, &kind, text) && kind != RESULTS_MISSING;
 }
 
 /* A number with a unit or thousands separators must cause an error, and not become a label. */
@@ -552,15 +399,15 @@ static struct content content_of(const struct layout *layout, int column)
     struct content content = {0};
 
     for (uint32_t row = layout->first; row < layout->table->count; row++) {
-        const char *cell = table_cell(layout, row, column);
+        const char *cell = cell_at(layout, row, column);
         enum results_number kind;
         char number[NUMBER_TEXT_SIZE];
         uint64_t whole = 0;
 
-        content.varies |= strcmp(cell, table_cell(layout, layout->first, column)) != 0;
-        if (table_means_overall(cell)) {
+        content.varies |= strcmp(cell, cell_at(layout, layout->first, column)) != 0;
+        if (means_overall(cell)) {
             content.overall = true;
-        } else if (!table_parse(cell, &kind, number)) {
+        } else if (!parse_cell(cell, &kind, number)) {
             content.text = true;
             content.numbers |= resembles_number(cell);
         } else if (kind == RESULTS_FINITE) {
@@ -595,11 +442,11 @@ static int find_column(const struct layout *layout, const char *names)
 /* Names and values without a header, or a pandas Series with the header ",0". */
 static bool find_pairs(struct layout *layout)
 {
-    const char *left = table_cell(layout, 0, 0), *right = table_cell(layout, 0, 1);
+    const char *left = cell_at(layout, 0, 0), *right = cell_at(layout, 0, 1);
     enum results_number kind;
     char number[NUMBER_TEXT_SIZE];
 
-    if (layout->name != 0 && !table_parse(right, &kind, number)) return false;
+    if (layout->name != 0 && !parse_cell(right, &kind, number)) return false;
     layout->first = layout->name == 0 || left[0] == '\0' ? 1 : 0;
     if (layout->first == 0 && strcmp(right, "0") == 0) {
         if (layout->group == 0 || reader_word_in(attribute_titles, left))
@@ -626,7 +473,7 @@ static bool find_long_columns(struct layout *layout)
     if (layout->value == NO_COLUMN) layout->value = find_column(layout, "score result");
     if (layout->name != NO_COLUMN && layout->value != NO_COLUMN) {
         layout->reader->results->certain |=
-            reader_word_in(metric_titles, table_cell(layout, 0, layout->name));
+            reader_word_in(metric_titles, cell_at(layout, 0, layout->name));
         return true;
     }
     if (layout->width == 2 && layout->table->separator != 0 && find_pairs(layout)) return true;
@@ -640,7 +487,7 @@ static bool is_attribute(const struct layout *layout, int column, struct content
 {
     return layout->group == NO_COLUMN && !content.fractions &&
            (content.numbers || content.text) &&
-           reader_word_in(attribute_titles, table_cell(layout, 0, column));
+           reader_word_in(attribute_titles, cell_at(layout, 0, column));
 }
 
 static enum column_role long_role(const struct layout *layout, int column)
@@ -648,7 +495,7 @@ static enum column_role long_role(const struct layout *layout, int column)
     const struct content content = content_of(layout, column);
 
     if (is_attribute(layout, column, content)) return ROLE_LABEL;
-    return plain_is_count(table_cell(layout, 0, column)) && content.numbers &&
+    return plain_is_count(cell_at(layout, 0, column)) && content.numbers &&
                    !content.fractions && !content.text
                ? ROLE_COUNT
                : ROLE_IGNORED;
@@ -656,7 +503,7 @@ static enum column_role long_role(const struct layout *layout, int column)
 
 static enum column_role wide_role(const struct layout *layout, int column, bool after_metric)
 {
-    const char *title = table_cell(layout, 0, column);
+    const char *title = cell_at(layout, 0, column);
     const struct content content = content_of(layout, column);
     const bool may_label = layout->group == NO_COLUMN && content.varies;
 
@@ -682,7 +529,7 @@ static void check_title(const struct layout *layout, const char *title)
         reader_fail(layout->reader, TALLY_E_INVALID,
                     "%s must name the columns, but it has the number '%s'; add a header such "
                     "as metric,group,value",
-                    table_row_name(layout, 0), title);
+                    row_name(layout, 0), title);
     if (reader_word_in(metric_titles, title) || reader_word_in("value", title))
         reader_fail(layout->reader, TALLY_E_INVALID,
                     "it has the column '%s', but not both 'metric' and 'value'; use these two, "
@@ -694,8 +541,7 @@ static void check_title(const struct layout *layout, const char *title)
 static bool rows_differ(const struct layout *layout, int end)
 {
     const uint32_t count = layout->table->count - 1;
-    struct tally_hash *keys = reader_allocated(
-        layout->reader, arena_zalloc(layout->reader->arena, count + 1, sizeof *keys));
+    struct tally_hash *keys = reader_zalloc(layout->reader, count + 1, sizeof *keys);
 
     if (keys == NULL) return false;
     for (uint32_t row = 1; row <= count; row++) {
@@ -705,7 +551,7 @@ static bool rows_differ(const struct layout *layout, int end)
         for (int column = 0; column < layout->width; column++)
             if ((column < end && layout->roles[column] == ROLE_LABEL) ||
                 layout->roles[column] == ROLE_NAMED)
-                element_hash_text(&state, table_cell(layout, row, column));
+                element_hash_text(&state, cell_at(layout, row, column));
         hash_finish(&state, &keys[row - 1]);
     }
     qsort(keys, count, sizeof *keys, hash_compare);
@@ -718,7 +564,7 @@ static bool rows_differ(const struct layout *layout, int end)
 static const char *possible_labels(const struct layout *layout)
 {
     for (int column = 0; column < layout->width; column++) {
-        const char *title = table_cell(layout, 0, column);
+        const char *title = cell_at(layout, 0, column);
 
         if (layout->roles[column] != ROLE_METRIC || plain_is_count(title) ||
             plain_is_setting(title))
@@ -742,7 +588,7 @@ static void note_spare_labels(const struct layout *layout)
         labels += layout->roles[column] == ROLE_LABEL ? 1 : 0;
     for (int column = 0; labels > 1 && labels <= LABELS_CHECKED_MAX && column < layout->width;
          column++) {
-        const char *title = table_cell(layout, 0, column);
+        const char *title = cell_at(layout, 0, column);
 
         if (layout->roles[column] != ROLE_LABEL || reader_word_in(attribute_titles, title) ||
             reader_word_in(category_titles, title))
@@ -762,7 +608,7 @@ static void find_wide_roles(struct layout *layout)
     int first_metric = layout->width;
 
     for (int column = 0; column < layout->width; column++) {
-        const char *title = table_cell(layout, 0, column);
+        const char *title = cell_at(layout, 0, column);
 
         check_title(layout, title);
         if (layout->roles[column] == ROLE_NAMED) continue;
@@ -776,7 +622,7 @@ static void find_wide_roles(struct layout *layout)
     if (layout->table->separator != 0 && rows_differ(layout, first_metric))
         for (int column = first_metric; column < layout->width; column++)
             if (layout->roles[column] == ROLE_LABEL &&
-                !reader_word_in(attribute_titles, table_cell(layout, 0, column)))
+                !reader_word_in(attribute_titles, cell_at(layout, 0, column)))
                 layout->roles[column] = ROLE_IGNORED;
     const char *numbers = possible_labels(layout);
 
@@ -798,8 +644,8 @@ static void find_wide_roles(struct layout *layout)
 static void explain_ignored(struct layout *layout, int column)
 {
     struct reader *reader = layout->reader;
-    const char *title = table_cell(layout, 0, column);
-    const char *cell = table_cell(layout, layout->first, column);
+    const char *title = cell_at(layout, 0, column);
+    const char *cell = cell_at(layout, layout->first, column);
     const struct content content = content_of(layout, column);
 
     if (title[0] == '\0' && !content.text && !content.fractions) return; /* an index */
@@ -812,7 +658,7 @@ static void explain_ignored(struct layout *layout, int column)
 }
 
 /* Fill in the columns and their roles, and remark on those that are ignored. */
-static void table_find_columns(struct layout *layout)
+static void find_columns(struct layout *layout)
 {
     struct reader *reader = layout->reader;
 
@@ -820,8 +666,7 @@ static void table_find_columns(struct layout *layout)
     layout->suite = find_column(layout, "suite task");
     const bool is_long = find_long_columns(layout);
 
-    layout->roles = reader_allocated(
-        reader, arena_zalloc(reader->arena, (size_t)layout->width + 1, sizeof *layout->roles));
+    layout->roles = reader_zalloc(reader, (size_t)layout->width + 1, sizeof *layout->roles);
     if (reader->err != TALLY_OK || layout->first >= layout->table->count) return;
     for (int column = 0; column < layout->width; column++) {
         if (column == layout->name || column == layout->value || column == layout->group ||
@@ -833,4 +678,133 @@ static void table_find_columns(struct layout *layout)
     if (!is_long) find_wide_roles(layout);
     for (int column = 0; column < layout->width; column++)
         if (layout->roles[column] == ROLE_IGNORED) explain_ignored(layout, column);
+}
+
+/* ---- rows ---------------------------------------------------------------------------- */
+
+static void add_cell(const struct layout *layout, uint32_t row, int column, const char *name,
+                     const char *group, struct results_task *task)
+{
+    struct reader *reader = layout->reader;
+    const char *cell = cell_at(layout, row, column);
+    enum results_number kind;
+    char number[NUMBER_TEXT_SIZE];
+
+    if (!parse_cell(cell, &kind, number))
+        reader_fail(
+            reader, TALLY_E_INVALID,
+            "%s: the value of %.128s is '%.60s', which is not a number; write it "
+            "without units and thousands separators, or name a column of groups 'group'",
+            row_name(layout, row), name, cell);
+    else if (is_ambiguous(layout, cell))
+        reader_fail(reader, TALLY_E_INVALID,
+                    "%s: the value of %.128s is '%s', where the separator could mark decimals "
+                    "or thousands; add a zero after decimals, or remove a thousands separator",
+                    row_name(layout, row), name, cell);
+    else if (name[0] == '\0')
+        reader_fail(reader, TALLY_E_INVALID, "%s: the value '%s' has no metric name",
+                    row_name(layout, row), cell);
+    else if (!reader->results->certain && name[strspn(name, "0123456789.,")] == '\0')
+        reader_fail(reader, TALLY_E_INVALID,
+                    "%s has the number '%s' in place of a metric name; if it is the label of a "
+                    "group, add a header such as group,auc",
+                    row_name(layout, row), name);
+    else
+        reader_add(reader, task, name, group, number);
+}
+
+static bool holds_values(const struct layout *layout, int column)
+{
+    return column == layout->value || layout->roles[column] == ROLE_METRIC;
+}
+
+static const char *metric_name(const struct layout *layout, uint32_t row, int column)
+{
+    return column == layout->value ? cell_at(layout, row, layout->name)
+                                   : cell_at(layout, 0, column);
+}
+
+static struct results_task *task_of(const struct layout *layout, uint32_t row,
+                                    const char *suite)
+{
+    const char *own = cell_at(layout, row, layout->suite);
+
+    return reader_task(layout->reader, own[0] == '\0' ? suite : own);
+}
+
+static void add_row(const struct layout *layout, uint32_t row, const char *suite)
+{
+    check_summary(layout, row);
+    const char *group = group_of(layout, row);
+    struct results_task *task = task_of(layout, row, suite);
+
+    for (int column = 0; task != NULL && column < layout->width; column++) {
+        const char *title = cell_at(layout, 0, column), *cell = cell_at(layout, row, column);
+        uint64_t count = 0;
+
+        if (holds_values(layout, column))
+            add_cell(layout, row, column, metric_name(layout, row, column), group, task);
+        else if (layout->roles[column] == ROLE_COUNT && group[0] == '\0' &&
+                 plain_whole_number(cell, &count))
+            plain_count(task, count);
+        /* Beside a metric's value, a column "limit" is its threshold. */
+        else if (layout->roles[column] == ROLE_IGNORED && task->incomplete == NULL &&
+                 !reader_word_in("limit", title))
+            task->incomplete = plain_sign(layout->reader, title, cell);
+    }
+}
+
+/* A merged cell leaves the rows below it empty. They would go to another task, or be read as
+ * overall values. */
+static void check_merged(const struct layout *layout, uint32_t row, const char *suite)
+{
+    const bool no_suite = cell_at(layout, row, layout->suite)[0] == '\0';
+
+    if (suite[0] == '\0' && no_suite && cell_at(layout, row - 1, layout->suite)[0] != '\0')
+        reader_fail(layout->reader, TALLY_E_INVALID,
+                    "%s has an empty cell in the column '%s'; name the suite in every row",
+                    row_name(layout, row), cell_at(layout, 0, layout->suite));
+    if (layout->table->separator != 0 && layout->group < layout->name &&
+        cell_at(layout, row, layout->group)[0] == '\0' &&
+        cell_at(layout, row - 1, layout->group)[0] != '\0' &&
+        strcmp(cell_at(layout, row, layout->name), cell_at(layout, row - 1, layout->name)) != 0)
+        reader_note(layout->reader, "an empty group below a label is read as the overall "
+                                    "value; if it is a merged cell, repeat the label");
+}
+
+static void check_overall_rows(const struct layout *layout, const char *suite)
+{
+    for (uint32_t row = layout->first;
+         layout->reader->err == TALLY_OK && row < layout->table->count; row++) {
+        if (group_of(layout, row)[0] != '\0') continue;
+        const struct results_task *task = task_of(layout, row, suite);
+
+        for (int column = 0; task != NULL && column < layout->width; column++)
+            if (holds_values(layout, column) &&
+                doubt_overall(layout, row, task, metric_name(layout, row, column)))
+                return;
+        if (layout->name == NO_COLUMN && layout->group != NO_COLUMN &&
+            layout->table->count > 2 && cell_at(layout, row, layout->group)[0] == '\0')
+            reader_note(layout->reader,
+                        "%s has an empty group, and is read as the overall values; write "
+                        "'overall', or a label if the row is a group",
+                        row_name(layout, row));
+    }
+}
+
+void table_read(struct reader *reader, const struct table *table, const char *suite)
+{
+    struct layout layout = {
+        .reader = reader, .table = table, .first = 1, .width = (int)table->rows[0].count};
+
+    find_columns(&layout);
+    if (reader->err != TALLY_OK) return;
+    layout.labels_apart = lists_attributes_apart(&layout);
+    for (int column = 0; column < layout.width; column++)
+        if (holds_values(&layout, column)) learn_separators(&layout, column);
+    for (uint32_t row = layout.first; reader->err == TALLY_OK && row < table->count; row++) {
+        if (row > layout.first) check_merged(&layout, row, suite);
+        add_row(&layout, row, suite);
+    }
+    check_overall_rows(&layout, suite);
 }

@@ -2,8 +2,7 @@
  * evaluation of a training, and the *_results.json files of save_metrics(). */
 #include <stdio.h>
 
-#include "artifact/results/plain.h"
-#include "artifact/results/tool.h"
+#include "artifact/results/reader.h"
 #include "base/count.h"
 #include "base/limits.h"
 #include "base/text/text.h"
@@ -32,7 +31,7 @@ static bool is_prefix(struct elements object, const char *key, size_t size)
 
     if (size > PREFIX_SIZE_MAX) return false;
     (void)snprintf(runtime, sizeof runtime, "%.*s_runtime", (int)size, key);
-    return element_is_set(element_get(object, runtime));
+    return element_has(object, runtime);
 }
 
 /* Speed, memory and sizes, which the Trainer and its example scripts put among the metrics. The
@@ -48,10 +47,10 @@ static bool describes_run(struct elements object, const char *key)
     char plain[NUMBER_TEXT_SIZE];
 
     (void)snprintf(plain, sizeof plain, "%s", key);
-    if (tool_ends(plain, "_mm")) plain[strlen(plain) - strlen("_mm")] = '\0';
+    if (text_ends(plain, "_mm")) plain[strlen(plain) - strlen("_mm")] = '\0';
     for (size_t i = 0; i < COUNT(ends); i++)
-        if (tool_ends(plain, ends[i])) return true;
-    if (tool_ends(plain, "_samples") &&
+        if (text_ends(plain, ends[i])) return true;
+    if (text_ends(plain, "_samples") &&
         is_prefix(object, plain, strlen(plain) - strlen("_samples")))
         return true;
     return reader_word_in("epoch step total_flos num_input_tokens_seen eval_samples", plain) ||
@@ -109,7 +108,7 @@ static void add_evaluation(struct reader *reader, struct results_task *task,
             saved && item.kind == JSON_KIND_NUMBER && !plain_is_setting(item.key);
 
         if (saved && known && item.kind == JSON_KIND_OBJECT)
-            paths_add_members(reader, task->name, element_open(reader, item),
+            plain_add_members(reader, task->name, element_open(reader, item),
                               reader_text(reader, "%s/", item.key), "", false);
         else if (!added &&
                  (!known || (item.kind != JSON_KIND_NUMBER && item.kind != JSON_KIND_NULL)))
@@ -138,14 +137,13 @@ static void scan_log(struct history *history)
     struct reader *reader = history->reader;
     struct arena *scratch = NULL;
 
-    history->steps = reader_allocated(
-        reader, arena_zalloc(reader->arena, history->log.count, sizeof *history->steps));
+    history->steps = reader_zalloc(reader, history->log.count, sizeof *history->steps);
     for (uint32_t i = 0; reader->err == TALLY_OK && i < history->log.count; i++) {
         struct reader record = tool_begin_record(reader, &scratch);
         const struct elements entry = element_open(&record, history->log.items[i]);
         const uint64_t step = tool_count(tool_member(&record, entry, "step"));
-        const bool is_summary = element_is_set(element_get(entry, "train_runtime")) &&
-                                element_is_set(element_get(entry, "total_flos"));
+        const bool is_summary =
+            element_has(entry, "train_runtime") && element_has(entry, "total_flos");
 
         history->steps[i] = !is_summary && has_metric(entry) ? step : NO_STEP;
         if (history->steps[i] != NO_STEP) history->newest = i + 1;
@@ -158,7 +156,7 @@ static void scan_log(struct history *history)
 /* Returns NO_STEP if the file names no best checkpoint. */
 static uint64_t find_best(struct reader *reader, struct elements state)
 {
-    const char *path = element_text(reader, element_get(state, "best_model_checkpoint"));
+    const char *path = element_text_in(reader, state, "best_model_checkpoint");
     const char *dash = strrchr(path, '-');
 
     if (path[0] == '\0') return NO_STEP;
@@ -228,10 +226,8 @@ static void read_state(struct reader *reader, struct elements state)
 static bool is_saved_metrics(const struct reader *reader, struct elements document)
 {
     static const char speed[] = "_samples_per_second";
-    bool timed =
-        (element_is_set(element_get(document, "eval_runtime")) && has_metric(document)) ||
-        (element_is_set(element_get(document, "eval_loss")) &&
-         element_is_set(element_get(document, "epoch")));
+    bool timed = (element_has(document, "eval_runtime") && has_metric(document)) ||
+                 (element_has(document, "eval_loss") && element_has(document, "epoch"));
 
     for (uint32_t i = 0; i < document.count; i++) {
         const char *key = document.items[i].key;
@@ -240,7 +236,7 @@ static bool is_saved_metrics(const struct reader *reader, struct elements docume
         if (reader->select != NULL && !describes_run(document, key) &&
             !is_metric(document, key))
             return false;
-        timed |= tool_ends(key, speed) && is_prefix(document, key, strlen(key) - strlen(speed));
+        timed |= text_ends(key, speed) && is_prefix(document, key, strlen(key) - strlen(speed));
     }
     return timed;
 }
@@ -260,12 +256,12 @@ static void read_saved_metrics(struct reader *reader, struct elements document)
     for (uint32_t i = 0; i < document.count; i++) {
         const char *key = document.items[i].key;
 
-        if (!tool_ends(key, "_runtime") || text_begins(key, "train_")) continue;
+        if (!text_ends(key, "_runtime") || text_begins(key, "train_")) continue;
         const char *name =
             reader_text(reader, "%.*s_samples", (int)(strlen(key) - strlen("_runtime")), key);
         uint64_t count = 0;
 
-        if (plain_whole_number(element_text(reader, element_get(document, name)), &count))
+        if (plain_whole_number(element_text_in(reader, document, name), &count))
             plain_count(task, count);
         else
             counted = false;

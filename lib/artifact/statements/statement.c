@@ -8,6 +8,7 @@
 #include "base/count.h"
 #include "base/fail.h"
 #include "base/limits.h"
+#include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
 
@@ -45,13 +46,6 @@ struct reader {
 static enum tally_err fault(struct reader *reader, const char *what, const char *name)
 {
     return fail(reader->diag, TALLY_E_MALFORMED, "%s%.200s", what, name);
-}
-
-static const char *text_of(const json_t *object, const char *key)
-{
-    const char *text = json_string_value(json_object_get(object, key));
-
-    return text == NULL ? "" : text;
 }
 
 /* NULL without memory. */
@@ -158,7 +152,7 @@ static enum tally_err open_list(struct reader *reader, const json_t *list)
 static const char *choose_digest(const json_t *digests, struct entry *entry)
 {
     for (size_t i = 0; (entry->kind = digest_kind_at(i)) != NULL; i++) {
-        const char *hex = text_of(digests, digest_name(entry->kind));
+        const char *hex = out_text_in(digests, digest_name(entry->kind));
 
         if (hex[0] != '\0') return hex;
     }
@@ -175,17 +169,17 @@ static enum tally_err read_subjects(struct reader *reader, const json_t *list,
     for (size_t i = 0; i < reader->count && err == TALLY_OK; i++) {
         const json_t *subject = json_array_get(list, i);
         const json_t *digests = json_object_get(subject, "digest");
-        const char *note = text_of(json_object_get(subject, "annotations"), key);
-        const char *hex = text_of(digests, "sha256");
+        const char *note = out_text_in(json_object_get(subject, "annotations"), key);
+        const char *hex = out_text_in(digests, "sha256");
 
         if (json_object_size(digests) == 0)
             return fault(reader, "a subject of the statement has no digest", "");
-        if (note[0] == '\0') note = text_of(predicate, key);
+        if (note[0] == '\0') note = out_text_in(predicate, key);
         if (reader->model != NULL && note[0] != '\0')
             read_algorithm(note, &reader->entries[i]);
         else
             hex = choose_digest(digests, &reader->entries[i]);
-        err = take_entry(reader, text_of(subject, "name"), hex, &reader->entries[i]);
+        err = take_entry(reader, out_text_in(subject, "name"), hex, &reader->entries[i]);
     }
     return err;
 }
@@ -193,7 +187,8 @@ static enum tally_err read_subjects(struct reader *reader, const json_t *list,
 /* The one subject of a model is the hash of all digests of its list. */
 static enum tally_err check_model(struct reader *reader, const json_t *subjects)
 {
-    const char *hex = text_of(json_object_get(json_array_get(subjects, 0), "digest"), "sha256");
+    const char *hex =
+        out_text_in(json_object_get(json_array_get(subjects, 0), "digest"), "sha256");
     struct entry model = {.kind = digest_kind("sha256", 6)};
     struct tally_hash have;
     struct hash_state state;
@@ -215,7 +210,7 @@ static enum tally_err read_resources(struct reader *reader, const json_t *subjec
 {
     const json_t *list = json_object_get(predicate, reader->model->list);
     const json_t *how = json_object_get(predicate, "serialization");
-    const char *method = text_of(how, "method");
+    const char *method = out_text_in(how, "method");
     const json_int_t shard_size = json_integer_value(json_object_get(how, "shard_size"));
     const bool shards = strcmp(method, "shards") == 0;
     const bool known = method[0] == '\0' || strcmp(method, "files") == 0 || shards;
@@ -225,7 +220,7 @@ static enum tally_err read_resources(struct reader *reader, const json_t *subjec
         const json_t *resource = json_array_get(list, i);
         struct entry *entry = &reader->entries[i];
 
-        read_algorithm(text_of(resource, "algorithm"), entry);
+        read_algorithm(out_text_in(resource, "algorithm"), entry);
         if (shards && shard_size > 0) entry->piece_size = (uint64_t)shard_size;
         if (shards && entry->piece_size == 0)
             return fault(
@@ -234,7 +229,8 @@ static enum tally_err read_resources(struct reader *reader, const json_t *subjec
             entry->kind = NULL;
             entry->algorithm = method;
         }
-        err = take_entry(reader, text_of(resource, "name"), text_of(resource, "digest"), entry);
+        err = take_entry(reader, out_text_in(resource, "name"), out_text_in(resource, "digest"),
+                         entry);
     }
     return err == TALLY_OK ? check_model(reader, subjects) : err;
 }
@@ -355,9 +351,9 @@ bool statement_is(const char *type)
 static enum tally_err read_type(struct reader *reader, const json_t *root,
                                 struct statement *statement)
 {
-    const char *type = text_of(root, "predicateType");
+    const char *type = out_text_in(root, "predicateType");
 
-    if (!statement_is(text_of(root, "_type")))
+    if (!statement_is(out_text_in(root, "_type")))
         return fault(reader, "the payload is not an in-toto statement", "");
     if (type[0] == '\0' || strlen(type) > LIMIT_TEXT_SIZE)
         return fault(reader, "the statement's predicateType is missing or too long", "");

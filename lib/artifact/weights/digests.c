@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "artifact/kind.h"
+#include "base/alloc.h"
 #include "crypto/hash.h"
 
 void digests_add(struct digests *digests, const struct tally_manifest_file *file,
@@ -13,15 +14,9 @@ void digests_add(struct digests *digests, const struct tally_manifest_file *file
     const size_t needed = digests->members_count + count;
 
     if (count == 0) return;
-    if (needed > digests->members_capacity) {
-        struct tally_hash *members = realloc(digests->members, 2 * needed * sizeof *members);
-
-        if (members == NULL) {
-            digests->failed = true;
-            return;
-        }
-        digests->members = members;
-        digests->members_capacity = 2 * needed;
+    if (!ARRAY_RESERVE(digests->members, digests->members_capacity, needed)) {
+        digests->failed = true;
+        return;
     }
     memcpy(digests->members + digests->members_count,
            tensors != NULL ? tensors->digests : &file->digest, count * sizeof file->digest);
@@ -50,16 +45,9 @@ static void hash_members(struct digests *digests, struct tally_hash *ret_hash)
 void digests_close_set(struct digests *digests)
 {
     if (digests->members_count == 0) return;
-    if (digests->count == digests->capacity) {
-        const size_t capacity = digests->capacity == 0 ? 16 : 2 * digests->capacity;
-        struct digest *items = realloc(digests->items, capacity * sizeof *items);
-
-        if (items == NULL) {
-            digests->failed = true;
-            return;
-        }
-        digests->items = items;
-        digests->capacity = capacity;
+    if (!ARRAY_RESERVE(digests->items, digests->capacity, digests->count + 1)) {
+        digests->failed = true;
+        return;
     }
     hash_members(digests, &digests->open.hash);
     digests->items[digests->count++] = digests->open;

@@ -1,4 +1,11 @@
-/* Groups the files of a folder into the sets that get a weight digest. */
+/* Computes the weight digests and the behaviour digest of a model folder, as
+ * docs/reference/formats.md defines them.
+ *
+ * A weight digest covers one set of files: those that an index names, numbered shards, or the
+ * files of one format in one directory. The behaviour digest covers everything that can affect
+ * the model's output. A gate refuses files whose digest differs from the registered one, so
+ * the result for a folder must never change. Indexes, and files that are read a second time,
+ * are compared with their digests in the manifest. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -14,22 +21,15 @@
 #include "artifact/weights/classify.h"
 #include "artifact/weights/digests.h"
 #include "artifact/weights/documentation.h"
+#include "base/count.h"
 #include "base/fail.h"
 #include "base/os/file.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
 
-/* ---- behaviour ------------------------------------------------------------------------- */
+/* ---- the behaviour digest: files ------------------------------------------------------- */
 
-/* Computes the digest of everything in a model folder that can affect its output.
- *
- * docs/reference/formats.md, "Behaviour digest", defines it. A gate refuses files whose digest
- * differs from the registered one, so the result for a folder must never change. No file is
- * read here. A computation belongs to one thread. */
-
-struct behaviour;
-
-enum { BEHAVIOUR_PATH_CAPACITY = 2 * MANIFEST_PATH_MAX, SHARDS_MAX = 99999 };
+enum { PATH_CAPACITY = 2 * MANIFEST_PATH_MAX, SHARDS_MAX = 99999 };
 
 /* One file of the manifest. A set is represented by its first file. */
 struct part {
@@ -49,20 +49,17 @@ struct behaviour {
     bool has_loose_index; /* a file that is named like an index describes no set */
 };
 
-/* Start a computation that lives in `arena`. Returns NULL without memory. */
-static struct behaviour *behaviour_begin(const struct tally_manifest *manifest,
-                                         struct arena *arena)
+/* Start a computation that lives in `arena`. Returns false without memory. */
+static bool behaviour_begin(struct behaviour *behaviour, const struct tally_manifest *manifest,
+                            struct arena *arena)
 {
-    struct behaviour *behaviour = arena_alloc(arena, sizeof *behaviour);
-    struct part *parts = arena_zalloc(arena, manifest->files_count, sizeof *parts);
-    size_t *chosen = arena_zalloc(
-        arena, SHARDS_MAX < manifest->files_count ? SHARDS_MAX : manifest->files_count,
-        sizeof *chosen);
-
-    if (behaviour == NULL || parts == NULL || chosen == NULL) return NULL;
     *behaviour = (struct behaviour){
-        .manifest = manifest, .arena = arena, .parts = parts, .chosen = chosen};
-    return behaviour;
+        .manifest = manifest,
+        .arena = arena,
+        .parts = arena_zalloc(arena, manifest->files_count, sizeof *behaviour->parts),
+        .chosen = arena_zalloc(arena, min_u64(SHARDS_MAX, manifest->files_count),
+                               sizeof *behaviour->chosen)};
+    return behaviour->parts != NULL && behaviour->chosen != NULL;
 }
 
 /* Describe each file of the manifest, before any index. `tensors` is NULL unless it is a valid
@@ -81,7 +78,7 @@ static void behaviour_add_file(struct behaviour *behaviour,
         part->tensors = tensors;
 }
 
-/* ---- sets ---------------------------------------------------------------------------- */
+/* ---- the behaviour digest: sets -------------------------------------------------------- */
 
 static int compare_positions(const void *a, const void *b)
 {
@@ -181,7 +178,7 @@ static enum tally_err check_members(const struct object *root)
 static enum tally_err choose_entry(struct behaviour *behaviour, const char *index,
                                    const struct member *entry, struct arena *arena)
 {
-    char path[BEHAVIOUR_PATH_CAPACITY];
+    char path[PATH_CAPACITY];
     struct tally_hash tensor;
 
     if (entry->kind != JSON_KIND_STRING) return TALLY_E_MALFORMED;
@@ -212,7 +209,7 @@ static enum tally_err behaviour_add_index(struct behaviour *behaviour,
                                           const struct object *root, const struct object *map)
 {
     static const char end[] = ".index.json";
-    char label[BEHAVIOUR_PATH_CAPACITY];
+    char label[PATH_CAPACITY];
 
     if (map->count == 0 || !faults_ends(index->path, ".safetensors.index.json"))
         return TALLY_OK;
@@ -246,7 +243,7 @@ static bool choose_numbered(struct behaviour *behaviour, const char *path)
     static const char first[] = "-00001-of-";
     enum { WIDTH = 5, SIZE = sizeof first - 1 + WIDTH };
     const char *name = text_last_segment(path), *dot = strrchr(name, '.');
-    char shard[BEHAVIOUR_PATH_CAPACITY];
+    char shard[PATH_CAPACITY];
 
     if (dot - name < SIZE || strncmp(dot - SIZE, first, sizeof first - 1) != 0 ||
         strspn(dot - WIDTH, "0123456789") != WIDTH)
@@ -288,7 +285,7 @@ static enum tally_err join_remaining(struct behaviour *behaviour)
     return err;
 }
 
-/* ---- the digest ---------------------------------------------------------------------- */
+/* ---- the behaviour digest: the result -------------------------------------------------- */
 
 /* The file name of a model's only weights selects nothing, so only their folder counts. */
 static void drop_only_name(struct behaviour *behaviour, const struct weight_digests *weights)
@@ -344,9 +341,9 @@ static enum tally_err behaviour_finish(struct behaviour *behaviour,
     return TALLY_OK;
 }
 
-/* ---- folder ---------------------------------------------------------------------------- */
+/* ---- weight digests: files ------------------------------------------------------------- */
 
-enum { INDEX_SIZE_MAX = 256 * 1024 * 1024, PATH_CAPACITY = 2 * MANIFEST_PATH_MAX };
+enum { INDEX_SIZE_MAX = 256 * 1024 * 1024 };
 
 /* One file of the manifest. */
 struct item {
@@ -367,7 +364,7 @@ struct folder {
     struct arena *arena;
     struct item *items; /* in the order of the manifest, until add_groups() sorts them */
     struct digests digests;
-    struct behaviour *behaviour;
+    struct behaviour behaviour;
 };
 
 static int folder_size(const char *path)
@@ -375,14 +372,12 @@ static int folder_size(const char *path)
     return (int)(text_last_segment(path) - path);
 }
 
-static enum tally_err changed(const struct folder *folder, const char *path)
+static enum tally_err fail_changed(const struct folder *folder, const char *path)
 {
     return fail(folder->diag, TALLY_E_MISMATCH,
                 "%s/%s: the file changed while the folder was being read; try again",
                 folder->directory, path);
 }
-
-/* ---- single files -------------------------------------------------------------------- */
 
 static enum tally_err classify_all(struct folder *folder)
 {
@@ -423,7 +418,7 @@ static enum tally_err read_tensors(struct folder *folder, struct manifest_hash h
 
     for (size_t i = 0; err == TALLY_OK && i < count; i++)
         if (!hash_equal(&files[i].digest, &manifest->files[i].digest))
-            return changed(folder, files[i].path);
+            return fail_changed(folder, files[i].path);
     return err;
 }
 
@@ -432,7 +427,6 @@ static enum tally_err read_tensors(struct folder *folder, struct manifest_hash h
 static enum tally_err assign_group(struct folder *folder, struct item *item)
 {
     const char *path = item->file->path;
-    char group[PATH_CAPACITY];
     size_t at = 0, width = 0;
 
     if (item->tensors != NULL ? item->tensors->count == 0 : item->class == CLASS_OTHER)
@@ -446,15 +440,14 @@ static enum tally_err assign_group(struct folder *folder, struct item *item)
                                                              : RANK_LOADED;
     item->shard = classify_is_shard(folder->manifest, path, &at, &width);
     if (item->shard) /* no path has two slashes in a row */
-        (void)snprintf(group, sizeof group, "%.*s//%s", (int)at, path, path + at + width);
+        item->group = arena_printf(folder->arena, "%.*s//%s", (int)at, path, path + at + width);
     else
-        (void)snprintf(group, sizeof group, "%.*s%d%d", folder_size(path), path,
-                       (int)item->class, (int)item->rank);
-    item->group = arena_strdup(folder->arena, group);
+        item->group = arena_printf(folder->arena, "%.*s%d%d", folder_size(path), path,
+                                   (int)item->class, (int)item->rank);
     return item->group == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
 
-/* ---- sets ---------------------------------------------------------------------------- */
+/* ---- weight digests: sets -------------------------------------------------------------- */
 
 /* Add the files that the weight_map of an index names, as one set. */
 static enum tally_err add_weight_map(struct folder *folder,
@@ -496,13 +489,13 @@ static enum tally_err add_index(struct folder *folder, const struct tally_manife
     enum tally_err err = file_read(path, INDEX_SIZE_MAX, &data, &size, folder->diag);
     if (err == TALLY_OK) hash_sha256(data, size, &digest);
     if (err == TALLY_OK && !hash_equal(&digest, &index->digest))
-        err = changed(folder, index->path);
+        err = fail_changed(folder, index->path);
     if (err == TALLY_OK) err = arena_open(0, &arena);
     if (err == TALLY_OK) err = object_read(bytes_of(data, size), arena, &root, NULL);
     if (err == TALLY_OK && object_has(&root, "weight_map", JSON_KIND_OBJECT))
         err = object_read(object_find(&root, "weight_map")->text, arena, &map, NULL);
     if (err == TALLY_OK) err = add_weight_map(folder, index, &map);
-    if (err == TALLY_OK) err = behaviour_add_index(folder->behaviour, index, &root, &map);
+    if (err == TALLY_OK) err = behaviour_add_index(&folder->behaviour, index, &root, &map);
     free(data);
     arena_close(arena);
     if (err == TALLY_E_NOT_FOUND) return TALLY_E_IO;
@@ -581,13 +574,12 @@ static enum tally_err add_model(struct folder *folder, struct tensors *tensors)
     const struct tally_manifest *manifest = folder->manifest;
     enum tally_err err = TALLY_OK;
 
-    folder->behaviour = behaviour_begin(manifest, folder->arena);
-    if (folder->behaviour == NULL) return TALLY_E_NO_MEMORY;
+    if (!behaviour_begin(&folder->behaviour, manifest, folder->arena)) return TALLY_E_NO_MEMORY;
     for (size_t i = 0; err == TALLY_OK && i < manifest->files_count; i++) {
         struct item *item = &folder->items[i];
 
         item->tensors = tensors_find(tensors, item->file->path);
-        behaviour_add_file(folder->behaviour, item->file, item->class, item->tensors);
+        behaviour_add_file(&folder->behaviour, item->file, item->class, item->tensors);
         err = assign_group(folder, item);
     }
     for (size_t i = 0; err == TALLY_OK && i < manifest->files_count; i++)
@@ -606,8 +598,9 @@ static enum tally_err add_model(struct folder *folder, struct tensors *tensors)
     return TALLY_OK;
 }
 
-static enum tally_err finish(struct digests *digests, const struct tally_manifest *manifest,
-                             struct weight_digests *ret_weights)
+static enum tally_err finish_weights(struct digests *digests,
+                                     const struct tally_manifest *manifest,
+                                     struct weight_digests *ret_weights)
 {
     *ret_weights = (struct weight_digests){0};
     (void)weights_name(manifest, &ret_weights->name);
@@ -626,10 +619,11 @@ static enum tally_err read_model(struct folder *folder, struct tensors *tensors,
     if (err == TALLY_OK) err = classify_all(folder);
     if (err == TALLY_OK && second_pass != NULL) err = read_tensors(folder, *second_pass);
     if (err == TALLY_OK) err = add_model(folder, tensors);
-    const enum tally_err finished = finish(&folder->digests, folder->manifest, ret_weights);
+    const enum tally_err finished =
+        finish_weights(&folder->digests, folder->manifest, ret_weights);
 
     if (err == TALLY_OK) err = finished;
-    if (err == TALLY_OK) err = behaviour_finish(folder->behaviour, ret_weights);
+    if (err == TALLY_OK) err = behaviour_finish(&folder->behaviour, ret_weights);
     arena_close(folder->arena);
     (void)close(folder->root);
     return err;
@@ -688,5 +682,5 @@ enum tally_err weights_of_data(const struct tally_manifest *manifest,
     struct digests digests = {0};
 
     add_contents(&digests, manifest);
-    return finish(&digests, manifest, ret_weights);
+    return finish_weights(&digests, manifest, ret_weights);
 }

@@ -1,3 +1,13 @@
+/* Hashes the tensors and the settings of safetensors and GGUF files while a manifest is read,
+ * and optionally lists their headers.
+ *
+ * A tensor's digest covers its name, type, shape and data, and not its position, so saving or
+ * sharding a model again changes no digest. Tensors must not overlap, which bounds the work by
+ * the size of the file. A file that is not a valid tensor file is no error; it has no entry in
+ * the table.
+ *
+ * Several threads add files at once, under the table's lock. tensors_find() sorts the table,
+ * and may be called only after they have finished. */
 #include "artifact/weights/tensors.h"
 
 #include <jansson.h>
@@ -13,24 +23,24 @@
 
 #include "artifact/formats/gguf.h"
 #include "artifact/formats/safetensors.h"
+#include "base/alloc.h"
 #include "base/count.h"
 #include "base/os/file.h"
+#include "base/text/out_values.h"
 #include "base/text/text.h"
 #include "crypto/hash.h"
 
-/* ---- listing --------------------------------------------------------------------------- */
+/* ---- the listing ----------------------------------------------------------------------- */
 
 /* Describes the header of one safetensors or GGUF file as JSON, while it is hashed.
  *
  * docs/reference/formats.md, "Contents of an artifact", defines the result. A listing starts as
  * zeros, and belongs to one thread. */
 
-struct json_t;
-
 enum { LISTING_TENSORS_MAX = 65536 }; /* of one artifact */
 
 struct listing {
-    struct json_t *tensors, *metadata;
+    json_t *tensors, *metadata;
     size_t metadata_size;       /* bytes, roughly */
     const char *metadata_state; /* why there is no metadata, or NULL */
     bool gguf, unlisted;        /* unlisted: JSON cannot hold a tensor, or there are too many */
@@ -47,12 +57,23 @@ enum {
 };
 static const uint64_t exact_max = (UINT64_C(1) << 53) - 1; /* of an integer in JavaScript */
 
-static json_t *json_hash(const struct tally_hash *hash)
+/* Hash a part of a file through a buffer of TENSORS_READ_SIZE bytes. False: a read failed. */
+static bool hash_range(int fd, uint64_t at, uint64_t size, uint8_t *buffer,
+                       struct tally_hash *ret_hash)
 {
-    char hex[2 * TALLY_HASH_BYTES + 1] = "";
+    struct hash_state state;
 
-    bytes_hex(hash->bytes, sizeof hash->bytes, hex);
-    return json_string(hex);
+    hash_begin(&state);
+    for (uint64_t done = 0; done < size;) {
+        const size_t part =
+            size - done < TENSORS_READ_SIZE ? (size_t)(size - done) : TENSORS_READ_SIZE;
+
+        if (!file_read_at(fd, buffer, part, at + done)) return false;
+        hash_update(&state, buffer, part);
+        done += part;
+    }
+    hash_finish(&state, ret_hash);
+    return true;
 }
 
 static json_t *json_text(struct bytes text)
@@ -62,7 +83,7 @@ static json_t *json_text(struct bytes text)
                : NULL;
 }
 
-/* ---- tensors ------------------------------------------------------------------------- */
+/* ---- the listing: tensors -------------------------------------------------------------- */
 
 /* Add a tensor. They are numbered from 0, in the order of these calls. */
 static void listing_add_tensor(struct listing *listing, const struct tensor_entry *entry)
@@ -90,16 +111,18 @@ static void listing_add_tensor(struct listing *listing, const struct tensor_entr
 static void listing_set_data(struct listing *listing, size_t number,
                              const struct tally_hash *data)
 {
-    if (!listing->unlisted && json_object_set_new(json_array_get(listing->tensors, number),
-                                                  "data", json_hash(data)) != 0)
+    if (!listing->unlisted &&
+        json_object_set_new(json_array_get(listing->tensors, number), "data",
+                            out_json_hex(data->bytes, sizeof data->bytes)) != 0)
         listing->err = TALLY_E_NO_MEMORY;
 }
 
-/* ---- metadata ------------------------------------------------------------------------ */
+/* ---- the listing: metadata ------------------------------------------------------------- */
 
 static json_t *summary(uint64_t size, const struct tally_hash *hash)
 {
-    return json_pack("{s:I, s:o}", "size", (json_int_t)size, "sha256", json_hash(hash));
+    return json_pack("{s:I, s:o}", "size", (json_int_t)size, "sha256",
+                     out_json_hex(hash->bytes, sizeof hash->bytes));
 }
 
 /* Takes ownership of `value`, which adds about `size` bytes to the listing. */
@@ -143,7 +166,7 @@ struct pair {
 
 enum { GGUF_F32 = 6, GGUF_BOOL, GGUF_TEXT, GGUF_LIST, GGUF_U64, GGUF_I64, GGUF_F64 };
 
-static struct bytes take(struct pair *pair, uint64_t size)
+static struct bytes take_bytes(struct pair *pair, uint64_t size)
 {
     pair->cut = pair->cut || size > pair->rest.size;
     const struct bytes taken = bytes_of(pair->rest.data, pair->cut ? 0 : (size_t)size);
@@ -154,7 +177,7 @@ static struct bytes take(struct pair *pair, uint64_t size)
 
 static uint64_t take_number(struct pair *pair, uint32_t width)
 {
-    const struct bytes bytes = take(pair, width);
+    const struct bytes bytes = take_bytes(pair, width);
     uint64_t value = 0;
 
     for (size_t i = 0; i < bytes.size; i++)
@@ -182,7 +205,7 @@ static json_t *take_plain(struct pair *pair, uint64_t type)
 {
     static const uint8_t widths[] = {1, 1, 2, 2, 4, 4, 4, 1, 0, 0, 8, 8, 8};
 
-    if (type == GGUF_TEXT) return json_text(take(pair, take_number(pair, pair->width)));
+    if (type == GGUF_TEXT) return json_text(take_bytes(pair, take_number(pair, pair->width)));
     if (type >= sizeof widths || widths[type] == 0) return NULL;
     const uint64_t bits = take_number(pair, widths[type]);
     const uint64_t sign = UINT64_C(1) << (8 * widths[type] - 1);
@@ -219,9 +242,6 @@ static json_t *take_value(struct pair *pair)
     return list;
 }
 
-static bool tensors_hash_range(int fd, uint64_t at, uint64_t size, uint8_t *buffer,
-                               struct tally_hash *ret_hash);
-
 static bool put_gguf_pair(struct listing *listing, int fd, uint64_t at, uint64_t size,
                           uint8_t *buffer)
 {
@@ -234,7 +254,7 @@ static bool put_gguf_pair(struct listing *listing, int fd, uint64_t at, uint64_t
         return false;
     pair.big = version[0] == 0;
     pair.width = version[pair.big ? 3 : 0] == 1 ? 4 : 8;
-    const struct bytes key = take(&pair, take_number(&pair, pair.width));
+    const struct bytes key = take_bytes(&pair, take_number(&pair, pair.width));
     if (pair.cut) {
         listing->metadata_state = "too_large";
         return true;
@@ -245,7 +265,7 @@ static bool put_gguf_pair(struct listing *listing, int fd, uint64_t at, uint64_t
         return true;
     }
     json_decref(value);
-    if (!tensors_hash_range(fd, at, size, buffer + PAIR_MAX, &hash)) return false;
+    if (!hash_range(fd, at, size, buffer + PAIR_MAX, &hash)) return false;
     add_pair(listing, key, summary(size, &hash), 0);
     return true;
 }
@@ -263,7 +283,7 @@ static void listing_add_gguf_pair(struct listing *listing, int fd, uint64_t at, 
     free(buffer);
 }
 
-/* ---- the result ---------------------------------------------------------------------- */
+/* ---- the listing: the result ----------------------------------------------------------- */
 
 static const char *name_of(const json_t *tensor)
 {
@@ -294,7 +314,7 @@ static json_t *sorted_tensors(struct listing *listing)
 }
 
 /* Return the file's new JSON object. NULL: the listing is `unlisted`, or has an `err`. */
-static struct json_t *listing_finish(struct listing *listing)
+static json_t *listing_finish(struct listing *listing)
 {
     if (listing->unlisted || listing->err != TALLY_OK) return NULL;
     if (listing->metadata == NULL) listing->metadata = json_object();
@@ -321,7 +341,7 @@ static void listing_free(struct listing *listing)
 /* Selects the metadata of a tensor file that can change a model's behaviour.
  *
  * docs/reference/formats.md, "Behaviour digest", lists the keys. They are part of that format,
- * and must not change. Thread-safe: no shared state. */
+ * and must not change. */
 
 /* Loaders act on GGUF metadata, so every key counts unless it is known to be descriptive. */
 static bool settings_in_gguf(const char *key)
@@ -334,7 +354,7 @@ static bool settings_in_gguf(const char *key)
     static const char general[] = "general.";
 
     if (text_begins(key, "split.")) return false;
-    if (strncmp(key, general, sizeof general - 1) != 0) return true;
+    if (!text_begins(key, general)) return true;
     const char *word = key + sizeof general - 1;
     const size_t size = strcspn(word, ".");
 
@@ -356,7 +376,7 @@ static bool settings_in_safetensors(const struct safetensors_pair *pair)
     return pair->value[strspn(pair->value, " \t\r\n")] == '{';
 }
 
-/* ---- tensors --------------------------------------------------------------------------- */
+/* ---- the table of files ---------------------------------------------------------------- */
 
 enum {
     START_SIZE = 9,
@@ -392,25 +412,6 @@ struct spans {
     size_t settings_count, settings_capacity;
     struct listing *listing; /* or NULL */
 };
-
-/* Hash a part of a file through a buffer of TENSORS_READ_SIZE bytes. False: a read failed. */
-static bool tensors_hash_range(int fd, uint64_t at, uint64_t size, uint8_t *buffer,
-                               struct tally_hash *ret_hash)
-{
-    struct hash_state state;
-
-    hash_begin(&state);
-    for (uint64_t done = 0; done < size;) {
-        const size_t part =
-            size - done < TENSORS_READ_SIZE ? (size_t)(size - done) : TENSORS_READ_SIZE;
-
-        if (!file_read_at(fd, buffer, part, at + done)) return false;
-        hash_update(&state, buffer, part);
-        done += part;
-    }
-    hash_finish(&state, ret_hash);
-    return true;
-}
 
 /* ---- the header ---------------------------------------------------------------------- */
 
@@ -451,16 +452,9 @@ static void add_span(void *context, const struct tensor_entry *entry)
         spans->err = TALLY_E_MALFORMED;
         return;
     }
-    if (spans->count == spans->capacity) {
-        const size_t capacity = spans->capacity == 0 ? 256 : 2 * spans->capacity;
-        struct span *items = realloc(spans->items, capacity * sizeof *items);
-
-        if (items == NULL) {
-            spans->err = TALLY_E_NO_MEMORY;
-            return;
-        }
-        spans->items = items;
-        spans->capacity = capacity;
+    if (!ARRAY_RESERVE(spans->items, spans->capacity, spans->count + 1)) {
+        spans->err = TALLY_E_NO_MEMORY;
+        return;
     }
     struct span *span = &spans->items[spans->count++];
 
@@ -476,17 +470,9 @@ static void add_span(void *context, const struct tensor_entry *entry)
 /* Return the place for the hash of another setting, or NULL after an error. */
 static struct tally_hash *add_setting(struct spans *spans)
 {
-    if (spans->err == TALLY_OK && spans->settings_count == spans->settings_capacity) {
-        const size_t capacity = 2 * spans->settings_capacity + 32;
-        struct tally_hash *settings = realloc(spans->settings, capacity * sizeof *settings);
-
-        if (settings == NULL) {
-            spans->err = TALLY_E_NO_MEMORY;
-            return NULL;
-        }
-        spans->settings = settings;
-        spans->settings_capacity = capacity;
-    }
+    if (spans->err == TALLY_OK &&
+        !ARRAY_RESERVE(spans->settings, spans->settings_capacity, spans->settings_count + 1))
+        spans->err = TALLY_E_NO_MEMORY;
     return spans->err == TALLY_OK ? &spans->settings[spans->settings_count++] : NULL;
 }
 
@@ -495,7 +481,7 @@ static void add_gguf_pair(void *context, const char *key, uint64_t at, uint64_t 
     struct spans *spans = context;
     struct tally_hash *setting = settings_in_gguf(key) ? add_setting(spans) : NULL;
 
-    if (setting != NULL && !tensors_hash_range(spans->fd, at, size, spans->buffer, setting))
+    if (setting != NULL && !hash_range(spans->fd, at, size, spans->buffer, setting))
         spans->err = TALLY_E_IO;
     if (spans->listing != NULL) listing_add_gguf_pair(spans->listing, spans->fd, at, size);
 }
@@ -596,7 +582,7 @@ static enum tally_err hash_spans(int fd, uint64_t size, uint64_t data_at, struct
 
         if (at == end || span->size > end - at) return TALLY_E_MALFORMED;
         if ((span->size_unknown && !find_size(fd, at, end, buffer, &span->size)) ||
-            !tensors_hash_range(fd, at, span->size, buffer, &data))
+            !hash_range(fd, at, span->size, buffer, &data))
             return TALLY_E_IO;
         tensors_digest(&span->description, &data, &file->digests[i]);
         if (spans->listing != NULL) listing_set_data(spans->listing, span->number, &data);
@@ -606,21 +592,12 @@ static enum tally_err hash_spans(int fd, uint64_t size, uint64_t data_at, struct
     return TALLY_OK;
 }
 
-/* ---- the table ----------------------------------------------------------------------- */
+/* ---- adding and finding files ---------------------------------------------------------- */
 
 static bool add_file(struct tensors *tensors, struct tensor_file *file)
 {
     pthread_mutex_lock(&tensors->lock);
-    if (tensors->count == tensors->capacity) {
-        const size_t capacity = tensors->capacity == 0 ? 16 : 2 * tensors->capacity;
-        struct tensor_file *files = realloc(tensors->files, capacity * sizeof *files);
-
-        if (files != NULL) {
-            tensors->files = files;
-            tensors->capacity = capacity;
-        }
-    }
-    const bool added = tensors->count < tensors->capacity;
+    const bool added = ARRAY_RESERVE(tensors->files, tensors->capacity, tensors->count + 1);
 
     tensors->tensors_count += file->count;
     if (tensors_are_too_many(tensors)) {
