@@ -43,21 +43,15 @@ static void encode_content(struct bytes_writer *writer, const void *from)
 enum tally_err content_get(const struct entries *entries, const struct tally_hash *key,
                            struct content *ret_content)
 {
-    struct entry_key name;
-
     *ret_content = (struct content){.first = ""};
-    entry_key_make('W', key->bytes, sizeof key->bytes, &name);
-    return value_get(entries, &name, "list of findings about a set of weights", decode_content,
-                     ret_content);
+    return value_get(entries, KEY_OF_HASH('W', key), "list of findings about a set of weights",
+                     decode_content, ret_content);
 }
 
 enum tally_err content_put(const struct entries *entries, const struct tally_hash *key,
                            const struct content *content)
 {
-    struct entry_key name;
-
-    entry_key_make('W', key->bytes, sizeof key->bytes, &name);
-    return value_put(entries, &name, encode_content, content);
+    return value_put(entries, KEY_OF_HASH('W', key), encode_content, content);
 }
 
 enum tally_err content_registration(const struct entries *entries, const char *subject,
@@ -77,8 +71,8 @@ enum tally_err content_registration(const struct entries *entries, const char *s
 /* ---- tests ---- */
 
 /* `root` is NULL for the key of the test alone. */
-static void key_of_test(const struct tally_hash *root, const struct test *test,
-                        struct entry_key *ret_key)
+static struct entry_key *key_of_test(const struct tally_hash *root, const struct test *test,
+                                     struct entry_key *ret_key)
 {
     uint8_t name[2 * TALLY_HASH_BYTES + 1 + LIMIT_NAME_SIZE];
     struct bytes_writer writer = bytes_writer(name, sizeof name);
@@ -87,18 +81,16 @@ static void key_of_test(const struct tally_hash *root, const struct test *test,
     value_put_hash(&writer, &test->digest);
     bytes_put_u8(&writer, test->kind);
     bytes_put(&writer, test->suite, strnlen(test->suite, LIMIT_NAME_SIZE));
-    entry_key_make(root == NULL ? 'F' : 'P', name, writer.at, ret_key);
+    return entry_key_make(root == NULL ? 'F' : 'P', name, writer.at, ret_key);
 }
 
 enum tally_err test_has_failed(const struct entries *entries, const struct test *test,
                                bool *ret_failed)
 {
-    struct entry_key key;
     struct bytes value;
     enum tally_err err;
 
-    key_of_test(NULL, test, &key);
-    err = entry_get(entries, &key, &value);
+    err = entry_get(entries, key_of_test(NULL, test, NEW_KEY), &value);
     *ret_failed = value.data != NULL;
     return err;
 }
@@ -106,10 +98,9 @@ enum tally_err test_has_failed(const struct entries *entries, const struct test 
 enum tally_err test_put_failed(const struct entries *entries, const struct test *test)
 {
     static const uint8_t failed = 1;
-    struct entry_key key;
 
-    key_of_test(NULL, test, &key);
-    return entry_put(entries, &key, bytes_of(&failed, sizeof failed));
+    return entry_put(entries, key_of_test(NULL, test, NEW_KEY),
+                     bytes_of(&failed, sizeof failed));
 }
 
 static void decode_passes(struct value_reader *reader, void *ret)
@@ -164,19 +155,13 @@ static void encode_passes(struct bytes_writer *writer, const void *from)
 enum tally_err passes_get(const struct entries *entries, const struct tally_hash *root,
                           const struct test *test, struct passes *ret_passes)
 {
-    struct entry_key key;
-
     *ret_passes = (struct passes){.count = 0};
-    key_of_test(root, test, &key);
-    return value_get(entries, &key, "list of passing results of a test", decode_passes,
-                     ret_passes);
+    return value_get(entries, key_of_test(root, test, NEW_KEY),
+                     "list of passing results of a test", decode_passes, ret_passes);
 }
 
 enum tally_err passes_put(const struct entries *entries, const struct tally_hash *root,
                           const struct test *test, const struct passes *passes)
 {
-    struct entry_key key;
-
-    key_of_test(root, test, &key);
-    return value_put(entries, &key, encode_passes, passes);
+    return value_put(entries, key_of_test(root, test, NEW_KEY), encode_passes, passes);
 }

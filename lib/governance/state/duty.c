@@ -34,10 +34,8 @@ static bool decode_emergency(struct bytes value, void *ret)
 enum tally_err emergency_get(const struct entries *entries, const struct tally_hash *opening,
                              bool *ret_found, struct emergency *ret_emergency)
 {
-    struct entry_key key;
-
-    entry_key_make('h', opening->bytes, sizeof opening->bytes, &key);
-    return entry_read(entries, &key, "emergency", decode_emergency, ret_emergency, ret_found);
+    return entry_read(entries, KEY_OF_HASH('h', opening), "emergency", decode_emergency,
+                      ret_emergency, ret_found);
 }
 
 enum tally_err emergency_put(const struct entries *entries, const struct tally_hash *opening,
@@ -45,7 +43,6 @@ enum tally_err emergency_put(const struct entries *entries, const struct tally_h
 {
     uint8_t value[1 + 8 + 3 * 4 + 2 * 8 + 2 + 2 + LIMIT_NAME_SIZE + PARTIES_SIZE_MAX];
     struct bytes_writer writer = bytes_writer(value, sizeof value);
-    struct entry_key key;
 
     bytes_put_u8(&writer, EMERGENCY_VERSION);
     bytes_put_u64(&writer, emergency->list);
@@ -59,8 +56,7 @@ enum tally_err emergency_put(const struct entries *entries, const struct tally_h
     entry_text_put(&writer, emergency->environment);
     parties_encode(&writer, &emergency->by);
     ASSERT(!writer.bad);
-    entry_key_make('h', opening->bytes, sizeof opening->bytes, &key);
-    return entry_put(entries, &key, bytes_of(value, writer.at));
+    return entry_put(entries, KEY_OF_HASH('h', opening), bytes_of(value, writer.at));
 }
 
 static bool decode_open_emergencies(struct bytes value, void *ret)
@@ -76,22 +72,18 @@ static bool decode_open_emergencies(struct bytes value, void *ret)
 enum tally_err open_emergencies_get(const struct entries *entries, const char *environment,
                                     struct open_emergencies *ret_open)
 {
-    struct entry_key key;
-
     ret_open->count = 0;
-    entry_key_make('h', environment, strlen(environment) + 1, &key);
-    return entry_read(entries, &key, "list of unreviewed emergencies of an environment",
+    return entry_read(entries, KEY_OF_BYTES('h', environment, strlen(environment) + 1),
+                      "list of unreviewed emergencies of an environment",
                       decode_open_emergencies, ret_open, NULL);
 }
 
 enum tally_err open_emergencies_put(const struct entries *entries, const char *environment,
                                     const struct open_emergencies *open)
 {
-    struct entry_key key;
-
     ASSERT(open->count <= OPEN_EMERGENCIES_MAX);
-    entry_key_make('h', environment, strlen(environment) + 1, &key);
-    return entry_put(entries, &key, bytes_of(open->openings, (size_t)open->count * 32));
+    return entry_put(entries, KEY_OF_BYTES('h', environment, strlen(environment) + 1),
+                     bytes_of(open->openings, (size_t)open->count * 32));
 }
 
 /* ---- commitments ---- */
@@ -232,21 +224,15 @@ enum tally_err commitments_put(const struct entries *entries, uint32_t level,
 enum tally_err erasure_get(const struct entries *entries, const struct tally_hash *request,
                            struct tally_hash *ret_target)
 {
-    struct entry_key key;
-
     *ret_target = (struct tally_hash){{0}};
-    entry_key_numbered('u', request->bytes, sizeof request->bytes, 1, 1, &key);
-    return entry_read(entries, &key, "request for erasure", entry_decode_hash, ret_target,
-                      NULL);
+    return entry_read(entries, KEY_OF_HASH_AND('u', request, 1, 1), "request for erasure",
+                      entry_decode_hash, ret_target, NULL);
 }
 
 enum tally_err erasure_put(const struct entries *entries, const struct tally_hash *request,
                            const struct tally_hash *target)
 {
-    struct entry_key key;
-
-    entry_key_numbered('u', request->bytes, sizeof request->bytes, 1, 1, &key);
-    return entry_put(entries, &key, bytes_of(target->bytes, sizeof target->bytes));
+    return entry_put(entries, KEY_OF_HASH_AND('u', request, 1, 1), hash_bytes(target));
 }
 
 /* ---- holds and retention ---- */
@@ -267,11 +253,9 @@ static bool decode_holds(struct bytes value, void *ret)
 enum tally_err holds_get(const struct entries *entries, struct bytes scope,
                          struct hold_list *ret_holds)
 {
-    struct entry_key key;
-
     ret_holds->count = 0;
-    entry_key_make('o', scope.data, scope.size, &key);
-    return entry_read(entries, &key, "list of holds", decode_holds, ret_holds, NULL);
+    return entry_read(entries, KEY_OF_BYTES('o', scope.data, scope.size), "list of holds",
+                      decode_holds, ret_holds, NULL);
 }
 
 enum tally_err holds_put(const struct entries *entries, struct bytes scope,
@@ -279,63 +263,53 @@ enum tally_err holds_put(const struct entries *entries, struct bytes scope,
 {
     uint8_t value[HOLDS_MAX * HOLD_SIZE];
     struct bytes_writer writer = bytes_writer(value, sizeof value);
-    struct entry_key key;
 
     for (uint32_t i = 0; i < holds->count; i++) {
         bytes_put(&writer, holds->items[i].event.bytes, 32);
         bytes_put_u64(&writer, holds->items[i].until_ms);
     }
     ASSERT(!writer.bad);
-    entry_key_make('o', scope.data, scope.size, &key);
-    return entry_put(entries, &key, bytes_of(value, writer.at));
+    return entry_put(entries, KEY_OF_BYTES('o', scope.data, scope.size),
+                     bytes_of(value, writer.at));
 }
 
 /* Build a key from a number and a path. No scope begins with such a byte, so the keys cannot
  * collide. */
-static void key_behind(uint8_t number, struct bytes path, struct entry_key *ret_key)
+static struct entry_key *key_behind(uint8_t number, struct bytes path,
+                                    struct entry_key *ret_key)
 {
     uint8_t name[1 + LIMIT_SUBJECT_SIZE];
 
     ASSERT(path.size <= LIMIT_SUBJECT_SIZE);
     name[0] = number;
     memcpy(name + 1, path.data, path.size);
-    entry_key_make('o', name, 1 + path.size, ret_key);
+    return entry_key_make('o', name, 1 + path.size, ret_key);
 }
 
 enum tally_err hold_scope_get(const struct entries *entries, const char *hold,
                               struct bytes *ret_scope)
 {
-    struct entry_key key;
     enum tally_err err;
 
-    key_behind(0, text_bytes(hold), &key);
-    err = entry_get(entries, &key, ret_scope);
+    err = entry_get(entries, key_behind(0, text_bytes(hold), NEW_KEY), ret_scope);
     return err != TALLY_OK || ret_scope->data != NULL ? err : entry_damaged(entries, "hold");
 }
 
 enum tally_err hold_scope_put(const struct entries *entries, const char *hold,
                               const char *scope)
 {
-    struct entry_key key;
-
-    key_behind(0, text_bytes(hold), &key);
-    return entry_put(entries, &key, text_bytes(scope));
+    return entry_put(entries, key_behind(0, text_bytes(hold), NEW_KEY), text_bytes(scope));
 }
 
 enum tally_err retention_get(const struct entries *entries, struct bytes path,
                              uint64_t *ret_until_ms)
 {
-    struct entry_key key;
-
     *ret_until_ms = 0;
-    key_behind(1, path, &key);
-    return entry_read(entries, &key, "retention", entry_decode_number, ret_until_ms, NULL);
+    return entry_read(entries, key_behind(1, path, NEW_KEY), "retention", entry_decode_number,
+                      ret_until_ms, NULL);
 }
 
 enum tally_err retention_put(const struct entries *entries, const char *path, uint64_t until_ms)
 {
-    struct entry_key key;
-
-    key_behind(1, text_bytes(path), &key);
-    return entry_put_number(entries, &key, until_ms);
+    return entry_put_number(entries, key_behind(1, text_bytes(path), NEW_KEY), until_ms);
 }

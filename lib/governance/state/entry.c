@@ -3,8 +3,8 @@
 #include "base/assert.h"
 #include "base/fail.h"
 
-void entry_key_numbered(char tag, const void *data, size_t size, uint64_t number,
-                        size_t number_size, struct entry_key *ret_key)
+struct entry_key *entry_key_numbered(char tag, const void *data, size_t size, uint64_t number,
+                                     size_t number_size, struct entry_key *ret_key)
 {
     struct bytes_writer writer = bytes_writer(ret_key->data, sizeof ret_key->data);
 
@@ -14,15 +14,17 @@ void entry_key_numbered(char tag, const void *data, size_t size, uint64_t number
     ASSERT(!writer.bad);
     ret_key->family = ENTRY_STATE;
     ret_key->size = writer.at;
+    return ret_key;
 }
 
-void entry_key_make(char tag, const void *data, size_t size, struct entry_key *ret_key)
+struct entry_key *entry_key_make(char tag, const void *data, size_t size,
+                                 struct entry_key *ret_key)
 {
-    entry_key_numbered(tag, data, size, 0, 0, ret_key);
+    return entry_key_numbered(tag, data, size, 0, 0, ret_key);
 }
 
-void entry_key_parts(char tag, const struct bytes *parts, size_t count,
-                     struct entry_key *ret_key)
+struct entry_key *entry_key_parts(char tag, const struct bytes *parts, size_t count,
+                                  struct entry_key *ret_key)
 {
     struct bytes_writer writer = bytes_writer(ret_key->data, sizeof ret_key->data);
 
@@ -34,14 +36,16 @@ void entry_key_parts(char tag, const struct bytes *parts, size_t count,
     ASSERT(!writer.bad);
     ret_key->family = ENTRY_STATE;
     ret_key->size = writer.at;
+    return ret_key;
 }
 
-void entry_key_meta(const char *name, struct entry_key *ret_key)
+struct entry_key *entry_key_meta(const char *name, struct entry_key *ret_key)
 {
     ret_key->family = ENTRY_META;
     ret_key->size = strlen(name);
     ASSERT(ret_key->size <= sizeof ret_key->data);
     memcpy(ret_key->data, name, ret_key->size);
+    return ret_key;
 }
 
 enum tally_err entry_get(const struct entries *entries, const struct entry_key *key,
@@ -72,6 +76,15 @@ enum tally_err entry_read(const struct entries *entries, const struct entry_key 
     if (ret_found != NULL) *ret_found = value.data != NULL;
     if (err != TALLY_OK || value.data == NULL) return err;
     return decode(value, ret) ? TALLY_OK : entry_damaged(entries, what);
+}
+
+enum tally_err entry_require(const struct entries *entries, const struct entry_key *key,
+                             const char *what, entry_decode *decode, void *ret)
+{
+    bool found;
+    const enum tally_err err = entry_read(entries, key, what, decode, ret, &found);
+
+    return err != TALLY_OK || found ? err : entry_damaged(entries, what);
 }
 
 bool entry_decode_number(struct bytes value, void *ret)

@@ -14,15 +14,15 @@
  *
  *   B I N O        registration.h     what subjects were registered with
  *   D              delegation.h       delegations to services
- *   E              endpoint_index.h   the environments and deployed models of endpoints
+ *   E              serving.h          the environments and deployed models of endpoints
  *   F P W          content.h          findings about weights and data, and passes
  *   H              period.h, in_use.h, delegation.h  breaches; observed versions; lost keys
- *   J              approved_artifacts.h, results.h, code.h  approvals; reports; first names
+ *   J              in_use.h, results.h, code.h  approvals; reports; first names
  *   C T            terms.h            the terms of approvals
  *   G              data_files.h       the files that data sets list
  *   K              licences.h         the licences of bases and data sets
  *   L              in_use.h, terms.h  versions in use; environments with thresholds
- *   M              measurements.h     the metrics of results
+ *   M              results.h          the metrics of results
  *   S              test_data.h        the data on which artifacts were evaluated
  *   Q R            recipe.h           recipes, and the origins of subjects
  *   U d j          serving.h          endpoints, aliases, and since when artifacts serve
@@ -50,6 +50,7 @@
 
 #include "base/arena.h"
 #include "base/bytes.h"
+#include "base/count.h"
 #include "base/limits.h"
 
 enum entry_family {
@@ -83,17 +84,33 @@ struct entries {
     struct tally_diag *diag; /* receives the name of a corrupt value; may be NULL */
 };
 
-/* Build a key from a one-character tag followed by `data`. */
-void entry_key_make(char tag, const void *data, size_t size, struct entry_key *ret_key);
+/* Build a key from a one-character tag followed by `data`. These functions return ret_key. */
+struct entry_key *entry_key_make(char tag, const void *data, size_t size,
+                                 struct entry_key *ret_key);
 /* The same, followed by a number of `number_size` bytes. */
-void entry_key_numbered(char tag, const void *data, size_t size, uint64_t number,
-                        size_t number_size, struct entry_key *ret_key);
+struct entry_key *entry_key_numbered(char tag, const void *data, size_t size, uint64_t number,
+                                     size_t number_size, struct entry_key *ret_key);
 /* Build a key from parts separated by zero bytes. No part contains a zero byte, so different
  * lists give different keys. */
-void entry_key_parts(char tag, const struct bytes *parts, size_t count,
-                     struct entry_key *ret_key);
+struct entry_key *entry_key_parts(char tag, const struct bytes *parts, size_t count,
+                                  struct entry_key *ret_key);
 /* A key of ENTRY_META. */
-void entry_key_meta(const char *name, struct entry_key *ret_key);
+struct entry_key *entry_key_meta(const char *name, struct entry_key *ret_key);
+
+/* The same as expressions, for a key that lives until the end of the enclosing block. They
+ * clear the key first, so the look-ups that every event makes call the functions instead. */
+#define NEW_KEY                       (&(struct entry_key){.size = 0})
+#define KEY_OF_BYTES(tag, data, size) entry_key_make(tag, data, size, NEW_KEY)
+#define KEY_OF_TEXT(tag, text)        KEY_OF_BYTES(tag, text, strlen(text))
+#define KEY_OF_HASH(tag, hash)        KEY_OF_BYTES(tag, (hash)->bytes, TALLY_HASH_BYTES)
+#define KEY_OF_HASH_AND(tag, hash, number, number_size)                                        \
+    entry_key_numbered(tag, (hash)->bytes, TALLY_HASH_BYTES, number, number_size, NEW_KEY)
+#define KEY_OF_NUMBER(tag, prefix, number, number_size)                                        \
+    entry_key_numbered(tag, prefix, strlen(prefix), number, number_size, NEW_KEY)
+#define KEY_OF_PARTS(tag, ...)                                                                 \
+    entry_key_parts(tag, (const struct bytes[]){__VA_ARGS__},                                  \
+                    COUNT(((const struct bytes[]){__VA_ARGS__})), NEW_KEY)
+#define KEY_OF_META(name) entry_key_meta(name, NEW_KEY)
 
 TALLY_NODISCARD enum tally_err entry_get(const struct entries *entries,
                                          const struct entry_key *key, struct bytes *ret_value);
@@ -107,6 +124,10 @@ typedef bool entry_decode(struct bytes value, void *ret);
 TALLY_NODISCARD enum tally_err entry_read(const struct entries *entries,
                                           const struct entry_key *key, const char *what,
                                           entry_decode *decode, void *ret, bool *ret_found);
+/* entry_read() of a value whose absence is corruption. */
+TALLY_NODISCARD enum tally_err entry_require(const struct entries *entries,
+                                             const struct entry_key *key, const char *what,
+                                             entry_decode *decode, void *ret);
 /* Decoders for an 8-byte number and for a hash. */
 entry_decode entry_decode_number, entry_decode_hash;
 TALLY_NODISCARD enum tally_err entry_put_number(const struct entries *entries,
@@ -122,6 +143,11 @@ struct bytes entry_text_get(struct bytes_reader *reader);
 static inline struct bytes text_bytes(const char *text)
 {
     return text == NULL ? bytes_of("", 0) : bytes_of(text, strlen(text));
+}
+
+static inline struct bytes hash_bytes(const struct tally_hash *hash)
+{
+    return bytes_of(hash->bytes, sizeof hash->bytes);
 }
 
 #endif

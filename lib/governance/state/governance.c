@@ -51,14 +51,10 @@ static bool decode_governance(struct bytes value, void *ret)
 enum tally_err governance_get(const struct entries *entries, struct governance *ret_governance)
 {
     struct entry_key key;
-    bool found;
-    enum tally_err err;
 
     entry_key_make('g', NULL, 0, &key);
-    err = entry_read(entries, &key, "ledger-wide governance state", decode_governance,
-                     ret_governance, &found);
-    return err != TALLY_OK || found ? err
-                                    : entry_damaged(entries, "ledger-wide governance state");
+    return entry_require(entries, &key, "ledger-wide governance state", decode_governance,
+                         ret_governance);
 }
 
 enum tally_err governance_put(const struct entries *entries,
@@ -97,12 +93,10 @@ enum tally_err policy_get(const struct entries *entries, uint64_t version,
                           struct tally_hash *ret_digest, struct bytes *ret_policy)
 {
     const size_t head = sizeof ret_digest->bytes;
-    struct entry_key key;
     struct bytes value;
     enum tally_err err;
 
-    entry_key_numbered('g', NULL, 0, version, 8, &key);
-    err = entry_get(entries, &key, &value);
+    err = entry_get(entries, KEY_OF_NUMBER('g', "", version, 8), &value);
     if (err != TALLY_OK) return err;
     if (value.size < head) return entry_damaged(entries, "policy");
     memcpy(ret_digest->bytes, value.data, head);
@@ -110,10 +104,7 @@ enum tally_err policy_get(const struct entries *entries, uint64_t version,
     return TALLY_OK;
 }
 
-static void key_of_note(uint64_t version, struct entry_key *ret_key)
-{
-    entry_key_numbered('y', "p", 1, version, 8, ret_key);
-}
+#define NOTE_KEY(version) KEY_OF_NUMBER('y', "p", version, 8)
 
 enum tally_err policy_put(const struct entries *entries, uint64_t version,
                           const struct policy_note *note, struct bytes policy)
@@ -122,19 +113,18 @@ enum tally_err policy_put(const struct entries *entries, uint64_t version,
     uint8_t *value = arena_alloc(entries->arena, size), noted[NOTE_SIZE];
     struct bytes_writer writer = bytes_writer(value, size);
     struct bytes_writer noter = bytes_writer(noted, sizeof noted);
-    struct entry_key key;
     enum tally_err err;
 
     if (value == NULL) return TALLY_E_NO_MEMORY;
     bytes_put(&writer, note->digest.bytes, sizeof note->digest.bytes);
     bytes_put(&writer, policy.data, policy.size);
-    entry_key_numbered('g', NULL, 0, version, 8, &key);
-    err = entry_put(entries, &key, bytes_of(value, size));
+    err = entry_put(entries, KEY_OF_NUMBER('g', "", version, 8), bytes_of(value, size));
     bytes_put_u64(&noter, note->index);
     bytes_put(&noter, note->digest.bytes, sizeof note->digest.bytes);
     bytes_put_u64(&noter, note->keep_withdrawn_ms);
-    key_of_note(version, &key);
-    return err == TALLY_OK ? entry_put(entries, &key, bytes_of(noted, sizeof noted)) : err;
+    return err == TALLY_OK
+               ? entry_put(entries, NOTE_KEY(version), bytes_of(noted, sizeof noted))
+               : err;
 }
 
 static bool decode_note(struct bytes value, void *ret)
@@ -151,11 +141,6 @@ static bool decode_note(struct bytes value, void *ret)
 enum tally_err policy_note_get(const struct entries *entries, uint64_t version,
                                struct policy_note *ret_note)
 {
-    struct entry_key key;
-    bool found;
-    enum tally_err err;
-
-    key_of_note(version, &key);
-    err = entry_read(entries, &key, "summary of a policy", decode_note, ret_note, &found);
-    return err != TALLY_OK || found ? err : entry_damaged(entries, "summary of a policy");
+    return entry_require(entries, NOTE_KEY(version), "summary of a policy", decode_note,
+                         ret_note);
 }

@@ -4,33 +4,22 @@
 
 #define PREFIX "hosted/"
 
-static void key_of(const struct tally_hash *digest, struct bytes environment,
-                   struct entry_key *ret_key)
+static struct entry_key *key_of(const struct tally_hash *digest, struct bytes environment,
+                                struct entry_key *ret_key)
 {
     char name[sizeof PREFIX + 2 * sizeof digest->bytes] = PREFIX;
 
     bytes_hex(digest->bytes, sizeof digest->bytes, name + strlen(PREFIX));
-    entry_key_parts('E', (const struct bytes[]){text_bytes(name), environment}, 2, ret_key);
-}
-
-static void decode_versions(struct value_reader *reader, void *ret)
-{
-    value_names(reader, ret);
-}
-
-static void encode_versions(struct bytes_writer *writer, const void *from)
-{
-    value_put_names(writer, from);
+    return entry_key_parts('E', (const struct bytes[]){text_bytes(name), environment}, 2,
+                           ret_key);
 }
 
 enum tally_err hosted_index_get(const struct entries *entries, const struct tally_hash *digest,
                                 struct bytes environment, struct names *ret_versions)
 {
-    struct entry_key key;
-
     *ret_versions = (struct names){.count = 0};
-    key_of(digest, environment, &key);
-    return value_get(entries, &key, "index of a hosted model", decode_versions, ret_versions);
+    return value_get(entries, key_of(digest, environment, NEW_KEY), "index of a hosted model",
+                     value_decode_names, ret_versions);
 }
 
 enum tally_err hosted_index_add(const struct entries *entries, const char *identifier,
@@ -38,7 +27,6 @@ enum tally_err hosted_index_add(const struct entries *entries, const char *ident
 {
     struct names before, after = {.count = 0};
     struct tally_hash digest;
-    struct entry_key key;
 
     if (identifier == NULL) return TALLY_OK;
     hosted_digest(identifier, &digest);
@@ -49,6 +37,7 @@ enum tally_err hosted_index_add(const struct entries *entries, const char *ident
         if (strcmp(before.items[i], version) != 0)
             err = names_add(entries->arena, &after, before.items[i]);
     if (err == TALLY_OK) err = names_add(entries->arena, &after, version);
-    key_of(&digest, environment, &key);
-    return err == TALLY_OK ? value_put(entries, &key, encode_versions, &after) : err;
+    return err == TALLY_OK ? value_put(entries, key_of(&digest, environment, NEW_KEY),
+                                       value_encode_names, &after)
+                           : err;
 }

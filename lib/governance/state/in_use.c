@@ -1,3 +1,10 @@
+/* Three indexes that the rules keep about what is approved or serves (in_use.h).
+ *
+ * The approved artifacts are sets under the digests that artifacts can share. The versions in
+ * use of a model in an environment form a doubly linked ring, newest first, with one entry for
+ * each link, so that a change writes a fixed number of entries. A version is in the ring
+ * exactly if its count of uses is not 0. Rollouts and observations are small sets of pairs
+ * beside the ring. */
 #include "governance/state/in_use.h"
 
 #include "governance/state/stage.h"
@@ -5,22 +12,17 @@
 
 /* ---- approved artifacts ---------------------------------------------------------------- */
 
-static void key_of_results(const struct registration *artifact, struct entry_key *ret_key)
-{
-    const struct bytes parts[] = {
-        text_bytes("a"), bytes_of(registration_results(artifact)->bytes, TALLY_HASH_BYTES)};
+#define RESULTS_KEY(artifact)                                                                  \
+    KEY_OF_PARTS('J', text_bytes("a"), hash_bytes(registration_results(artifact)))
 
-    entry_key_parts('J', parts, 2, ret_key);
-}
-
-static void key_of_weights(const char *version, const struct tally_hash *weights,
-                           struct entry_key *ret_key)
+static struct entry_key *key_of_weights(const char *version, const struct tally_hash *weights,
+                                        struct entry_key *ret_key)
 {
     const char *model = version + strlen("model/");
     const struct bytes parts[] = {text_bytes("w"), bytes_of(model, strcspn(model, "/")),
-                                  bytes_of(weights->bytes, sizeof weights->bytes)};
+                                  hash_bytes(weights)};
 
-    entry_key_parts('J', parts, 3, ret_key);
+    return entry_key_parts('J', parts, 3, ret_key);
 }
 
 static void decode_approved(struct value_reader *reader, void *ret)
@@ -39,8 +41,9 @@ static void encode_approved(struct bytes_writer *writer, const void *from)
     value_put_names(writer, &approved->environments);
 }
 
-static enum tally_err get(const struct entries *entries, const struct entry_key *key,
-                          struct approved_artifacts *ret_approved)
+static enum tally_err approved_get_at(const struct entries *entries,
+                                      const struct entry_key *key,
+                                      struct approved_artifacts *ret_approved)
 {
     *ret_approved = (struct approved_artifacts){.roots.count = 0};
     return value_get(entries, key, "list of approved artifacts", decode_approved, ret_approved);
@@ -50,10 +53,7 @@ enum tally_err approved_with_results(const struct entries *entries,
                                      const struct registration *artifact,
                                      struct approved_artifacts *ret_approved)
 {
-    struct entry_key key;
-
-    key_of_results(artifact, &key);
-    return get(entries, &key, ret_approved);
+    return approved_get_at(entries, RESULTS_KEY(artifact), ret_approved);
 }
 
 enum tally_err approved_with_weights(const struct entries *entries, const char *version,
@@ -65,10 +65,9 @@ enum tally_err approved_with_weights(const struct entries *entries, const char *
     *ret_approved = (struct approved_artifacts){.roots.count = 0};
     for (uint32_t i = 0; i < registration->own_count && err == TALLY_OK; i++) {
         struct approved_artifacts some;
-        struct entry_key key;
 
-        key_of_weights(version, &registration->keys.items[i], &key);
-        err = get(entries, &key, &some);
+        err = approved_get_at(
+            entries, key_of_weights(version, &registration->keys.items[i], NEW_KEY), &some);
         if (err == TALLY_OK)
             err = hashes_add_all(entries->arena, &ret_approved->roots, some.roots);
         if (err == TALLY_OK)
@@ -78,12 +77,13 @@ enum tally_err approved_with_weights(const struct entries *entries, const char *
     return err;
 }
 
-static enum tally_err add(const struct entries *entries, const struct entry_key *key,
-                          const struct tally_hash *root, const char *environment,
-                          uint32_t roots_max)
+static enum tally_err approved_add_at(const struct entries *entries,
+                                      const struct entry_key *key,
+                                      const struct tally_hash *root, const char *environment,
+                                      uint32_t roots_max)
 {
     struct approved_artifacts approved;
-    enum tally_err err = get(entries, key, &approved);
+    enum tally_err err = approved_get_at(entries, key, &approved);
 
     if (hashes_have(&approved.roots, root) && names_have(&approved.environments, environment))
         return err;
@@ -98,19 +98,18 @@ enum tally_err approved_artifacts_add(const struct entries *entries, const char 
                                       const struct registration *registration,
                                       const char *environment)
 {
-    struct entry_key key;
-
-    key_of_results(registration, &key);
-    enum tally_err err = add(entries, &key, &registration->root, environment, UINT32_MAX);
+    enum tally_err err = approved_add_at(entries, RESULTS_KEY(registration),
+                                         &registration->root, environment, UINT32_MAX);
 
     for (uint32_t i = 0; i < registration->own_count && err == TALLY_OK; i++) {
-        key_of_weights(version, &registration->keys.items[i], &key);
-        err = add(entries, &key, &registration->root, environment, APPROVED_OF_WEIGHTS_MAX);
+        err = approved_add_at(entries,
+                              key_of_weights(version, &registration->keys.items[i], NEW_KEY),
+                              &registration->root, environment, APPROVED_OF_WEIGHTS_MAX);
     }
     return err;
 }
 
-/* ---- in use ---------------------------------------------------------------------------- */
+/* ---- the ring of versions in use ------------------------------------------------------- */
 
 struct list {
     const struct entries *entries;
@@ -134,14 +133,15 @@ static struct list list_of(const struct entries *entries, enum in_use_list which
     return (struct list){entries, which, bytes_of(version, size), environment};
 }
 
-static void key_of(const struct list *list, const char *name, struct entry_key *ret_key)
+static struct entry_key *key_of_link(const struct list *list, const char *name,
+                                     struct entry_key *ret_key)
 {
     const uint8_t which = (uint8_t)list->which;
     const struct bytes parts[] = {bytes_of(&which, 1),
                                   name[0] == '\0' ? list->model : text_bytes(name),
                                   list->environment};
 
-    entry_key_parts('L', parts, 3, ret_key);
+    return entry_key_parts('L', parts, 3, ret_key);
 }
 
 static void decode_link(struct value_reader *reader, void *ret)
@@ -164,23 +164,18 @@ static void encode_link(struct bytes_writer *writer, const void *from)
 
 static enum tally_err link_get(const struct list *list, const char *name, struct link *ret_link)
 {
-    struct entry_key key;
-
     *ret_link = (struct link){0, "", ""};
-    key_of(list, name, &key);
-    return value_get(list->entries, &key, "list of versions in use", decode_link, ret_link);
+    return value_get(list->entries, key_of_link(list, name, NEW_KEY), "list of versions in use",
+                     decode_link, ret_link);
 }
 
 static enum tally_err link_put(const struct list *list, const char *name, struct link link)
 {
-    struct entry_key key;
-
-    key_of(list, name, &key);
-    return value_put(list->entries, &key, encode_link, &link);
+    return value_put(list->entries, key_of_link(list, name, NEW_KEY), encode_link, &link);
 }
 
 /* Make two links neighbours. */
-static enum tally_err join(const struct list *list, const char *newer, const char *older)
+static enum tally_err join_links(const struct list *list, const char *newer, const char *older)
 {
     struct link link;
     enum tally_err err = link_get(list, newer, &link);
@@ -201,12 +196,12 @@ enum tally_err in_use_add(const struct entries *entries, enum in_use_list which,
 
     if (version[0] == '\0' || environment.size == 0) return TALLY_OK;
     err = link_get(&list, version, &own);
-    if (err == TALLY_OK && own.uses > 0) err = join(&list, own.newer, own.older);
+    if (err == TALLY_OK && own.uses > 0) err = join_links(&list, own.newer, own.older);
     if (err == TALLY_OK) err = link_get(&list, "", &head);
     own.uses = which == IN_USE_SERVING ? own.uses + 1 : 1;
     if (err == TALLY_OK) err = link_put(&list, version, own);
-    if (err == TALLY_OK) err = join(&list, version, head.older);
-    return err == TALLY_OK ? join(&list, "", version) : err;
+    if (err == TALLY_OK) err = join_links(&list, version, head.older);
+    return err == TALLY_OK ? join_links(&list, "", version) : err;
 }
 
 enum tally_err in_use_remove(const struct entries *entries, enum in_use_list which,
@@ -220,7 +215,7 @@ enum tally_err in_use_remove(const struct entries *entries, enum in_use_list whi
     err = link_get(&list, version, &own);
     if (err != TALLY_OK || own.uses == 0) return err;
     if (--own.uses > 0) return link_put(&list, version, own);
-    err = join(&list, own.newer, own.older);
+    err = join_links(&list, own.newer, own.older);
     return err == TALLY_OK ? link_put(&list, version, (struct link){0, "", ""}) : err;
 }
 
@@ -337,52 +332,42 @@ static enum tally_err pairs_set(const struct entries *entries, const struct entr
     return value_put(entries, key, encode_pairs, &pairs);
 }
 
-static void key_of_model(const struct list *list, struct entry_key *ret_key)
-{
-    const struct bytes parts[] = {text_bytes("m"), list->model, list->environment};
+#define MODEL_KEY(list) KEY_OF_PARTS('H', text_bytes("m"), (list)->model, (list)->environment)
 
-    entry_key_parts('H', parts, 3, ret_key);
-}
-
-static void key_of_artifact(const struct tally_hash *root, struct entry_key *ret_key)
+static struct entry_key *key_of_artifact(const struct tally_hash *root,
+                                         struct entry_key *ret_key)
 {
     uint8_t name[1 + TALLY_HASH_BYTES] = {'r'};
 
     memcpy(name + 1, root->bytes, TALLY_HASH_BYTES);
-    entry_key_make('H', name, sizeof name, ret_key);
+    return entry_key_make('H', name, sizeof name, ret_key);
 }
 
 enum tally_err in_use_mark(const struct entries *entries, const char *version,
                            struct bytes environment, const char *endpoint, bool serves)
 {
     const struct list list = list_of(entries, IN_USE_SERVING, version, environment);
-    struct entry_key key;
     bool changed;
 
-    key_of_model(&list, &key);
-    return pairs_set(entries, &key, (struct pair){version, endpoint}, serves, &changed);
+    return pairs_set(entries, MODEL_KEY(&list), (struct pair){version, endpoint}, serves,
+                     &changed);
 }
 
 enum tally_err in_use_observe(const struct entries *entries, const struct tally_hash *root,
                               const char *environment, const char *endpoint, bool observed,
                               bool *ret_changed)
 {
-    struct entry_key key;
-
-    key_of_artifact(root, &key);
-    return pairs_set(entries, &key, (struct pair){environment, endpoint}, observed,
-                     ret_changed);
+    return pairs_set(entries, key_of_artifact(root, NEW_KEY),
+                     (struct pair){environment, endpoint}, observed, ret_changed);
 }
 
 enum tally_err in_use_observed(const struct entries *entries, const struct tally_hash *root,
                                struct names *ret_environments)
 {
-    struct entry_key key;
     struct pairs pairs;
 
     *ret_environments = (struct names){.count = 0};
-    key_of_artifact(root, &key);
-    enum tally_err err = pairs_get(entries, &key, &pairs);
+    enum tally_err err = pairs_get(entries, key_of_artifact(root, NEW_KEY), &pairs);
 
     for (uint32_t i = 0; i < pairs.count && err == TALLY_OK; i++)
         err = names_add(entries->arena, ret_environments, pairs.items[i].name);
@@ -415,7 +400,6 @@ static enum tally_err add_serving(struct search *search, const char *version)
 static enum tally_err find_serving(struct search *search)
 {
     struct pairs pairs = {.count = 0};
-    struct entry_key key;
     struct link link;
     enum tally_err err = link_get(&search->list, "", &link);
 
@@ -423,8 +407,8 @@ static enum tally_err find_serving(struct search *search)
         err = add_serving(search, link.older);
         if (err == TALLY_OK) err = link_get(&search->list, link.older, &link);
     }
-    key_of_model(&search->list, &key);
-    if (err == TALLY_OK) err = pairs_get(search->list.entries, &key, &pairs);
+    if (err == TALLY_OK)
+        err = pairs_get(search->list.entries, MODEL_KEY(&search->list), &pairs);
     for (uint32_t i = 0;
          i < pairs.count && err == TALLY_OK && search->found->count < search->limit; i++)
         err = add_serving(search, pairs.items[i].name);

@@ -20,13 +20,7 @@ static void encode_licence(struct bytes_writer *writer, const void *from)
     if (licence->corrections.count > 0) value_put_corrections(writer, &licence->corrections);
 }
 
-static void key_of_content(const struct tally_hash *content, struct entry_key *ret_key)
-{
-    uint8_t name[1 + TALLY_HASH_BYTES] = {0};
-
-    memcpy(name + 1, content->bytes, sizeof content->bytes);
-    entry_key_make('K', name, sizeof name, ret_key);
-}
+#define CONTENT_KEY(content) KEY_OF_PARTS('K', text_bytes(""), hash_bytes(content))
 
 static enum tally_err get(const struct entries *entries, const struct entry_key *key,
                           struct stated_licence *ret_licence)
@@ -38,20 +32,14 @@ static enum tally_err get(const struct entries *entries, const struct entry_key 
 enum tally_err licence_of_subject(const struct entries *entries, const char *path,
                                   struct stated_licence *ret_licence)
 {
-    struct entry_key key;
-
-    entry_key_make('K', path, strlen(path), &key);
-    return get(entries, &key, ret_licence);
+    return get(entries, KEY_OF_TEXT('K', path), ret_licence);
 }
 
 enum tally_err licence_of_content(const struct entries *entries,
                                   const struct tally_hash *content,
                                   struct stated_licence *ret_licence)
 {
-    struct entry_key key;
-
-    key_of_content(content, &key);
-    return get(entries, &key, ret_licence);
+    return get(entries, CONTENT_KEY(content), ret_licence);
 }
 
 static bool is_empty(const struct stated_licence *licence)
@@ -61,11 +49,8 @@ static bool is_empty(const struct stated_licence *licence)
 
 enum tally_err licence_put(const struct entries *entries, const struct stated_licence *licence)
 {
-    struct entry_key key;
-
     if (is_empty(licence)) return TALLY_OK;
-    entry_key_make('K', licence->subject, strlen(licence->subject), &key);
-    return value_put(entries, &key, encode_licence, licence);
+    return value_put(entries, KEY_OF_TEXT('K', licence->subject), encode_licence, licence);
 }
 
 enum tally_err licence_put_first(const struct entries *entries,
@@ -78,12 +63,11 @@ enum tally_err licence_put_first(const struct entries *entries,
     if (is_empty(licence)) return TALLY_OK;
     for (uint32_t i = 0; i < keys.count && err == TALLY_OK; i++) {
         struct stated_licence first;
-        struct entry_key key;
 
-        key_of_content(&keys.items[i], &key);
-        err = get(entries, &key, &first);
+        const struct entry_key *key = CONTENT_KEY(&keys.items[i]);
+        err = get(entries, key, &first);
         if (err == TALLY_OK && first.index == 0)
-            err = value_put(entries, &key, encode_licence, &stated);
+            err = value_put(entries, key, encode_licence, &stated);
     }
     return err;
 }

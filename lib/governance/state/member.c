@@ -19,10 +19,8 @@ static bool decode_identity(struct bytes value, void *ret)
 enum tally_err identity_get(const struct entries *entries, bool *ret_found,
                             struct identity *ret_identity)
 {
-    struct entry_key key;
-
-    entry_key_meta("identity", &key);
-    return entry_read(entries, &key, "identity", decode_identity, ret_identity, ret_found);
+    return entry_read(entries, KEY_OF_META("identity"), "identity", decode_identity,
+                      ret_identity, ret_found);
 }
 
 enum tally_err identity_put(const struct entries *entries, const struct identity *identity)
@@ -30,7 +28,6 @@ enum tally_err identity_put(const struct entries *entries, const struct identity
     const size_t size = 32 + 1 + identity->name.size + identity->config.size;
     uint8_t *value = arena_alloc(entries->arena, size);
     struct bytes_writer writer = bytes_writer(value, size);
-    struct entry_key key;
 
     if (value == NULL) return TALLY_E_NO_MEMORY;
     bytes_put(&writer, identity->ledger_id.bytes, 32);
@@ -38,40 +35,31 @@ enum tally_err identity_put(const struct entries *entries, const struct identity
     bytes_put(&writer, identity->name.data, identity->name.size);
     bytes_put(&writer, identity->config.data, identity->config.size);
     ASSERT(!writer.bad && writer.at == size);
-    entry_key_meta("identity", &key);
-    return entry_put(entries, &key, bytes_of(value, size));
+    return entry_put(entries, KEY_OF_META("identity"), bytes_of(value, size));
 }
 
 /* ---- Configs before and after the one in force ---- */
 
 enum tally_err former_config_get(const struct entries *entries, struct bytes *ret_config)
 {
-    struct entry_key key;
-
-    entry_key_meta("former", &key);
-    return entry_get(entries, &key, ret_config);
+    return entry_get(entries, KEY_OF_META("former"), ret_config);
 }
 
 enum tally_err former_config_put(const struct entries *entries, struct bytes config)
 {
-    struct entry_key key;
-
-    entry_key_meta("former", &key);
-    return entry_put(entries, &key, config);
+    return entry_put(entries, KEY_OF_META("former"), config);
 }
 
 enum tally_err pending_config_get(const struct entries *entries, struct bytes *ret_config,
                                   uint64_t *ret_index)
 {
     struct bytes_reader reader;
-    struct entry_key key;
     struct bytes value;
     enum tally_err err;
 
     *ret_config = (struct bytes){0};
     *ret_index = 0;
-    entry_key_meta("pending", &key);
-    err = entry_get(entries, &key, &value);
+    err = entry_get(entries, KEY_OF_META("pending"), &value);
     if (err != TALLY_OK || value.data == NULL) return err;
     reader = bytes_reader(value.data, value.size);
     if (bytes_get_u8(&reader) == 0) return TALLY_OK;
@@ -88,15 +76,13 @@ enum tally_err pending_config_put(const struct entries *entries, struct bytes co
     const size_t size = PENDING_HEAD + config.size;
     uint8_t *value = arena_alloc(entries->arena, size);
     struct bytes_writer writer = bytes_writer(value, size);
-    struct entry_key key;
 
     if (value == NULL) return TALLY_E_NO_MEMORY;
     bytes_put_u8(&writer, config.size > 0);
     bytes_put_u64(&writer, index);
     bytes_put(&writer, config.data, config.size);
     ASSERT(!writer.bad && writer.at == size);
-    entry_key_meta("pending", &key);
-    return entry_put(entries, &key, bytes_of(value, size));
+    return entry_put(entries, KEY_OF_META("pending"), bytes_of(value, size));
 }
 
 static bool decode_member(struct bytes value, void *ret)
@@ -109,21 +95,17 @@ static bool decode_member(struct bytes value, void *ret)
 
 enum tally_err next_member_get(const struct entries *entries, uint32_t *ret_id)
 {
-    struct entry_key key;
-
-    entry_key_meta("next_member", &key);
-    return entry_read(entries, &key, "id of the next member", decode_member, ret_id, NULL);
+    return entry_read(entries, KEY_OF_META("next_member"), "id of the next member",
+                      decode_member, ret_id, NULL);
 }
 
 enum tally_err next_member_put(const struct entries *entries, uint32_t id)
 {
     uint8_t value[4];
     struct bytes_writer writer = bytes_writer(value, sizeof value);
-    struct entry_key key;
 
     bytes_put_u32(&writer, id);
-    entry_key_meta("next_member", &key);
-    return entry_put(entries, &key, bytes_of(value, sizeof value));
+    return entry_put(entries, KEY_OF_META("next_member"), bytes_of(value, sizeof value));
 }
 
 /* ---- root keys ---- */
@@ -143,20 +125,14 @@ static bool decode_root(struct bytes value, void *ret)
 
 enum tally_err root_keys_get(const struct entries *entries, struct root_keys *ret_root)
 {
-    struct entry_key key;
-    bool found;
-    enum tally_err err;
-
-    entry_key_meta("root", &key);
-    err = entry_read(entries, &key, "set of root keys", decode_root, ret_root, &found);
-    return err != TALLY_OK || found ? err : entry_damaged(entries, "set of root keys");
+    return entry_require(entries, KEY_OF_META("root"), "set of root keys", decode_root,
+                         ret_root);
 }
 
 enum tally_err root_keys_put(const struct entries *entries, const struct root_keys *root)
 {
     uint8_t value[2 + sizeof root->keys + 32];
     struct bytes_writer writer = bytes_writer(value, sizeof value);
-    struct entry_key key;
 
     ASSERT(root->count <= LIMIT_GENESIS_SIGNERS);
     bytes_put_u8(&writer, (uint8_t)root->threshold);
@@ -164,6 +140,5 @@ enum tally_err root_keys_put(const struct entries *entries, const struct root_ke
     bytes_put(&writer, root->keys, root->count * sizeof root->keys[0]);
     bytes_put(&writer, root->set_by.bytes, sizeof root->set_by.bytes);
     ASSERT(!writer.bad);
-    entry_key_meta("root", &key);
-    return entry_put(entries, &key, bytes_of(value, writer.at));
+    return entry_put(entries, KEY_OF_META("root"), bytes_of(value, writer.at));
 }

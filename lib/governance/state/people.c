@@ -1,36 +1,31 @@
+/* Encodes the entries about principals, their keys and roles, and the rosters of roles
+ * (people.h).
+ *
+ * Every list has a fixed limit. The rules enforce it before they write, so the encoders assert
+ * it; a decoder treats a larger count as corruption. Decoded names point into the stored
+ * value. */
 #include "governance/state/people.h"
 
 #include "base/assert.h"
 #include "base/count.h"
 #include "crypto/hash.h"
 
-/* ---- giver ----------------------------------------------------------------------------- */
+/* ---- givers of delegations ------------------------------------------------------------- */
 
-static void giver_key(struct bytes person, struct entry_key *ret_key)
-{
-    const struct bytes parts[] = {text_bytes("g"), person};
-
-    entry_key_parts('H', parts, 2, ret_key);
-}
+#define GIVER_KEY(person) KEY_OF_PARTS('H', text_bytes("g"), person)
 
 enum tally_err giver_until_get(const struct entries *entries, struct bytes person,
                                uint64_t *ret_until_ms)
 {
-    struct entry_key key;
-
     *ret_until_ms = 0;
-    giver_key(person, &key);
-    return entry_read(entries, &key, "expiry of a delegation", entry_decode_number,
+    return entry_read(entries, GIVER_KEY(person), "expiry of a delegation", entry_decode_number,
                       ret_until_ms, NULL);
 }
 
 enum tally_err giver_until_put(const struct entries *entries, struct bytes person,
                                uint64_t until_ms)
 {
-    struct entry_key key;
-
-    giver_key(person, &key);
-    return entry_put_number(entries, &key, until_ms);
+    return entry_put_number(entries, GIVER_KEY(person), until_ms);
 }
 
 /* ---- principals ---- */
@@ -132,8 +127,8 @@ enum tally_err principal_put(const struct entries *entries, const char *subject,
     return entry_put(entries, &key, bytes_of(value, writer.at));
 }
 
-static void key_of_role(struct bytes principal, const struct held_role *role,
-                        struct entry_key *ret_key)
+static struct entry_key *key_of_role(struct bytes principal, const struct held_role *role,
+                                     struct entry_key *ret_key)
 {
     const struct bytes parts[] = {principal, role->name, role->scope};
     struct hash_state state;
@@ -145,27 +140,21 @@ static void key_of_role(struct bytes principal, const struct held_role *role,
         hash_update(&state, "", 1);
     }
     hash_finish(&state, &hash);
-    entry_key_make('Z', hash.bytes, sizeof hash.bytes, ret_key);
+    return entry_key_make('Z', hash.bytes, sizeof hash.bytes, ret_key);
 }
 
 enum tally_err role_since_get(const struct entries *entries, struct bytes principal,
                               const struct held_role *role, uint64_t *ret_index)
 {
-    struct entry_key key;
-
     *ret_index = 0;
-    key_of_role(principal, role, &key);
-    return entry_read(entries, &key, "start of a role grant", entry_decode_number, ret_index,
-                      NULL);
+    return entry_read(entries, key_of_role(principal, role, NEW_KEY), "start of a role grant",
+                      entry_decode_number, ret_index, NULL);
 }
 
 enum tally_err role_since_put(const struct entries *entries, struct bytes principal,
                               const struct held_role *role, uint64_t index)
 {
-    struct entry_key key;
-
-    key_of_role(principal, role, &key);
-    return entry_put_number(entries, &key, index);
+    return entry_put_number(entries, key_of_role(principal, role, NEW_KEY), index);
 }
 
 /* ---- keys ---- */
@@ -244,20 +233,15 @@ enum tally_err key_put(const struct entries *entries, const uint8_t key_id[32],
 enum tally_err passkey_index_get(const struct entries *entries,
                                  const struct tally_hash *plain_id, uint64_t *ret_index)
 {
-    struct entry_key key;
-
-    entry_key_make('A', plain_id->bytes, sizeof plain_id->bytes, &key);
     *ret_index = 0;
-    return entry_read(entries, &key, "passkey index", entry_decode_number, ret_index, NULL);
+    return entry_read(entries, KEY_OF_HASH('A', plain_id), "passkey index", entry_decode_number,
+                      ret_index, NULL);
 }
 
 enum tally_err passkey_index_put(const struct entries *entries,
                                  const struct tally_hash *plain_id, uint64_t index)
 {
-    struct entry_key key;
-
-    entry_key_make('A', plain_id->bytes, sizeof plain_id->bytes, &key);
-    return entry_put_number(entries, &key, index);
+    return entry_put_number(entries, KEY_OF_HASH('A', plain_id), index);
 }
 
 /* ---- rosters ---- */
@@ -280,11 +264,9 @@ static bool decode_roster(struct bytes value, void *ret)
 enum tally_err roster_get(const struct entries *entries, struct bytes role,
                           struct roster *ret_roster)
 {
-    struct entry_key key;
-
     ret_roster->count = 0;
-    entry_key_make('z', role.data, role.size, &key);
-    return entry_read(entries, &key, "roster of a role", decode_roster, ret_roster, NULL);
+    return entry_read(entries, KEY_OF_BYTES('z', role.data, role.size), "roster of a role",
+                      decode_roster, ret_roster, NULL);
 }
 
 enum tally_err roster_put(const struct entries *entries, struct bytes role,
@@ -293,7 +275,6 @@ enum tally_err roster_put(const struct entries *entries, struct bytes role,
     enum { ROSTER_SIZE_MAX = 1 + ROSTER_MAX * (1 + PRINCIPAL_PREFIX_SIZE + LIMIT_NAME_SIZE) };
     uint8_t *value = arena_alloc(entries->arena, ROSTER_SIZE_MAX);
     struct bytes_writer writer = bytes_writer(value, ROSTER_SIZE_MAX);
-    struct entry_key key;
 
     if (value == NULL) return TALLY_E_NO_MEMORY;
     ASSERT(roster->count <= ROSTER_MAX);
@@ -303,8 +284,8 @@ enum tally_err roster_put(const struct entries *entries, struct bytes role,
         bytes_put(&writer, roster->persons[i].data, roster->persons[i].size);
     }
     ASSERT(!writer.bad);
-    entry_key_make('z', role.data, role.size, &key);
-    return entry_put(entries, &key, bytes_of(value, writer.at));
+    return entry_put(entries, KEY_OF_BYTES('z', role.data, role.size),
+                     bytes_of(value, writer.at));
 }
 
 /* ---- parties ---- */

@@ -20,29 +20,22 @@ enum tally_err period_get(const struct entries *entries, uint64_t index,
                           struct period *ret_period)
 {
     static const char what[] = "period of a breach";
-    struct entry_key key;
 
     *ret_period = (struct period){0, 0};
-    entry_key_numbered('H', "b", 1, index, 8, &key);
-    const enum tally_err err = value_get(entries, &key, what, decode_period, ret_period);
+    const enum tally_err err =
+        value_get(entries, KEY_OF_NUMBER('H', "b", index, 8), what, decode_period, ret_period);
 
     if (err != TALLY_OK || ret_period->end_ms != 0) return err;
-    entry_key_make('H', "u", 1, &key);
-    return value_get(entries, &key, what, decode_period, ret_period);
+    return value_get(entries, KEY_OF_TEXT('H', "u"), what, decode_period, ret_period);
 }
 
 enum tally_err period_put(const struct entries *entries, uint64_t index, struct period period)
 {
-    struct entry_key key;
-
-    entry_key_numbered('H', "b", 1, index, 8, &key);
-    return value_put(entries, &key, encode_period, &period);
+    return value_put(entries, KEY_OF_NUMBER('H', "b", index, 8), encode_period, &period);
 }
 
 enum tally_err period_upgrade(const struct entries *entries, uint64_t time_ms)
 {
-    struct entry_key key;
-
-    entry_key_make('H', "u", 1, &key);
-    return value_put(entries, &key, encode_period, &(struct period){0, time_ms});
+    return value_put(entries, KEY_OF_TEXT('H', "u"), encode_period,
+                     &(struct period){0, time_ms});
 }

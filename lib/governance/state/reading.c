@@ -14,12 +14,9 @@ static bool decode_reading(struct bytes value, void *ret)
 
 enum tally_err reading_get(const struct entries *entries, struct reading_state *ret_reading)
 {
-    struct entry_key key;
-
     *ret_reading = (struct reading_state){.changes = 0};
-    entry_key_meta("reading", &key);
-    return entry_read(entries, &key, "restriction of reading", decode_reading, ret_reading,
-                      NULL);
+    return entry_read(entries, KEY_OF_META("reading"), "restriction of reading", decode_reading,
+                      ret_reading, NULL);
 }
 
 static enum tally_err reading_put(const struct entries *entries,
@@ -28,21 +25,19 @@ static enum tally_err reading_put(const struct entries *entries,
     const size_t size = sizeof reading->changes + reading->authorities.size;
     uint8_t *value = arena_alloc(entries->arena, size);
     struct bytes_writer writer = bytes_writer(value, size);
-    struct entry_key key;
 
     if (value == NULL) return TALLY_E_NO_MEMORY;
     bytes_put_u64(&writer, reading->changes);
     bytes_put(&writer, reading->authorities.data, reading->authorities.size);
-    entry_key_meta("reading", &key);
-    return entry_put(entries, &key, bytes_of(value, size));
+    return entry_put(entries, KEY_OF_META("reading"), bytes_of(value, size));
 }
 
-static void serial_key(uint64_t serial, struct entry_key *ret_key)
+static struct entry_key *serial_key(uint64_t serial, struct entry_key *ret_key)
 {
     char name[sizeof "reader:" + 16];
 
     (void)snprintf(name, sizeof name, "reader:%016llx", (unsigned long long)serial);
-    entry_key_meta(name, ret_key);
+    return entry_key_meta(name, ret_key);
 }
 
 enum tally_err reading_change(const struct entries *entries, const struct bytes *authorities,
@@ -56,10 +51,7 @@ enum tally_err reading_change(const struct entries *entries, const struct bytes 
     if (authorities != NULL) reading.authorities = *authorities;
     if (err == TALLY_OK) err = reading_put(entries, &reading);
     for (size_t i = 0; i < serials.size / sizeof(uint64_t) && err == TALLY_OK; i++) {
-        struct entry_key key;
-
-        serial_key(bytes_get_u64(&reader), &key);
-        err = entry_put_number(entries, &key, index);
+        err = entry_put_number(entries, serial_key(bytes_get_u64(&reader), NEW_KEY), index);
     }
     return err;
 }
@@ -67,10 +59,8 @@ enum tally_err reading_change(const struct entries *entries, const struct bytes 
 enum tally_err reading_revoked(const struct entries *entries, uint64_t serial,
                                bool *ret_revoked)
 {
-    struct entry_key key;
     uint64_t index = 0;
 
-    serial_key(serial, &key);
-    return entry_read(entries, &key, "revocation of a reader", entry_decode_number, &index,
-                      ret_revoked);
+    return entry_read(entries, serial_key(serial, NEW_KEY), "revocation of a reader",
+                      entry_decode_number, &index, ret_revoked);
 }

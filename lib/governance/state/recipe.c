@@ -47,20 +47,14 @@ static void encode_recipe(struct bytes_writer *writer, const void *from)
 enum tally_err recipe_entry_get(const struct entries *entries, const char *path,
                                 struct recipe_entry *ret_entry)
 {
-    struct entry_key key;
-
     *ret_entry = (struct recipe_entry){.approvals_count = 0};
-    entry_key_make('R', path, strlen(path), &key);
-    return value_get(entries, &key, "recipe", decode_recipe, ret_entry);
+    return value_get(entries, KEY_OF_TEXT('R', path), "recipe", decode_recipe, ret_entry);
 }
 
 enum tally_err recipe_entry_put(const struct entries *entries, const char *path,
                                 const struct recipe_entry *entry)
 {
-    struct entry_key key;
-
-    entry_key_make('R', path, strlen(path), &key);
-    return value_put(entries, &key, encode_recipe, entry);
+    return value_put(entries, KEY_OF_TEXT('R', path), encode_recipe, entry);
 }
 
 /* ---- origins ---- */
@@ -104,48 +98,31 @@ static void encode_origin(struct bytes_writer *writer, const void *from)
 enum tally_err origin_get(const struct entries *entries, const char *path,
                           struct origin *ret_origin)
 {
-    struct entry_key key;
-
     *ret_origin = (struct origin){.registered.actor = "", .completed.actor = "", .run = ""};
-    entry_key_make('Q', path, strlen(path), &key);
-    return value_get(entries, &key, "origin of a subject", decode_origin, ret_origin);
+    return value_get(entries, KEY_OF_TEXT('Q', path), "origin of a subject", decode_origin,
+                     ret_origin);
 }
 
 enum tally_err origin_put(const struct entries *entries, const char *path,
                           const struct origin *origin)
 {
-    struct entry_key key;
-
-    entry_key_make('Q', path, strlen(path), &key);
-    return value_put(entries, &key, encode_origin, origin);
+    return value_put(entries, KEY_OF_TEXT('Q', path), encode_origin, origin);
 }
 
 /* ---- code ---- */
 
-static void key_of_code(const struct tally_hash *event, struct entry_key *ret_key)
-{
-    uint8_t name[1 + sizeof event->bytes] = {0};
-
-    memcpy(name + 1, event->bytes, sizeof event->bytes);
-    entry_key_make('Q', name, sizeof name, ret_key);
-}
+#define CODE_KEY(event) KEY_OF_PARTS('Q', text_bytes(""), hash_bytes(event))
 
 enum tally_err code_root_get(const struct entries *entries, const struct tally_hash *event,
                              struct tally_hash *ret_root)
 {
-    struct entry_key key;
-
     *ret_root = (struct tally_hash){{0}};
-    key_of_code(event, &key);
-    return entry_read(entries, &key, "manifest root of code", entry_decode_hash, ret_root,
-                      NULL);
+    return entry_read(entries, CODE_KEY(event), "manifest root of code", entry_decode_hash,
+                      ret_root, NULL);
 }
 
 enum tally_err code_root_put(const struct entries *entries, const struct tally_hash *event,
                              const struct tally_hash *root)
 {
-    struct entry_key key;
-
-    key_of_code(event, &key);
-    return entry_put(entries, &key, bytes_of(root->bytes, sizeof root->bytes));
+    return entry_put(entries, CODE_KEY(event), hash_bytes(root));
 }

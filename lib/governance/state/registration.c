@@ -1,3 +1,10 @@
+/* Encodes what subjects were registered with, the settings of models and environments, and the
+ * links of incidents (registration.h).
+ *
+ * A field that a later feature level added is written at the end of its value, and only if it
+ * is set, so the values of older levels keep their bytes. Overlapping data is the exception:
+ * it is marked by a kind of its own. Status proofs contain these values, so a decoder checks
+ * every count. */
 #include "governance/state/registration.h"
 
 #include "base/count.h"
@@ -40,7 +47,7 @@ void value_put_corrections(struct bytes_writer *writer, const struct corrections
     }
 }
 
-/* ---- registration ---------------------------------------------------------------------- */
+/* ---- registrations --------------------------------------------------------------------- */
 
 static void decode_registration(struct value_reader *reader, void *ret)
 {
@@ -95,20 +102,15 @@ static void encode_registration(struct bytes_writer *writer, const void *from)
 enum tally_err registration_get(const struct entries *entries, const char *path,
                                 struct registration *ret_registration)
 {
-    struct entry_key key;
-
     *ret_registration = (struct registration){.index = 0};
-    entry_key_make('O', path, strlen(path), &key);
-    return value_get(entries, &key, "registration", decode_registration, ret_registration);
+    return value_get(entries, KEY_OF_TEXT('O', path), "registration", decode_registration,
+                     ret_registration);
 }
 
 enum tally_err registration_put(const struct entries *entries, const char *path,
                                 const struct registration *registration)
 {
-    struct entry_key key;
-
-    entry_key_make('O', path, strlen(path), &key);
-    return value_put(entries, &key, encode_registration, registration);
+    return value_put(entries, KEY_OF_TEXT('O', path), encode_registration, registration);
 }
 
 bool registration_behaves_differently(const struct registration *a,
@@ -160,20 +162,15 @@ enum tally_err registration_attached(struct arena *arena,
 enum tally_err registered_path_get(const struct entries *entries,
                                    const struct tally_hash *event, const char **ret_path)
 {
-    struct entry_key key;
-
     *ret_path = NULL;
-    entry_key_make('B', event->bytes, sizeof event->bytes, &key);
-    return value_get(entries, &key, "subject of a registration", value_decode_string, ret_path);
+    return value_get(entries, KEY_OF_HASH('B', event), "subject of a registration",
+                     value_decode_string, ret_path);
 }
 
 enum tally_err registered_path_put(const struct entries *entries,
                                    const struct tally_hash *event, const char *path)
 {
-    struct entry_key key;
-
-    entry_key_make('B', event->bytes, sizeof event->bytes, &key);
-    return entry_put(entries, &key, bytes_of(path, strlen(path) + 1));
+    return entry_put(entries, KEY_OF_HASH('B', event), bytes_of(path, strlen(path) + 1));
 }
 
 /* ---- models and environments ---- */
@@ -202,12 +199,9 @@ static void encode_setting(struct bytes_writer *writer, const void *from)
 static enum tally_err get_setting(const struct entries *entries, struct bytes path,
                                   struct setting *ret_setting)
 {
-    struct entry_key key;
-
     *ret_setting = (struct setting){.grade = 0};
-    entry_key_make('N', path.data, path.size, &key);
-    return value_get(entries, &key, "state of a model or an environment", decode_setting,
-                     ret_setting);
+    return value_get(entries, KEY_OF_BYTES('N', path.data, path.size),
+                     "state of a model or an environment", decode_setting, ret_setting);
 }
 
 enum tally_err setting_get(const struct entries *entries, const char *path,
@@ -230,10 +224,7 @@ enum tally_err setting_of_environment(const struct entries *entries, struct byte
 enum tally_err setting_put(const struct entries *entries, const char *path,
                            const struct setting *setting)
 {
-    struct entry_key key;
-
-    entry_key_make('N', path, strlen(path), &key);
-    return value_put(entries, &key, encode_setting, setting);
+    return value_put(entries, KEY_OF_TEXT('N', path), encode_setting, setting);
 }
 
 const char *environment_kind_word(uint8_t kind)
@@ -266,18 +257,13 @@ static void encode_links(struct bytes_writer *writer, const void *from)
 enum tally_err incident_links_get(const struct entries *entries, const char *path,
                                   struct incident_links *ret_links)
 {
-    struct entry_key key;
-
     *ret_links = (struct incident_links){.setting = ""};
-    entry_key_make('I', path, strlen(path), &key);
-    return value_get(entries, &key, "list of links of an incident", decode_links, ret_links);
+    return value_get(entries, KEY_OF_TEXT('I', path), "list of links of an incident",
+                     decode_links, ret_links);
 }
 
 enum tally_err incident_links_put(const struct entries *entries, const char *path,
                                   const struct incident_links *links)
 {
-    struct entry_key key;
-
-    entry_key_make('I', path, strlen(path), &key);
-    return value_put(entries, &key, encode_links, links);
+    return value_put(entries, KEY_OF_TEXT('I', path), encode_links, links);
 }

@@ -1,9 +1,15 @@
+/* Encodes the results about an artifact, their metrics, and the first use of each report
+ * (results.h).
+ *
+ * The results of an artifact are numbered from 0 without gaps, and a further entry holds their
+ * count. Metrics are stored apart, under the same number, and belong to a result only if both
+ * name the same record. The number of samples is stored as a last metric without a name. */
 #include "governance/state/results.h"
 
 #include "base/assert.h"
 #include "crypto/hash.h"
 
-/* ---- measurements ---------------------------------------------------------------------- */
+/* ---- metrics and thresholds ------------------------------------------------------------ */
 
 static struct decimal get_decimal(struct bytes_reader *bytes)
 {
@@ -73,11 +79,10 @@ enum tally_err measurement_get(const struct entries *entries, const struct resul
                                uint32_t number, struct measurement *ret_measurement)
 {
     struct measurement stored = {.index = 0};
-    struct entry_key key;
 
-    entry_key_numbered('M', result->list.bytes, sizeof result->list.bytes, number, 2, &key);
     const enum tally_err err =
-        value_get(entries, &key, "list of metrics", decode_measurement, &stored);
+        value_get(entries, KEY_OF_HASH_AND('M', &result->list, number, 2), "list of metrics",
+                  decode_measurement, &stored);
 
     /* A result without metrics may have replaced the one that the entry belongs to. */
     *ret_measurement =
@@ -88,10 +93,8 @@ enum tally_err measurement_get(const struct entries *entries, const struct resul
 enum tally_err measurement_put(const struct entries *entries, const struct tally_hash *root,
                                uint32_t number, const struct measurement *measurement)
 {
-    struct entry_key key;
-
-    entry_key_numbered('M', root->bytes, sizeof root->bytes, number, 2, &key);
-    return value_put(entries, &key, encode_measurement, measurement);
+    return value_put(entries, KEY_OF_HASH_AND('M', root, number, 2), encode_measurement,
+                     measurement);
 }
 
 enum tally_err measurement_meets(const struct entries *entries, const struct result *result,
@@ -149,11 +152,9 @@ static bool decode_count(struct bytes value, void *ret)
 enum tally_err results_count(const struct entries *entries, const struct tally_hash *root,
                              uint32_t *ret_count)
 {
-    struct entry_key key;
-
     *ret_count = 0;
-    entry_key_make('v', root->bytes, sizeof root->bytes, &key);
-    return entry_read(entries, &key, "count of results", decode_count, ret_count, NULL);
+    return entry_read(entries, KEY_OF_HASH('v', root), "count of results", decode_count,
+                      ret_count, NULL);
 }
 
 void value_result(struct value_reader *reader, void *ret)
@@ -213,11 +214,10 @@ enum tally_err result_get(const struct entries *entries, const struct tally_hash
                           uint32_t number, struct result *ret_result)
 {
     static const char what[] = "result for an artifact";
-    struct entry_key key;
+    const struct entry_key *key = KEY_OF_HASH_AND('v', root, number, 2);
 
-    entry_key_numbered('v', root->bytes, sizeof root->bytes, number, 2, &key);
     *ret_result = (struct result){.list = *root, .retractor = ""};
-    const enum tally_err err = value_get(entries, &key, what, value_result, ret_result);
+    const enum tally_err err = value_get(entries, key, what, value_result, ret_result);
 
     return err != TALLY_OK || ret_result->verdict != 0 ? err : entry_damaged(entries, what);
 }
@@ -227,29 +227,22 @@ enum tally_err result_put(const struct entries *entries, const struct tally_hash
 {
     uint8_t count[2];
     struct bytes_writer counter = bytes_writer(count, sizeof count);
-    struct entry_key key;
     uint32_t known = 0;
     enum tally_err err = results_count(entries, root, &known);
 
     if (err != TALLY_OK) return err;
     ASSERT(number <= known && number < RESULTS_MAX);
-    entry_key_numbered('v', root->bytes, sizeof root->bytes, number, 2, &key);
-    err = value_put(entries, &key, value_put_result, result);
+    err = value_put(entries, KEY_OF_HASH_AND('v', root, number, 2), value_put_result, result);
     if (number < known) return err;
     bytes_put_u16(&counter, (uint16_t)(number + 1));
-    entry_key_make('v', root->bytes, sizeof root->bytes, &key);
-    return err == TALLY_OK ? entry_put(entries, &key, bytes_of(count, sizeof count)) : err;
+    return err == TALLY_OK
+               ? entry_put(entries, KEY_OF_HASH('v', root), bytes_of(count, sizeof count))
+               : err;
 }
 
 /* ---- reports ---- */
 
-static void report_key(const struct tally_hash *digest, struct entry_key *ret_key)
-{
-    const struct bytes parts[] = {text_bytes("r"),
-                                  bytes_of(digest->bytes, sizeof digest->bytes)};
-
-    entry_key_parts('J', parts, 2, ret_key);
-}
+#define REPORT_KEY(digest) KEY_OF_PARTS('J', text_bytes("r"), hash_bytes(digest))
 
 static void decode_report(struct value_reader *reader, void *ret)
 {
@@ -270,20 +263,15 @@ static void encode_report(struct bytes_writer *writer, const void *from)
 enum tally_err first_report_get(const struct entries *entries, const struct tally_hash *digest,
                                 struct first_report *ret_first)
 {
-    struct entry_key key;
-
     *ret_first = (struct first_report){.version = NULL};
-    report_key(digest, &key);
-    return value_get(entries, &key, "first use of a report", decode_report, ret_first);
+    return value_get(entries, REPORT_KEY(digest), "first use of a report", decode_report,
+                     ret_first);
 }
 
 enum tally_err first_report_put(const struct entries *entries, const struct tally_hash *digest,
                                 const struct first_report *first)
 {
-    struct entry_key key;
-
-    report_key(digest, &key);
-    return value_put(entries, &key, encode_report, first);
+    return value_put(entries, REPORT_KEY(digest), encode_report, first);
 }
 
 enum tally_err result_reuses_report(const struct entries *entries, const struct result *result,

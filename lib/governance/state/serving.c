@@ -1,3 +1,9 @@
+/* Encodes what endpoints and aliases serve, and maintains the index of endpoints (serving.h).
+ *
+ * An endpoint's entry is the whole list of what it serves, and grows with it. The index has
+ * one small entry for the environment and one for each deployed artifact, so that a status
+ * proof need not contain that list. The index is derived from the list, and
+ * endpoint_index_update() must see the old list, so it runs before endpoint_put(). */
 #include "governance/state/serving.h"
 
 #include "base/fail.h"
@@ -5,7 +11,7 @@
 #include "governance/state/subject.h"
 #include "governance/state/value.h"
 
-/* ---- serving --------------------------------------------------------------------------- */
+/* ---- what is served -------------------------------------------------------------------- */
 
 static void decode_served(struct value_reader *reader, void *ret)
 {
@@ -54,20 +60,15 @@ static void encode_endpoint(struct bytes_writer *writer, const void *from)
 enum tally_err endpoint_get(const struct entries *entries, const char *path,
                             struct endpoint *ret_endpoint)
 {
-    struct entry_key key;
-
     *ret_endpoint = (struct endpoint){.count = 0};
-    entry_key_make('d', path, strlen(path), &key);
-    return value_get(entries, &key, "endpoint", decode_endpoint, ret_endpoint);
+    return value_get(entries, KEY_OF_TEXT('d', path), "endpoint", decode_endpoint,
+                     ret_endpoint);
 }
 
 enum tally_err endpoint_put(const struct entries *entries, const char *path,
                             const struct endpoint *endpoint)
 {
-    struct entry_key key;
-
-    entry_key_make('d', path, strlen(path), &key);
-    return value_put(entries, &key, encode_endpoint, endpoint);
+    return value_put(entries, KEY_OF_TEXT('d', path), encode_endpoint, endpoint);
 }
 
 const struct served *endpoint_find(const struct endpoint *endpoint, enum served_how how,
@@ -102,44 +103,27 @@ enum tally_err endpoint_model(const struct entries *entries, const struct endpoi
 
 /* ---- aliases ---- */
 
-static void key_of_alias(const char *model, const char *environment, const char *alias,
-                         struct entry_key *ret_key)
-{
-    const struct bytes parts[] = {text_bytes(model), text_bytes(environment),
-                                  text_bytes(alias)};
-
-    entry_key_parts('j', parts, 3, ret_key);
-}
+#define ALIAS_KEY(model, environment, alias)                                                   \
+    KEY_OF_PARTS('j', text_bytes(model), text_bytes(environment), text_bytes(alias))
 
 enum tally_err alias_get(const struct entries *entries, const char *model,
                          const char *environment, const char *alias, struct served *ret_target)
 {
-    struct entry_key key;
-
     *ret_target = (struct served){.how = SERVED_ALIAS, .version = "", .name = ""};
-    key_of_alias(model, environment, alias, &key);
-    return value_get(entries, &key, "alias", decode_served, ret_target);
+    return value_get(entries, ALIAS_KEY(model, environment, alias), "alias", decode_served,
+                     ret_target);
 }
 
 enum tally_err alias_put(const struct entries *entries, const char *model,
                          const char *environment, const char *alias,
                          const struct served *target)
 {
-    struct entry_key key;
-
-    key_of_alias(model, environment, alias, &key);
-    return value_put(entries, &key, encode_served, target);
+    return value_put(entries, ALIAS_KEY(model, environment, alias), encode_served, target);
 }
 
 /* ---- the time at which an artifact began to serve ---- */
 
-static void key_of_service(const struct tally_hash *root, struct bytes environment,
-                           struct entry_key *ret_key)
-{
-    const struct bytes parts[] = {bytes_of(root->bytes, sizeof root->bytes), environment};
-
-    entry_key_parts('U', parts, 2, ret_key);
-}
+#define SERVICE_KEY(root, environment) KEY_OF_PARTS('U', hash_bytes(root), environment)
 
 static void decode_service(struct value_reader *reader, void *ret)
 {
@@ -164,71 +148,60 @@ static void encode_service(struct bytes_writer *writer, const void *from)
 enum tally_err service_get(const struct entries *entries, const struct tally_hash *root,
                            struct bytes environment, struct service *ret_service)
 {
-    struct entry_key key;
-
     *ret_service = (struct service){.index = 0};
-    key_of_service(root, environment, &key);
-    return value_get(entries, &key, "serving history of an artifact", decode_service,
-                     ret_service);
+    return value_get(entries, SERVICE_KEY(root, environment), "serving history of an artifact",
+                     decode_service, ret_service);
 }
 
 enum tally_err service_put(const struct entries *entries, const struct tally_hash *root,
                            struct bytes environment, const struct service *service)
 {
-    struct entry_key key;
-
-    key_of_service(root, environment, &key);
-    return value_put(entries, &key, encode_service, service);
+    return value_put(entries, SERVICE_KEY(root, environment), encode_service, service);
 }
 
-/* ---- endpoint index -------------------------------------------------------------------- */
+/* ---- the index of endpoints ------------------------------------------------------------ */
 
 /* `root` is NULL for the entry of the environment. Returns false if the path is longer than
  * that of any endpoint. */
-static bool key_of(const char *endpoint, const struct tally_hash *root,
-                   struct entry_key *ret_key)
+static bool key_of_index(const char *endpoint, const struct tally_hash *root,
+                         struct entry_key *ret_key)
 {
-    const struct bytes parts[] = {
-        text_bytes(endpoint), bytes_of(root == NULL ? NULL : root->bytes, TALLY_HASH_BYTES)};
+    const struct bytes parts[] = {text_bytes(endpoint), hash_bytes(root == NULL ? NULL : root)};
 
     if (parts[0].size > strlen("endpoint/") + LIMIT_NAME_SIZE) return false;
     entry_key_parts('E', parts, root == NULL ? 1 : 2, ret_key);
     return true;
 }
 
-static void decode_text(struct value_reader *reader, void *ret)
-{
-    *(const char **)ret = value_string(reader);
-}
-
 /* An absent entry gives "". */
-static enum tally_err get(const struct entries *entries, const char *endpoint,
-                          const struct tally_hash *root, const char **ret_text)
+static enum tally_err index_get(const struct entries *entries, const char *endpoint,
+                                const struct tally_hash *root, const char **ret_text)
 {
     struct entry_key key;
 
     *ret_text = "";
-    if (!key_of(endpoint, root, &key)) return TALLY_OK;
-    return value_get(entries, &key, "index of an endpoint", decode_text, (void *)ret_text);
+    if (!key_of_index(endpoint, root, &key)) return TALLY_OK;
+    return value_get(entries, &key, "index of an endpoint", value_decode_string, ret_text);
 }
 
 /* An unchanged text is not written, so an artifact that was never deployed has no entry. */
-static enum tally_err set(const struct entries *entries, const char *endpoint,
-                          const struct tally_hash *root, const char *text)
+static enum tally_err index_set(const struct entries *entries, const char *endpoint,
+                                const struct tally_hash *root, const char *text)
 {
     struct entry_key key;
     const char *old;
-    const enum tally_err err = get(entries, endpoint, root, &old);
+    const enum tally_err err = index_get(entries, endpoint, root, &old);
 
     if (err != TALLY_OK || strcmp(old, text) == 0) return err;
-    if (!key_of(endpoint, root, &key)) return entry_damaged(entries, "path of an endpoint");
+    if (!key_of_index(endpoint, root, &key))
+        return entry_damaged(entries, "path of an endpoint");
     return entry_put(entries, &key, bytes_of(text, strlen(text) + 1));
 }
 
 enum tally_err endpoint_index_environment(const struct entries *entries, const char *endpoint,
                                           const char **ret_environment)
 {
-    const enum tally_err err = get(entries, endpoint, NULL, ret_environment);
+    const enum tally_err err = index_get(entries, endpoint, NULL, ret_environment);
 
     if (err != TALLY_OK || (*ret_environment)[0] != '\0') return err;
     return fail(entries->diag, TALLY_E_NOT_FOUND, "%s is not registered", endpoint);
@@ -237,7 +210,7 @@ enum tally_err endpoint_index_environment(const struct entries *entries, const c
 enum tally_err endpoint_index_model(const struct entries *entries, const char *endpoint,
                                     const struct tally_hash *root, const char **ret_model)
 {
-    const enum tally_err err = get(entries, endpoint, root, ret_model);
+    const enum tally_err err = index_get(entries, endpoint, root, ret_model);
 
     if ((*ret_model)[0] == '\0') *ret_model = NULL;
     return err;
@@ -248,7 +221,7 @@ enum tally_err endpoint_index_read_marker(const struct entries *entries, const c
     static const struct tally_hash zeros;
     const char *unused;
 
-    return get(entries, endpoint, &zeros, &unused);
+    return index_get(entries, endpoint, &zeros, &unused);
 }
 
 void endpoint_index_artifacts_prefix(const char *endpoint, struct entry_key *ret_key)
@@ -259,10 +232,10 @@ void endpoint_index_artifacts_prefix(const char *endpoint, struct entry_key *ret
 enum tally_err endpoint_index_register(const struct entries *entries, const char *endpoint,
                                        const char *environment)
 {
-    return set(entries, endpoint, NULL, environment);
+    return index_set(entries, endpoint, NULL, environment);
 }
 
-/* ---- deployments ---- */
+/* ---- keeping the index current --------------------------------------------------------- */
 
 static bool same_item(const struct served *a, const struct served *b)
 {
@@ -280,7 +253,7 @@ static enum tally_err update_item(const struct entries *entries, const char *end
     const enum tally_err err = endpoint_model(entries, next, &item->manifest_root, &model);
 
     return err == TALLY_OK
-               ? set(entries, endpoint, &item->manifest_root, model == NULL ? "" : model)
+               ? index_set(entries, endpoint, &item->manifest_root, model == NULL ? "" : model)
                : err;
 }
 

@@ -33,10 +33,8 @@ static bool decode_request(struct bytes value, void *ret)
 static enum tally_err request_read(const struct entries *entries, bool *ret_found,
                                    struct request *request)
 {
-    struct entry_key key;
-
-    entry_key_make('q', request->name.bytes, sizeof request->name.bytes, &key);
-    return entry_read(entries, &key, "request", decode_request, request, ret_found);
+    return entry_read(entries, KEY_OF_HASH('q', &request->name), "request", decode_request,
+                      request, ret_found);
 }
 
 enum tally_err request_get(const struct entries *entries, const struct tally_hash *name,
@@ -57,39 +55,24 @@ enum tally_err request_get(const struct entries *entries, const struct tally_has
 enum tally_err repetition_put(const struct entries *entries, const struct tally_hash *event,
                               const struct request *request)
 {
-    struct entry_key key;
-
-    entry_key_numbered('q', event->bytes, sizeof event->bytes, 0, 1, &key);
-    return entry_put(entries, &key, bytes_of(request->name.bytes, sizeof request->name.bytes));
+    return entry_put(entries, KEY_OF_HASH_AND('q', event, 0, 1), hash_bytes(&request->name));
 }
 
-static void comments_key(const struct tally_hash *request, const char *by,
-                         struct entry_key *ret_key)
-{
-    const struct bytes parts[] = {bytes_of(request->bytes, sizeof request->bytes),
-                                  text_bytes(by)};
-
-    entry_key_parts('c', parts, 2, ret_key); /* the first part has a fixed size */
-}
+/* The first part has a fixed size. */
+#define COMMENTS_KEY(request, by) KEY_OF_PARTS('c', hash_bytes(request), text_bytes(by))
 
 enum tally_err comments_get(const struct entries *entries, const struct tally_hash *request,
                             const char *by, uint64_t *ret_count)
 {
-    struct entry_key key;
-
     *ret_count = 0;
-    comments_key(request, by, &key);
-    return entry_read(entries, &key, "number of comments", entry_decode_number, ret_count,
-                      NULL);
+    return entry_read(entries, COMMENTS_KEY(request, by), "number of comments",
+                      entry_decode_number, ret_count, NULL);
 }
 
 enum tally_err comments_put(const struct entries *entries, const struct tally_hash *request,
                             const char *by, uint64_t count)
 {
-    struct entry_key key;
-
-    comments_key(request, by, &key);
-    return entry_put_number(entries, &key, count);
+    return entry_put_number(entries, COMMENTS_KEY(request, by), count);
 }
 
 enum tally_err request_put(const struct entries *entries, const struct request *request)
@@ -97,7 +80,6 @@ enum tally_err request_put(const struct entries *entries, const struct request *
     uint8_t value[2 + 3 * 8 + 2 * 32 + 2 + LIMIT_NAME_SIZE + PARTIES_SIZE_MAX + 2 * 2 +
                   LIMIT_REPEATED * 32];
     struct bytes_writer writer = bytes_writer(value, sizeof value);
-    struct entry_key key;
 
     ASSERT(request->approvals_count <= REQUEST_APPROVALS_MAX);
     bytes_put_u8(&writer, REQUEST_VERSION);
@@ -113,8 +95,7 @@ enum tally_err request_put(const struct entries *entries, const struct request *
     bytes_put_u16(&writer, (uint16_t)request->evidence_count);
     bytes_put(&writer, request->evidence, (size_t)request->evidence_count * 32);
     ASSERT(!writer.bad);
-    entry_key_make('q', request->name.bytes, sizeof request->name.bytes, &key);
-    return entry_put(entries, &key, bytes_of(value, writer.at));
+    return entry_put(entries, KEY_OF_HASH('q', &request->name), bytes_of(value, writer.at));
 }
 
 static bool decode_approval(struct bytes value, void *ret)
@@ -134,13 +115,8 @@ static bool decode_approval(struct bytes value, void *ret)
 enum tally_err approval_at(const struct entries *entries, const struct tally_hash *request,
                            uint32_t number, struct approval *ret_approval)
 {
-    struct entry_key key;
-    bool found;
-    enum tally_err err;
-
-    entry_key_numbered('q', request->bytes, sizeof request->bytes, number, 2, &key);
-    err = entry_read(entries, &key, "approval", decode_approval, ret_approval, &found);
-    return err != TALLY_OK || found ? err : entry_damaged(entries, "approval");
+    return entry_require(entries, KEY_OF_HASH_AND('q', request, number, 2), "approval",
+                         decode_approval, ret_approval);
 }
 
 /* The request and the number under which an event's vote is stored. */
@@ -164,11 +140,10 @@ enum tally_err approval_get(const struct entries *entries, const struct tally_ha
                             struct approval *ret_approval)
 {
     struct approval_position position;
-    struct entry_key key;
     enum tally_err err;
 
-    entry_key_make('c', event->bytes, sizeof event->bytes, &key);
-    err = entry_read(entries, &key, "approval", decode_position, &position, ret_found);
+    err = entry_read(entries, KEY_OF_HASH('c', event), "approval", decode_position, &position,
+                     ret_found);
     if (err != TALLY_OK || !*ret_found) return err;
     *ret_request = position.request;
     return approval_at(entries, &position.request, position.number, ret_approval);
@@ -180,7 +155,6 @@ enum tally_err approval_put(const struct entries *entries, const struct tally_ha
     uint8_t value[1 + 2 * 32 + 2 * 8 + 2 + LIMIT_SUBJECT_SIZE], position[32 + 2];
     struct bytes_writer writer = bytes_writer(value, sizeof value);
     struct bytes_writer position_writer = bytes_writer(position, sizeof position);
-    struct entry_key key;
     enum tally_err err;
 
     bytes_put_u8(&writer, APPROVAL_VERSION);
@@ -190,25 +164,16 @@ enum tally_err approval_put(const struct entries *entries, const struct tally_ha
     bytes_put_u64(&writer, approval->index);
     entry_text_put(&writer, approval->by);
     ASSERT(!writer.bad);
-    entry_key_numbered('q', request->bytes, sizeof request->bytes, number, 2, &key);
-    err = entry_put(entries, &key, bytes_of(value, writer.at));
+    err = entry_put(entries, KEY_OF_HASH_AND('q', request, number, 2),
+                    bytes_of(value, writer.at));
     bytes_put(&position_writer, request->bytes, sizeof request->bytes);
     bytes_put_u16(&position_writer, (uint16_t)number);
-    entry_key_make('c', approval->event.bytes, sizeof approval->event.bytes, &key);
-    return err == TALLY_OK ? entry_put(entries, &key, bytes_of(position, sizeof position))
+    return err == TALLY_OK ? entry_put(entries, KEY_OF_HASH('c', &approval->event),
+                                       bytes_of(position, sizeof position))
                            : err;
 }
 
 /* ---- stages ---- */
-
-/* Build the key of an entry about a version in an environment. */
-static void key_there(char tag, struct bytes version, struct bytes environment,
-                      struct entry_key *ret_key)
-{
-    const struct bytes parts[] = {version, environment};
-
-    entry_key_parts(tag, parts, 2, ret_key);
-}
 
 static bool decode_stage(struct bytes value, void *ret)
 {
@@ -240,11 +205,9 @@ bool stage_read(struct bytes key, struct bytes value, struct bytes *ret_version,
 enum tally_err stage_get(const struct entries *entries, const char *version,
                          struct bytes environment, struct stage *ret_stage)
 {
-    struct entry_key key;
-
     *ret_stage = (struct stage){.approved = false};
-    key_there('x', text_bytes(version), environment, &key);
-    return entry_read(entries, &key, "stage of a version", decode_stage, ret_stage, NULL);
+    return entry_read(entries, KEY_OF_PARTS('x', text_bytes(version), environment),
+                      "stage of a version", decode_stage, ret_stage, NULL);
 }
 
 enum tally_err stage_put(const struct entries *entries, const char *version,
@@ -252,7 +215,6 @@ enum tally_err stage_put(const struct entries *entries, const char *version,
 {
     uint8_t value[2 + 4 + 3 * 8 + 2 * 32];
     struct bytes_writer writer = bytes_writer(value, sizeof value);
-    struct entry_key key;
 
     bytes_put_u8(&writer, STAGE_VERSION);
     bytes_put_u8(&writer, stage->approved ? 1 : 0);
@@ -263,8 +225,8 @@ enum tally_err stage_put(const struct entries *entries, const char *version,
     bytes_put_u64(&writer, stage->policy);
     bytes_put(&writer, stage->request.bytes, 32);
     ASSERT(!writer.bad && writer.at == sizeof value);
-    key_there('x', text_bytes(version), environment, &key);
-    return entry_put(entries, &key, bytes_of(value, sizeof value));
+    return entry_put(entries, KEY_OF_PARTS('x', text_bytes(version), environment),
+                     bytes_of(value, sizeof value));
 }
 
 /* ---- consent ---- */
@@ -291,12 +253,10 @@ static bool decode_consent(struct bytes value, void *ret)
 enum tally_err consent_get(const struct entries *entries, const char *version,
                            struct bytes environment, struct consent *ret_consent)
 {
-    struct entry_key key;
-
     ret_consent->votes_count = ret_consent->evidence_count = 0;
-    key_there('V', text_bytes(version), environment, &key);
-    return entry_read(entries, &key, "list of votes and evidence of an approval",
-                      decode_consent, ret_consent, NULL);
+    return entry_read(entries, KEY_OF_PARTS('V', text_bytes(version), environment),
+                      "list of votes and evidence of an approval", decode_consent, ret_consent,
+                      NULL);
 }
 
 enum tally_err consent_put(const struct entries *entries, const char *version,
@@ -307,7 +267,6 @@ enum tally_err consent_put(const struct entries *entries, const char *version,
                             consent->evidence_count * (size_t)32;
     uint8_t *value = arena_alloc(entries->arena, capacity);
     struct bytes_writer writer = bytes_writer(value, capacity);
-    struct entry_key key;
 
     if (value == NULL) return TALLY_E_NO_MEMORY;
     bytes_put_u8(&writer, CONSENT_VERSION);
@@ -320,13 +279,13 @@ enum tally_err consent_put(const struct entries *entries, const char *version,
     bytes_put_u16(&writer, (uint16_t)consent->evidence_count);
     bytes_put(&writer, consent->evidence, (size_t)consent->evidence_count * 32);
     ASSERT(!writer.bad);
-    key_there('V', text_bytes(version), environment, &key);
-    return entry_put(entries, &key, bytes_of(value, writer.at));
+    return entry_put(entries, KEY_OF_PARTS('V', text_bytes(version), environment),
+                     bytes_of(value, writer.at));
 }
 
 /* The environment follows the root without a separator. */
-static void key_of_approved(const struct tally_hash *root, struct bytes environment,
-                            struct entry_key *ret_key)
+static struct entry_key *key_of_approved(const struct tally_hash *root,
+                                         struct bytes environment, struct entry_key *ret_key)
 {
     uint8_t name[1 + 32 + LIMIT_NAME_SIZE] = {0};
     struct bytes_writer writer = bytes_writer(name + 1, sizeof name - 1);
@@ -334,16 +293,13 @@ static void key_of_approved(const struct tally_hash *root, struct bytes environm
     bytes_put(&writer, root->bytes, sizeof root->bytes);
     bytes_put(&writer, environment.data, environment.size);
     ASSERT(!writer.bad);
-    entry_key_make('x', name, 1 + writer.at, ret_key);
+    return entry_key_make('x', name, 1 + writer.at, ret_key);
 }
 
 enum tally_err approved_get(const struct entries *entries, const struct tally_hash *root,
                             struct bytes environment, struct bytes *ret_version)
 {
-    struct entry_key key;
-
-    key_of_approved(root, environment, &key);
-    return entry_get(entries, &key, ret_version);
+    return entry_get(entries, key_of_approved(root, environment, NEW_KEY), ret_version);
 }
 
 /* The new version links to the one approved before it. Each version is approved in an
@@ -351,21 +307,18 @@ enum tally_err approved_get(const struct entries *entries, const struct tally_ha
 enum tally_err approved_put(const struct entries *entries, const struct tally_hash *root,
                             struct bytes environment, const char *version)
 {
-    struct entry_key key;
     struct bytes before;
     enum tally_err err = approved_get(entries, root, environment, &before);
 
-    key_there('X', text_bytes(version), environment, &key);
-    if (err == TALLY_OK && before.data != NULL) err = entry_put(entries, &key, before);
-    key_of_approved(root, environment, &key);
-    return err == TALLY_OK ? entry_put(entries, &key, text_bytes(version)) : err;
+    if (err == TALLY_OK && before.data != NULL)
+        err = entry_put(entries, KEY_OF_PARTS('X', text_bytes(version), environment), before);
+    return err == TALLY_OK ? entry_put(entries, key_of_approved(root, environment, NEW_KEY),
+                                       text_bytes(version))
+                           : err;
 }
 
 enum tally_err approved_before(const struct entries *entries, struct bytes version,
                                struct bytes environment, struct bytes *ret_version)
 {
-    struct entry_key key;
-
-    key_there('X', version, environment, &key);
-    return entry_get(entries, &key, ret_version);
+    return entry_get(entries, KEY_OF_PARTS('X', version, environment), ret_version);
 }

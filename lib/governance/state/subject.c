@@ -206,7 +206,6 @@ enum tally_err about_put(const struct entries *entries, const char *path,
     enum { ABOUT_SIZE_MAX = 6 + (2 + ABOUT_AUTHORS_MAX) * (2 + LIMIT_SUBJECT_SIZE) };
     uint8_t *value = arena_alloc(entries->arena, ABOUT_SIZE_MAX);
     struct bytes_writer writer = bytes_writer(value, ABOUT_SIZE_MAX);
-    struct entry_key key;
 
     if (value == NULL) return TALLY_E_NO_MEMORY;
     ASSERT(about->authors_count <= ABOUT_AUTHORS_MAX);
@@ -221,8 +220,7 @@ enum tally_err about_put(const struct entries *entries, const char *path,
     for (uint32_t i = 0; i < about->authors_count; i++)
         entry_text_put(&writer, about->authors[i]);
     ASSERT(!writer.bad);
-    entry_key_make('w', path, strlen(path), &key);
-    return entry_put(entries, &key, bytes_of(value, writer.at));
+    return entry_put(entries, KEY_OF_TEXT('w', path), bytes_of(value, writer.at));
 }
 
 /* ---- events ---- */
@@ -284,10 +282,7 @@ enum tally_err retracted_get(const struct entries *entries, const struct tally_h
 enum tally_err retracted_put(const struct entries *entries, const struct tally_hash *event,
                              uint64_t index)
 {
-    struct entry_key key;
-
-    entry_key_make('r', event->bytes, sizeof event->bytes, &key);
-    return entry_put_number(entries, &key, index);
+    return entry_put_number(entries, KEY_OF_HASH('r', event), index);
 }
 
 /* ---- event ids ---- */

@@ -2,12 +2,7 @@
 
 #include "crypto/hash.h"
 
-static void key_of(const char *version, struct bytes environment, struct entry_key *ret_key)
-{
-    const struct bytes parts[] = {text_bytes(version), environment};
-
-    entry_key_parts('T', parts, 2, ret_key);
-}
+#define TERMS_KEY(version, environment) KEY_OF_PARTS('T', text_bytes(version), environment)
 
 enum tally_err terms_add_pass(struct arena *arena, struct terms *terms,
                               const struct approval_pass *pass)
@@ -158,80 +153,50 @@ static void encode_terms(struct bytes_writer *writer, const void *from)
 enum tally_err terms_get(const struct entries *entries, const char *version,
                          struct bytes environment, struct terms *ret_terms)
 {
-    struct entry_key key;
-
     *ret_terms = (struct terms){.changed_index = 0};
-    key_of(version, environment, &key);
-    return value_get(entries, &key, "entry with the terms of an approval", decode_terms,
-                     ret_terms);
+    return value_get(entries, TERMS_KEY(version, environment),
+                     "entry with the terms of an approval", decode_terms, ret_terms);
 }
 
 enum tally_err terms_put(const struct entries *entries, const char *version,
                          struct bytes environment, const struct terms *terms)
 {
-    struct entry_key key;
-
-    key_of(version, environment, &key);
-    return value_put(entries, &key, encode_terms, terms);
+    return value_put(entries, TERMS_KEY(version, environment), encode_terms, terms);
 }
 
-static void environments_key(const struct tally_hash *root, struct entry_key *ret_key)
-{
-    const struct bytes parts[] = {text_bytes("e"), bytes_of(root->bytes, sizeof root->bytes)};
-
-    entry_key_parts('L', parts, 2, ret_key);
-}
-
-static void decode_environments(struct value_reader *reader, void *ret)
-{
-    value_names(reader, ret);
-}
-
-static void encode_environments(struct bytes_writer *writer, const void *from)
-{
-    value_put_names(writer, from);
-}
+#define ENVIRONMENTS_KEY(root) KEY_OF_PARTS('L', text_bytes("e"), hash_bytes(root))
 
 enum tally_err limited_environments_get(const struct entries *entries,
                                         const struct tally_hash *root,
                                         struct names *ret_environments)
 {
-    struct entry_key key;
-
     *ret_environments = (struct names){.count = 0};
-    environments_key(root, &key);
-    return value_get(entries, &key, "list of environments", decode_environments,
-                     ret_environments);
+    return value_get(entries, ENVIRONMENTS_KEY(root), "list of environments",
+                     value_decode_names, ret_environments);
 }
 
 enum tally_err limited_environments_add(const struct entries *entries,
                                         const struct tally_hash *root, const char *environment)
 {
     struct names environments;
-    struct entry_key key;
     enum tally_err err = limited_environments_get(entries, root, &environments);
 
     if (err == TALLY_OK) err = names_add(entries->arena, &environments, environment);
-    environments_key(root, &key);
-    return err == TALLY_OK ? value_put(entries, &key, encode_environments, &environments) : err;
+    return err == TALLY_OK
+               ? value_put(entries, ENVIRONMENTS_KEY(root), value_encode_names, &environments)
+               : err;
 }
 
 enum tally_err transition_environment_get(const struct entries *entries,
                                           const struct tally_hash *event,
                                           struct bytes *ret_environment)
 {
-    struct entry_key key;
-
-    entry_key_make('C', event->bytes, sizeof event->bytes, &key);
-    return entry_get(entries, &key, ret_environment);
+    return entry_get(entries, KEY_OF_HASH('C', event), ret_environment);
 }
 
 enum tally_err transition_environment_put(const struct entries *entries,
                                           const struct tally_hash *event,
                                           struct bytes environment)
 {
-    struct entry_key key;
-
-    entry_key_make('C', event->bytes, sizeof event->bytes, &key);
-    return entry_put(entries, &key, environment);
+    return entry_put(entries, KEY_OF_HASH('C', event), environment);
 }

@@ -66,18 +66,15 @@ static void encode_list(struct bytes_writer *writer, const void *from)
 enum tally_err test_data_get(const struct entries *entries, const struct tally_hash *root,
                              struct test_data_list *ret_list)
 {
-    struct entry_key key;
-
     *ret_list = (struct test_data_list){.count = 0};
-    entry_key_make('S', root->bytes, sizeof root->bytes, &key);
-    return value_get(entries, &key, "list of test data", decode_list, ret_list);
+    return value_get(entries, KEY_OF_HASH('S', root), "list of test data", decode_list,
+                     ret_list);
 }
 
 enum tally_err test_data_put(const struct entries *entries, const struct tally_hash *root,
                              uint32_t number, const struct test_data *data)
 {
     struct test_data_list list;
-    struct entry_key key;
     const enum tally_err err = test_data_get(entries, root, &list);
 
     if (err != TALLY_OK || (number >= list.count && data->count == 0)) return err;
@@ -87,6 +84,5 @@ enum tally_err test_data_put(const struct entries *entries, const struct tally_h
         list.items[list.count++] = (struct test_data){.count = 0};
     }
     list.items[number] = *data;
-    entry_key_make('S', root->bytes, sizeof root->bytes, &key);
-    return value_put(entries, &key, encode_list, &list);
+    return value_put(entries, KEY_OF_HASH('S', root), encode_list, &list);
 }

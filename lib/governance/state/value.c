@@ -143,6 +143,16 @@ void value_put_names(struct bytes_writer *writer, const struct names *names)
     for (uint32_t i = 0; i < names->count; i++) value_put_string(writer, names->items[i]);
 }
 
+void value_decode_names(struct value_reader *reader, void *ret)
+{
+    value_names(reader, ret);
+}
+
+void value_encode_names(struct bytes_writer *writer, const void *from)
+{
+    value_put_names(writer, from);
+}
+
 bool hashes_have(const struct hashes *hashes, const struct tally_hash *hash)
 {
     for (uint32_t i = 0; i < hashes->count; i++)

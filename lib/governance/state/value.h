@@ -58,6 +58,8 @@ TALLY_NODISCARD enum tally_err names_add_all(struct arena *arena, struct names *
                                              const struct names *from);
 void value_names(struct value_reader *reader, struct names *ret_names);
 void value_put_names(struct bytes_writer *writer, const struct names *names);
+value_decode value_decode_names; /* a value that is one set of names */
+value_encode value_encode_names;
 
 /* The same for hashes, which are copied. */
 struct hashes {

@@ -48,12 +48,9 @@ static bool decode_assertion(struct bytes value, void *ret)
 enum tally_err assertion_get(const struct entries *entries, const struct tally_hash *root,
                              struct assertion *ret_assertion)
 {
-    struct entry_key key;
-
     *ret_assertion = (struct assertion){.status = ASSERTION_NONE};
-    entry_key_make('a', root->bytes, sizeof root->bytes, &key);
-    return entry_read(entries, &key, "status of an artifact", decode_assertion, ret_assertion,
-                      NULL);
+    return entry_read(entries, KEY_OF_HASH('a', root), "status of an artifact",
+                      decode_assertion, ret_assertion, NULL);
 }
 
 enum tally_err assertion_put(const struct entries *entries, const struct tally_hash *root,
@@ -61,12 +58,10 @@ enum tally_err assertion_put(const struct entries *entries, const struct tally_h
 {
     uint8_t value[ASSERTION_SIZE];
     struct bytes_writer writer = bytes_writer(value, sizeof value);
-    struct entry_key key;
 
     assertion_encode(&writer, assertion);
     ASSERT(!writer.bad && writer.at == sizeof value);
-    entry_key_make('a', root->bytes, sizeof root->bytes, &key);
-    return entry_put(entries, &key, bytes_of(value, sizeof value));
+    return entry_put(entries, KEY_OF_HASH('a', root), bytes_of(value, sizeof value));
 }
 
 static bool decode_own_assertions(struct bytes value, void *ret)
@@ -84,12 +79,10 @@ static bool decode_own_assertions(struct bytes value, void *ret)
 enum tally_err own_assertions_get(const struct entries *entries, const struct tally_hash *root,
                                   uint64_t list, struct own_assertions *ret_own_assertions)
 {
-    struct entry_key key;
-
     *ret_own_assertions = (struct own_assertions){.status = ASSERTION_NONE};
-    entry_key_numbered('a', root->bytes, sizeof root->bytes, list, 8, &key);
-    return entry_read(entries, &key, "status assertion about an artifact",
-                      decode_own_assertions, ret_own_assertions, NULL);
+    return entry_read(entries, KEY_OF_HASH_AND('a', root, list, 8),
+                      "status assertion about an artifact", decode_own_assertions,
+                      ret_own_assertions, NULL);
 }
 
 enum tally_err own_assertions_put(const struct entries *entries, const struct tally_hash *root,
@@ -97,15 +90,14 @@ enum tally_err own_assertions_put(const struct entries *entries, const struct ta
 {
     uint8_t value[OWN_ASSERTIONS_SIZE];
     struct bytes_writer writer = bytes_writer(value, sizeof value);
-    struct entry_key key;
 
     bytes_put(&writer, own_assertions->quarantine.bytes,
               sizeof own_assertions->quarantine.bytes);
     bytes_put(&writer, own_assertions->stated.bytes, sizeof own_assertions->stated.bytes);
     bytes_put_u8(&writer, (uint8_t)own_assertions->status);
     ASSERT(!writer.bad && writer.at == sizeof value);
-    entry_key_numbered('a', root->bytes, sizeof root->bytes, list, 8, &key);
-    return entry_put(entries, &key, bytes_of(value, sizeof value));
+    return entry_put(entries, KEY_OF_HASH_AND('a', root, list, 8),
+                     bytes_of(value, sizeof value));
 }
 
 /* ---- overrides ---- */
@@ -126,21 +118,16 @@ static bool decode_override(struct bytes_reader *reader, struct override *ret_ov
     return !reader->bad && flags <= 2 && status <= ASSERTION_REVOKED;
 }
 
-static void key_of_asides(const struct tally_hash *weights, struct entry_key *ret_key)
-{
-    entry_key_numbered('a', weights->bytes, sizeof weights->bytes, 0, 1, ret_key);
-}
+#define OVERRIDES_KEY(weights) KEY_OF_HASH_AND('a', weights, 0, 1)
 
 enum tally_err overrides_get(const struct entries *entries, const struct tally_hash *weights,
                              uint32_t *ret_count, struct override **ret_overrides)
 {
-    struct entry_key key;
     struct bytes value;
     struct bytes_reader reader;
     enum tally_err err;
 
-    key_of_asides(weights, &key);
-    err = entry_get(entries, &key, &value);
+    err = entry_get(entries, OVERRIDES_KEY(weights), &value);
     if (err != TALLY_OK) return err;
     *ret_count = (uint32_t)(value.size / OVERRIDE_SIZE);
     /* Allocate capacity for one more. */
@@ -162,7 +149,6 @@ enum tally_err overrides_put(const struct entries *entries, const struct tally_h
     const size_t size = (size_t)count * OVERRIDE_SIZE;
     uint8_t *value = arena_alloc(entries->arena, size);
     struct bytes_writer writer = bytes_writer(value, size);
-    struct entry_key key;
 
     if (value == NULL) return TALLY_E_NO_MEMORY;
     for (uint32_t i = 0; i < count; i++) {
@@ -177,18 +163,18 @@ enum tally_err overrides_put(const struct entries *entries, const struct tally_h
         bytes_put_u8(&writer, (uint8_t) override->status);
     }
     ASSERT(!writer.bad && writer.at == size);
-    key_of_asides(weights, &key);
-    return entry_put(entries, &key, bytes_of(value, size));
+    return entry_put(entries, OVERRIDES_KEY(weights), bytes_of(value, size));
 }
 
 /* ---- lineage ---- */
 
 /* The keys cannot collide: a path has no zero bytes, and an owning subject's number begins with
  * one. */
-static void key_of_lineage(char tag, const void *name, size_t size, uint64_t owning_subject,
-                           struct entry_key *ret_key)
+static struct entry_key *key_of_lineage(char tag, const void *name, size_t size,
+                                        uint64_t owning_subject, struct entry_key *ret_key)
 {
-    entry_key_numbered(tag, name, size, owning_subject, owning_subject == 0 ? 0 : 8, ret_key);
+    return entry_key_numbered(tag, name, size, owning_subject, owning_subject == 0 ? 0 : 8,
+                              ret_key);
 }
 
 static bool decode_ancestor(struct bytes value, void *ret)
@@ -217,11 +203,8 @@ static void encode_ancestor(const struct ancestor *ancestor, struct bytes_writer
 enum tally_err registered_get(const struct entries *entries, const struct tally_hash *event,
                               bool *ret_found, struct ancestor *ret_ancestor)
 {
-    struct entry_key key;
-
-    entry_key_make('b', event->bytes, sizeof event->bytes, &key);
-    return entry_read(entries, &key, "artifact of a registration event", decode_ancestor,
-                      ret_ancestor, ret_found);
+    return entry_read(entries, KEY_OF_HASH('b', event), "artifact of a registration event",
+                      decode_ancestor, ret_ancestor, ret_found);
 }
 
 enum tally_err registered_put(const struct entries *entries, const struct tally_hash *event,
@@ -229,11 +212,9 @@ enum tally_err registered_put(const struct entries *entries, const struct tally_
 {
     uint8_t value[ANCESTOR_SIZE];
     struct bytes_writer writer = bytes_writer(value, sizeof value);
-    struct entry_key key;
 
     encode_ancestor(ancestor, &writer);
-    entry_key_make('b', event->bytes, sizeof event->bytes, &key);
-    return entry_put(entries, &key, bytes_of(value, sizeof value));
+    return entry_put(entries, KEY_OF_HASH('b', event), bytes_of(value, sizeof value));
 }
 
 void lineage_add(struct lineage *lineage, const struct ancestor *ancestor, bool *ret_full)
@@ -271,30 +252,25 @@ static enum tally_err add_stored(const struct entries *entries, const struct ent
 enum tally_err lineage_add_of(const struct entries *entries, const struct tally_hash *root,
                               uint64_t owning_subject, struct lineage *lineage, bool *ret_full)
 {
-    struct entry_key key;
-
-    key_of_lineage('l', root->bytes, sizeof root->bytes, owning_subject, &key);
-    return add_stored(entries, &key, lineage, ret_full);
+    return add_stored(
+        entries, key_of_lineage('l', root->bytes, sizeof root->bytes, owning_subject, NEW_KEY),
+        lineage, ret_full);
 }
 
 enum tally_err lineage_add_run(const struct entries *entries, const char *run,
                                uint64_t owning_subject, struct lineage *lineage, bool *ret_full)
 {
-    struct entry_key key;
-
-    key_of_lineage('n', run, strlen(run), owning_subject, &key);
-    return add_stored(entries, &key, lineage, ret_full);
+    return add_stored(entries, key_of_lineage('n', run, strlen(run), owning_subject, NEW_KEY),
+                      lineage, ret_full);
 }
 
 enum tally_err lineage_known(const struct entries *entries, const struct tally_hash *root,
                              bool *ret_known)
 {
-    struct entry_key key;
     struct bytes value;
     enum tally_err err;
 
-    entry_key_make('l', root->bytes, sizeof root->bytes, &key);
-    err = entry_get(entries, &key, &value);
+    err = entry_get(entries, KEY_OF_HASH('l', root), &value);
     *ret_known = value.data != NULL;
     return err;
 }
@@ -316,17 +292,14 @@ static enum tally_err put_lineage(const struct entries *entries, const struct en
 enum tally_err lineage_put(const struct entries *entries, const struct tally_hash *root,
                            uint64_t owning_subject, const struct lineage *lineage)
 {
-    struct entry_key key;
-
-    key_of_lineage('l', root->bytes, sizeof root->bytes, owning_subject, &key);
-    return put_lineage(entries, &key, lineage);
+    return put_lineage(
+        entries, key_of_lineage('l', root->bytes, sizeof root->bytes, owning_subject, NEW_KEY),
+        lineage);
 }
 
 enum tally_err lineage_put_run(const struct entries *entries, const char *run,
                                uint64_t owning_subject, const struct lineage *lineage)
 {
-    struct entry_key key;
-
-    key_of_lineage('n', run, strlen(run), owning_subject, &key);
-    return put_lineage(entries, &key, lineage);
+    return put_lineage(entries, key_of_lineage('n', run, strlen(run), owning_subject, NEW_KEY),
+                       lineage);
 }

@@ -5,10 +5,7 @@
 
 enum { WEIGHTS_VERSION = 1, PART_FACTS = 1 };
 
-static void key_of(const struct tally_hash *weights, struct entry_key *ret_key)
-{
-    entry_key_numbered('f', weights->bytes, sizeof weights->bytes, PART_FACTS, 1, ret_key);
-}
+#define FACTS_KEY(weights) KEY_OF_HASH_AND('f', weights, PART_FACTS, 1)
 
 void weights_named(const struct tally_hash *alias, struct tally_hash *ret_weights)
 {
@@ -18,21 +15,15 @@ void weights_named(const struct tally_hash *alias, struct tally_hash *ret_weight
 enum tally_err weights_in(const struct entries *entries, const struct tally_hash *root,
                           struct tally_hash *ret_weights)
 {
-    struct entry_key key;
-
     *ret_weights = *root;
-    entry_key_make('f', root->bytes, sizeof root->bytes, &key);
-    return entry_read(entries, &key, "weight digest of an artifact", entry_decode_hash,
-                      ret_weights, NULL);
+    return entry_read(entries, KEY_OF_HASH('f', root), "weight digest of an artifact",
+                      entry_decode_hash, ret_weights, NULL);
 }
 
 enum tally_err weights_in_put(const struct entries *entries, const struct tally_hash *root,
                               const struct tally_hash *weights)
 {
-    struct entry_key key;
-
-    entry_key_make('f', root->bytes, sizeof root->bytes, &key);
-    return entry_put(entries, &key, bytes_of(weights->bytes, sizeof weights->bytes));
+    return entry_put(entries, KEY_OF_HASH('f', root), hash_bytes(weights));
 }
 
 static bool decode_weights(struct bytes value, void *ret)
@@ -54,12 +45,9 @@ static bool decode_weights(struct bytes value, void *ret)
 enum tally_err weights_get(const struct entries *entries, const struct tally_hash *weights,
                            bool *ret_found, struct weights *ret_weights)
 {
-    struct entry_key key;
-
     *ret_weights = (struct weights){.tier = 0};
-    key_of(weights, &key);
-    return entry_read(entries, &key, "description of a set of weights", decode_weights,
-                      ret_weights, ret_found);
+    return entry_read(entries, FACTS_KEY(weights), "description of a set of weights",
+                      decode_weights, ret_weights, ret_found);
 }
 
 enum tally_err weights_put(const struct entries *entries, const struct tally_hash *name,
@@ -67,7 +55,6 @@ enum tally_err weights_put(const struct entries *entries, const struct tally_has
 {
     uint8_t value[4 + 2 + LIMIT_SUBJECT_SIZE + ABOUT_AUTHORS_MAX * (2 + LIMIT_SUBJECT_SIZE)];
     struct bytes_writer writer = bytes_writer(value, sizeof value);
-    struct entry_key key;
 
     ASSERT(weights->makers_count <= ABOUT_AUTHORS_MAX);
     bytes_put_u8(&writer, WEIGHTS_VERSION);
@@ -78,8 +65,7 @@ enum tally_err weights_put(const struct entries *entries, const struct tally_has
     for (uint32_t i = 0; i < weights->makers_count; i++)
         entry_text_put(&writer, weights->makers[i]);
     ASSERT(!writer.bad);
-    key_of(name, &key);
-    return entry_put(entries, &key, bytes_of(value, writer.at));
+    return entry_put(entries, FACTS_KEY(name), bytes_of(value, writer.at));
 }
 
 enum tally_err weights_tier(const struct entries *entries, const struct weights *weights,
@@ -107,11 +93,8 @@ enum tally_err owner_assertion_get(const struct entries *entries,
                                    const struct tally_hash *weights, uint64_t owning_subject,
                                    struct owner_assertion *ret_by_owner)
 {
-    struct entry_key key;
-
     *ret_by_owner = (struct owner_assertion){.withdrawn_ms = 0};
-    entry_key_numbered('f', weights->bytes, sizeof weights->bytes, owning_subject, 8, &key);
-    return entry_read(entries, &key,
+    return entry_read(entries, KEY_OF_HASH_AND('f', weights, owning_subject, 8),
                       "status that an owning subject asserts for a set of weights",
                       decode_owner_assertion, ret_by_owner, NULL);
 }
@@ -122,11 +105,10 @@ enum tally_err owner_assertion_put(const struct entries *entries,
 {
     uint8_t value[ASSERTION_SIZE + 8];
     struct bytes_writer writer = bytes_writer(value, sizeof value);
-    struct entry_key key;
 
     assertion_encode(&writer, &by_owner->assertion);
     bytes_put_u64(&writer, by_owner->withdrawn_ms);
     ASSERT(!writer.bad && writer.at == sizeof value);
-    entry_key_numbered('f', weights->bytes, sizeof weights->bytes, owning_subject, 8, &key);
-    return entry_put(entries, &key, bytes_of(value, sizeof value));
+    return entry_put(entries, KEY_OF_HASH_AND('f', weights, owning_subject, 8),
+                     bytes_of(value, sizeof value));
 }
