@@ -1,4 +1,12 @@
-/* Collects errors, opens files and reads documents by tables. config_yaml.c wraps libyaml. */
+/* Loads a YAML document with libyaml, and reads it into structs by tables (config.h).
+ *
+ * A fault in the file does not stop the reading: it is stored with its position, and its value
+ * stays zero. Only a lack of memory is returned at once. Faults are sorted, unique and
+ * redacted.
+ *
+ * Time and memory are bounded by the size of the file. A first pass over the parser's events
+ * refuses aliases and deep nesting before a tree is built, a mapping has a limited number of
+ * keys, and a work list replaces recursion. */
 #include "config/config.h"
 
 #include <stdarg.h>
@@ -15,8 +23,9 @@
 #include "base/text/decimal.h"
 #include "base/text/lines.h"
 #include "base/text/redact.h"
+#include "base/text/text.h"
 
-/* ---- yaml ------------------------------------------------------------------------------ */
+/* ---- YAML documents -------------------------------------------------------------------- */
 
 enum {
     PAIRS_MAX = 256, /* of one mapping: keys are compared pair by pair */
@@ -264,7 +273,7 @@ void config_yaml_pair(struct config_yaml *yaml, const struct config_yaml_node *m
     *ret_value = config_yaml_node(yaml, (uint32_t)node->data.mapping.pairs.start[index].value);
 }
 
-/* ---- config ---------------------------------------------------------------------------- */
+/* ---- the reader ------------------------------------------------------------------------ */
 
 enum {
     FAULTS_MAX = 64,  /* further errors are counted but not stored */
@@ -455,7 +464,6 @@ static const char *take_text(struct config *config, const struct config_yaml_nod
                              uint32_t max)
 {
     const char *slash = strrchr(config->path, '/');
-    char joined[2 * PATH_SIZE];
 
     if (node->kind != CONFIG_YAML_SCALAR || is_null(node)) {
         wrong_type(config, node, field);
@@ -471,32 +479,28 @@ static const char *take_text(struct config *config, const struct config_yaml_nod
         return NULL;
     }
     if (!is_path || node->text[0] == '/' || slash == NULL)
-        return (const char *)arena_copy(config->arena, bytes_of(node->text, node->size)).data;
-    const int size = snprintf(joined, sizeof joined, "%.*s/%s", (int)(slash - config->path),
-                              config->path, node->text);
-    ASSERT(size > 0 && (size_t)size < sizeof joined);
-    return (const char *)arena_copy(config->arena, bytes_of(joined, (size_t)size)).data;
+        return arena_strdup(config->arena, node->text);
+    return arena_printf(config->arena, "%.*s/%s", (int)(slash - config->path), config->path,
+                        node->text);
 }
 
 static void read_choice(struct config *config, const struct config_yaml_node *node,
                         const struct config_field *field, struct config_text *to)
 {
-    char known[FAULT_SIZE] = "";
+    char buffer[FAULT_SIZE];
+    struct text known = text_begin(buffer, sizeof buffer);
     const char *text = take_text(config, node, field, false, 0, TEXT_SIZE);
 
     if (text == NULL) return;
     for (size_t i = 0; field->choices[i] != NULL; i++) {
-        const size_t at = strlen(known);
-
         if (strcmp(field->choices[i], text) == 0) {
             to->text = text;
             return;
         }
-        (void)snprintf(known + at, sizeof known - at, "%s%s", i == 0 ? "" : ", ",
-                       field->choices[i]);
+        text_put(&known, "%s%s", i == 0 ? "" : ", ", field->choices[i]);
     }
     config_fault(config, node->location, "'%s' must be one of %s, not '%.40s'", field->key,
-                 known, text);
+                 buffer, text);
 }
 
 static void read_number(struct config *config, const struct config_yaml_node *node,
@@ -572,8 +576,7 @@ static enum tally_err job_add(struct config *config, struct job **jobs,
                               const struct config_field *field, uint8_t *to)
 {
     if (node->kind != CONFIG_YAML_MAP) {
-        config_fault(config, node->location, "'%s' must be %s", field->key,
-                     type_text(field->type));
+        wrong_type(config, node, field);
         return TALLY_OK;
     }
     struct job *job = arena_zalloc(config->arena, 1, sizeof *job);
@@ -645,16 +648,13 @@ static const struct config_field *find_field(const struct config_table *table, c
 static void unknown_key(struct config *config, const struct config_table *table,
                         const struct config_yaml_node *key)
 {
-    char known[FAULT_SIZE] = "";
+    char buffer[FAULT_SIZE];
+    struct text known = text_begin(buffer, sizeof buffer);
 
-    for (size_t i = 0; i < table->count; i++) {
-        const size_t at = strlen(known);
-
-        (void)snprintf(known + at, sizeof known - at, "%s%s", i == 0 ? "" : ", ",
-                       table->fields[i].key);
-    }
+    for (size_t i = 0; i < table->count; i++)
+        text_put(&known, "%s%s", i == 0 ? "" : ", ", table->fields[i].key);
     config_fault(config, key->location, "unknown key '%.60s'; valid keys: %s",
-                 key->kind == CONFIG_YAML_SCALAR ? key->text : "(not a string)", known);
+                 key->kind == CONFIG_YAML_SCALAR ? key->text : "(not a string)", buffer);
 }
 
 /* Does `key` occur before pair number `pair`? A linear search is enough, because the number of

@@ -76,6 +76,15 @@ struct config_table {
     size_t size; /* of its struct, which begins with a struct config_location */
 };
 
+/* A row of a table, such as CONFIG_KEY("id", struct peer, id, NUMBER, .min = 1, .max = 9). */
+#define CONFIG_KEY(name, structure, member, of_type, ...)                                      \
+    {.key = (name),                                                                            \
+     .type = CONFIG_##of_type,                                                                 \
+     .offset = offsetof(structure, member),                                                    \
+     __VA_ARGS__}
+#define CONFIG_TABLE(rows, structure)                                                          \
+    {(rows), sizeof(rows) / sizeof(rows)[0], sizeof(structure)}
+
 /* Load a file. YAML syntax errors are collected as faults and do not fail this call. Errors:
  * TALLY_E_NOT_FOUND, TALLY_E_IO, TALLY_E_TOO_LARGE (LIMIT_CONFIG_FILE_SIZE),
  * TALLY_E_NO_MEMORY. */
@@ -101,9 +110,9 @@ TALLY_NODISCARD enum tally_err config_result(const struct config *config);
  * none. The string is valid until the next call for this config. */
 const char *config_faults(struct config *config);
 
-/* ---- yaml ------------------------------------------------------------------------------ */
+/* ---- YAML documents -------------------------------------------------------------------- */
 
-/* Wraps libyaml, presenting one YAML document as nodes with positions.
+/* These wrap libyaml, and present one YAML document as nodes with positions.
  *
  * No other module uses libyaml. A node's text belongs to the document, and a document belongs
  * to one thread at a time. */

@@ -2,112 +2,61 @@
 
 #include <string.h>
 
-#include "base/count.h"
 #include "base/limits.h"
 
 enum { PATH_MAX_SIZE = 1024 };
 
 static const char *const kinds[] = {"human", "service", "robot", NULL};
 
-#define NAME(name, member)                                                                     \
-    {.key = (name),                                                                            \
-     .type = CONFIG_TEXT,                                                                      \
-     .required = true,                                                                         \
-     .min = 1,                                                                                 \
-     .max = LIMIT_NAME_SIZE,                                                                   \
-     .offset = (member)}
+#define NAME(name, structure, member)                                                          \
+    CONFIG_KEY(name, structure, member, TEXT, .required = true, .min = 1,                      \
+               .max = LIMIT_NAME_SIZE)
 
 static const struct config_field member_fields[] = {
-    NAME("name", offsetof(struct genesis_config_member, name)),
-    NAME("site", offsetof(struct genesis_config_member, site)),
-    {.key = "key",
-     .type = CONFIG_PATH,
-     .required = true,
-     .min = 1,
-     .max = PATH_MAX_SIZE,
-     .offset = offsetof(struct genesis_config_member, key)},
+    NAME("name", struct genesis_config_member, name),
+    NAME("site", struct genesis_config_member, site),
+    CONFIG_KEY("key", struct genesis_config_member, key, PATH, .required = true, .min = 1,
+               .max = PATH_MAX_SIZE),
 };
-static const struct config_table member_table = {member_fields, COUNT(member_fields),
-                                                 sizeof(struct genesis_config_member)};
+static const struct config_table member_table =
+    CONFIG_TABLE(member_fields, struct genesis_config_member);
 
 static const struct config_field root_fields[] = {
-    {.key = "threshold",
-     .type = CONFIG_NUMBER,
-     .required = true,
-     .min = 1,
-     .max = LIMIT_ROOT_THRESHOLD,
-     .offset = offsetof(struct genesis_config_root, threshold)},
-    {.key = "keys",
-     .type = CONFIG_PATHS,
-     .required = true,
-     .min = 1,
-     .max = LIMIT_GENESIS_SIGNERS,
-     .offset = offsetof(struct genesis_config_root, keys)},
+    CONFIG_KEY("threshold", struct genesis_config_root, threshold, NUMBER, .required = true,
+               .min = 1, .max = LIMIT_ROOT_THRESHOLD),
+    CONFIG_KEY("keys", struct genesis_config_root, keys, PATHS, .required = true, .min = 1,
+               .max = LIMIT_GENESIS_SIGNERS),
 };
-static const struct config_table root_table = {root_fields, COUNT(root_fields),
-                                               sizeof(struct genesis_config_root)};
+static const struct config_table root_table =
+    CONFIG_TABLE(root_fields, struct genesis_config_root);
 
 static const struct config_field principal_fields[] = {
-    NAME("id", offsetof(struct genesis_config_principal, id)),
-    {.key = "kind",
-     .type = CONFIG_CHOICE,
-     .required = true,
-     .offset = offsetof(struct genesis_config_principal, kind),
-     .choices = kinds},
-    {.key = "keys",
-     .type = CONFIG_PATHS,
-     .required = true,
-     .min = 1,
-     .max = LIMIT_EVENT_SIGNERS,
-     .offset = offsetof(struct genesis_config_principal, keys)},
-    {.key = "roles",
-     .type = CONFIG_TEXTS,
-     .required = true,
-     .min = 0,
-     .max = 16,
-     .offset = offsetof(struct genesis_config_principal, roles)},
+    NAME("id", struct genesis_config_principal, id),
+    CONFIG_KEY("kind", struct genesis_config_principal, kind, CHOICE, .required = true,
+               .choices = kinds),
+    CONFIG_KEY("keys", struct genesis_config_principal, keys, PATHS, .required = true, .min = 1,
+               .max = LIMIT_EVENT_SIGNERS),
+    CONFIG_KEY("roles", struct genesis_config_principal, roles, TEXTS, .required = true,
+               .max = 16),
 };
-static const struct config_table principal_table = {principal_fields, COUNT(principal_fields),
-                                                    sizeof(struct genesis_config_principal)};
+static const struct config_table principal_table =
+    CONFIG_TABLE(principal_fields, struct genesis_config_principal);
 
 static const struct config_field genesis_fields[] = {
-    NAME("name", offsetof(struct genesis_config, name)),
-    {.key = "members",
-     .type = CONFIG_MAPS,
-     .min = 1,
-     .max = LIMIT_VOTERS,
-     .offset = offsetof(struct genesis_config, members),
-     .table = &member_table},
-    {.key = "nodes",
-     .type = CONFIG_TEXTS,
-     .min = 1,
-     .max = LIMIT_VOTERS,
-     .offset = offsetof(struct genesis_config, nodes)},
-    {.key = "root",
-     .type = CONFIG_MAP,
-     .required = true,
-     .offset = offsetof(struct genesis_config, root),
-     .table = &root_table},
-    {.key = "principals",
-     .type = CONFIG_MAPS,
-     .required = true,
-     .min = 1,
-     .max = GENESIS_CONFIG_PRINCIPALS_MAX,
-     .offset = offsetof(struct genesis_config, principals),
-     .table = &principal_table},
-    {.key = "policy",
-     .type = CONFIG_PATH,
-     .min = 1,
-     .max = PATH_MAX_SIZE,
-     .offset = offsetof(struct genesis_config, policy)},
-    {.key = "feature_level",
-     .type = CONFIG_NUMBER,
-     .min = 1,
-     .max = UINT32_MAX,
-     .offset = offsetof(struct genesis_config, feature_level)},
+    NAME("name", struct genesis_config, name),
+    CONFIG_KEY("members", struct genesis_config, members, MAPS, .min = 1, .max = LIMIT_VOTERS,
+               .table = &member_table),
+    CONFIG_KEY("nodes", struct genesis_config, nodes, TEXTS, .min = 1, .max = LIMIT_VOTERS),
+    CONFIG_KEY("root", struct genesis_config, root, MAP, .required = true,
+               .table = &root_table),
+    CONFIG_KEY("principals", struct genesis_config, principals, MAPS, .required = true,
+               .min = 1, .max = GENESIS_CONFIG_PRINCIPALS_MAX, .table = &principal_table),
+    CONFIG_KEY("policy", struct genesis_config, policy, PATH, .min = 1, .max = PATH_MAX_SIZE),
+    CONFIG_KEY("feature_level", struct genesis_config, feature_level, NUMBER, .min = 1,
+               .max = UINT32_MAX),
 };
-static const struct config_table genesis_table = {genesis_fields, COUNT(genesis_fields),
-                                                  sizeof(struct genesis_config)};
+static const struct config_table genesis_table =
+    CONFIG_TABLE(genesis_fields, struct genesis_config);
 
 static bool same(const struct config_text *a, const struct config_text *b)
 {

@@ -14,12 +14,8 @@ struct raw_metric {
     struct config_text name, group, value;
 };
 #define LABEL(structure, member, needed)                                                       \
-    {.key = #member,                                                                           \
-     .type = CONFIG_TEXT,                                                                      \
-     .required = (needed),                                                                     \
-     .min = 1,                                                                                 \
-     .max = LIMIT_METRIC_NAME_SIZE,                                                            \
-     .offset = offsetof(structure, member)}
+    CONFIG_KEY(#member, structure, member, TEXT, .required = (needed), .min = 1,               \
+               .max = LIMIT_METRIC_NAME_SIZE)
 static const struct config_field threshold_fields[] = {
     LABEL(struct raw_threshold, name, true),
     LABEL(struct raw_threshold, group, false),
@@ -30,7 +26,7 @@ static const struct config_field threshold_fields[] = {
     POLICY_YAML_TEXT("max_rise", struct raw_threshold, limits[THRESHOLD_MAX_RISE], false),
 };
 const struct config_table metrics_yaml_threshold_table =
-    POLICY_YAML_TABLE(threshold_fields, struct raw_threshold);
+    CONFIG_TABLE(threshold_fields, struct raw_threshold);
 
 static const struct config_field metric_fields[] = {
     LABEL(struct raw_metric, name, true),
@@ -38,7 +34,7 @@ static const struct config_field metric_fields[] = {
     POLICY_YAML_TEXT("value", struct raw_metric, value, true),
 };
 const struct config_table metrics_yaml_metric_table =
-    POLICY_YAML_TABLE(metric_fields, struct raw_metric);
+    CONFIG_TABLE(metric_fields, struct raw_metric);
 
 bool metrics_yaml_number(struct config *config, const struct config_text *text,
                          struct decimal *ret_number)

@@ -15,20 +15,14 @@ struct metrics_yaml_limits {
     struct config_maps metrics;
     struct config_number min_samples;
 };
+
 /* The two fields of a table. `member` is a struct metrics_yaml_limits. */
 #define METRICS_YAML_LIMITS(structure, member, needed)                                         \
-    {.key = "metrics",                                                                         \
-     .type = CONFIG_MAPS,                                                                      \
-     .table = &metrics_yaml_threshold_table,                                                   \
-     .required = (needed),                                                                     \
-     .min = 1,                                                                                 \
-     .max = THRESHOLDS_MAX,                                                                    \
-     .offset = offsetof(structure, member) + offsetof(struct metrics_yaml_limits, metrics)},   \
-    {                                                                                          \
-        .key = "min_samples", .type = CONFIG_NUMBER, .min = 1, .max = UINT32_MAX,              \
-        .offset =                                                                              \
-            offsetof(structure, member) + offsetof(struct metrics_yaml_limits, min_samples)    \
-    }
+    CONFIG_KEY("metrics", structure, member.metrics, MAPS,                                     \
+               .table = &metrics_yaml_threshold_table, .required = (needed), .min = 1,         \
+               .max = THRESHOLDS_MAX),                                                         \
+        CONFIG_KEY("min_samples", structure, member.min_samples, NUMBER, .min = 1,             \
+                   .max = UINT32_MAX)
 
 /* Convert the list, which may be absent, to a valid list in the arena. An invalid entry is
  * reported as a fault of the config, as are max_drop and max_rise unless `relative` is true.

@@ -1,3 +1,9 @@
+/* Reads a node's configuration file, and prints the configuration that results
+ * (node_config.h).
+ *
+ * The tables state each key's type and range. The checks after them compare keys with each
+ * other, such as the schemes of the URLs, and run even if the tables found faults, so they
+ * must allow for absent values. No file that the configuration names is opened here. */
 #include "config/node_config.h"
 
 #include <stdlib.h>
@@ -8,28 +14,16 @@
 #include "base/text/address.h"
 #include "base/text/text.h"
 
-/* ---- rates ----------------------------------------------------------------------------- */
+/* ---- rate limits ----------------------------------------------------------------------- */
 
 enum { EVENTS_PER_SECOND_MAX = 1000 * 1000, BURST_MAX = 100 * 1000 * 1000 };
 
 static const struct config_field rate_fields[] = {
-    {.key = "events_per_second",
-     .type = CONFIG_NUMBER,
-     .required = true,
-     .min = 1,
-     .max = EVENTS_PER_SECOND_MAX,
-     .offset = offsetof(struct node_config_rate, events_per_second)},
-    {.key = "burst",
-     .type = CONFIG_NUMBER,
-     .min = 1,
-     .max = BURST_MAX,
-     .offset = offsetof(struct node_config_rate, burst)},
-    {.key = "name",
-     .type = CONFIG_TEXT,
-     .required = true,
-     .min = 1,
-     .max = LIMIT_SUBJECT_SIZE,
-     .offset = offsetof(struct node_config_rate, name)},
+    CONFIG_KEY("events_per_second", struct node_config_rate, events_per_second, NUMBER,
+               .required = true, .min = 1, .max = EVENTS_PER_SECOND_MAX),
+    CONFIG_KEY("burst", struct node_config_rate, burst, NUMBER, .min = 1, .max = BURST_MAX),
+    CONFIG_KEY("name", struct node_config_rate, name, TEXT, .required = true, .min = 1,
+               .max = LIMIT_SUBJECT_SIZE),
 };
 enum { RATE_FIELDS = COUNT(rate_fields) };
 
@@ -40,18 +34,12 @@ static const struct config_table default_table = {rate_fields, RATE_FIELDS - 1,
                                                   sizeof(struct node_config_rate)};
 
 static const struct config_field rates_fields[] = {
-    {.key = "default",
-     .type = CONFIG_MAP,
-     .offset = offsetof(struct node_config_rates, others),
-     .table = &default_table},
-    {.key = "principals",
-     .type = CONFIG_MAPS,
-     .max = NODE_CONFIG_RATES_MAX,
-     .offset = offsetof(struct node_config_rates, principals),
-     .table = &principal_table},
+    CONFIG_KEY("default", struct node_config_rates, others, MAP, .table = &default_table),
+    CONFIG_KEY("principals", struct node_config_rates, principals, MAPS,
+               .max = NODE_CONFIG_RATES_MAX, .table = &principal_table),
 };
-static const struct config_table node_config_rates_table = {rates_fields, COUNT(rates_fields),
-                                                            sizeof(struct node_config_rates)};
+static const struct config_table rates_table =
+    CONFIG_TABLE(rates_fields, struct node_config_rates);
 
 uint32_t node_config_burst(const struct node_config_rate *rate)
 {
@@ -64,12 +52,11 @@ const char *node_config_principal(const struct node_config_rate *rate)
     static const char prefix[] = "principal/";
     const char *name = rate->name.text;
 
-    return strncmp(name, prefix, sizeof prefix - 1) == 0 ? name + sizeof prefix - 1 : name;
+    return text_begins(name, prefix) ? name + sizeof prefix - 1 : name;
 }
 
 /* Add the faults that the table cannot express to `config`. */
-static void node_config_rates_check(struct config *config,
-                                    const struct node_config_rates *rates)
+static void check_rates(struct config *config, const struct node_config_rates *rates)
 {
     const struct node_config_rate *all = rates->principals.items;
 
@@ -92,49 +79,29 @@ static void node_config_rates_check(struct config *config,
 
 enum { PATH_MAX_SIZE = 1024 };
 
-static const char *const levels[] = {"full", "gate", NULL};
+static const char *const access_levels[] = {"full", "gate", NULL};
 
-static const struct config_field fields[] = {
-    {.key = "ca",
-     .type = CONFIG_PATH,
-     .required = true,
-     .min = 1,
-     .max = PATH_MAX_SIZE,
-     .offset = offsetof(struct node_config_reader, ca)},
-    {.key = "crl",
-     .type = CONFIG_PATH,
-     .min = 1,
-     .max = PATH_MAX_SIZE,
-     .offset = offsetof(struct node_config_reader, crl)},
-    {.key = "names",
-     .type = CONFIG_TEXTS,
-     .min = 1,
-     .max = NODE_CONFIG_READER_NAMES_MAX,
-     .offset = offsetof(struct node_config_reader, names)},
-    {.key = "access",
-     .type = CONFIG_CHOICE,
-     .required = true,
-     .offset = offsetof(struct node_config_reader, access),
-     .choices = levels},
+static const struct config_field reader_fields[] = {
+    CONFIG_KEY("ca", struct node_config_reader, ca, PATH, .required = true, .min = 1,
+               .max = PATH_MAX_SIZE),
+    CONFIG_KEY("crl", struct node_config_reader, crl, PATH, .min = 1, .max = PATH_MAX_SIZE),
+    CONFIG_KEY("names", struct node_config_reader, names, TEXTS, .min = 1,
+               .max = NODE_CONFIG_READER_NAMES_MAX),
+    CONFIG_KEY("access", struct node_config_reader, access, CHOICE, .required = true,
+               .choices = access_levels),
 };
-static const struct config_table node_config_reader_table = {fields, COUNT(fields),
-                                                             sizeof(struct node_config_reader)};
-
-static bool same(const struct config_text *a, const struct config_text *b)
-{
-    return a->text == NULL || b->text == NULL ? a->text == b->text
-                                              : strcmp(a->text, b->text) == 0;
-}
+static const struct config_table reader_table =
+    CONFIG_TABLE(reader_fields, struct node_config_reader);
 
 /* Add the faults of a list of struct node_config_reader that the table cannot express. */
-static void node_config_readers_check(struct config *config, const struct config_maps *readers)
+static void check_readers(struct config *config, const struct config_maps *readers)
 {
     const struct node_config_reader *all = readers->items;
 
     for (uint32_t i = 0; i < readers->count; i++) {
         for (uint32_t k = 0; k < i; k++) {
-            if (all[i].ca.text != NULL && same(&all[i].ca, &all[k].ca) &&
-                !same(&all[i].crl, &all[k].crl))
+            if (all[i].ca.text != NULL && text_same(all[i].ca.text, all[k].ca.text) &&
+                !text_same(all[i].crl.text, all[k].crl.text))
                 config_fault(config, all[i].location,
                              "rules with the same 'ca' must have the same 'crl', or one of "
                              "them would admit a revoked certificate");
@@ -142,7 +109,7 @@ static void node_config_readers_check(struct config *config, const struct config
     }
 }
 
-/* ---- node config ----------------------------------------------------------------------- */
+/* ---- the tables of the file ------------------------------------------------------------ */
 
 static const char scheme_tls[] = "tls+tcp://";
 static const char scheme_tcp[] = "tcp://";
@@ -176,141 +143,81 @@ struct node_file {
 enum { FUTURE_MS_MIN = 500, FUTURE_MS_DEFAULT = 5000, FUTURE_MS_MAX = 600000 };
 enum { MEMORY_MIB_MAX = 1 << 20 };
 
-#define URL(name, is_required, member)                                                         \
-    {.key = (name),                                                                            \
-     .type = CONFIG_TEXT,                                                                      \
-     .required = (is_required),                                                                \
-     .min = 1,                                                                                 \
-     .max = LIMIT_URL_SIZE,                                                                    \
-     .offset = (member)}
-#define FILE_PATH(name, member)                                                                \
-    {.key = (name),                                                                            \
-     .type = CONFIG_PATH,                                                                      \
-     .required = true,                                                                         \
-     .min = 1,                                                                                 \
-     .max = PATH_MAX_SIZE,                                                                     \
-     .offset = (member)}
+#define URL(name, is_required, structure, member)                                              \
+    CONFIG_KEY(name, structure, member, TEXT, .required = (is_required), .min = 1,             \
+               .max = LIMIT_URL_SIZE)
+#define FILE_PATH(name, structure, member)                                                     \
+    CONFIG_KEY(name, structure, member, PATH, .required = true, .min = 1, .max = PATH_MAX_SIZE)
 
 static const struct config_field init_fields[] = {
-    FILE_PATH("genesis", offsetof(struct node_config_init, genesis)),
-    FILE_PATH("key", offsetof(struct node_config_init, key)),
+    FILE_PATH("genesis", struct node_config_init, genesis),
+    FILE_PATH("key", struct node_config_init, key),
 };
-static const struct config_table init_table = {init_fields, COUNT(init_fields),
-                                               sizeof(struct node_config_init)};
+static const struct config_table init_table =
+    CONFIG_TABLE(init_fields, struct node_config_init);
 
 static const struct config_field listen_fields[] = {
-    URL("peers", true, offsetof(struct listen_section, peers)),
-    URL("clients", true, offsetof(struct listen_section, clients)),
+    URL("peers", true, struct listen_section, peers),
+    URL("clients", true, struct listen_section, clients),
 };
-static const struct config_table listen_table = {listen_fields, COUNT(listen_fields),
-                                                 sizeof(struct listen_section)};
+static const struct config_table listen_table =
+    CONFIG_TABLE(listen_fields, struct listen_section);
 
 static const struct config_field peer_fields[] = {
-    {.key = "name",
-     .type = CONFIG_TEXT,
-     .required = true,
-     .min = 1,
-     .max = LIMIT_NAME_SIZE,
-     .offset = offsetof(struct node_config_peer, name)},
-    URL("peer", true, offsetof(struct node_config_peer, peer_url)),
-    URL("client", true, offsetof(struct node_config_peer, client_url)),
-    {.key = "id",
-     .type = CONFIG_NUMBER,
-     .min = 1,
-     .max = INT32_MAX,
-     .offset = offsetof(struct node_config_peer, id)},
-    {.key = "key",
-     .type = CONFIG_PATH,
-     .min = 1,
-     .max = PATH_MAX_SIZE,
-     .offset = offsetof(struct node_config_peer, key)},
+    CONFIG_KEY("name", struct node_config_peer, name, TEXT, .required = true, .min = 1,
+               .max = LIMIT_NAME_SIZE),
+    URL("peer", true, struct node_config_peer, peer_url),
+    URL("client", true, struct node_config_peer, client_url),
+    CONFIG_KEY("id", struct node_config_peer, id, NUMBER, .min = 1, .max = INT32_MAX),
+    CONFIG_KEY("key", struct node_config_peer, key, PATH, .min = 1, .max = PATH_MAX_SIZE),
 };
-static const struct config_table peer_table = {peer_fields, COUNT(peer_fields),
-                                               sizeof(struct node_config_peer)};
+static const struct config_table peer_table =
+    CONFIG_TABLE(peer_fields, struct node_config_peer);
 
 static const struct config_field peers_tls_fields[] = {
-    FILE_PATH("cert", offsetof(struct node_config_tls, cert)),
-    FILE_PATH("key", offsetof(struct node_config_tls, key)),
-    FILE_PATH("ca", offsetof(struct node_config_tls, ca)),
+    FILE_PATH("cert", struct node_config_tls, cert),
+    FILE_PATH("key", struct node_config_tls, key),
+    FILE_PATH("ca", struct node_config_tls, ca),
 };
-static const struct config_table peers_tls_table = {peers_tls_fields, COUNT(peers_tls_fields),
-                                                    sizeof(struct node_config_tls)};
+static const struct config_table peers_tls_table =
+    CONFIG_TABLE(peers_tls_fields, struct node_config_tls);
 
 static const struct config_field clients_tls_fields[] = {
-    FILE_PATH("cert", offsetof(struct node_config_tls, cert)),
-    FILE_PATH("key", offsetof(struct node_config_tls, key)),
+    FILE_PATH("cert", struct node_config_tls, cert),
+    FILE_PATH("key", struct node_config_tls, key),
 };
 static const struct config_table clients_tls_table = {
     clients_tls_fields, COUNT(clients_tls_fields), sizeof(struct node_config_tls)};
 
 static const struct config_field tls_fields[] = {
-    {.key = "peers",
-     .type = CONFIG_MAP,
-     .offset = offsetof(struct tls_section, peers),
-     .table = &peers_tls_table},
-    {.key = "clients",
-     .type = CONFIG_MAP,
-     .offset = offsetof(struct tls_section, clients),
-     .table = &clients_tls_table},
+    CONFIG_KEY("peers", struct tls_section, peers, MAP, .table = &peers_tls_table),
+    CONFIG_KEY("clients", struct tls_section, clients, MAP, .table = &clients_tls_table),
 };
-static const struct config_table tls_table = {tls_fields, COUNT(tls_fields),
-                                              sizeof(struct tls_section)};
+static const struct config_table tls_table = CONFIG_TABLE(tls_fields, struct tls_section);
 
 static const struct config_field node_fields[] = {
-    FILE_PATH("data", offsetof(struct node_file, data)),
-    {.key = "init",
-     .type = CONFIG_MAP,
-     .offset = offsetof(struct node_file, init),
-     .table = &init_table},
-    {.key = "listen",
-     .type = CONFIG_MAP,
-     .required = true,
-     .offset = offsetof(struct node_file, listen),
-     .table = &listen_table},
-    URL("advertise", false, offsetof(struct node_file, advertise)),
-    {.key = "peers",
-     .type = CONFIG_MAPS,
-     .required = true,
-     .min = 0,
-     .max = LIMIT_MEMBERS,
-     .offset = offsetof(struct node_file, peers),
-     .table = &peer_table},
-    {.key = "tls",
-     .type = CONFIG_MAP,
-     .offset = offsetof(struct node_file, tls),
-     .table = &tls_table},
-    {.key = "profile",
-     .type = CONFIG_CHOICE,
-     .offset = offsetof(struct node_file, profile),
-     .choices = profiles},
-    {.key = "future_ms",
-     .type = CONFIG_NUMBER,
-     .min = FUTURE_MS_MIN,
-     .max = FUTURE_MS_MAX,
-     .offset = offsetof(struct node_file, future_ms)},
-    {.key = "memory_mib",
-     .type = CONFIG_NUMBER,
-     .min = NODE_MEMORY_MIB_MIN,
-     .max = MEMORY_MIB_MAX,
-     .offset = offsetof(struct node_file, memory_mib)},
-    {.key = "log",
-     .type = CONFIG_CHOICE,
-     .offset = offsetof(struct node_file, log),
-     .choices = log_levels},
-    URL("watch", false, offsetof(struct node_file, watch)),
-    {.key = "rate_limits",
-     .type = CONFIG_MAP,
-     .offset = offsetof(struct node_file, rate_limits),
-     .table = &node_config_rates_table},
-    {.key = "readers",
-     .type = CONFIG_MAPS,
-     .min = 1,
-     .max = NODE_CONFIG_READERS_MAX,
-     .offset = offsetof(struct node_file, readers),
-     .table = &node_config_reader_table},
+    FILE_PATH("data", struct node_file, data),
+    CONFIG_KEY("init", struct node_file, init, MAP, .table = &init_table),
+    CONFIG_KEY("listen", struct node_file, listen, MAP, .required = true,
+               .table = &listen_table),
+    URL("advertise", false, struct node_file, advertise),
+    CONFIG_KEY("peers", struct node_file, peers, MAPS, .required = true, .max = LIMIT_MEMBERS,
+               .table = &peer_table),
+    CONFIG_KEY("tls", struct node_file, tls, MAP, .table = &tls_table),
+    CONFIG_KEY("profile", struct node_file, profile, CHOICE, .choices = profiles),
+    CONFIG_KEY("future_ms", struct node_file, future_ms, NUMBER, .min = FUTURE_MS_MIN,
+               .max = FUTURE_MS_MAX),
+    CONFIG_KEY("memory_mib", struct node_file, memory_mib, NUMBER, .min = NODE_MEMORY_MIB_MIN,
+               .max = MEMORY_MIB_MAX),
+    CONFIG_KEY("log", struct node_file, log, CHOICE, .choices = log_levels),
+    URL("watch", false, struct node_file, watch),
+    CONFIG_KEY("rate_limits", struct node_file, rate_limits, MAP, .table = &rates_table),
+    CONFIG_KEY("readers", struct node_file, readers, MAPS, .min = 1,
+               .max = NODE_CONFIG_READERS_MAX, .table = &reader_table),
 };
-static const struct config_table node_table = {node_fields, COUNT(node_fields),
-                                               sizeof(struct node_file)};
+static const struct config_table node_table = CONFIG_TABLE(node_fields, struct node_file);
+
+/* ---- checks ---------------------------------------------------------------------------- */
 
 static void check_url(struct config *config, const struct config_text *url)
 {
@@ -358,8 +265,8 @@ static void check_file(struct config *config, const struct node_file *file)
         config_fault(config, file->watch.location,
                      "'%.80s' is not of the form address:port, such as 127.0.0.1:7600",
                      file->watch.text);
-    node_config_rates_check(config, &file->rate_limits);
-    node_config_readers_check(config, &file->readers);
+    check_rates(config, &file->rate_limits);
+    check_readers(config, &file->readers);
     if (file->readers.count > 0 && file->listen.clients.text != NULL &&
         !text_begins(file->listen.clients.text, scheme_tls))
         config_fault(config, file->readers.location,
@@ -408,7 +315,7 @@ static const char *find_nowhere(const struct node_file *file, const char *advert
 }
 
 /* Return the index of `text` in `choices`, or `absent` if it is NULL. */
-static uint32_t choice(const char *text, const char *const *choices, uint32_t absent)
+static uint32_t index_of_choice(const char *text, const char *const *choices, uint32_t absent)
 {
     if (text == NULL) return absent;
     for (uint32_t i = 0; choices[i] != NULL; i++)
@@ -438,17 +345,21 @@ enum tally_err node_config_read(struct config *config, struct node_config *ret_c
         .peers = file.peers.items,
         .tls_peers = file.tls.peers,
         .tls_clients = file.tls.clients,
-        .profile = (enum node_profile)choice(file.profile.text, profiles, NODE_PROFILE_LAN),
+        .profile =
+            (enum node_profile)index_of_choice(file.profile.text, profiles, NODE_PROFILE_LAN),
         .future_ms = file.future_ms.value != 0 ? file.future_ms.value : FUTURE_MS_DEFAULT,
         .memory_mib =
             file.memory_mib.value != 0 ? file.memory_mib.value : NODE_MEMORY_MIB_DEFAULT,
-        .log_level = (enum node_log_level)choice(file.log.text, log_levels, NODE_LOG_INFO),
+        .log_level =
+            (enum node_log_level)index_of_choice(file.log.text, log_levels, NODE_LOG_INFO),
         .watch = file.watch.text,
         .rate_limits = file.rate_limits,
         .readers = file.readers,
     };
     return TALLY_OK;
 }
+
+/* ---- printing -------------------------------------------------------------------------- */
 
 /* Print a string as a double-quoted YAML scalar. */
 static void print_text(FILE *out, const char *text)

@@ -1,17 +1,23 @@
+/* Reads the test cases of a policy, and turns each into the view that the policy decides on
+ * (policy_cases.h).
+ *
+ * The file is first read into raw structs. A case or a template then inherits each absent key
+ * from the template that it names, which must come earlier, so inheritance has no cycles.
+ * Every case is decided at the same fixed time, and ages are subtracted from it, so a result
+ * never depends on the clock. */
 #include "config/policy_cases.h"
 
 #include <stddef.h>
 #include <string.h>
 
 #include "base/text/duration.h"
+#include "base/text/text.h"
 #include "config/metrics_yaml.h"
 #include "config/policy_yaml.h"
 #include "formats/event/event_types.h"
 #include "governance/policy/policy_clauses.h"
 
-/* ---- raw ------------------------------------------------------------------------------- */
-
-/* The structs and tables that config.h uses to read policy test cases. */
+/* ---- the tables of the file ------------------------------------------------------------ */
 
 struct raw_person {
     struct config_location location;
@@ -76,8 +82,7 @@ static const struct config_field person_fields[] = {
     POLICY_YAML_TEXTS("roles", struct raw_person, roles, POLICY_NAMES_MAX, false),
     POLICY_YAML_BOOL("active", struct raw_person, active),
 };
-static const struct config_table person_table =
-    POLICY_YAML_TABLE(person_fields, struct raw_person);
+static const struct config_table person_table = CONFIG_TABLE(person_fields, struct raw_person);
 
 static const struct config_field approval_fields[] = {
     POLICY_YAML_TEXT("by", struct raw_approval, by, true),
@@ -86,85 +91,58 @@ static const struct config_field approval_fields[] = {
     POLICY_YAML_BOOL("stale", struct raw_approval, stale),
 };
 static const struct config_table approval_table =
-    POLICY_YAML_TABLE(approval_fields, struct raw_approval);
+    CONFIG_TABLE(approval_fields, struct raw_approval);
 
-/* training_data, other_data */
-static const char *const policy_cases_test_data[] = {"training_data", "other_data", NULL};
+static const char *const test_data_words[] = {"training_data", "other_data", NULL};
 static const char *const result_verdicts[] = {"failed", "inconclusive", "passed", "measured",
                                               NULL};
 static const struct config_field result_fields[] = {
     POLICY_YAML_WORD("kind", struct raw_result, kind, EVIDENCE, true),
     POLICY_YAML_TEXT("suite", struct raw_result, suite, false),
-    {.key = "verdict",
-     .type = CONFIG_CHOICE,
-     .choices = result_verdicts,
-     .offset = offsetof(struct raw_result, verdict)},
+    CONFIG_KEY("verdict", struct raw_result, verdict, CHOICE, .choices = result_verdicts),
     POLICY_YAML_MAPS("metrics", struct raw_result, metrics, metrics_yaml_metric_table,
                      LIMIT_REPEATED, false),
     POLICY_YAML_NUMBER("samples", struct raw_result, samples, 0, UINT32_MAX, false),
     POLICY_YAML_TEXT("age", struct raw_result, age, false),
     POLICY_YAML_TEXT("by", struct raw_result, by, false),
-    {.key = "tested_on",
-     .type = CONFIG_CHOICE,
-     .choices = policy_cases_test_data,
-     .offset = offsetof(struct raw_result, tested_on)},
+    CONFIG_KEY("tested_on", struct raw_result, tested_on, CHOICE, .choices = test_data_words),
     POLICY_YAML_BOOL("retracted", struct raw_result, retracted),
     POLICY_YAML_NUMBER("index", struct raw_result, index, 0, UINT32_MAX, false),
 };
-static const struct config_table result_table =
-    POLICY_YAML_TABLE(result_fields, struct raw_result);
+static const struct config_table result_table = CONFIG_TABLE(result_fields, struct raw_result);
 
 static const struct config_field licence_fields[] = {
-    {.key = "input",
-     .type = CONFIG_TEXT,
-     .required = true,
-     .min = 1,
-     .max = LIMIT_SUBJECT_SIZE,
-     .offset = offsetof(struct raw_licence, input)},
-    {.key = "licence",
-     .type = CONFIG_TEXT,
-     .min = 1,
-     .max = LICENCE_SIZE,
-     .offset = offsetof(struct raw_licence, licence)},
+    CONFIG_KEY("input", struct raw_licence, input, TEXT, .required = true, .min = 1,
+               .max = LIMIT_SUBJECT_SIZE),
+    CONFIG_KEY("licence", struct raw_licence, licence, TEXT, .min = 1, .max = LICENCE_SIZE),
 };
 static const struct config_table licence_table =
-    POLICY_YAML_TABLE(licence_fields, struct raw_licence);
+    CONFIG_TABLE(licence_fields, struct raw_licence);
 
 static const struct config_field field_fields[] = {
     POLICY_YAML_TEXT("name", struct raw_field, name, true),
     POLICY_YAML_TEXT("text", struct raw_field, text, false),
     POLICY_YAML_NUMBER("number", struct raw_field, number, 0, UINT32_MAX, false),
 };
-static const struct config_table field_table =
-    POLICY_YAML_TABLE(field_fields, struct raw_field);
+static const struct config_table field_table = CONFIG_TABLE(field_fields, struct raw_field);
 
-static const char *const policy_cases_reviews[] = {"unreviewed", "none", NULL};
-static const char *const policy_cases_verdicts[] = {"allowed", "denied", NULL};
+static const char *const reviews[] = {"unreviewed", "none", NULL};
+static const char *const verdicts[] = {"allowed", "denied", NULL};
 static const char *const environment_kinds[] = {"development", "test", "staging", "production",
                                                 NULL};
 
 #define CASE_NAME(word)                                                                        \
-    {.key = (word),                                                                            \
-     .type = CONFIG_TEXT,                                                                      \
-     .required = true,                                                                         \
-     .min = 1,                                                                                 \
-     .max = CASE_NAME_SIZE,                                                                    \
-     .offset = offsetof(struct raw_case, name)}
+    CONFIG_KEY(word, struct raw_case, name, TEXT, .required = true, .min = 1,                  \
+               .max = CASE_NAME_SIZE)
 #define CASE_CHOICE(word, member, list)                                                        \
-    {.key = (word),                                                                            \
-     .type = CONFIG_CHOICE,                                                                    \
-     .choices = (list),                                                                        \
-     .offset = offsetof(struct raw_case, member)}
+    CONFIG_KEY(word, struct raw_case, member, CHOICE, .choices = (list))
 #define CASE_PERSONS(word, member)                                                             \
     POLICY_YAML_TEXTS(word, struct raw_case, member, POLICY_PERSONS_MAX, false)
 #define VIEW_FIELDS                                                                            \
     POLICY_YAML_TEXT("from", struct raw_case, from, false),                                    \
         POLICY_YAML_TEXT("event", struct raw_case, event, false),                              \
-        {.key = "subject",                                                                     \
-         .type = CONFIG_TEXT,                                                                  \
-         .min = 1,                                                                             \
-         .max = LIMIT_SUBJECT_SIZE,                                                            \
-         .offset = offsetof(struct raw_case, subject)},                                        \
+        CONFIG_KEY("subject", struct raw_case, subject, TEXT, .min = 1,                        \
+                   .max = LIMIT_SUBJECT_SIZE),                                                 \
         POLICY_YAML_TEXT("environment", struct raw_case, environment, false),                  \
         CASE_CHOICE("environment_kind", environment_kind, environment_kinds),                  \
         POLICY_YAML_WORD("tier", struct raw_case, tier, TIER, false),                          \
@@ -199,36 +177,33 @@ static const char *const environment_kinds[] = {"development", "test", "staging"
         POLICY_YAML_WORD("data", struct raw_case, data, INPUT, false),                         \
         POLICY_YAML_TEXTS("states", struct raw_case, states, POLICY_WORDS_MAX, false),         \
         POLICY_YAML_TEXTS("incidents", struct raw_case, incidents, POLICY_WORDS_MAX, false),   \
-        CASE_CHOICE("breakglass", breakglass, policy_cases_reviews),                           \
+        CASE_CHOICE("breakglass", breakglass, reviews),                                        \
         POLICY_YAML_TEXT("requested", struct raw_case, requested, false)
 
 static const struct config_field case_fields[] = {
     CASE_NAME("case"),
     VIEW_FIELDS,
-    CASE_CHOICE("expect", expect, policy_cases_verdicts),
+    CASE_CHOICE("expect", expect, verdicts),
     POLICY_YAML_TEXTS("failed", struct raw_case, failed, FAILED_MAX, false),
     POLICY_YAML_BOOL("breach", struct raw_case, breach),
     POLICY_YAML_TEXT("valid_for", struct raw_case, valid_for, false)};
-static const struct config_table case_table = POLICY_YAML_TABLE(case_fields, struct raw_case);
+static const struct config_table case_table = CONFIG_TABLE(case_fields, struct raw_case);
 static const struct config_field template_fields[] = {CASE_NAME("template"), VIEW_FIELDS};
-/* struct raw_case */
-static const struct config_table policy_cases_template_table =
-    POLICY_YAML_TABLE(template_fields, struct raw_case);
+static const struct config_table template_table =
+    CONFIG_TABLE(template_fields, struct raw_case);
 
 static const struct config_field cases_fields[] = {
     POLICY_YAML_MAPS("persons", struct raw_cases, persons, person_table, POLICY_PERSONS_MAX,
                      true),
-    POLICY_YAML_MAPS("templates", struct raw_cases, templates, policy_cases_template_table,
-                     POLICY_CASES_MAX, false),
+    POLICY_YAML_MAPS("templates", struct raw_cases, templates, template_table, POLICY_CASES_MAX,
+                     false),
     POLICY_YAML_MAPS("cases", struct raw_cases, cases, case_table, POLICY_CASES_MAX, true),
 };
-static const struct config_table policy_cases_file_table =
-    POLICY_YAML_TABLE(cases_fields, struct raw_cases);
-static const struct config_table policy_cases_persons_table = {cases_fields, 1,
-                                                               sizeof(struct raw_cases)};
+static const struct config_table file_table = CONFIG_TABLE(cases_fields, struct raw_cases);
+static const struct config_table persons_table = {cases_fields, 1, sizeof(struct raw_cases)};
 
 /* The size of the member of struct raw_case that a key of this type is read into. */
-static size_t policy_cases_value_size(enum config_type type)
+static size_t value_size(enum config_type type)
 {
     switch (type) {
     case CONFIG_TEXT:
@@ -249,7 +224,7 @@ static size_t policy_cases_value_size(enum config_type type)
     return 0; /* a case has none */
 }
 
-/* ---- policy cases ---------------------------------------------------------------------- */
+/* ---- conversion ------------------------------------------------------------------------ */
 
 /* The time of every decision. It is large enough to subtract any age from it. */
 #define NOW_MS (2 * DURATION_MAX_MS)
@@ -265,7 +240,7 @@ struct work {
     struct policy_person *persons;
 };
 
-static bool same(const struct config_text *a, const struct config_text *b)
+static bool same_given(const struct config_text *a, const struct config_text *b)
 {
     return policy_yaml_given(a) && policy_yaml_given(b) && strcmp(a->text, b->text) == 0;
 }
@@ -295,7 +270,7 @@ static enum tally_err put_persons(struct work *work, const struct config_maps *m
                                                         POLICY_ACTOR_HUMAN),
             .active = raw[i].active.location.line == 0 || raw[i].active.value != 0};
         for (uint32_t k = 0; k < i; k++)
-            if (same(&raw[i].id, &raw[k].id))
+            if (same_given(&raw[i].id, &raw[k].id))
                 config_fault(
                     work->config, raw[i].id.location,
                     "'%s' appears twice; list each person once, even one with several keys",
@@ -361,7 +336,7 @@ static enum tally_err put_results(struct work *work, const struct config_maps *m
     enum tally_err err = TALLY_OK;
 
     for (uint32_t i = 0; i < maps->count && err == TALLY_OK; i++) {
-        const bool measured = strcmp(text_or(&raw[i].verdict, ""), "measured") == 0;
+        const bool measured = text_same(raw[i].verdict.text, "measured");
 
         to[*count] = (struct policy_result){
             .kind = (enum policy_evidence_kind)policy_yaml_word(POLICY_WORD_EVIDENCE,
@@ -373,10 +348,9 @@ static enum tally_err put_results(struct work *work, const struct config_maps *m
                                                                         &raw[i].verdict,
                                                                         POLICY_VERDICT_PASSED),
             .names_data = policy_yaml_given(&raw[i].tested_on),
-            .training_data =
-                strcmp(text_or(&raw[i].tested_on, ""), policy_cases_test_data[0]) == 0
-                    ? "as the case states"
-                    : NULL,
+            .training_data = text_same(raw[i].tested_on.text, test_data_words[0])
+                                 ? "as the case states"
+                                 : NULL,
             .retracted = raw[i].retracted.value != 0,
             .by = person_of(work, &raw[i].by),
             .time_ms = time_of(work, &raw[i].age),
@@ -401,7 +375,7 @@ static void put_fields(struct work *work, const struct config_maps *maps,
             config_fault(work->config, raw[i].location,
                          "a field must have either 'number' or 'text'");
         for (uint32_t k = 0; k < i; k++)
-            if (same(&raw[i].name, &raw[k].name))
+            if (same_given(&raw[i].name, &raw[k].name))
                 config_fault(work->config, raw[i].name.location, "'%s' appears twice",
                              raw[i].name.text);
     }
@@ -508,23 +482,24 @@ static uint32_t unknown_facts(struct work *work, const struct config_texts *text
     return bits;
 }
 
+static void require_key(struct work *work, const struct raw_case *raw,
+                        const struct config_text *value, const char *key)
+{
+    if (value->location.line == 0)
+        config_fault(work->config, raw->location,
+                     "the case needs '%s', directly or from the template that 'from' names",
+                     key);
+}
+
 static void check_basics(struct work *work, const struct raw_case *raw,
                          const struct policy_view *view)
 {
     const char *why = NULL;
 
-    if (raw->event.location.line == 0)
-        config_fault(work->config, raw->location,
-                     "the case needs 'event', directly or from the template that 'from' names");
-    if (raw->actor.location.line == 0)
-        config_fault(work->config, raw->location,
-                     "the case needs 'actor', directly or from the template that 'from' names");
-    if (raw->subject.location.line == 0)
-        config_fault(
-            work->config, raw->location,
-            "the case needs 'subject', directly or from the template that 'from' names");
-    else if (view->subject[0] != '\0' &&
-             event_subject_kind(view->subject, &why) == SUBJECT_NONE)
+    require_key(work, raw, &raw->event, "event");
+    require_key(work, raw, &raw->actor, "actor");
+    require_key(work, raw, &raw->subject, "subject");
+    if (view->subject[0] != '\0' && event_subject_kind(view->subject, &why) == SUBJECT_NONE)
         config_fault(work->config, raw->subject.location, "'%.80s' is not a valid subject: %s",
                      view->subject, why);
 }
@@ -556,8 +531,7 @@ static enum tally_err put_view(struct work *work, const struct raw_case *raw,
         .data = (enum policy_input)policy_yaml_word(POLICY_WORD_INPUT, &raw->data, 0),
         .states = policy_yaml_words(work->config, POLICY_WORD_STATE, &raw->states),
         .incidents = policy_yaml_words(work->config, POLICY_WORD_SEVERITY, &raw->incidents),
-        .unreviewed_breakglass = policy_yaml_given(&raw->breakglass) &&
-                                 strcmp(raw->breakglass.text, policy_cases_reviews[0]) == 0,
+        .unreviewed_breakglass = text_same(raw->breakglass.text, reviews[0]),
         .requested_ms = policy_yaml_given(&raw->requested) ? time_of(work, &raw->requested) : 0,
         .now_ms = NOW_MS};
     check_basics(work, raw, view);
@@ -610,19 +584,19 @@ static void inherit(struct work *work, const struct raw_case *templates, uint32_
     uint32_t at = 0;
 
     if (!policy_yaml_given(&to->from)) return;
-    while (at < count && !same(&templates[at].name, &to->from)) at++;
+    while (at < count && !same_given(&templates[at].name, &to->from)) at++;
     if (at == count) {
         config_fault(work->config, to->from.location,
                      "the template '%.60s' is not defined before this entry", to->from.text);
         return;
     }
-    for (size_t i = 1; i < policy_cases_template_table.count; i++) { /* skip the name */
-        const struct config_field *field = &policy_cases_template_table.fields[i];
+    for (size_t i = 1; i < template_table.count; i++) { /* skip the name */
+        const struct config_field *field = &template_table.fields[i];
         uint8_t *into = (uint8_t *)to + field->offset;
 
         if (((const struct config_location *)(const void *)into)->line == 0)
             memcpy(into, (const uint8_t *)&templates[at] + field->offset,
-                   policy_cases_value_size(field->type));
+                   value_size(field->type));
     }
 }
 
@@ -632,7 +606,7 @@ static void check_names(struct work *work, const struct config_maps *maps)
 
     for (uint32_t i = 0; i < maps->count; i++)
         for (uint32_t k = 0; k < i; k++)
-            if (same(&raw[i].name, &raw[k].name)) {
+            if (same_given(&raw[i].name, &raw[k].name)) {
                 config_fault(work->config, raw[i].name.location,
                              "the name '%.80s' is already used at line %u", raw[i].name.text,
                              raw[k].location.line);
@@ -649,8 +623,7 @@ static enum tally_err put_case(struct work *work, const struct raw_case *raw,
     to->location = raw->location;
     to->name = text_or(&raw->name, "");
     to->expected = raw->expect.location.line != 0;
-    to->allowed = policy_yaml_given(&raw->expect) &&
-                  strcmp(raw->expect.text, policy_cases_verdicts[0]) == 0;
+    to->allowed = text_same(raw->expect.text, verdicts[0]);
     to->has_valid_for = policy_yaml_given(&raw->valid_for);
     if (to->has_valid_for && strcmp(raw->valid_for.text, "unlimited") != 0)
         to->valid_for_ms = policy_yaml_span(work->config, &raw->valid_for);
@@ -721,11 +694,11 @@ static enum tally_err read_file(struct config *config, const struct config_table
 enum tally_err policy_cases_read(struct config *config, const struct policy *policy,
                                  struct arena *arena, struct policy_cases *ret_cases)
 {
-    return read_file(config, &policy_cases_file_table, policy, arena, ret_cases);
+    return read_file(config, &file_table, policy, arena, ret_cases);
 }
 
 enum tally_err policy_persons_read(struct config *config, const struct policy *policy,
                                    struct arena *arena, struct policy_cases *ret_cases)
 {
-    return read_file(config, &policy_cases_persons_table, policy, arena, ret_cases);
+    return read_file(config, &persons_table, policy, arena, ret_cases);
 }

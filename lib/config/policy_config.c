@@ -31,7 +31,7 @@ static const struct config_field rule_fields[] = {
     POLICY_YAML_MAPS("clauses", struct raw_rule, clauses, policy_yaml_clause_table,
                      POLICY_CLAUSES_MAX, false),
 };
-static const struct config_table rule_table = POLICY_YAML_TABLE(rule_fields, struct raw_rule);
+static const struct config_table rule_table = CONFIG_TABLE(rule_fields, struct raw_rule);
 
 struct raw_policy {
     struct config_location location;
@@ -46,8 +46,7 @@ static const struct config_field policy_fields[] = {
     POLICY_YAML_TEXT("keep_withdrawn", struct raw_policy, keep_withdrawn, false),
     POLICY_YAML_MAPS("rules", struct raw_policy, rules, rule_table, POLICY_RULES_MAX, true),
 };
-static const struct config_table policy_table =
-    POLICY_YAML_TABLE(policy_fields, struct raw_policy);
+static const struct config_table policy_table = CONFIG_TABLE(policy_fields, struct raw_policy);
 
 /* The state of reading one policy file. */
 struct work {
@@ -55,11 +54,6 @@ struct work {
     struct arena *arena;
     struct policy_yaml_names roles, environments;
 };
-
-static const char *copy_text(struct work *work, const char *text)
-{
-    return arena_strdup(work->arena, text);
-}
 
 /* ---- rules --------------------------------------------------------------------------- */
 
@@ -166,7 +160,7 @@ static enum tally_err put_rule(struct work *work, const struct raw_rule *raw,
         arena_zalloc(work->arena, raw->clauses.count, sizeof *clauses);
     const char *name = take_name(work, raw, &to->effect);
 
-    to->name = copy_text(work, name != NULL ? name : "");
+    to->name = arena_strdup(work->arena, name != NULL ? name : "");
     if (clauses == NULL || to->name == NULL) return TALLY_E_NO_MEMORY;
     location->rule = raw->location;
     to->id = (uint16_t)raw->id.value;
@@ -303,7 +297,7 @@ enum tally_err policy_config_read(struct config *config, struct arena *arena,
         config_fault(config, raw.name.location, "'%.60s': %s", raw.name.text, segment_remedy);
     file.policy.keep_withdrawn_ms = policy_yaml_span(config, &raw.keep_withdrawn);
     if (config_result(config) != TALLY_OK) return TALLY_E_MALFORMED;
-    file.policy.name = copy_text(&work, raw.name.text);
+    file.policy.name = arena_strdup(work.arena, raw.name.text);
     if (file.policy.name == NULL) return TALLY_E_NO_MEMORY;
     file.policy.roles = work.roles.names;
     file.policy.roles_count = work.roles.count;

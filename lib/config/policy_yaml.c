@@ -1,3 +1,10 @@
+/* Converts the words, names and durations of policy files, and the clauses of their rules
+ * (policy_yaml.h).
+ *
+ * An invalid value becomes a fault of the config and is converted to zero, so that one run
+ * reports all faults. An empty text in a list was reported when the file was read, and is
+ * skipped. Lists of texts are sorted, so their order in the file does not change the policy's
+ * encoding. A clause has exactly one type. */
 #include "config/policy_yaml.h"
 
 #include <stddef.h>
@@ -10,7 +17,7 @@
 #include "config/metrics_yaml.h"
 #include "formats/event/event_types.h"
 
-/* ---- policy yaml ----------------------------------------------------------------------- */
+/* ---- single values --------------------------------------------------------------------- */
 
 enum { KNOWN_SIZE = 200, LIKE_SIZE = 64, LIKE_STEPS = 3 };
 
@@ -29,7 +36,7 @@ uint32_t policy_yaml_word(enum policy_word kind, const struct config_text *text,
 
 /* The word of a NULL-terminated or counted list that is most like `text`, or NULL when none is
  * near. */
-static const char *policy_yaml_like(const char *text, const char *const *words, uint32_t count)
+static const char *nearest_word(const char *text, const char *const *words, uint32_t count)
 {
     const char *best = NULL;
     size_t least = LIKE_STEPS + 1;
@@ -47,12 +54,10 @@ static const char *policy_yaml_like(const char *text, const char *const *words, 
 
 static void list_words(const char *const *words, uint32_t count, char known[KNOWN_SIZE])
 {
-    size_t at = 0;
+    struct text text = text_begin(known, KNOWN_SIZE);
 
-    known[0] = '\0';
-    for (uint32_t i = 0; i < count && words[i] != NULL && at < KNOWN_SIZE; i++)
-        at +=
-            (size_t)snprintf(known + at, KNOWN_SIZE - at, "%s%s", i == 0 ? "" : ", ", words[i]);
+    for (uint32_t i = 0; i < count && words[i] != NULL; i++)
+        text_put(&text, "%s%s", i == 0 ? "" : ", ", words[i]);
 }
 
 /* ---- words and names ----------------------------------------------------------------- */
@@ -87,7 +92,7 @@ uint32_t policy_yaml_words(struct config *config, enum policy_word kind,
 static void unknown_name(struct config *config, const struct policy_yaml_names *names,
                          const struct config_text *text)
 {
-    const char *like = policy_yaml_like(text->text, names->names, names->count);
+    const char *like = nearest_word(text->text, names->names, names->count);
 
     if (like != NULL)
         config_fault(config, text->location,
@@ -149,11 +154,11 @@ const char *const *policy_yaml_sorted(struct config *config, const struct config
         for (uint32_t k = 0; k < i; k++)
             if (text->text[0] != '\0' && strcmp(texts->items[k].text, text->text) == 0)
                 config_fault(config, text->location, "'%.60s' appears twice", text->text);
-        const struct bytes copy = arena_copy(arena, bytes_of(text->text, strlen(text->text)));
-        if (copy.data == NULL) return NULL;
+        const char *copy = arena_strdup(arena, text->text);
+        if (copy == NULL) return NULL;
         for (; at > 0 && strcmp(sorted[at - 1], text->text) > 0; at--)
             sorted[at] = sorted[at - 1];
-        sorted[at] = (const char *)copy.data;
+        sorted[at] = copy;
     }
     return sorted;
 }
@@ -165,7 +170,7 @@ uint32_t policy_yaml_event(struct config *config, const struct config_text *text
 
     if (number < POLICY_EVENTS_COUNT || text->text[0] == '\0') return number;
     for (uint32_t i = 0; i < POLICY_EVENTS_COUNT; i++) names[i] = policy_event(i)->name;
-    const char *like = policy_yaml_like(text->text, names, POLICY_EVENTS_COUNT);
+    const char *like = nearest_word(text->text, names, POLICY_EVENTS_COUNT);
     if (like != NULL)
         config_fault(config, text->location, "unknown event type '%.60s'; did you mean '%s'?",
                      text->text, like);
@@ -175,9 +180,7 @@ uint32_t policy_yaml_event(struct config *config, const struct config_text *text
     return number;
 }
 
-/* ---- clause ---------------------------------------------------------------------------- */
-
-/* Parses one clause of a policy rule: the table of its keys, and their conversion. */
+/* ---- the tables of a clause ------------------------------------------------------------ */
 
 static const char *const inputs[] = {"if_any", "needed", NULL};
 static const char *const reviews[] = {"unreviewed", NULL};
@@ -198,7 +201,7 @@ static const struct config_field approvals_fields[] = {
     POLICY_YAML_BOOL("human_only", struct raw_approvals, human_only),
 };
 static const struct config_table approvals_table =
-    POLICY_YAML_TABLE(approvals_fields, struct raw_approvals);
+    CONFIG_TABLE(approvals_fields, struct raw_approvals);
 
 /* A recipe clause has some of the keys of an approvals clause. */
 static const struct config_field recipe_fields[] = {
@@ -208,7 +211,7 @@ static const struct config_field recipe_fields[] = {
     POLICY_YAML_TEXT("max_age", struct raw_approvals, max_age, false),
 };
 static const struct config_table recipe_table =
-    POLICY_YAML_TABLE(recipe_fields, struct raw_approvals);
+    CONFIG_TABLE(recipe_fields, struct raw_approvals);
 
 struct raw_evidence {
     struct config_location location;
@@ -229,7 +232,7 @@ static const struct config_field evidence_fields[] = {
     METRICS_YAML_LIMITS(struct raw_evidence, limits, false),
 };
 static const struct config_table evidence_table =
-    POLICY_YAML_TABLE(evidence_fields, struct raw_evidence);
+    CONFIG_TABLE(evidence_fields, struct raw_evidence);
 
 struct raw_field {
     struct config_location location;
@@ -246,8 +249,7 @@ static const struct config_field field_fields[] = {
     POLICY_YAML_TEXTS("one_of", struct raw_field, one_of, POLICY_TEXTS_MAX, false),
     POLICY_YAML_TEXTS("none_of", struct raw_field, none_of, POLICY_TEXTS_MAX, false),
 };
-static const struct config_table field_table =
-    POLICY_YAML_TABLE(field_fields, struct raw_field);
+static const struct config_table field_table = CONFIG_TABLE(field_fields, struct raw_field);
 
 struct raw_open {
     struct config_location location;
@@ -255,12 +257,9 @@ struct raw_open {
 };
 static const struct config_field open_fields[] = {
     POLICY_YAML_WORD("incident", struct raw_open, incident, SEVERITY, false),
-    {.key = "breakglass",
-     .type = CONFIG_CHOICE,
-     .choices = reviews,
-     .offset = offsetof(struct raw_open, breakglass)},
+    CONFIG_KEY("breakglass", struct raw_open, breakglass, CHOICE, .choices = reviews),
 };
-static const struct config_table open_table = POLICY_YAML_TABLE(open_fields, struct raw_open);
+static const struct config_table open_table = CONFIG_TABLE(open_fields, struct raw_open);
 
 struct raw_licences {
     struct config_location location;
@@ -271,7 +270,7 @@ static const struct config_field licences_fields[] = {
     POLICY_YAML_TEXTS("data", struct raw_licences, data, POLICY_LICENCES_MAX, false),
 };
 static const struct config_table licences_table =
-    POLICY_YAML_TABLE(licences_fields, struct raw_licences);
+    CONFIG_TABLE(licences_fields, struct raw_licences);
 
 struct raw_monitor {
     struct config_location location;
@@ -283,7 +282,7 @@ static const struct config_field monitor_fields[] = {
     METRICS_YAML_LIMITS(struct raw_monitor, limits, true),
 };
 static const struct config_table monitor_table =
-    POLICY_YAML_TABLE(monitor_fields, struct raw_monitor);
+    CONFIG_TABLE(monitor_fields, struct raw_monitor);
 
 struct raw_clause {
     struct config_location location;
@@ -296,20 +295,15 @@ struct raw_clause {
     struct raw_licences licences;
     struct raw_monitor monitor;
 };
+
 _Static_assert(sizeof(struct raw_clause) <= POLICY_YAML_CLAUSE_SIZE, "as the header says");
 static const struct config_field clause_fields[] = {
     POLICY_YAML_TEXTS("actor_role", struct raw_clause, actor_role, POLICY_NAMES_MAX, false),
     POLICY_YAML_MAP("approvals", struct raw_clause, approvals, approvals_table),
     POLICY_YAML_MAP("recipe", struct raw_clause, recipe, recipe_table),
     POLICY_YAML_MAP("evidence", struct raw_clause, evidence, evidence_table),
-    {.key = "base_ok",
-     .type = CONFIG_CHOICE,
-     .choices = inputs,
-     .offset = offsetof(struct raw_clause, base_ok)},
-    {.key = "data_ok",
-     .type = CONFIG_CHOICE,
-     .choices = inputs,
-     .offset = offsetof(struct raw_clause, data_ok)},
+    CONFIG_KEY("base_ok", struct raw_clause, base_ok, CHOICE, .choices = inputs),
+    CONFIG_KEY("data_ok", struct raw_clause, data_ok, CHOICE, .choices = inputs),
     POLICY_YAML_MAP("licences", struct raw_clause, licences, licences_table),
     POLICY_YAML_MAP("monitor", struct raw_clause, monitor, monitor_table),
     POLICY_YAML_MAP("field", struct raw_clause, field, field_table),
@@ -321,7 +315,7 @@ static const struct config_field clause_fields[] = {
     POLICY_YAML_TEXT("valid_for", struct raw_clause, valid_for, false),
 };
 const struct config_table policy_yaml_clause_table =
-    POLICY_YAML_TABLE(clause_fields, struct raw_clause);
+    CONFIG_TABLE(clause_fields, struct raw_clause);
 
 /* ---- conversion ---------------------------------------------------------------------- */
 
@@ -358,14 +352,13 @@ static enum tally_err put_evidence(struct config *config, const struct raw_evide
                                    const struct policy_yaml_names *roles, struct arena *arena,
                                    struct policy_evidence_need *to)
 {
-    const char *suite = raw->suite.text != NULL ? raw->suite.text : "";
-    const struct bytes copy = arena_copy(arena, bytes_of(suite, strlen(suite)));
+    const char *suite = arena_strdup(arena, raw->suite.text != NULL ? raw->suite.text : "");
 
-    if (copy.data == NULL) return TALLY_E_NO_MEMORY;
+    if (suite == NULL) return TALLY_E_NO_MEMORY;
     *to = (struct policy_evidence_need){
         .kind =
             (enum policy_evidence_kind)policy_yaml_word(POLICY_WORD_EVIDENCE, &raw->kind, 0),
-        .suite = (const char *)copy.data,
+        .suite = suite,
         .at_least = (enum policy_verdict)policy_yaml_word(POLICY_WORD_VERDICT, &raw->at_least,
                                                           POLICY_VERDICT_PASSED),
         .count = raw->count.location.line == 0 ? 1 : (uint32_t)raw->count.value,
@@ -405,12 +398,11 @@ static enum tally_err put_field(struct config *config, const struct raw_field *r
     const struct config_number *const numbers[] = {&raw->is, &raw->is_not, &raw->at_least,
                                                    &raw->at_most};
     const struct config_texts *const texts[] = {&raw->one_of, &raw->none_of};
-    const char *name = raw->name.text != NULL ? raw->name.text : "";
-    const struct bytes copy = arena_copy(arena, bytes_of(name, strlen(name)));
+    const char *name = arena_strdup(arena, raw->name.text != NULL ? raw->name.text : "");
     uint32_t found = 0;
 
-    if (copy.data == NULL) return TALLY_E_NO_MEMORY;
-    *to = (struct policy_field_need){.name = (const char *)copy.data};
+    if (name == NULL) return TALLY_E_NO_MEMORY;
+    *to = (struct policy_field_need){.name = name};
     if (name[0] != '\0' && !event_segment_valid(name))
         config_fault(config, raw->name.location,
                      "'%.60s': a name may contain only a-z 0-9 . _ -", name);
@@ -540,12 +532,10 @@ enum tally_err policy_yaml_clause(struct config *config, const struct config_map
     case POLICY_CLAUSE_EVIDENCE:
         return put_evidence(config, &raw->evidence, roles, arena, &ret_clause->evidence);
     case POLICY_CLAUSE_BASE_OK:
-        ret_clause->input_needed =
-            policy_yaml_given(&raw->base_ok) && strcmp(raw->base_ok.text, inputs[1]) == 0;
+        ret_clause->input_needed = text_same(raw->base_ok.text, inputs[1]);
         return TALLY_OK;
     case POLICY_CLAUSE_DATA_OK:
-        ret_clause->input_needed =
-            policy_yaml_given(&raw->data_ok) && strcmp(raw->data_ok.text, inputs[1]) == 0;
+        ret_clause->input_needed = text_same(raw->data_ok.text, inputs[1]);
         return TALLY_OK;
     case POLICY_CLAUSE_LICENCES:
         return put_licences(config, &raw->licences, arena, ret_clause);

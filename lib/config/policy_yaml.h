@@ -11,46 +11,22 @@
 
 /* Fields of tables. */
 #define POLICY_YAML_TEXT(name, structure, member, needed)                                      \
-    {.key = (name),                                                                            \
-     .type = CONFIG_TEXT,                                                                      \
-     .required = (needed),                                                                     \
-     .min = 1,                                                                                 \
-     .max = LIMIT_NAME_SIZE,                                                                   \
-     .offset = offsetof(structure, member)}
+    CONFIG_KEY(name, structure, member, TEXT, .required = (needed), .min = 1,                  \
+               .max = LIMIT_NAME_SIZE)
 #define POLICY_YAML_WORD(name, structure, member, kind, needed)                                \
-    {.key = (name),                                                                            \
-     .type = CONFIG_CHOICE,                                                                    \
-     .required = (needed),                                                                     \
-     .choices = policy_words[POLICY_WORD_##kind],                                              \
-     .offset = offsetof(structure, member)}
+    CONFIG_KEY(name, structure, member, CHOICE, .required = (needed),                          \
+               .choices = policy_words[POLICY_WORD_##kind])
 #define POLICY_YAML_TEXTS(name, structure, member, most, needed)                               \
-    {.key = (name),                                                                            \
-     .type = CONFIG_TEXTS,                                                                     \
-     .required = (needed),                                                                     \
-     .min = 0,                                                                                 \
-     .max = (most),                                                                            \
-     .offset = offsetof(structure, member)}
-#define POLICY_YAML_BOOL(name, structure, member)                                              \
-    {.key = (name), .type = CONFIG_BOOL, .offset = offsetof(structure, member)}
+    CONFIG_KEY(name, structure, member, TEXTS, .required = (needed), .max = (most))
+#define POLICY_YAML_BOOL(name, structure, member) CONFIG_KEY(name, structure, member, BOOL)
 #define POLICY_YAML_NUMBER(name, structure, member, least, most, needed)                       \
-    {.key = (name),                                                                            \
-     .type = CONFIG_NUMBER,                                                                    \
-     .required = (needed),                                                                     \
-     .min = (least),                                                                           \
-     .max = (most),                                                                            \
-     .offset = offsetof(structure, member)}
+    CONFIG_KEY(name, structure, member, NUMBER, .required = (needed), .min = (least),          \
+               .max = (most))
 #define POLICY_YAML_MAP(name, structure, member, rows)                                         \
-    {.key = (name), .type = CONFIG_MAP, .table = &(rows), .offset = offsetof(structure, member)}
+    CONFIG_KEY(name, structure, member, MAP, .table = &(rows))
 #define POLICY_YAML_MAPS(name, structure, member, rows, most, needed)                          \
-    {.key = (name),                                                                            \
-     .type = CONFIG_MAPS,                                                                      \
-     .table = &(rows),                                                                         \
-     .required = (needed),                                                                     \
-     .min = 0,                                                                                 \
-     .max = (most),                                                                            \
-     .offset = offsetof(structure, member)}
-#define POLICY_YAML_TABLE(fields, structure)                                                   \
-    {(fields), sizeof(fields) / sizeof(fields)[0], sizeof(structure)}
+    CONFIG_KEY(name, structure, member, MAPS, .table = &(rows), .required = (needed),          \
+               .max = (most))
 
 /* A declared list of names: roles, environments. */
 struct policy_yaml_names {

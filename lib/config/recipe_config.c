@@ -7,38 +7,27 @@ static const char *const categories[] = {"quality", "fairness",   "safety", "sec
                                          "privacy", "robustness", NULL};
 
 #define LIST(name, structure, member, needed)                                                  \
-    {.key = (name),                                                                            \
-     .type = CONFIG_TEXTS,                                                                     \
-     .required = (needed),                                                                     \
-     .min = 1,                                                                                 \
-     .max = LIMIT_REPEATED,                                                                    \
-     .offset = offsetof(structure, member)}
+    CONFIG_KEY(name, structure, member, TEXTS, .required = (needed), .min = 1,                 \
+               .max = LIMIT_REPEATED)
 
 static const struct config_field suite_fields[] = {
-    {.key = "category",
-     .type = CONFIG_CHOICE,
-     .required = true,
-     .choices = categories,
-     .offset = offsetof(struct recipe_config_suite, category)},
+    CONFIG_KEY("category", struct recipe_config_suite, category, CHOICE, .required = true,
+               .choices = categories),
     POLICY_YAML_TEXT("suite", struct recipe_config_suite, suite, true),
-    {.key = "tests",
-     .type = CONFIG_PATH,
-     .required = true,
-     .min = 1,
-     .max = 1024,
-     .offset = offsetof(struct recipe_config_suite, tests)},
+    CONFIG_KEY("tests", struct recipe_config_suite, tests, PATH, .required = true, .min = 1,
+               .max = 1024),
     POLICY_YAML_TEXT("evaluator", struct recipe_config_suite, evaluator, false),
     METRICS_YAML_LIMITS(struct recipe_config_suite, limits, true),
 };
 static const struct config_table suite_table =
-    POLICY_YAML_TABLE(suite_fields, struct recipe_config_suite);
+    CONFIG_TABLE(suite_fields, struct recipe_config_suite);
 
 static const struct config_field named_fields[] = {
     LIST("names", struct recipe_config_named, names, true),
     LIST("registered_by", struct recipe_config_named, registered_by, true),
 };
 static const struct config_table named_table =
-    POLICY_YAML_TABLE(named_fields, struct recipe_config_named);
+    CONFIG_TABLE(named_fields, struct recipe_config_named);
 
 static const struct config_field recipe_fields[] = {
     LIST("models", struct recipe_config, models, true),
@@ -50,16 +39,11 @@ static const struct config_field recipe_fields[] = {
     LIST("code", struct recipe_config, code, true),
     LIST("data", struct recipe_config, data, false),
     POLICY_YAML_MAP("named_data", struct recipe_config, named_data, named_table),
-    {.key = "suites",
-     .type = CONFIG_MAPS,
-     .required = true,
-     .min = 1,
-     .max = RECIPE_SUITES_MAX,
-     .table = &suite_table,
-     .offset = offsetof(struct recipe_config, suites)},
+    CONFIG_KEY("suites", struct recipe_config, suites, MAPS, .required = true, .min = 1,
+               .max = RECIPE_SUITES_MAX, .table = &suite_table),
 };
 static const struct config_table recipe_table =
-    POLICY_YAML_TABLE(recipe_fields, struct recipe_config);
+    CONFIG_TABLE(recipe_fields, struct recipe_config);
 
 static void check_patterns(struct config *config, const struct config_texts *patterns,
                            bool of_data)
