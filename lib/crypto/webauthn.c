@@ -1,3 +1,10 @@
+/* Checks everything about a WebAuthn assertion except its signature: the client data, the
+ * origin and the authenticator's flags.
+ *
+ * These checks decide whether a record is valid, so they must give the same answer on every
+ * node and in every release. Client data is accepted by a fixed prefix, or as JSON without
+ * duplicate members; webauthn_form_fault() tells which a feature level allows. Nothing here
+ * allocates or depends on the locale. */
 #include "crypto/webauthn.h"
 
 #include <string.h>
@@ -8,20 +15,24 @@
 #include "base/text/json_scan.h"
 #include "crypto/hash.h"
 
-/* ---- client data ----------------------------------------------------------------------- */
-
 _Static_assert(JSON_SCAN_DEPTH == 64, "the format fixes the depth of client data");
 
-static bool client_data_skip_text(struct bytes *rest, const char *prefix)
-{
-    const size_t size = strlen(prefix);
+/* ---- client data by its prefix --------------------------------------------------------- */
 
-    if (rest->size < size || memcmp(rest->data, prefix, size) != 0) return false;
-    *rest = bytes_of(rest->data + size, rest->size - size);
+enum { FLAGS_OFFSET = TALLY_HASH_BYTES, LABEL_SIZE_MAX = 63, PORT_MAX = 65535 };
+
+/* Removes `prefix` from the start of *rest, if it is there. */
+static bool skip(struct bytes *rest, struct bytes prefix)
+{
+    if (!bytes_begin_with(*rest, prefix)) return false;
+    *rest = bytes_of(rest->data + prefix.size, rest->size - prefix.size);
     return true;
 }
 
-/* ---- the prefix ---- */
+static bool skip_text(struct bytes *rest, const char *prefix)
+{
+    return skip(rest, bytes_of(prefix, strlen(prefix)));
+}
 
 /* Takes the contents of a string that has no escapes, and its closing quote. */
 static bool take_plain(struct bytes *rest, struct bytes *ret_text)
@@ -31,20 +42,18 @@ static bool take_plain(struct bytes *rest, struct bytes *ret_text)
     while (size < rest->size && rest->data[size] != '"' && rest->data[size] != '\\') size++;
     *ret_text = bytes_of(rest->data, size);
     *rest = bytes_of(rest->data + size, rest->size - size);
-    return client_data_skip_text(rest, "\"");
+    return skip_text(rest, "\"");
 }
 
 bool client_data_parse_prefix(struct bytes data, struct client_data *ret_members)
 {
-    return client_data_skip_text(&data, "{\"type\":\"webauthn.get\",\"challenge\":\"") &&
-           take_plain(&data, &ret_members->challenge) &&
-           client_data_skip_text(&data, ",\"origin\":\"") &&
+    return skip_text(&data, "{\"type\":\"webauthn.get\",\"challenge\":\"") &&
+           take_plain(&data, &ret_members->challenge) && skip_text(&data, ",\"origin\":\"") &&
            take_plain(&data, &ret_members->origin) &&
-           (client_data_skip_text(&data, "}") ||
-            client_data_skip_text(&data, ",\"crossOrigin\":false"));
+           (skip_text(&data, "}") || skip_text(&data, ",\"crossOrigin\":false"));
 }
 
-/* ---- JSON ---- */
+/* ---- client data as JSON --------------------------------------------------------------- */
 
 /* The decoded names of the members of all open objects, outermost first. */
 struct names {
@@ -110,7 +119,7 @@ const char *client_data_parse_json(struct bytes data, struct client_data *ret_me
     struct members members = {.type.kind = JSON_KIND_BAD};
 
     if (data.size > LIMIT_CLIENT_DATA_SIZE) return "the client data is too long";
-    (void)client_data_skip_text(&data, "\xef\xbb\xbf"); /* WebAuthn strips a byte order mark */
+    (void)skip_text(&data, "\xef\xbb\xbf"); /* WebAuthn strips a byte order mark */
     const char *fault = scan_members(data, &members);
     if (fault != NULL) return fault;
     if (members.type.kind != JSON_KIND_STRING ||
@@ -123,24 +132,6 @@ const char *client_data_parse_json(struct bytes data, struct client_data *ret_me
         return "the client data does not rule out a frame inside a page of another origin";
     *ret_members = (struct client_data){members.challenge.text, members.origin.text};
     return NULL;
-}
-
-/* ---- webauthn -------------------------------------------------------------------------- */
-
-enum { FLAGS_OFFSET = TALLY_HASH_BYTES, LABEL_SIZE_MAX = 63, PORT_MAX = 65535 };
-
-/* Removes `prefix` from the start of *rest, if it is there. */
-static bool skip(struct bytes *rest, struct bytes prefix)
-{
-    if (rest->size < prefix.size || memcmp(rest->data, prefix.data, prefix.size) != 0)
-        return false;
-    *rest = bytes_of(rest->data + prefix.size, rest->size - prefix.size);
-    return true;
-}
-
-static bool skip_text(struct bytes *rest, const char *prefix)
-{
-    return skip(rest, bytes_of(prefix, strlen(prefix)));
 }
 
 /* ---- origins ---- */

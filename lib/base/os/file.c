@@ -1,3 +1,9 @@
+/* Reads small files and pipes whole, and writes files atomically (file.h).
+ *
+ * A file is opened without blocking and is examined through its descriptor, so a pipe or a
+ * device in its place cannot stall the reader. A write goes to a temporary file with a unique
+ * name beside the target, which is synced and then renamed, so concurrent writers each publish
+ * a whole file. Only a file system that cannot rename or link gets a direct write. */
 #include "base/os/file.h"
 
 #include <errno.h>
@@ -21,12 +27,10 @@
 #include "base/fail.h"
 #include "base/text/redact.h"
 
-/* ---- pipe ------------------------------------------------------------------------------ */
+/* ---- pipes ----------------------------------------------------------------------------- */
 
-/* Reads a small input from a pipe, and remembers it for later reads of the same pipe.
- *
- * A pipe delivers its content once, but several modules read the same trust file. The content
- * stays in memory until the process ends. Thread-safe. */
+/* A pipe delivers its content once, but several modules read the same trust file. Its content
+ * is therefore remembered until the process ends. */
 
 enum { WRITER_WAIT_MS = 1000 };
 
@@ -79,7 +83,7 @@ static ssize_t read_or_recall(int fd, bool secret, uint8_t *to, size_t capacity)
  * writer to appear, and then for as long as the writer keeps the pipe open. A `secret` is not
  * remembered. Errors: TALLY_E_INVALID if the pipe is empty, TALLY_E_TOO_LARGE, TALLY_E_IO,
  * TALLY_E_NO_MEMORY. */
-static enum tally_err pipe_read(int fd, const char *path, bool secret, size_t size_max,
+static enum tally_err read_pipe(int fd, const char *path, bool secret, size_t size_max,
                                 uint8_t **ret_data, size_t *ret_size, struct tally_diag *diag)
 {
     uint8_t *data = malloc(size_max + 2);
@@ -107,11 +111,11 @@ static enum tally_err pipe_read(int fd, const char *path, bool secret, size_t si
     return size < 0 ? TALLY_E_IO : TALLY_E_INVALID;
 }
 
-/* ---- file ------------------------------------------------------------------------------ */
+/* ---- reading --------------------------------------------------------------------------- */
 
 static const char temporary_prefix[] = ".tally-";
 
-static enum tally_err refuse(const char *path, const char *why, struct tally_diag *diag)
+static enum tally_err fail_io(const char *path, const char *why, struct tally_diag *diag)
 {
     return fail(diag, TALLY_E_IO, "%s: %s", path, why);
 }
@@ -158,13 +162,13 @@ static enum tally_err read_open(int fd, const char *path, bool secret, size_t si
     uint8_t *data;
     ssize_t size;
 
-    if (fstat(fd, &status) != 0) return refuse(path, strerror(errno), diag);
+    if (fstat(fd, &status) != 0) return fail_io(path, strerror(errno), diag);
     if (secret) {
         const enum tally_err err = check_private(path, &status, diag);
 
         if (err != TALLY_OK) return err;
     }
-    if (!S_ISREG(status.st_mode)) return refuse(path, "not a regular file", diag);
+    if (!S_ISREG(status.st_mode)) return fail_io(path, "not a regular file", diag);
     if ((uint64_t)status.st_size > size_max)
         return fail(diag, TALLY_E_TOO_LARGE,
                     "%s: the file has %lld bytes, over the limit of %zu", path,
@@ -177,7 +181,7 @@ static enum tally_err read_open(int fd, const char *path, bool secret, size_t si
         const char *why = size < 0 ? strerror(errno) : "the file grew while it was being read";
 
         free(data);
-        return refuse(path, why, diag);
+        return fail_io(path, why, diag);
     }
     data[size] = 0;
     *ret_data = data;
@@ -207,7 +211,7 @@ static enum tally_err read_path(const char *path, enum source source, size_t siz
         return error == ENOENT ? TALLY_E_NOT_FOUND : TALLY_E_IO;
     }
     if (source != REGULAR && fstat(fd, &status) == 0 && S_ISFIFO(status.st_mode))
-        err = pipe_read(fd, path, source == SECRET, size_max, ret_data, ret_size, diag);
+        err = read_pipe(fd, path, source == SECRET, size_max, ret_data, ret_size, diag);
     else
         err = read_open(fd, path, source == SECRET, size_max, ret_data, ret_size, diag);
     close(fd);
@@ -246,19 +250,7 @@ bool file_read_at(int fd, uint8_t *to, size_t size, uint64_t at)
     return true;
 }
 
-bool file_write_on(int fd, struct bytes data)
-{
-    size_t done = 0;
-
-    while (done < data.size) {
-        const ssize_t put = write(fd, data.data + done, data.size - done);
-
-        if (put < 0 && errno == EINTR) continue;
-        if (put <= 0) return false;
-        done += (size_t)put;
-    }
-    return true;
-}
+/* ---- names and errors ------------------------------------------------------------------ */
 
 bool file_resolve(const char *path, bool keep_name, char *ret_path)
 {
@@ -303,6 +295,22 @@ uint64_t file_unique_number(void)
     return (uint64_t)getpid() << 32 | (uint64_t)now.tv_nsec;
 }
 
+/* ---- writing --------------------------------------------------------------------------- */
+
+bool file_write_on(int fd, struct bytes data)
+{
+    size_t done = 0;
+
+    while (done < data.size) {
+        const ssize_t put = write(fd, data.data + done, data.size - done);
+
+        if (put < 0 && errno == EINTR) continue;
+        if (put <= 0) return false;
+        done += (size_t)put;
+    }
+    return true;
+}
+
 static bool synced(int fd)
 {
     return fsync(fd) == 0 || file_unsupported(errno);
@@ -315,7 +323,7 @@ enum tally_err file_sync_directory(const char *path, struct tally_diag *diag)
     const size_t size = slash == NULL ? 0 : (size_t)(slash - path);
     int fd;
 
-    if (size >= sizeof directory) return refuse(path, "the path is too long", diag);
+    if (size >= sizeof directory) return fail_io(path, "the path is too long", diag);
     memcpy(directory, path, size);
     directory[size] = '\0';
     fd = open(slash == NULL ? "."
@@ -326,7 +334,7 @@ enum tally_err file_sync_directory(const char *path, struct tally_diag *diag)
         const char *why = strerror(errno);
 
         if (fd >= 0) close(fd);
-        return refuse(path, why, diag);
+        return fail_io(path, why, diag);
     }
     close(fd);
     return TALLY_OK;
@@ -382,7 +390,7 @@ static enum tally_err write_whole(const char *path, const struct writing *writin
     if (snprintf(temporary, sizeof temporary, "%.*s%s%016llx~",
                  slash == NULL ? 0 : (int)(slash - path) + 1, path, temporary_prefix,
                  (unsigned long long)file_unique_number()) >= (int)sizeof temporary)
-        return refuse(path, "the path is too long", diag);
+        return fail_io(path, "the path is too long", diag);
     if (writing->replace || lstat(path, &status) != 0)
         error = write_directly(temporary, writing, false);
     if (error == 0) {

@@ -19,7 +19,8 @@
  * TALLY_E_TOO_LARGE, TALLY_E_IO (also when it is no regular file), TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err file_read(const char *path, size_t size_max, uint8_t **ret_data,
                                          size_t *ret_size, struct tally_diag *diag);
-/* As file_read(), for a file that the user names, which may also be a pipe (see pipe.h). */
+/* As file_read(), for a file that the user names, which may also be a pipe. A pipe is read
+ * once, and its content is remembered for later calls. */
 TALLY_NODISCARD enum tally_err file_read_input(const char *path, size_t size_max,
                                                uint8_t **ret_data, size_t *ret_size,
                                                struct tally_diag *diag);

@@ -1,3 +1,9 @@
+/* Writes and parses key files, and encrypts a secret with a passphrase (key_spec.h).
+ *
+ * A key file is a fixed sequence of lines "name value", and nothing may follow them. A secret
+ * that is read or decrypted is accepted only if it gives the file's public key. The lines
+ * before the ciphertext are its associated data, so neither the name nor the cost can be
+ * changed, and the cost that a file can demand is limited. Every copy of a secret is wiped. */
 #include "crypto/keys/key_spec.h"
 
 #include <limits.h>
@@ -17,7 +23,7 @@
 #include "crypto/keys/public_file.h"
 #include "crypto/secret.h"
 
-/* ---- text ---------------------------------------------------------------------------- */
+/* ---- lines ----------------------------------------------------------------------------- */
 
 void key_text_put(struct key_text *text, const char *key, const char *value)
 {
@@ -157,7 +163,7 @@ enum tally_err key_text_create_pair(const char *path, const struct key_text *sec
     return err;
 }
 
-/* ---- key spec -------------------------------------------------------------------------- */
+/* ---- secrets --------------------------------------------------------------------------- */
 
 /* A file must not be able to demand unlimited time or memory. */
 enum { PASSES_MAX = 10, MEMORY_KIB_MIN = 8, MEMORY_KIB_MAX = 1024 * 1024 };
@@ -324,7 +330,7 @@ static bool take_secret(struct key_text *text, struct key_spec *spec, struct tal
            check_secret(spec) == TALLY_OK;
 }
 
-static bool parse(struct key_text *text, struct key_spec *spec, struct tally_diag *why)
+static bool parse_spec(struct key_text *text, struct key_spec *spec, struct tally_diag *why)
 {
     const bool first_version = key_text_take_word(text, "tally-key", "v1");
 
@@ -345,7 +351,7 @@ enum tally_err key_spec_read(const char *path, struct key_spec *ret_spec,
     enum tally_err err = key_text_read(path, true, &text, diag);
 
     memset(ret_spec, 0, sizeof *ret_spec);
-    if (err == TALLY_OK && (!parse(&text, ret_spec, &why) || text.at != text.size)) {
+    if (err == TALLY_OK && (!parse_spec(&text, ret_spec, &why) || text.at != text.size)) {
         tally_diag_set(diag, "%s: %s", path, why.text);
         secret_wipe(ret_spec, sizeof *ret_spec);
         err = TALLY_E_MALFORMED;
@@ -358,8 +364,9 @@ enum tally_err key_spec_read(const char *path, struct key_spec *ret_spec,
 
 enum { CIPHER_KEY_BYTES = crypto_aead_xchacha20poly1305_ietf_KEYBYTES };
 
-static bool derive(const struct key_spec *spec, struct bytes passphrase,
-                   uint8_t ret_key[CIPHER_KEY_BYTES], struct key_text *ret_associated)
+static bool derive_cipher_key(const struct key_spec *spec, struct bytes passphrase,
+                              uint8_t ret_key[CIPHER_KEY_BYTES],
+                              struct key_text *ret_associated)
 {
     put_associated(spec, ret_associated);
     return crypto_pwhash(ret_key, CIPHER_KEY_BYTES, (const char *)passphrase.data,
@@ -377,7 +384,7 @@ enum tally_err key_spec_encrypt(struct key_spec *spec, struct bytes passphrase)
     spec->encrypted.memory_kib = crypto_pwhash_argon2id_MEMLIMIT_MODERATE / 1024;
     secret_random(spec->encrypted.salt, FIELD_SIZE(salt));
     secret_random(spec->encrypted.nonce, FIELD_SIZE(nonce));
-    if (!derive(spec, passphrase, key, &associated)) return TALLY_E_NO_MEMORY;
+    if (!derive_cipher_key(spec, passphrase, key, &associated)) return TALLY_E_NO_MEMORY;
     (void)crypto_aead_xchacha20poly1305_ietf_encrypt(
         spec->encrypted.box, NULL, spec->secret, KEY_SECRET_BYTES,
         (const uint8_t *)associated.data, associated.size, NULL, spec->encrypted.nonce, key);
@@ -392,7 +399,7 @@ enum tally_err key_spec_decrypt(struct key_spec *spec, struct bytes passphrase)
     uint8_t key[CIPHER_KEY_BYTES];
     struct key_text associated;
 
-    if (!derive(spec, passphrase, key, &associated)) return TALLY_E_NO_MEMORY;
+    if (!derive_cipher_key(spec, passphrase, key, &associated)) return TALLY_E_NO_MEMORY;
     const int result = crypto_aead_xchacha20poly1305_ietf_decrypt(
         spec->secret, NULL, NULL, spec->encrypted.box, FIELD_SIZE(box),
         (const uint8_t *)associated.data, associated.size, spec->encrypted.nonce, key);

@@ -1,3 +1,8 @@
+/* Signs with a key pair in memory, or through a program tally-signer-NAME (signer.h).
+ *
+ * A key file names the program but cannot give its path, and its URI cannot be taken for an
+ * option. The program is not trusted: its time and output are limited, its messages are made
+ * inert, and signer_sign() verifies every signature before it is used. */
 #include "crypto/keys/signer.h"
 
 #include <errno.h>
@@ -9,7 +14,7 @@
 #include "base/text/inert.h"
 #include "crypto/pubkey.h"
 
-/* ---- program --------------------------------------------------------------------------- */
+/* ---- signer programs ------------------------------------------------------------------- */
 
 enum { EXCERPT_HEAD = 100, EXCERPT_TAIL = 70, CAUSE_SIZE = 80 };
 
@@ -90,9 +95,9 @@ static enum tally_err fail_program(const struct signer_program *program, const c
 }
 
 /* Requests a signature by a key of `type`, or the public key if `type` is NULL. */
-static enum tally_err run(const struct signer_program *program, const char *type,
-                          struct bytes input, uint64_t deadline_ms, struct child_result *result,
-                          struct tally_diag *diag)
+static enum tally_err run_program(const struct signer_program *program, const char *type,
+                                  struct bytes input, uint64_t deadline_ms,
+                                  struct child_result *result, struct tally_diag *diag)
 {
     char file[sizeof "tally-signer-" + SIGNER_NAME_SIZE_MAX], path[PATH_MAX], cause[CAUSE_SIZE];
 
@@ -125,7 +130,8 @@ enum tally_err signer_program_public(const struct signer_program *program, uint6
 {
     struct tally_diag detail = {""};
     struct child_result result = {0};
-    enum tally_err err = run(program, NULL, bytes_of("", 0), deadline_ms, &result, diag);
+    enum tally_err err =
+        run_program(program, NULL, bytes_of("", 0), deadline_ms, &result, diag);
 
     if (err != TALLY_OK) return err;
     err = pubkey_from_spki(bytes_of(result.out.data, result.out.size), ret_key, &detail);
@@ -141,8 +147,8 @@ enum tally_err signer_program_sign(const struct signer_program *program, struct 
                                    struct tally_diag *diag)
 {
     struct child_result result = {0};
-    const enum tally_err err =
-        run(program, pubkey_type_name(pubkey_type(key)), message, deadline_ms, &result, diag);
+    const enum tally_err err = run_program(program, pubkey_type_name(pubkey_type(key)), message,
+                                           deadline_ms, &result, diag);
     const struct bytes out = bytes_of(result.out.data, result.out.size);
 
     *ret_final =
@@ -152,7 +158,7 @@ enum tally_err signer_program_sign(const struct signer_program *program, struct 
     return fail_program(program, "returned no signature", &result.err, diag);
 }
 
-/* ---- signer ---------------------------------------------------------------------------- */
+/* ---- any signer ------------------------------------------------------------------------ */
 
 static enum tally_err sign_by_pair(void *context, const uint8_t *message, size_t size,
                                    uint8_t ret_signature[64], struct tally_diag *diag)

@@ -1,4 +1,10 @@
-/* Decodes protobuf events into struct event. event_check.c holds the validation. */
+/* The grammar of subjects, the decoding of an event into struct event, and the recognition of
+ * stops.
+ *
+ * An event is decoded in three steps: canon_unpack() accepts only the canonical encoding,
+ * event_check() validates every field by the rows of its type, and only then are values
+ * copied. The copying therefore relies on checked sizes, and can fail only for lack of memory.
+ * A decoded event borrows its bytes and the arena. */
 #include "formats/event/event.h"
 
 #include <stdio.h>
@@ -8,6 +14,7 @@
 #include "base/count.h"
 #include "base/fail.h"
 #include "base/limits.h"
+#include "base/text/text.h"
 #include "crypto/hash.h"
 #include "event.pb-c.h"
 #include "formats/event/canon.h"
@@ -16,9 +23,7 @@
 #include "formats/event/prompts.h"
 #include "formats/event/rows/view.h"
 
-/* ---- subject --------------------------------------------------------------------------- */
-
-/* The grammar of subjects. */
+/* ---- subjects -------------------------------------------------------------------------- */
 
 /* The segments of each form, with NULL for a name. */
 static const struct {
@@ -191,7 +196,7 @@ bool event_scope_valid(const char *scope)
            event_subject_kind(longer, NULL) != SUBJECT_NONE;
 }
 
-/* ---- event ----------------------------------------------------------------------------- */
+/* ---- decoding -------------------------------------------------------------------------- */
 
 _Static_assert((int)EVENT_LEDGER_GENESIS == (int)TALLY__EVENT__PAYLOAD_LEDGER_GENESIS, "types");
 _Static_assert((int)EVENT_VERSION_REGISTERED == (int)TALLY__EVENT__PAYLOAD_VERSION_REGISTERED,
@@ -231,10 +236,7 @@ uint8_t event_meaning_named(const char *name)
 
 bool event_is_compared(const struct event *event)
 {
-    static const char alone[] = "-signature-only";
-    const size_t size = strlen(event->judged.verifier), end = sizeof alone - 1;
-
-    return size < end || strcmp(event->judged.verifier + size - end, alone) != 0;
+    return !text_ends(event->judged.verifier, "-signature-only");
 }
 
 const struct event_artifact *event_artifact(const struct event *event, const char *role)
@@ -402,9 +404,7 @@ struct bytes event_cut(struct bytes event, struct arena *arena)
     return canon_pack(cut, arena);
 }
 
-/* ---- stop ------------------------------------------------------------------------------ */
-
-/* Recognises stops, the events that take a permission away. */
+/* ---- stops: the events that take a permission away ------------------------------------- */
 
 bool event_is_stop(const struct event *event)
 {

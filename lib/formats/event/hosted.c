@@ -1,3 +1,11 @@
+/* Parses the identifier of a model that runs at a provider, and derives its digests
+ * (hosted.h).
+ *
+ * Providers and their client libraries spell one model in many ways. Each provider has a
+ * function that reduces them to one identifier, and notes the name under which findings attach
+ * and whether the name can move to another model. Parsing an identifier again gives the same
+ * identifier. Nodes validate events with this code, so what it accepts and derives must not
+ * change. Nothing here depends on the locale. */
 #include "formats/event/hosted.h"
 
 #include <stdbool.h>
@@ -8,12 +16,6 @@
 #include "base/count.h"
 #include "base/fail.h"
 #include "crypto/hash.h"
-
-/* ---- forms ----------------------------------------------------------------------------- */
-
-/* Knows how each provider spells the identifiers of its models, for hosted.c.
- *
- * Nothing here depends on the locale. Pure; thread-safe. */
 
 enum { HOSTED_TEXT_SIZE = 512, HOSTED_PROVIDER_SIZE = 33 }; /* with the NUL */
 
@@ -37,13 +39,13 @@ static const char alias[] = "it has no date or version, so the provider can poin
 /* ---- text ---- */
 
 /* Turns A-Z into a-z. */
-static void hosted_lower(char *text, size_t size)
+static void lower(char *text, size_t size)
 {
     for (size_t i = 0; i < size; i++)
         if (text[i] >= 'A' && text[i] <= 'Z') text[i] = (char)(text[i] - 'A' + 'a');
 }
 
-static void copy(char to[HOSTED_TEXT_SIZE], const char *from)
+static void copy_text(char to[HOSTED_TEXT_SIZE], const char *from)
 {
     memmove(to, from, strlen(from) + 1);
 }
@@ -54,27 +56,27 @@ static bool begins(const char *text, const char *prefix)
     for (; *prefix != '\0'; text++, prefix++) {
         char c = *text;
 
-        hosted_lower(&c, 1);
+        lower(&c, 1);
         if (*prefix == '#' ? c < '0' || c > '9' : c != *prefix) return false;
     }
     return true;
 }
 
-static char *find(char *text, const char *pattern)
+static char *find_pattern(char *text, const char *pattern)
 {
     for (; *text != '\0'; text++)
         if (begins(text, pattern)) return text;
     return NULL;
 }
 
-static bool drop(char *text, const char *prefix)
+static bool drop_prefix(char *text, const char *prefix)
 {
     if (!begins(text, prefix)) return false;
-    copy(text, text + strlen(prefix));
+    copy_text(text, text + strlen(prefix));
     return true;
 }
 
-static bool only(const char *text, const char *characters)
+static bool consists_of(const char *text, const char *characters)
 {
     return text[0] != '\0' && text[strspn(text, characters)] == '\0';
 }
@@ -91,11 +93,11 @@ struct path {
     size_t count;
 };
 
-static void split(const char *text, struct path *path)
+static void split_path(const char *text, struct path *path)
 {
     char *at = path->text;
 
-    copy(path->text, text);
+    copy_text(path->text, text);
     path->count = 0;
     for (size_t i = 0; i < PARTS_MAX; i++) {
         path->parts[i] = at == NULL ? "" : at;
@@ -111,8 +113,8 @@ static void split(const char *text, struct path *path)
 /* A checkpoint has other weights than the finished model, but it comes from the same job. */
 static void note_checkpoint(struct hosted_form *form, const char *model)
 {
-    copy(form->wider, model);
-    char *step = find(form->wider, ":ckpt-step-");
+    copy_text(form->wider, model);
+    char *step = find_pattern(form->wider, ":ckpt-step-");
 
     *(step != NULL ? step : form->wider) = '\0';
 }
@@ -121,14 +123,14 @@ static const char *read_openai(struct hosted_form *form)
 {
     char *id = form->id;
 
-    (void)drop(id, "responses/");
+    (void)drop_prefix(id, "responses/");
     if (begins(id, "ftjob-") || begins(id, "ftckpt_"))
         return "it names a job or its record; give the model, as openai:ft:BASE:ORG:SUFFIX:ID";
     if (!begins(id, "ft:")) {
-        const bool tuned = find(id, ":ft-") != NULL;
+        const bool tuned = find_pattern(id, ":ft-") != NULL;
 
-        if (!tuned) hosted_lower(id, strlen(id));
-        if (!tuned && find(id, "-####") == NULL) form->movable = alias;
+        if (!tuned) lower(id, strlen(id));
+        if (!tuned && find_pattern(id, "-####") == NULL) form->movable = alias;
         return NULL;
     }
     const size_t base_end = strlen("ft:") + strcspn(id + strlen("ft:"), ":");
@@ -136,11 +138,11 @@ static const char *read_openai(struct hosted_form *form)
     if (id[base_end] == '\0' || strchr(id + base_end + 1, ':') == NULL ||
         id[strlen(id) - 1] == ':')
         return "give the whole name of the fine-tuned model, as openai:ft:BASE:ORG:SUFFIX:ID";
-    hosted_lower(id, base_end);
-    copy(form->model, id);
-    char *date = find(form->model, "-####");
+    lower(id, base_end);
+    copy_text(form->model, id);
+    char *date = find_pattern(form->model, "-####");
 
-    if (date != NULL && date < form->model + base_end) copy(date, id + base_end);
+    if (date != NULL && date < form->model + base_end) copy_text(date, id + base_end);
     note_checkpoint(form, form->model);
     return NULL;
 }
@@ -153,7 +155,7 @@ static void shorten_azure(char *id)
     struct path path = {0};
 
     id[strcspn(id, "?")] = '\0';
-    split(id, &path);
+    split_path(id, &path);
     const char *const *part = path.parts;
 
     if (is(part[0], "https:") && is(part[3], "openai") && is(part[4], "deployments") &&
@@ -172,17 +174,17 @@ static const char *read_azure(struct hosted_form *form)
     char *id = form->id;
     struct path path = {0};
 
-    hosted_lower(id, strlen(id));
-    (void)drop(id, "responses/");
-    (void)(drop(id, "o_series/") || drop(id, "gpt5_series/"));
+    lower(id, strlen(id));
+    (void)drop_prefix(id, "responses/");
+    (void)(drop_prefix(id, "o_series/") || drop_prefix(id, "gpt5_series/"));
     shorten_azure(id);
-    split(id, &path);
-    if (path.count > 2 || !only(path.parts[path.count - 1], LETTERS DIGITS "._:-") ||
-        (path.count == 2 && !only(path.parts[0], LETTERS DIGITS "-")))
+    split_path(id, &path);
+    if (path.count > 2 || !consists_of(path.parts[path.count - 1], LETTERS DIGITS "._:-") ||
+        (path.count == 2 && !consists_of(path.parts[0], LETTERS DIGITS "-")))
         return "give a deployment as azure:RESOURCE/DEPLOYMENT, or the name of a fine-tuned "
                "model as azure:BASE.ft-ID";
     if (path.count == 2) {
-        copy(form->wider, path.parts[1]);
+        copy_text(form->wider, path.parts[1]);
         form->movable = "it names a deployment, which its owner or an automatic update can "
                         "point to another model";
     } else if (strstr(id, ".ft-") != NULL) {
@@ -203,16 +205,17 @@ static void note_foundation_model(struct hosted_form *form)
     char *model = form->model;
     const size_t first = strcspn(form->id, ".");
 
-    copy(model, form->id);
+    copy_text(model, form->id);
     if (strchr(model + first + 1, '.') != NULL &&
         (first == 2 || begins(model, "apac.") || begins(model, "global.") ||
          begins(model, "us-gov.")))
-        copy(model, model + first + 1);
+        copy_text(model, model + first + 1);
     char *last = strrchr(model, ':');
 
     if (last != NULL && last[1] != '\0' && is(last + 1 + strspn(last + 1, DIGITS), "k"))
         *last = '\0';
-    if (find(model, "-v#") == NULL && find(model, ":#") == NULL) form->movable = alias;
+    if (find_pattern(model, "-v#") == NULL && find_pattern(model, ":#") == NULL)
+        form->movable = alias;
 }
 
 /* Removes a region, such as us-east-1, and the slash after it. */
@@ -221,7 +224,7 @@ static bool drop_region(char *id)
     const size_t size = strspn(id, LETTERS DIGITS "-");
 
     if (size < 4 || id[2] != '-' || !begins(id + size - 2, "-#/")) return false;
-    copy(id, id + size + 1);
+    copy_text(id, id + size + 1);
     return true;
 }
 
@@ -235,7 +238,7 @@ static bool drop_route(char *id)
         "stability/"};
 
     for (size_t i = 0; i < COUNT(routes); i++)
-        if (drop(id, routes[i])) return true;
+        if (drop_prefix(id, routes[i])) return true;
     return false;
 }
 
@@ -243,9 +246,9 @@ static const char *read_bedrock(struct hosted_form *form)
 {
     static const char usage[] = "give a model id, such as bedrock:amazon.nova-pro-v1:0, or the "
                                 "whole ARN of a custom, imported or provisioned model";
-    char *id = form->id, *arn = find(id, "/arn:"), *resource = id;
+    char *id = form->id, *arn = find_pattern(id, "/arn:"), *resource = id;
 
-    if (arn != NULL) copy(id, arn + 1);
+    if (arn != NULL) copy_text(id, arn + 1);
     while (drop_route(id) || drop_region(id)) continue;
     if (strchr(id, '%') != NULL) return "give it without percent-encoding";
     if (begins(id, "arn:")) {
@@ -257,17 +260,17 @@ static const char *read_bedrock(struct hosted_form *form)
         const size_t kind = strcspn(resource, "/");
 
         if (resource[kind] == '\0' || id[strlen(id) - 1] == '/') return usage;
-        hosted_lower(id, (size_t)(resource - id) + kind);
+        lower(id, (size_t)(resource - id) + kind);
         if (!begins(resource, "foundation-model/") && !begins(resource, "inference-profile/")) {
             if (!begins(resource, "custom-model/") && !begins(resource, "imported-model/"))
                 form->movable = "it names a resource that serves a model, and its owner may be "
                                 "able to point it to another one";
             return NULL;
         }
-        copy(id, resource + kind + 1);
+        copy_text(id, resource + kind + 1);
     }
-    hosted_lower(id, strlen(id));
-    if (!only(id, LETTERS DIGITS ".:-") || strchr(id, '.') == NULL) return usage;
+    lower(id, strlen(id));
+    if (!consists_of(id, LETTERS DIGITS ".:-") || strchr(id, '.') == NULL) return usage;
     note_foundation_model(form);
     return NULL;
 }
@@ -289,13 +292,14 @@ static const char *read_vertex_resource(struct hosted_form *form, const struct p
     if (path->count != 6 || part[1][0] == '\0' || part[3][0] == '\0' || name == version ||
         (!is_model && (!is(part[4], "endpoints") || version[0] != '\0')))
         return vertex_usage;
-    if (is_model && (version[0] == '\0' || !only(version + 1, DIGITS) || version[1] == '0'))
+    if (is_model &&
+        (version[0] == '\0' || !consists_of(version + 1, DIGITS) || version[1] == '0'))
         return "a model has several versions, and its aliases can move; end it with the "
                "version's number, as in models/ID@1";
     if (name + strspn(name, DIGITS) == version)
         (void)snprintf(form->model, sizeof form->model, "locations/%s/%s/%s", part[3], part[4],
                        name);
-    else if (!only(part[1], DIGITS))
+    else if (!consists_of(part[1], DIGITS))
         return "give the project's number instead of its name, because the resource's id is "
                "not unique without it";
     if (!is_model)
@@ -308,16 +312,16 @@ static const char *read_vertex(struct hosted_form *form)
     char *id = form->id;
     struct path path = {0};
 
-    hosted_lower(id, strlen(id));
+    lower(id, strlen(id));
     const char *host = strstr(id, "aiplatform.googleapis.com/");
     const char *start = host == NULL ? NULL : strstr(host, "/projects/");
 
-    if (start != NULL) copy(id, start + 1);
+    if (start != NULL) copy_text(id, start + 1);
     char *method = strrchr(id, ':');
 
-    if (method != NULL && only(method + 1, LETTERS)) *method = '\0';
-    if (!only(id, LETTERS DIGITS "._:@/-")) return vertex_usage;
-    split(id, &path);
+    if (method != NULL && consists_of(method + 1, LETTERS)) *method = '\0';
+    if (!consists_of(id, LETTERS DIGITS "._:@/-")) return vertex_usage;
+    split_path(id, &path);
     const bool in_project = is(path.parts[0], "projects");
     const char *const *part = path.parts + (in_project ? 4 : 0);
     const char *publisher = path.count == 2 ? part[0] : "google";
@@ -331,14 +335,15 @@ static const char *read_vertex(struct hosted_form *form)
         return vertex_usage;
     if (name[0] == '\0' || publisher[0] == '\0' || name[strspn(name, DIGITS "@")] == '\0')
         return vertex_usage;
-    copy(form->model, name);
+    copy_text(form->model, name);
     /* The models of these two publishers are known by their names alone. */
     if (is(publisher, "google") || is(publisher, "models") || is(publisher, "gemini") ||
         is(publisher, "anthropic"))
-        copy(id, name);
+        copy_text(id, name);
     else
         (void)snprintf(id, HOSTED_TEXT_SIZE, "%s/%s", publisher, name);
-    if (find(id, "-00#") == NULL && find(id, "@#") == NULL) form->movable = alias;
+    if (find_pattern(id, "-00#") == NULL && find_pattern(id, "@#") == NULL)
+        form->movable = alias;
     return NULL;
 }
 
@@ -349,8 +354,8 @@ static const char *read_other(struct hosted_form *form)
     const size_t size = strlen(form->provider);
 
     if (begins(form->id, form->provider) && form->id[size] == '/')
-        copy(form->model, form->id + size + 1);
-    if (find(form->id, "20##") == NULL)
+        copy_text(form->model, form->id + size + 1);
+    if (find_pattern(form->id, "20##") == NULL)
         form->movable = "it has no date, and Tally does not know whether this provider can "
                         "point it to another model";
     return NULL;
@@ -375,7 +380,7 @@ static const struct provider *drop_provider(char *id)
             const size_t size = strlen(*name);
 
             if (!begins(id, *name) || (id[size] != ':' && id[size] != '/')) continue;
-            copy(id, id + size + 1);
+            copy_text(id, id + size + 1);
             return &providers[i];
         }
     return NULL;
@@ -387,7 +392,8 @@ static const struct provider *implied_provider(char *id)
     if (begins(id, "ft:gpt-") || begins(id, "ft:o#") || begins(id, "ft:davinci") ||
         begins(id, "ft:babbage"))
         return &providers[OPENAI];
-    if (begins(id, "arn:aws") && find(id, ":bedrock:") != NULL) return &providers[BEDROCK];
+    if (begins(id, "arn:aws") && find_pattern(id, ":bedrock:") != NULL)
+        return &providers[BEDROCK];
     return begins(id, "projects/") ? &providers[VERTEX] : NULL;
 }
 
@@ -409,7 +415,7 @@ static void respell_other(char *id)
 
 /* `text` has fewer than HOSTED_TEXT_SIZE visible ASCII characters. Returns why it is refused,
  * as a static text, or NULL. */
-static const char *hosted_form_read(const char *text, struct hosted_form *ret_form)
+static const char *read_form(const char *text, struct hosted_form *ret_form)
 {
     static const char usage[] = "give it as PROVIDER:ID, such as openai:gpt-4o-2024-08-06; the "
                                 "provider is openai, azure, bedrock, vertex or another name";
@@ -417,20 +423,20 @@ static const char *hosted_form_read(const char *text, struct hosted_form *ret_fo
     char *id = form->id;
 
     *form = (struct hosted_form){.movable = NULL};
-    copy(id, text);
+    copy_text(id, text);
     const struct provider *known = drop_provider(id);
 
     if (known == NULL) known = implied_provider(id);
     if (known != NULL) {
         char rest[HOSTED_TEXT_SIZE];
 
-        copy(rest, id);
+        copy_text(rest, id);
         const struct provider *second = drop_provider(rest);
         /* These two serve OpenAI's open models, whose names begin with "openai/". */
         const bool resells = known == &providers[BEDROCK] || known == &providers[VERTEX];
 
         if (second == known)
-            copy(id, rest);
+            copy_text(id, rest);
         else if (second != NULL && !(resells && second == &providers[OPENAI]))
             return "it names two providers";
         (void)snprintf(form->provider, sizeof form->provider, "%s", known->names[0]);
@@ -441,11 +447,11 @@ static const char *hosted_form_read(const char *text, struct hosted_form *ret_fo
 
     if (size >= sizeof form->provider || id[size] == '\0' || id[size + 1] == '\0') return usage;
     memcpy(form->provider, id, size);
-    hosted_lower(form->provider, size);
-    if (!only(form->provider, LETTERS DIGITS "_-") || is(form->provider, "ft") ||
+    lower(form->provider, size);
+    if (!consists_of(form->provider, LETTERS DIGITS "_-") || is(form->provider, "ft") ||
         is(form->provider, "arn") || begins(id + size, "://"))
         return usage;
-    copy(id, id + size + 1);
+    copy_text(id, id + size + 1);
     return read_other(form);
 }
 
@@ -516,7 +522,7 @@ static void weights_of(const char *provider, const char *name, struct tally_hash
     char text[2 * HOSTED_TEXT_SIZE];
 
     (void)snprintf(text, sizeof text, "%s:%s", provider, name);
-    hosted_lower(text, strlen(text));
+    lower(text, strlen(text));
     hosted_digest(text, ret_digest);
 }
 
@@ -524,13 +530,13 @@ static void weights_of(const char *provider, const char *name, struct tally_hash
 static const char *spell(const char *text, struct hosted_form *form, struct hosted *hosted)
 {
     struct hosted_form again;
-    const char *why = hosted_form_read(text, form);
+    const char *why = read_form(text, form);
 
     if (why != NULL) return why;
     if (snprintf(hosted->identifier, sizeof hosted->identifier, "%s:%s", form->provider,
                  form->id) > HOSTED_SIZE_MAX)
         return "it is too long";
-    why = hosted_form_read(hosted->identifier, &again);
+    why = read_form(hosted->identifier, &again);
     if (why != NULL) return why;
     if (strcmp(again.id, form->id) != 0) return "it has more than one prefix; remove them";
     *form = again;

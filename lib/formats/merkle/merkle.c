@@ -1,3 +1,10 @@
+/* Merkle trees as in RFC 9162: verifying proofs, appending leaves, and building proofs
+ * (merkle.h).
+ *
+ * A frontier holds one perfect subtree for each set bit of its size, which is all that
+ * appending needs. Proofs are built from the hashes of perfect subtrees, which a reader
+ * supplies, so the same code serves a store, tiles and a list in memory. Sizes are below
+ * MERKLE_SIZE_MAX, so no shift overflows. Nothing here allocates. */
 #include "formats/merkle/merkle.h"
 
 #include <tally/verify.h>
@@ -5,7 +12,7 @@
 #include "base/assert.h"
 #include "crypto/hash.h"
 
-/* ---- verify ---------------------------------------------------------------------------- */
+/* ---- verifying ------------------------------------------------------------------------- */
 
 /* The two verification algorithms of RFC 9162, with its variable names. */
 
@@ -100,7 +107,7 @@ enum tally_err tally_verify_consistency(uint64_t old_size, const struct tally_ha
     return hash_equal(&fr, old_root) && hash_equal(&sr, new_root) ? TALLY_OK : TALLY_E_PROOF;
 }
 
-/* ---- merkle ---------------------------------------------------------------------------- */
+/* ---- the frontier ---------------------------------------------------------------------- */
 
 _Static_assert(TALLY_PROOF_HASHES_MAX >= MERKLE_LEVELS + 1, "every honest proof fits");
 
@@ -157,6 +164,8 @@ enum tally_err merkle_restore(const struct merkle_reader *reader, uint64_t size,
     *ret_frontier = frontier;
     return TALLY_OK;
 }
+
+/* ---- building proofs ------------------------------------------------------------------- */
 
 /* Is `begin` a multiple of the smallest power of two >= end - begin? */
 static bool range_aligned(uint64_t begin, uint64_t end)
@@ -255,6 +264,8 @@ enum tally_err merkle_prove_consistency(const struct merkle_reader *reader, uint
     }
     return climb(reader, level, index, new_size, ret_proof);
 }
+
+/* ---- trees in memory ------------------------------------------------------------------- */
 
 void merkle_root(const struct tally_hash *leaves, size_t count, struct tally_hash *ret_root)
 {

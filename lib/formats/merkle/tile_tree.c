@@ -1,3 +1,10 @@
+/* The layout of C2SP tlog-tiles, and a Merkle tree that reads its nodes from tiles
+ * (tile_tree.h).
+ *
+ * A tile holds the hashes at the bottom of its eight levels, and the nodes above them are
+ * computed. For each level of tiles the cache keeps one full and one partial tile, which is
+ * what one proof reads. A failed check empties the cache, because any tile in it may be the
+ * wrong one. */
 #include "formats/merkle/tile_tree.h"
 
 #include <stdio.h>
@@ -6,7 +13,7 @@
 #include "base/assert.h"
 #include "base/fail.h"
 
-/* ---- layout ---------------------------------------------------------------------------- */
+/* ---- the layout ------------------------------------------------------------------------ */
 
 enum { GROUP = 1000, GROUPS_MAX = 7 };
 
@@ -79,7 +86,7 @@ void tiles_bundle_put(struct bytes_writer *writer, struct bytes leaf)
     bytes_put(writer, leaf.data, leaf.size);
 }
 
-/* ---- tile tree ------------------------------------------------------------------------- */
+/* ---- the tree -------------------------------------------------------------------------- */
 
 static enum tally_err read_node(void *context, uint32_t level, uint64_t index,
                                 struct tally_hash *ret_hash)

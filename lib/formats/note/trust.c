@@ -1,4 +1,13 @@
-/* Evaluates trust files. trust_parse.c reads them, and trust_put.c writes them. */
+/* Parses trust files, evaluates their quorum, and checks a checkpoint against them.
+ * trust_put.c writes them.
+ *
+ * The format is the C2SP witness policy, with Tally's own lines as comments. A name is defined
+ * before it is used and belongs to at most one group, so the groups form a forest that one
+ * pass in order evaluates. A set of witnesses is a uint32_t.
+ *
+ * A signature by a known key that does not verify fails the check, even if the others are
+ * enough. A file that may have been truncated into a weaker one is refused. Parsing continues
+ * after an error, so that one run reports all errors. */
 #include "formats/note/trust.h"
 
 #include <stdarg.h>
@@ -17,7 +26,7 @@
 #include "formats/note/note.h"
 #include "formats/note/trust_history.h"
 
-/* ---- trust ----------------------------------------------------------------------------- */
+/* ---- the quorum ------------------------------------------------------------------------ */
 
 _Static_assert(TRUST_WITNESSES_MAX <= 32, "a set of witnesses is a uint32_t");
 _Static_assert((int)TRUST_GROUP == (int)TRUST_WITNESSES_MAX, "witness numbers end there");
@@ -186,6 +195,8 @@ uint32_t trust_tolerates(const struct trust *trust)
     return overlap == 0 ? 0 : overlap - 1;
 }
 
+/* ---- checkpoints ----------------------------------------------------------------------- */
+
 /* The remedy when the signers are not those in the trust file. */
 static const char too_old[] = "if the members have changed, run 'tally trust update'";
 
@@ -297,9 +308,9 @@ static enum tally_err no_quorum(const struct trust *trust, const struct note *no
     return TALLY_E_QUORUM;
 }
 
-static enum tally_err check(const struct trust *trust, const void *note, size_t note_size,
-                            bool any_log, struct trust_checkpoint *ret_found,
-                            struct tally_diag *diag)
+static enum tally_err check_note(const struct trust *trust, const void *note, size_t note_size,
+                                 bool any_log, struct trust_checkpoint *ret_found,
+                                 struct tally_diag *diag)
 {
     struct note parsed;
     struct trust_checkpoint found = {.log = TRUST_LOGS_MAX};
@@ -321,14 +332,14 @@ enum tally_err trust_check_checkpoint(const struct trust *trust, const void *not
                                       size_t note_size, struct trust_checkpoint *ret_found,
                                       struct tally_diag *diag)
 {
-    return check(trust, note, note_size, false, ret_found, diag);
+    return check_note(trust, note, note_size, false, ret_found, diag);
 }
 
 enum tally_err trust_check_later(const struct trust *trust, const void *note, size_t note_size,
                                  struct trust_checkpoint *ret_found, struct tally_diag *diag)
 {
     struct trust_checkpoint found = {.witnesses = 0};
-    enum tally_err err = check(trust, note, note_size, true, &found, diag);
+    enum tally_err err = check_note(trust, note, note_size, true, &found, diag);
 
     if (err == TALLY_OK && trust->quorum == TRUST_NOBODY && found.log == TRUST_LOGS_MAX)
         err = TALLY_E_QUORUM; /* without witnesses, a log key must sign */
@@ -358,6 +369,20 @@ enum tally_err trust_check_members(const struct trust *trust, struct bytes note,
     return err;
 }
 
+/* ---- names and members ----------------------------------------------------------------- */
+
+struct bytes trust_unindent(struct bytes line)
+{
+    while (line.size > 0 && (line.data[0] == ' ' || line.data[0] == '\t'))
+        line = bytes_of(line.data + 1, line.size - 1);
+    return line;
+}
+
+static bool line_begins(struct bytes line, const char *prefix)
+{
+    return bytes_begin_with(line, bytes_of(prefix, strlen(prefix)));
+}
+
 static bool contains(struct bytes line, const char *text)
 {
     const size_t size = strlen(text);
@@ -370,16 +395,13 @@ static bool contains(struct bytes line, const char *text)
 /* One typing error leaves one of the two words intact. */
 bool trust_requirement_line(struct bytes line)
 {
-    static const char tls[] = "# tally-tls "; /* a member may have any name */
-
-    while (line.size > 0 && (line.data[0] == ' ' || line.data[0] == '\t'))
-        line = bytes_of(line.data + 1, line.size - 1);
-    return line.size > 0 && line.data[0] == '#' && !trust_history_line(line) &&
-           (line.size < sizeof tls - 1 || memcmp(line.data, tls, sizeof tls - 1) != 0) &&
+    line = trust_unindent(line);
+    return line_begins(line, "#") && !trust_history_line(line) &&
+           !line_begins(line, "# tally-tls ") && /* a member may have any name */
            (contains(line, "tally-require") || contains(line, "verified-answers"));
 }
 
-static bool is_named(struct bytes name, const char *text)
+static bool word_is(struct bytes name, const char *text)
 {
     return bytes_equal(name, bytes_of(text, strlen(text)));
 }
@@ -387,9 +409,9 @@ static bool is_named(struct bytes name, const char *text)
 uint8_t trust_find_name(const struct trust *trust, struct bytes name)
 {
     for (uint32_t i = 0; i < trust->witnesses_count; i++)
-        if (is_named(name, trust->witnesses[i].name)) return (uint8_t)i;
+        if (word_is(name, trust->witnesses[i].name)) return (uint8_t)i;
     for (uint32_t i = 0; i < trust->groups_count; i++)
-        if (is_named(name, trust->groups[i].name)) return (uint8_t)(TRUST_GROUP + i);
+        if (word_is(name, trust->groups[i].name)) return (uint8_t)(TRUST_GROUP + i);
     return TRUST_NOBODY;
 }
 
@@ -432,9 +454,7 @@ uint32_t trust_stolen_keys(const struct trust *trust)
     return 0;
 }
 
-/* ---- parse ----------------------------------------------------------------------------- */
-
-/* Parses trust files. Parsing continues after an error, so that one run reports all errors. */
+/* ---- parsing: words and errors --------------------------------------------------------- */
 
 enum {
     MEMBERS_MAX = TRUST_WITNESSES_MAX + TRUST_GROUPS_MAX,
@@ -455,10 +475,8 @@ struct parser {
     size_t faults_size;
 };
 
-static void fault(struct parser *parser, const char *format, ...)
-    __attribute__((format(printf, 2, 3)));
-
-static void fault(struct parser *parser, const char *format, ...)
+__attribute__((format(printf, 2, 3))) static void add_fault(struct parser *parser,
+                                                            const char *format, ...)
 {
     char text[120];
     va_list args;
@@ -488,11 +506,6 @@ static struct shown show(struct bytes word)
 
     if (word.size > 0) memcpy(shown.text, word.data, word.size < most ? word.size : most);
     return shown;
-}
-
-static bool word_is(struct bytes word, const char *text)
-{
-    return bytes_equal(word, bytes_of(text, strlen(text)));
 }
 
 static bool word_number(struct bytes word, uint64_t max, uint64_t *ret_value)
@@ -529,7 +542,7 @@ static bool split_words(struct parser *parser, struct bytes line)
             trust_find_name(parser->trust, word) == TRUST_NOBODY)
             return true;
         if (parser->words_count == WORDS_MAX) {
-            fault(parser, "the line has too many words");
+            add_fault(parser, "the line has too many words");
             return false;
         }
         parser->words[parser->words_count++] = word;
@@ -546,23 +559,23 @@ static void parse_roots(struct parser *parser)
     uint64_t threshold = 0;
 
     if (trust->roots_count > 0) {
-        fault(parser, "`# tally root` appears twice");
+        add_fault(parser, "`# tally root` appears twice");
         return;
     }
     if (count < 1 || count > LIMIT_GENESIS_SIGNERS ||
         !word_number(parser->words[3], count, &threshold) || threshold == 0) {
-        fault(parser, "expected `# tally root <threshold> <hex key ids...>`");
+        add_fault(parser, "expected `# tally root <threshold> <hex key ids...>`");
         return;
     }
     for (uint32_t i = 0; i < count; i++) {
         if (!word_hash(parser->words[4 + i], &trust->roots[i])) {
-            fault(parser, "a root key id is not 64 hex digits");
+            add_fault(parser, "a root key id is not 64 hex digits");
             return;
         }
         for (uint32_t j = 0; j < i; j++) {
             if (memcmp(&trust->roots[i], &trust->roots[j], sizeof trust->roots[i]) != 0)
                 continue;
-            fault(parser, "a root key is listed twice");
+            add_fault(parser, "a root key is listed twice");
             return;
         }
     }
@@ -576,13 +589,13 @@ static void parse_last_checkpoint(struct parser *parser)
     const struct bytes root = parser->words[4];
 
     if (trust->has_checkpoint) {
-        fault(parser, "`# tally checkpoint` appears twice");
+        add_fault(parser, "`# tally checkpoint` appears twice");
     } else if (parser->words_count != 5 ||
                !word_number(parser->words[3], MERKLE_SIZE_MAX - 1, &trust->checkpoint_size) ||
                base64_decoded_size((const char *)root.data, root.size) != TALLY_HASH_BYTES ||
                !base64_decode((const char *)root.data, root.size,
                               trust->checkpoint_root.bytes)) {
-        fault(parser, "expected `# tally checkpoint <size> <base64 root>`");
+        add_fault(parser, "expected `# tally checkpoint <size> <base64 root>`");
     } else {
         trust->has_checkpoint = true;
     }
@@ -595,10 +608,10 @@ static void parse_one_number(struct parser *parser, uint64_t *ret_value)
     uint64_t value = 0;
 
     if (*ret_value != 0)
-        fault(parser, "`# tally %s` appears twice", word.text);
+        add_fault(parser, "`# tally %s` appears twice", word.text);
     else if (parser->words_count != 4 || !word_number(parser->words[3], INT64_MAX, &value) ||
              value == 0)
-        fault(parser, "expected `# tally %s <number above 0>`", word.text);
+        add_fault(parser, "expected `# tally %s <number above 0>`", word.text);
     else
         *ret_value = value;
 }
@@ -610,7 +623,7 @@ static void parse_other(struct parser *parser)
     const struct bytes value = parser->words[3];
 
     if (parser->words_count > 3 && value.data[0] >= '0' && value.data[0] <= '9')
-        fault(parser, "unknown directive `# tally %s`", show(parser->words[2]).text);
+        add_fault(parser, "unknown directive `# tally %s`", show(parser->words[2]).text);
 }
 
 /* Parse `# tally-tls ...`, which other programs treat as a comment. */
@@ -621,11 +634,11 @@ static void parse_tls(struct parser *parser, struct bytes line)
 
     if (!split_words(parser, line)) return;
     if (trust->tls_count == LIMIT_MEMBERS) {
-        fault(parser, "the file has more than %d TLS keys", LIMIT_MEMBERS);
+        add_fault(parser, "the file has more than %d TLS keys", LIMIT_MEMBERS);
     } else if (parser->words_count != 4 || parser->words[2].size > LIMIT_NAME_SIZE ||
                !bytes_unhex((const char *)parser->words[3].data, parser->words[3].size,
                             tls->key, sizeof tls->key)) {
-        fault(parser, "expected `# tally-tls <member> <64 hex digits>`");
+        add_fault(parser, "expected `# tally-tls <member> <64 hex digits>`");
     } else {
         copy_word(parser->words[2], tls->name, sizeof tls->name);
         trust->tls_count++;
@@ -642,26 +655,24 @@ static void parse_requirement(struct parser *parser, struct bytes line)
         word_is(parser->words[2], "verified-answers"))
         parser->trust->needs_proofs = true;
     else
-        fault(parser, "unknown requirement; expected `" TRUST_REQUIRE_LINE "`");
+        add_fault(parser, "unknown requirement; expected `" TRUST_REQUIRE_LINE "`");
 }
 
 /* Parse a line that begins with '#'. Only `# tally ...` can be a directive. */
 static void parse_comment(struct parser *parser, struct bytes line)
 {
     struct trust *trust = parser->trust;
-    static const char ours[] = "# tally ", tls[] = "# tally-tls ";
 
-    if (line.size >= sizeof tls - 1 && memcmp(line.data, tls, sizeof tls - 1) == 0)
-        parse_tls(parser, line);
+    if (line_begins(line, "# tally-tls ")) parse_tls(parser, line);
     parse_requirement(parser, line);
-    if (line.size < sizeof ours - 1 || memcmp(line.data, ours, sizeof ours - 1) != 0) return;
+    if (!line_begins(line, "# tally ")) return;
     if (!split_words(parser, line) || parser->words_count < 3) return;
     const struct bytes word = parser->words[2];
     if (word_is(word, "ledger")) {
         if (trust->has_ledger)
-            fault(parser, "`# tally ledger` appears twice");
+            add_fault(parser, "`# tally ledger` appears twice");
         else if (parser->words_count != 4 || !word_hash(parser->words[3], &trust->ledger_id))
-            fault(parser, "expected `# tally ledger <64 hex digits>`");
+            add_fault(parser, "expected `# tally ledger <64 hex digits>`");
         else
             trust->has_ledger = true;
     } else if (word_is(word, "config")) {
@@ -682,11 +693,11 @@ static void parse_comment(struct parser *parser, struct bytes line)
 static bool new_name(struct parser *parser, struct bytes name)
 {
     if (name.size > LIMIT_KEY_NAME_SIZE)
-        fault(parser, "a name is longer than %d bytes", LIMIT_KEY_NAME_SIZE);
+        add_fault(parser, "a name is longer than %d bytes", LIMIT_KEY_NAME_SIZE);
     else if (word_is(name, "none"))
-        fault(parser, "the name `none` is reserved");
+        add_fault(parser, "the name `none` is reserved");
     else if (trust_find_name(parser->trust, name) != TRUST_NOBODY)
-        fault(parser, "the name %s is defined twice", show(name).text);
+        add_fault(parser, "the name %s is defined twice", show(name).text);
     else
         return true;
     return false;
@@ -699,10 +710,10 @@ static bool parse_key(struct parser *parser, struct bytes word, enum vkey_type t
     struct tally_diag detail = {""};
 
     if (vkey_parse_any((const char *)word.data, word.size, ret_key, &detail) != TALLY_OK)
-        fault(parser, "key: %s", detail.text);
+        add_fault(parser, "key: %s", detail.text);
     else if (ret_key->type == (type == VKEY_ED25519 ? VKEY_COSIGNATURE : VKEY_ED25519))
-        fault(parser, "the key has type 0x%02x, but this line needs 0x%02x",
-              (unsigned)ret_key->type, (unsigned)type);
+        add_fault(parser, "the key has type 0x%02x, but this line needs 0x%02x",
+                  (unsigned)ret_key->type, (unsigned)type);
     else
         return true;
     return false;
@@ -714,7 +725,7 @@ static bool parse_url(struct parser *parser, uint32_t position, char *url)
     if (parser->words_count > position && parser->words[position].size <= TRUST_URL_MAX &&
         url[0] == '\0')
         copy_word(parser->words[position], url, TRUST_URL_MAX + 1);
-    if (parser->words_count > position + 1) fault(parser, "unexpected text after the URL");
+    if (parser->words_count > position + 1) add_fault(parser, "unexpected text after the URL");
     return parser->words_count <= position + 1;
 }
 
@@ -724,11 +735,11 @@ static void parse_log(struct parser *parser)
     struct trust_log *log = &trust->logs[trust->logs_count];
 
     if (trust->logs_count == TRUST_LOGS_MAX) {
-        fault(parser, "the file has more than %d log keys", TRUST_LOGS_MAX);
+        add_fault(parser, "the file has more than %d log keys", TRUST_LOGS_MAX);
         return;
     }
     if (parser->words_count < 2) {
-        fault(parser, "expected `log <vkey> [<url>]`");
+        add_fault(parser, "expected `log <vkey> [<url>]`");
         return;
     }
     if (!parse_key(parser, parser->words[1], VKEY_ED25519, &log->key) ||
@@ -736,9 +747,10 @@ static void parse_log(struct parser *parser)
         return;
     for (uint32_t i = 0; i < trust->logs_count; i++) {
         if (strcmp(trust->logs[i].key.name, log->key.name) != 0)
-            fault(parser, "the key belongs to a log other than %.60s", trust->logs[i].key.name);
+            add_fault(parser, "the key belongs to a log other than %.60s",
+                      trust->logs[i].key.name);
         else if (vkey_clashes(&trust->logs[i].key, &log->key))
-            fault(parser, "the log key appears twice");
+            add_fault(parser, "the log key appears twice");
         else
             continue;
         return;
@@ -753,11 +765,11 @@ static void parse_witness(struct parser *parser)
     struct trust_witness *witness = &trust->witnesses[trust->witnesses_count];
 
     if (trust->witnesses_count == TRUST_WITNESSES_MAX) {
-        fault(parser, "the file has more than %d witnesses", TRUST_WITNESSES_MAX);
+        add_fault(parser, "the file has more than %d witnesses", TRUST_WITNESSES_MAX);
         return;
     }
     if (parser->words_count < 3) {
-        fault(parser, "expected `witness <name> <vkey> [<url>]`");
+        add_fault(parser, "expected `witness <name> <vkey> [<url>]`");
         return;
     }
     if (!new_name(parser, parser->words[1]) ||
@@ -766,7 +778,7 @@ static void parse_witness(struct parser *parser)
         return;
     for (uint32_t i = 0; i < trust->witnesses_count; i++) {
         if (!vkey_clashes(&trust->witnesses[i].key, &witness->key)) continue;
-        fault(parser, "witness %.60s already has this key", trust->witnesses[i].name);
+        add_fault(parser, "witness %.60s already has this key", trust->witnesses[i].name);
         return;
     }
     copy_word(parser->words[1], witness->name, sizeof witness->name);
@@ -781,11 +793,11 @@ static void parse_group(struct parser *parser)
     uint64_t threshold = 0;
 
     if (trust->groups_count == TRUST_GROUPS_MAX) {
-        fault(parser, "the file has more than %d groups", TRUST_GROUPS_MAX);
+        add_fault(parser, "the file has more than %d groups", TRUST_GROUPS_MAX);
         return;
     }
     if (parser->words_count < 4) {
-        fault(parser, "expected `group <name> all|any|<k> <members...>`");
+        add_fault(parser, "expected `group <name> all|any|<k> <members...>`");
         return;
     }
     if (!new_name(parser, parser->words[1])) return;
@@ -795,7 +807,7 @@ static void parse_group(struct parser *parser)
     } else if (word_is(parser->words[2], "any")) {
         threshold = 1;
     } else if (!word_number(parser->words[2], count, &threshold) || threshold == 0) {
-        fault(parser, "the threshold must be all, any or 1 to %u", (unsigned)count);
+        add_fault(parser, "the threshold must be all, any or 1 to %u", (unsigned)count);
         return;
     }
     for (uint32_t i = 0; i < count; i++) {
@@ -803,11 +815,11 @@ static void parse_group(struct parser *parser)
         const uint8_t member = trust_find_name(trust, name);
 
         if (member == TRUST_NOBODY) {
-            fault(parser, "%s is not defined before this line", show(name).text);
+            add_fault(parser, "%s is not defined before this line", show(name).text);
             return;
         }
         if (parser->used[member]) {
-            fault(parser, "%s is already a member of a group", show(name).text);
+            add_fault(parser, "%s is already a member of a group", show(name).text);
             return;
         }
         parser->used[member] = true;
@@ -823,17 +835,17 @@ static void parse_group(struct parser *parser)
 static void parse_quorum(struct parser *parser)
 {
     if (parser->has_quorum) {
-        fault(parser, "`quorum` appears twice");
+        add_fault(parser, "`quorum` appears twice");
         return;
     }
     parser->has_quorum = true; /* even a bad one: it is reported once */
     if (parser->words_count != 2) {
-        fault(parser, "expected `quorum <name>|none`");
+        add_fault(parser, "expected `quorum <name>|none`");
         return;
     }
     parser->trust->quorum = trust_find_name(parser->trust, parser->words[1]);
     if (parser->trust->quorum == TRUST_NOBODY && !word_is(parser->words[1], "none"))
-        fault(parser, "%s is not defined before this line", show(parser->words[1]).text);
+        add_fault(parser, "%s is not defined before this line", show(parser->words[1]).text);
 }
 
 static void parse_line(struct parser *parser, struct bytes line)
@@ -841,11 +853,10 @@ static void parse_line(struct parser *parser, struct bytes line)
     /* C2SP: tab, newline, printable ASCII, and any byte with the high bit. */
     for (size_t i = 0; i < line.size; i++) {
         if ((line.data[i] >= 0x20 && line.data[i] != 0x7F) || line.data[i] == '\t') continue;
-        fault(parser, "the line contains a control character");
+        add_fault(parser, "the line contains a control character");
         return;
     }
-    while (line.size > 0 && (line.data[0] == ' ' || line.data[0] == '\t'))
-        line = bytes_of(line.data + 1, line.size - 1);
+    line = trust_unindent(line);
     if (line.size == 0) return;
     if (line.data[0] == '#') {
         parse_comment(parser, line);
@@ -861,7 +872,7 @@ static void parse_line(struct parser *parser, struct bytes line)
     else if (word_is(parser->words[0], "quorum"))
         parse_quorum(parser);
     else
-        fault(parser, "unknown keyword %s", show(parser->words[0]).text);
+        add_fault(parser, "unknown keyword %s", show(parser->words[0]).text);
 }
 
 static bool is_extended_by(struct bytes word, const char *text)
@@ -904,12 +915,13 @@ enum tally_err trust_parse(const void *data, size_t size, struct trust *ret_trus
     *ret_trust = (struct trust){.quorum = TRUST_NOBODY};
     for (parser.line = 1; lines_take(&rest, &line); parser.line++) parse_line(&parser, line);
     if (may_be_cut(&parser, rest))
-        fault(&parser, "the final newline is missing, so the file may be truncated; if it is "
-                       "complete, add a newline");
+        add_fault(&parser,
+                  "the final newline is missing, so the file may be truncated; if it is "
+                  "complete, add a newline");
     else
         parse_line(&parser, rest);
-    if (!parser.has_quorum) fault(&parser, "the file has no `quorum` line");
-    if (ret_trust->logs_count == 0) fault(&parser, "the file has no valid `log` line");
+    if (!parser.has_quorum) add_fault(&parser, "the file has no `quorum` line");
+    if (ret_trust->logs_count == 0) add_fault(&parser, "the file has no valid `log` line");
     if (parser.faults_count > 0)
         return fail(diag, TALLY_E_MALFORMED, "trust file: %s", parser.faults.text);
     ASSERT(trust_valid(ret_trust));

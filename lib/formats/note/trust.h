@@ -118,6 +118,8 @@ TALLY_NODISCARD enum tally_err trust_parse(const void *data, size_t size,
 
 /* Is this TRUST_REQUIRE_LINE, or a comment that was probably meant to be a requirement? */
 bool trust_requirement_line(struct bytes line);
+/* Return a line without its leading spaces and tabs. */
+struct bytes trust_unindent(struct bytes line);
 
 /* Bytes that trust_put() writes at most. */
 #define TRUST_TEXT_MAX (64u * 1024u)

@@ -1,3 +1,10 @@
+/* Changes a trust file without losing what its owner wrote (trust_edit.h).
+ *
+ * trust_carry() replaces the members. It reduces the old quorum to what it demands of
+ * outsiders when all members cosign, and requires that together with the new members.
+ * trust_edit() changes outside witnesses, URLs and requirements, and copies every other line;
+ * it refuses a quorum of a custom form instead of changing its meaning. A rewritten quorum is
+ * the last line, so a truncated copy is invalid and never weaker. */
 #include "formats/note/trust_edit.h"
 
 #include <stdio.h>
@@ -7,9 +14,9 @@
 #include "base/text/lines.h"
 #include "formats/note/trust_history.h"
 
-/* ---- carry ----------------------------------------------------------------------------- */
+/* ---- carrying the outsiders over to new members ---------------------------------------- */
 
-enum { NUMBERS = TRUST_GROUP + TRUST_GROUPS_MAX, CARRY_NAME_SIZE = 32 };
+enum { NUMBERS = TRUST_GROUP + TRUST_GROUPS_MAX, NAME_SIZE = 32 };
 
 /* What remains of the old quorum when all members cosign. The indexes are member numbers. */
 struct outside {
@@ -60,8 +67,6 @@ static void reduce(const struct trust *old, struct outside *ret_outside)
     }
 }
 
-/* ---- names ---- */
-
 static bool is_kept(const struct outside *outside, const char *name)
 {
     const uint8_t number = trust_find_name(outside->old, bytes_of(name, strlen(name)));
@@ -69,18 +74,27 @@ static bool is_kept(const struct outside *outside, const char *name)
     return number != TRUST_NOBODY && outside->used[number];
 }
 
-static void carry_choose_name(const struct outside *outside, const struct trust *now,
-                              const char *wanted, char ret_name[CARRY_NAME_SIZE])
+static void choose_group_name(const struct outside *outside, const struct trust *now,
+                              const char *wanted, char ret_name[NAME_SIZE])
 {
-    (void)snprintf(ret_name, CARRY_NAME_SIZE, "%s", wanted);
+    (void)snprintf(ret_name, NAME_SIZE, "%s", wanted);
     for (unsigned n = 2;
          is_kept(outside, ret_name) ||
          trust_find_name(now, bytes_of(ret_name, strlen(ret_name))) < TRUST_GROUP;
          n++)
-        (void)snprintf(ret_name, CARRY_NAME_SIZE, "%s-%u", wanted, n);
+        (void)snprintf(ret_name, NAME_SIZE, "%s-%u", wanted, n);
 }
 
-/* ---- writing ---- */
+/* lines_take(), but the last line may lack its newline. `text` must not be empty. */
+static struct bytes take_line(struct bytes *text)
+{
+    struct bytes line;
+
+    if (lines_take(text, &line)) return line;
+    line = *text;
+    text->size = 0;
+    return line;
+}
 
 static void put_word(struct bytes_writer *writer, const char *word)
 {
@@ -90,9 +104,7 @@ static void put_word(struct bytes_writer *writer, const char *word)
 
 static bool begins_with(struct bytes line, const char *word)
 {
-    while (line.size > 0 && (line.data[0] == ' ' || line.data[0] == '\t'))
-        line = bytes_of(line.data + 1, line.size - 1);
-    return line.size >= strlen(word) && memcmp(line.data, word, strlen(word)) == 0;
+    return bytes_begin_with(trust_unindent(line), bytes_of(word, strlen(word)));
 }
 
 /* Is this a comment that nothing regenerates? */
@@ -117,13 +129,10 @@ static bool is_foreign_key(const struct outside *outside, uint32_t number, struc
 static void copy_lines(const struct outside *outside, struct bytes text, bool comments,
                        struct bytes_writer *writer)
 {
-    struct bytes line;
 
     for (uint32_t number = 1; text.size > 0; number++) {
-        if (!lines_take(&text, &line)) { /* the last line lacks its newline */
-            line = text;
-            text.size = 0;
-        }
+        struct bytes line = take_line(&text);
+
         if (comments ? !is_comment(line) : !is_foreign_key(outside, number, line)) continue;
         bytes_put(writer, line.data, line.size);
         bytes_put_text(writer, "\n");
@@ -133,7 +142,7 @@ static void copy_lines(const struct outside *outside, struct bytes text, bool co
 static void put_groups(const struct outside *outside, struct bytes_writer *writer)
 {
     const struct trust *old = outside->old;
-    char threshold[CARRY_NAME_SIZE];
+    char threshold[NAME_SIZE];
 
     for (uint32_t g = 0; g < old->groups_count; g++) {
         if (!outside->used[TRUST_GROUP + g]) continue;
@@ -154,7 +163,7 @@ static void put_groups(const struct outside *outside, struct bytes_writer *write
 void trust_carry(struct bytes text, const struct trust *old, struct trust *now,
                  struct bytes_writer *writer)
 {
-    char members[CARRY_NAME_SIZE], both[CARRY_NAME_SIZE];
+    char members[NAME_SIZE], both[NAME_SIZE];
     struct outside outside;
 
     reduce(old, &outside);
@@ -162,8 +171,8 @@ void trust_carry(struct bytes text, const struct trust *old, struct trust *now,
          voter < now->witnesses + now->witnesses_count; voter++)
         if (is_kept(&outside, voter->name))
             (void)snprintf(voter->name, sizeof voter->name, "%s", voter->key.name);
-    carry_choose_name(&outside, now, "members", members);
-    carry_choose_name(&outside, now, "both", both);
+    choose_group_name(&outside, now, "members", members);
+    choose_group_name(&outside, now, "both", both);
     (void)snprintf(now->groups[0].name, sizeof now->groups[0].name, "%s", members);
     memcpy(now->log_url, old->log_url, sizeof now->log_url);
     now->needs_proofs = now->needs_proofs || old->needs_proofs;
@@ -195,7 +204,7 @@ bool trust_has_custom_members(const struct trust *trust)
     return trust->quorum != TRUST_NOBODY && trust->witnesses_count > outsiders + 1;
 }
 
-/* ---- documents ------------------------------------------------------------------------- */
+/* ---- the line of the document store ---------------------------------------------------- */
 
 static bool is_blank(uint8_t c)
 {
@@ -222,8 +231,7 @@ static bool take_head(struct bytes *line)
                        bytes_of(TRUST_DOCUMENTS_WORD, strlen(TRUST_DOCUMENTS_WORD)));
 }
 
-/* Is this a line `# tally-documents ...`? */
-static bool trust_documents_line(struct bytes line)
+static bool is_documents_line(struct bytes line)
 {
     return take_head(&line);
 }
@@ -231,14 +239,11 @@ static bool trust_documents_line(struct bytes line)
 enum tally_err trust_documents_url(struct bytes text, char ret_url[TRUST_URL_MAX + 1],
                                    struct tally_diag *diag)
 {
-    struct bytes line;
 
     ret_url[0] = '\0';
     for (unsigned number = 1; text.size > 0; number++) {
-        if (!lines_take(&text, &line)) { /* the last line lacks its newline */
-            line = text;
-            text.size = 0;
-        }
+        struct bytes line = take_line(&text);
+
         if (!take_head(&line)) continue;
         const struct bytes url = take_word(&line), rest = take_word(&line);
 
@@ -254,9 +259,7 @@ enum tally_err trust_documents_url(struct bytes text, char ret_url[TRUST_URL_MAX
     return TALLY_OK;
 }
 
-/* ---- trust edit ------------------------------------------------------------------------ */
-
-enum { NAME_SIZE = 32 };
+/* ---- editing --------------------------------------------------------------------------- */
 
 struct editing {
     const struct trust *old;
@@ -270,7 +273,7 @@ struct editing {
     uint32_t outsiders_count, need;
 };
 
-/* ---- planning ---- */
+/* ---- editing: the plan ----------------------------------------------------------------- */
 
 /* Return the set of witnesses that a witness or a group includes at any depth. */
 static uint32_t included(const struct trust *trust, uint8_t member)
@@ -369,7 +372,7 @@ static enum tally_err choose_need(struct editing *editing, struct tally_diag *di
                 (unsigned)editing->need, (unsigned)now);
 }
 
-/* ---- writing ---- */
+/* ---- editing: the new file ------------------------------------------------------------- */
 
 static void put_words(struct bytes_writer *writer, const char *first, const char *second)
 {
@@ -413,9 +416,7 @@ static void put_quorum(const struct editing *editing, struct bytes_writer *write
 {
     const struct trust *old = editing->old;
     const struct trust_witness *add = editing->edit->add;
-    const char *members = editing->members < TRUST_GROUP
-                              ? old->witnesses[editing->members].name
-                              : old->groups[editing->members - TRUST_GROUP].name;
+    const char *members = trust_member_name(old, editing->members);
     char outside[NAME_SIZE], both[NAME_SIZE], need[NAME_SIZE];
 
     if (add != NULL) {
@@ -446,8 +447,7 @@ static bool is_replaced(const struct editing *editing, uint32_t number, struct b
 
     for (uint32_t i = 0; i < editing->old->witnesses_count; i++)
         if (editing->old->witnesses[i].line == number) return (editing->dropped >> i & 1) != 0;
-    while (line.size > 0 && (line.data[0] == ' ' || line.data[0] == '\t'))
-        line = bytes_of(line.data + 1, line.size - 1);
+    line = trust_unindent(line);
     return (editing->both != NULL && editing->both->line == number) ||
            (editing->outside != NULL && editing->outside->line == number) ||
            (line.size >= sizeof quorum && memcmp(line.data, quorum, sizeof quorum - 1) == 0);
@@ -498,17 +498,14 @@ enum tally_err trust_edit(struct bytes text, const struct trust *old,
                                   edit->add != NULL || edit->remove != NULL || edit->has_need};
     const enum tally_err err = editing.regroups ? plan(&editing, diag) : TALLY_OK;
     const char *documents = edit->documents_url;
-    struct bytes line;
 
     if (err != TALLY_OK) return err;
     if (edit->require_proofs) bytes_put_text(writer, TRUST_REQUIRE_LINE "\n");
     for (uint32_t number = 1; text.size > 0; number++) {
-        if (!lines_take(&text, &line)) { /* the last line lacks its newline */
-            line = text;
-            text.size = 0;
-        }
+        struct bytes line = take_line(&text);
+
         if (edit->require_proofs && trust_requirement_line(line)) continue;
-        if (documents != NULL && trust_documents_line(line)) continue;
+        if (documents != NULL && is_documents_line(line)) continue;
         if (documents != NULL && documents[0] != '\0' && number == old->logs[0].line) {
             put_words(writer, "# " TRUST_DOCUMENTS_WORD " ", documents);
             bytes_put_text(writer, "\n");

@@ -1,4 +1,10 @@
-/* Verifies fork proofs. fork_make.c builds them. */
+/* Parses, verifies and builds fork proofs (fork_proof.h).
+ *
+ * A proof holds two signed checkpoints, and shows that the larger tree's prefix differs from
+ * the smaller tree. Every part must verify: a consistency or inclusion proof that fails is no
+ * evidence of anything. If a recovery lies between the checkpoints, the proof must also show
+ * the first record that differs, because a recovery that the root keys signed is an authorised
+ * divergence. A proof that is built with a trust file is verified before it is returned. */
 #include "formats/receipt/fork_proof.h"
 
 #include <string.h>
@@ -18,7 +24,7 @@
 #include "formats/record/proof_extra.h"
 #include "formats/record/record.h"
 
-/* ---- file ------------------------------------------------------------------------------ */
+/* ---- the file -------------------------------------------------------------------------- */
 
 static const char *const note_words[] = {"first ", "second "};
 static const char *const link_words[] = {"first-link ", "second-link "};
@@ -35,7 +41,7 @@ struct parser {
 
 static bool starts_with(struct bytes data, const char *word)
 {
-    return data.size >= strlen(word) && memcmp(data.data, word, strlen(word)) == 0;
+    return bytes_begin_with(data, bytes_of(word, strlen(word)));
 }
 
 bool fork_file_is(struct bytes data)
@@ -207,7 +213,7 @@ enum tally_err fork_file_format(const struct fork_file *file, struct arena *aren
     return writer.bad ? TALLY_E_TOO_LARGE : TALLY_OK;
 }
 
-/* ---- fork proof ------------------------------------------------------------------------ */
+/* ---- verifying ------------------------------------------------------------------------- */
 
 static enum tally_err unproven(struct tally_diag *diag, const char *why)
 {
@@ -218,7 +224,7 @@ static enum tally_err unproven(struct tally_diag *diag, const char *why)
 
 /* Find the membership that signed a side's note, following its links only as far as needed.
  * Errors: those of fork_proof_verify(). */
-static enum tally_err fork_signers(struct bytes trust, const struct fork_side *side,
+static enum tally_err find_signers(struct bytes trust, const struct fork_side *side,
                                    struct fork_signed *ret_signed, struct tally_diag *diag)
 {
     struct trust_chain *chain = NULL;
@@ -291,9 +297,9 @@ static enum tally_err find_keys(const struct fork_file *file, struct fork_verdic
  * `last`, from the node's hash and its path. If `node` is NULL, the root excludes the node.
  *
  * The loop is that of RFC 9162 2.1.3.2, but it skips the siblings on the right. */
-static void fork_root_before(const struct tally_hash *node, uint64_t index, uint64_t last,
-                             const struct tally_hash *path, uint32_t path_count,
-                             struct tally_hash *ret_root)
+static void root_before(const struct tally_hash *node, uint64_t index, uint64_t last,
+                        const struct tally_hash *path, uint32_t path_count,
+                        struct tally_hash *ret_root)
 {
     bool empty = node == NULL;
 
@@ -311,9 +317,8 @@ static void fork_root_before(const struct tally_hash *node, uint64_t index, uint
 
 /* Check that the prefix belongs to the second of the two sides' trees, and differs from the
  * first. Errors: TALLY_E_PROOF. */
-static enum tally_err fork_check_prefix(const struct fork_file *file,
-                                        const struct fork_signed *sides,
-                                        struct tally_diag *diag)
+static enum tally_err check_prefix(const struct fork_file *file,
+                                   const struct fork_signed *sides, struct tally_diag *diag)
 {
     const struct checkpoint *first = &sides[FORK_FIRST].checkpoint;
     const struct checkpoint *second = &sides[FORK_SECOND].checkpoint;
@@ -343,8 +348,8 @@ static enum tally_err check_divergence(const struct fork_file *file,
                                    side->path.hashes, side->path.count,
                                    &checkpoint->root) != TALLY_OK)
             return unproven(diag, "an inclusion proof does not verify, which is no evidence");
-        fork_root_before(NULL, file->divergence, checkpoint->size - 1, side->path.hashes,
-                         side->path.count, &before[i]);
+        root_before(NULL, file->divergence, checkpoint->size - 1, side->path.hashes,
+                    side->path.count, &before[i]);
     }
     hash_leaf(file->record.data, file->record.size, &leaf);
     if (!hash_equal(&before[FORK_FIRST], &before[FORK_SECOND]) ||
@@ -430,8 +435,8 @@ enum tally_err fork_proof_verify(struct bytes trust, struct bytes proof, struct 
     enum tally_err err = fork_file_parse(proof, arena, file, diag);
 
     for (int i = 0; i < FORK_SIDES && err == TALLY_OK; i++)
-        err = fork_signers(trust, &file->sides[i], &verdict->sides[i], diag);
-    if (err == TALLY_OK) err = fork_check_prefix(file, verdict->sides, diag);
+        err = find_signers(trust, &file->sides[i], &verdict->sides[i], diag);
+    if (err == TALLY_OK) err = check_prefix(file, verdict->sides, diag);
     if (err == TALLY_OK) err = find_keys(file, verdict, diag);
     if (err != TALLY_OK) return err;
     const uint64_t first_ms = verdict->sides[FORK_FIRST].recovered_ms;
@@ -443,9 +448,7 @@ enum tally_err fork_proof_verify(struct bytes trust, struct bytes proof, struct 
     return err;
 }
 
-/* ---- make ------------------------------------------------------------------------------ */
-
-/* Builds fork proofs. fork_proof.c verifies them. */
+/* ---- building -------------------------------------------------------------------------- */
 
 struct maker {
     struct bytes trust;
@@ -470,8 +473,8 @@ bool fork_prefix_of(const struct merkle_proof *proof, uint64_t size,
     if (proof->count == 0 || (size & (size - 1)) == 0 || size >= larger->size) return false;
     const int level = __builtin_ctzll(size);
 
-    fork_root_before(&proof->hashes[0], (size - 1) >> level, (larger->size - 1) >> level,
-                     proof->hashes + 1, proof->count - 1, ret_prefix);
+    root_before(&proof->hashes[0], (size - 1) >> level, (larger->size - 1) >> level,
+                proof->hashes + 1, proof->count - 1, ret_prefix);
     return tally_verify_consistency(size, ret_prefix, larger->size, &larger->root,
                                     proof->hashes, proof->count) == TALLY_OK;
 }
@@ -566,15 +569,16 @@ static enum tally_err take_notes(struct maker *maker)
             side->links = history->links + (history->links_count - side->links_count);
         maker->sides[i].checkpoint = parsed[i ^ swapped].checkpoint;
         if (maker->trust.data != NULL)
-            err = fork_signers(maker->trust, side, &maker->sides[i], maker->diag);
+            err = find_signers(maker->trust, side, &maker->sides[i], maker->diag);
     }
     return err;
 }
 
-static enum tally_err make(struct bytes trust, const struct fork_history *one,
-                           const struct fork_history *other, struct arena *arena,
-                           struct bytes *ret_proof, const struct fork_verdict **ret_verdict,
-                           struct tally_diag *diag)
+static enum tally_err make_proof(struct bytes trust, const struct fork_history *one,
+                                 const struct fork_history *other, struct arena *arena,
+                                 struct bytes *ret_proof,
+                                 const struct fork_verdict **ret_verdict,
+                                 struct tally_diag *diag)
 {
     struct maker *maker = arena_zalloc(arena, 1, sizeof *maker);
 
@@ -602,7 +606,7 @@ static enum tally_err make(struct bytes trust, const struct fork_history *one,
     if (trust.data != NULL)
         return fork_proof_verify(trust, *ret_proof, arena, ret_verdict, diag);
     *ret_verdict = NULL;
-    return fork_check_prefix(&maker->file, maker->sides, diag);
+    return check_prefix(&maker->file, maker->sides, diag);
 }
 
 /* ---- histories with different members ---- */
@@ -658,7 +662,8 @@ enum tally_err fork_proof_make(struct bytes trust, const struct fork_history *on
                                struct bytes *ret_proof, const struct fork_verdict **ret_verdict,
                                struct tally_diag *diag)
 {
-    const enum tally_err err = make(trust, one, other, arena, ret_proof, ret_verdict, diag);
+    const enum tally_err err =
+        make_proof(trust, one, other, arena, ret_proof, ret_verdict, diag);
 
     if (err != TALLY_OK || trust.data == NULL) return err;
     if ((*ret_verdict)->authorised || has_cosigner(*ret_verdict)) return TALLY_OK;
@@ -667,7 +672,8 @@ enum tally_err fork_proof_make(struct bytes trust, const struct fork_history *on
     const struct fork_verdict *verdict = NULL;
     struct bytes proof;
 
-    if (make(trust, &earlier[0], &earlier[1], arena, &proof, &verdict, NULL) == TALLY_OK &&
+    if (make_proof(trust, &earlier[0], &earlier[1], arena, &proof, &verdict, NULL) ==
+            TALLY_OK &&
         verdict != NULL && !verdict->authorised && has_cosigner(verdict)) {
         *ret_proof = proof;
         *ret_verdict = verdict;

@@ -1,3 +1,11 @@
+/* Writes receipts, and verifies them offline against a trust file (receipt.h,
+ * tally/receipt.h).
+ *
+ * The checks run in this order: the checkpoint's signatures, after following the membership
+ * changes in the file; the record's inclusion; the ledger id; and each signature of the event.
+ * A receipt is returned only if all of them pass, and the caller's manifest root is compared
+ * last. A judge remembers the links and signatures that it has verified, so the receipts of
+ * one batch repeat neither. */
 #include "formats/receipt/receipt.h"
 
 #include <stdlib.h>
@@ -15,9 +23,7 @@
 #include "formats/record/batch.h"
 #include "formats/record/record.h"
 
-/* ---- format ---------------------------------------------------------------------------- */
-
-/* Writes proof files, and reads their extra data and paths. */
+/* ---- the file -------------------------------------------------------------------------- */
 
 enum tally_err receipt_format(const struct receipt_parts *parts, struct arena *arena,
                               struct bytes *ret_file)
@@ -72,7 +78,7 @@ enum tally_err receipt_add_chain(struct bytes file, const struct bytes *links,
     return receipt_format(&parts, arena, ret_file);
 }
 
-/* ---- receipt --------------------------------------------------------------------------- */
+/* ---- the judge ------------------------------------------------------------------------- */
 
 /* Decoding the extra data and the record, each with its canonical form, stays far below. */
 enum { ARENA_SIZE_MAX = 8 * 1024 * 1024 };
@@ -239,7 +245,7 @@ static enum tally_err verify_once(struct tally_hash *last, const struct batch_si
     return err;
 }
 
-static enum tally_err tell_key(const struct batch_signer *signer, struct arena *arena,
+static enum tally_err fill_key(const struct batch_signer *signer, struct arena *arena,
                                struct tally_receipt_key *to)
 {
     const struct bytes key = signer->public_key;
@@ -287,7 +293,7 @@ static enum tally_err check_signer(struct checked *checked, uint32_t number,
     if (pubkey_type(public_key) == PUBKEY_ED25519)
         memcpy(to->public_key, public_key.data, sizeof to->public_key);
     to->meaning = event_meaning_name(signer->meaning);
-    return tell_key(&whole, checked->arena, &checked->keys[number]);
+    return fill_key(&whole, checked->arena, &checked->keys[number]);
 }
 
 static enum tally_err check_signers(struct checked *checked, struct tally_diag *diag)
@@ -319,13 +325,8 @@ static enum tally_err check_event(struct checked *checked, struct tally_diag *di
 
 /* ---- filling in the result ----------------------------------------------------------- */
 
-static const char *copy_text(struct checked *checked, const char *text)
-{
-    return arena_strdup(checked->arena, text);
-}
-
 /* The names are copied, because a later receipt can change the judge's members. */
-static enum tally_err tell_checkpoint(struct checked *checked)
+static enum tally_err fill_checkpoint(struct checked *checked)
 {
     struct tally_receipt *receipt = &checked->receipt;
     const struct trust *now = receipt_judge_trust(checked->judge), *trust = checked->by.trust;
@@ -343,7 +344,7 @@ static enum tally_err tell_checkpoint(struct checked *checked)
     receipt->cosigners = checked->cosigners;
     for (uint32_t i = 0; i < trust->witnesses_count; i++) {
         if ((found->witnesses >> i & 1) == 0) continue;
-        const char *name = copy_text(checked, trust->witnesses[i].name);
+        const char *name = arena_strdup(checked->arena, trust->witnesses[i].name);
 
         if (name == NULL) return TALLY_E_NO_MEMORY;
         checked->cosigners[receipt->cosigners_count++] =
@@ -352,7 +353,7 @@ static enum tally_err tell_checkpoint(struct checked *checked)
     return TALLY_OK;
 }
 
-static void tell_record(struct checked *checked)
+static void fill_record(struct checked *checked)
 {
     struct tally_receipt *receipt = &checked->receipt;
     const struct record *record = &checked->record;
@@ -366,7 +367,7 @@ static void tell_record(struct checked *checked)
     receipt->verdict = record->kind == RECORD_VOID ? TALLY_VERDICT_VOID : TALLY_VERDICT_NONE;
 }
 
-static void tell_event(struct checked *checked)
+static void fill_event(struct checked *checked)
 {
     struct tally_receipt *receipt = &checked->receipt;
     const struct event *event = &checked->event;
@@ -392,8 +393,8 @@ static void tell_event(struct checked *checked)
         memcpy(receipt->manifest_root, adapter->manifest_root.bytes, TALLY_HASH_BYTES);
 }
 
-static enum tally_err compare_bytes(const struct tally_receipt *receipt,
-                                    const uint8_t *manifest_root, struct tally_diag *diag)
+static enum tally_err compare_root(const struct tally_receipt *receipt,
+                                   const uint8_t *manifest_root, struct tally_diag *diag)
 {
     char recorded[65], found[65];
 
@@ -406,6 +407,8 @@ static enum tally_err compare_bytes(const struct tally_receipt *receipt,
     return fail(diag, TALLY_E_MISMATCH,
                 "the recorded manifest root is %s, but the files have %s", recorded, found);
 }
+
+/* ---- opening and judging --------------------------------------------------------------- */
 
 static enum tally_err open_judge(struct trust_memo *memo, struct bytes trust,
                                  struct receipt_judge **ret_judge, struct tally_diag *diag)
@@ -491,17 +494,17 @@ enum tally_err receipt_judge(struct receipt_judge *judge, struct bytes proof,
     if (err == TALLY_OK) err = check_inclusion(checked, diag);
     const bool event = err == TALLY_OK && checked->record.kind == RECORD_EVENT;
     if (event) err = check_event(checked, diag);
-    if (err == TALLY_OK) err = tell_checkpoint(checked);
+    if (err == TALLY_OK) err = fill_checkpoint(checked);
     if (err != TALLY_OK) {
         tally_receipt_free(&checked->receipt);
         return err;
     }
 
-    tell_record(checked);
-    if (event) tell_event(checked);
+    fill_record(checked);
+    if (event) fill_event(checked);
     *ret_verdict = checked->receipt.verdict;
     *ret_receipt = &checked->receipt;
-    return compare_bytes(&checked->receipt, manifest_root, diag);
+    return compare_root(&checked->receipt, manifest_root, diag);
 }
 
 enum tally_err receipt_verify(struct receipt_verifier by, struct bytes proof,
@@ -540,9 +543,7 @@ void tally_receipt_free(struct tally_receipt *receipt)
     free(checked);
 }
 
-/* ---- verify ---------------------------------------------------------------------------- */
-
-/* The functions of tally/receipt.h that verify a single receipt. */
+/* ---- the public interface -------------------------------------------------------------- */
 
 enum tally_err tally_receipt_verify(const void *trust, size_t trust_size, const void *proof,
                                     size_t proof_size, const uint8_t *manifest_root,

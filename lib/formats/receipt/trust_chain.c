@@ -1,3 +1,13 @@
+/* Follows membership changes and recoveries from a trust file, and checks checkpoints against
+ * the result (trust_chain.h).
+ *
+ * A link is followed only if the current members signed it, or the root keys for a recovery,
+ * and only if it is newer. Following is all or nothing, and never lowers the number of
+ * compromised keys that the original file allows for. Former memberships stay in the history,
+ * each valid for the records before its end.
+ *
+ * A memo shares chains between results by counting references. A shared chain is never
+ * changed; the memo works on a copy. */
 #include "formats/receipt/trust_chain.h"
 
 #include <stdatomic.h>
@@ -14,13 +24,11 @@
 #include "formats/receipt/recovery_proof.h"
 #include "formats/receipt/trust_file.h"
 
-/* ---- trust chain ----------------------------------------------------------------------- */
-
 enum { ARENA_SIZE_MAX = 16 * 1024 * 1024 };
 
 struct trust_chain {
     atomic_uint holders;
-    /* trust_chain_copy() must copy every field of this group. */
+    /* copy_chain() must copy every field of this group. */
     struct buffer *text, *history; /* the current file, and the lines of its history */
     struct trust trust;            /* `text`, parsed */
     struct trust_end recovery;     /* the newest, or zeros */
@@ -102,7 +110,7 @@ static void forget_note(struct trust_chain *chain)
 }
 
 /* Return a copy that has verified no checkpoint yet, or NULL if memory runs out. */
-static struct trust_chain *trust_chain_copy(const struct trust_chain *chain)
+static struct trust_chain *copy_chain(const struct trust_chain *chain)
 {
     struct trust_chain *copy = calloc(1, sizeof *copy);
 
@@ -120,7 +128,7 @@ static struct trust_chain *trust_chain_copy(const struct trust_chain *chain)
 }
 
 /* Add a reference and return `chain`, which nobody may change from then on. */
-static struct trust_chain *trust_chain_hold(struct trust_chain *chain)
+static struct trust_chain *hold_chain(struct trust_chain *chain)
 {
     atomic_fetch_add(&chain->holders, 1);
     return chain;
@@ -308,6 +316,13 @@ static enum tally_err check_signed(struct trust_chain *chain, struct bytes note,
     return err;
 }
 
+/* Return the membership that check_signed() found. */
+static struct trust_signed signers_of(const struct trust_chain *chain)
+{
+    return chain->by_former ? (struct trust_signed){&chain->former.trust, &chain->former.found}
+                            : (struct trust_signed){&chain->trust, &chain->found};
+}
+
 void trust_chain_assume_outsiders(struct trust_chain *chain, bool assume)
 {
     chain->assume_outsiders = assume;
@@ -318,8 +333,7 @@ void trust_chain_assume_outsiders(struct trust_chain *chain, bool assume)
 static enum tally_err check_saved(const struct trust_chain *chain, struct tally_diag *diag)
 {
     const struct trust *trust = &chain->trust;
-    const struct checkpoint *checkpoint =
-        chain->by_former ? &chain->former.found.checkpoint : &chain->found.checkpoint;
+    const struct checkpoint *checkpoint = &signers_of(chain).found->checkpoint;
     const bool lost = chain->by_former && chain->former.recovered &&
                       checkpoint->size > chain->former.end.records;
 
@@ -344,15 +358,12 @@ enum tally_err trust_chain_check(struct trust_chain *chain, struct bytes note,
                                   : check_signed(chain, buffer_bytes(chain->note), diag);
         if (err == TALLY_OK) err = check_saved(chain, diag);
     }
-    if (err == TALLY_OK && !chain->assume_outsiders &&
-        (chain->by_former ? chain->former.found.unwitnessed : chain->found.unwitnessed))
+    if (err == TALLY_OK && !chain->assume_outsiders && signers_of(chain).found->unwitnessed)
         err = fail(diag, TALLY_E_QUORUM, TRUST_UNWITNESSED);
     if (err != TALLY_OK)
         forget_note(chain);
-    else if (chain->by_former)
-        *ret_signed = (struct trust_signed){&chain->former.trust, &chain->former.found};
     else
-        *ret_signed = (struct trust_signed){&chain->trust, &chain->found};
+        *ret_signed = signers_of(chain);
     return err;
 }
 
@@ -363,9 +374,7 @@ enum tally_err trust_chain_signers(struct trust_chain *chain, struct bytes note,
     forget_note(chain); /* trust_chain_check() must not take the result for its own */
     const enum tally_err err = check_signed(chain, note, diag);
 
-    *ret_signed = chain->by_former
-                      ? (struct trust_signed){&chain->former.trust, &chain->former.found}
-                      : (struct trust_signed){&chain->trust, &chain->found};
+    *ret_signed = signers_of(chain);
     *ret_recovered_ms = chain->by_former ? chain->former.recovered_ms : chain->recovery.time_ms;
     return err;
 }
@@ -392,7 +401,7 @@ uint32_t trust_chain_cosigners(const struct trust_chain *chain)
     return (uint32_t)__builtin_popcount(chain->found.witnesses);
 }
 
-/* ---- memo ------------------------------------------------------------------------------ */
+/* ---- the memo -------------------------------------------------------------------------- */
 
 static void forget_checkpoint(struct trust_memo *memo)
 {
@@ -422,7 +431,7 @@ enum tally_err trust_memo_parse(struct trust_memo *memo, struct bytes file,
         memo->file = buffer_copy(file);
         if (memo->file == NULL) return TALLY_E_NO_MEMORY;
     }
-    *ret_chain = trust_chain_hold(memo->parsed);
+    *ret_chain = hold_chain(memo->parsed);
     return TALLY_OK;
 }
 
@@ -459,11 +468,11 @@ static bool has_links(const struct trust_memo *memo, const struct bytes *links, 
 
 /* Earlier results still use the remembered chain, so this works on a copy. After a failure
  * nothing is remembered, because a lack of memory can have prevented following a link. */
-static enum tally_err check_anew(struct trust_memo *memo, const struct bytes *links,
-                                 size_t count, struct bytes note, struct tally_diag *diag)
+static enum tally_err check_on_copy(struct trust_memo *memo, const struct bytes *links,
+                                    size_t count, struct bytes note, struct tally_diag *diag)
 {
     const bool followed = has_links(memo, links, count);
-    struct trust_chain *chain = trust_chain_copy(followed ? memo->checked : memo->parsed);
+    struct trust_chain *chain = copy_chain(followed ? memo->checked : memo->parsed);
     enum tally_err err = TALLY_E_NO_MEMORY;
 
     forget_checkpoint(memo);
@@ -487,11 +496,11 @@ enum tally_err trust_memo_check(struct trust_memo *memo, const struct bytes *lin
 {
     ASSERT(memo->file != NULL);
     if (!has_links(memo, links, links_count) || !bytes_equal(buffer_bytes(memo->note), note)) {
-        const enum tally_err err = check_anew(memo, links, links_count, note, diag);
+        const enum tally_err err = check_on_copy(memo, links, links_count, note, diag);
 
         if (err != TALLY_OK) return err;
     }
-    *ret_chain = trust_chain_hold(memo->checked);
+    *ret_chain = hold_chain(memo->checked);
     *ret_signed = memo->by;
     return TALLY_OK;
 }

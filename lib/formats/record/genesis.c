@@ -1,3 +1,10 @@
+/* Creates, checks, signs and seals a genesis file (genesis.h).
+ *
+ * The file holds the first event and the signatures of the root keys so far. Lists are sorted
+ * and nothing is random, so the same specification gives the same event. Every file passes
+ * genesis_decode() before it is signed or sealed. Sealing needs the signature of every root
+ * key and yields record 0, whose leaf hash is the ledger id; the event itself therefore has a
+ * ledger id of zeros. */
 #include "formats/record/genesis.h"
 
 #include <stdio.h>
@@ -15,7 +22,7 @@
 #include "governance/policy/policy.h"
 #include "ledger.pb-c.h"
 
-/* ---- key ------------------------------------------------------------------------------- */
+/* ---- the log key of the ledger --------------------------------------------------------- */
 
 enum tally_err genesis_key_new(struct ledger_config *config, struct arena *arena,
                                struct bytes *ret_sealed)
@@ -59,7 +66,7 @@ bool genesis_key_open(struct bytes sealed, const struct sign_key *own,
     return found;
 }
 
-/* ---- genesis --------------------------------------------------------------------------- */
+/* ---- creating -------------------------------------------------------------------------- */
 
 static const struct tally_hash no_ledger; /* 32 zero bytes: there is none yet */
 
@@ -230,6 +237,8 @@ enum tally_err genesis_new(const struct genesis_spec *spec, struct arena *arena,
     return err;
 }
 
+/* ---- checking -------------------------------------------------------------------------- */
+
 /* Keys must be ascending and unique, so that none counts twice. */
 static enum tally_err check_keys(const struct event_genesis *facts, struct tally_diag *diag)
 {
@@ -295,6 +304,14 @@ static enum tally_err check_envelope(const struct genesis *genesis, struct tally
     return check_required(event, diag);
 }
 
+static bool is_root_key(const struct genesis *genesis, const uint8_t key[SIGN_PUBLIC_BYTES])
+{
+    for (uint32_t i = 0; i < genesis->event.genesis.root_keys_count; i++)
+        if (memcmp(genesis->event.genesis.root_keys[i], key, SIGN_PUBLIC_BYTES) == 0)
+            return true;
+    return false;
+}
+
 static enum tally_err check_signers(const Tally__GenesisFile *file, struct genesis *genesis,
                                     struct tally_diag *diag)
 {
@@ -304,7 +321,6 @@ static enum tally_err check_signers(const Tally__GenesisFile *file, struct genes
     for (uint32_t i = 0; i < file->n_signers; i++) {
         const Tally__BatchSigner *from = file->signers[i];
         struct batch_signer *to = &genesis->signers[i];
-        bool root = false;
 
         if (from->public_key.len != SIGN_PUBLIC_BYTES ||
             from->signature.len != SIGN_SIGNATURE_BYTES || from->authenticator_data.len > 0 ||
@@ -316,13 +332,7 @@ static enum tally_err check_signers(const Tally__GenesisFile *file, struct genes
         pubkey_id(to->public_key, &to->key_id);
         if (i > 0 && memcmp(genesis->signers[i - 1].key_id.bytes, to->key_id.bytes, 32) >= 0)
             return fail(diag, TALLY_E_MALFORMED, "the signers are not sorted by key id");
-        for (uint32_t k = 0; k < genesis->event.genesis.root_keys_count; k++) {
-            if (memcmp(genesis->event.genesis.root_keys[k], to->public_key.data,
-                       SIGN_PUBLIC_BYTES) == 0) {
-                root = true;
-            }
-        }
-        if (!root)
+        if (!is_root_key(genesis, to->public_key.data))
             return fail(diag, TALLY_E_SIGNERS,
                         "the genesis file is signed by a key that is not a root key");
         if (batch_signer_verify(to, message, NULL) != TALLY_OK)
@@ -384,21 +394,18 @@ enum tally_err genesis_decode(struct bytes file, struct arena *arena,
     return err;
 }
 
+/* ---- signing --------------------------------------------------------------------------- */
+
 enum tally_err genesis_sign(const struct genesis *genesis, const struct tally_signer *root_key,
                             struct arena *arena, struct bytes *ret_file,
                             struct tally_diag *diag)
 {
     struct batch_signer signers[LIMIT_GENESIS_SIGNERS], own;
     uint32_t count = 0;
-    bool placed = false, root = false;
+    bool placed = false;
 
-    for (uint32_t k = 0; k < genesis->event.genesis.root_keys_count; k++) {
-        if (memcmp(genesis->event.genesis.root_keys[k], root_key->public_key,
-                   SIGN_PUBLIC_BYTES) == 0) {
-            root = true;
-        }
-    }
-    if (!root) return fail(diag, TALLY_E_SIGNERS, "this key is not one of the root keys");
+    if (!is_root_key(genesis, root_key->public_key))
+        return fail(diag, TALLY_E_SIGNERS, "this key is not one of the root keys");
     const enum tally_err err = batch_sign_by(&genesis->event_bytes, 1, &no_ledger,
                                              MEANING_AUTHOR, root_key, &own, diag);
     if (err != TALLY_OK) return err;
@@ -458,9 +465,7 @@ struct bytes genesis_unseal(const struct record *record, const struct event *eve
                        record->event.signers_count, arena);
 }
 
-/* ---- seal ------------------------------------------------------------------------------ */
-
-/* genesis_seal: turn a fully signed genesis file into record 0 and block 1. */
+/* ---- sealing --------------------------------------------------------------------------- */
 
 /* All log keys have the origin as their name, and a verifier finds a key by name and a
  * four-byte id: two members with one id could not be told apart. (Cosignature keys have their

@@ -1,3 +1,10 @@
+/* Encodes the event of a recovery, and writes and reads the genesis file of a recovered ledger
+ * (recovered_genesis.h).
+ *
+ * After its first line the file is a sequence of items: the genesis block, blocks of the
+ * records that were kept, and proofs of configurations. Each block names the hash of the one
+ * before it, and only the last is a boundary, so a reader detects damage and truncation. The
+ * file gets its name only when it is complete and synced. */
 #include "formats/record/recovered_genesis.h"
 
 #include <errno.h>
@@ -18,7 +25,7 @@
 #include "formats/event/level.h"
 #include "formats/record/block.h"
 
-/* ---- recovery event -------------------------------------------------------------------- */
+/* ---- the event ------------------------------------------------------------------------- */
 
 static int compare_data(const void *a, const void *b)
 {
@@ -81,7 +88,7 @@ struct bytes recovery_event_encode(const struct recovery_spec *spec, struct aren
     return canon_pack(&event, arena);
 }
 
-/* ---- recovered genesis ----------------------------------------------------------------- */
+/* ---- the file -------------------------------------------------------------------------- */
 
 static const char first_line[] = "tally-recovered v1\n";
 
@@ -113,17 +120,17 @@ struct recovered_writer {
     uint8_t block[BLOCK_HEADER_SIZE + BODY_SIZE_MAX];
 };
 
-static enum tally_err cannot(const char *action, const char *path, struct tally_diag *diag)
+static enum tally_err fail_io(const char *action, const char *path, struct tally_diag *diag)
 {
     return fail(diag, TALLY_E_IO, "cannot %s '%.160s': %s", action, path, strerror(errno));
 }
 
-static enum tally_err put(struct recovered_writer *writer, struct bytes data,
-                          struct tally_diag *diag)
+static enum tally_err put_bytes(struct recovered_writer *writer, struct bytes data,
+                                struct tally_diag *diag)
 {
     return fwrite(data.data, 1, data.size, writer->file) == data.size
                ? TALLY_OK
-               : cannot("write", writer->temporary, diag);
+               : fail_io("write", writer->temporary, diag);
 }
 
 static enum tally_err put_item(struct recovered_writer *writer, uint64_t version,
@@ -134,8 +141,8 @@ static enum tally_err put_item(struct recovered_writer *writer, uint64_t version
 
     bytes_put_u64(&to, version);
     bytes_put_u32(&to, (uint32_t)data.size);
-    const enum tally_err err = put(writer, bytes_of(head, sizeof head), diag);
-    return err == TALLY_OK ? put(writer, data, diag) : err;
+    const enum tally_err err = put_bytes(writer, bytes_of(head, sizeof head), diag);
+    return err == TALLY_OK ? put_bytes(writer, data, diag) : err;
 }
 
 /* Start the block after the one that writer->header describes. */
@@ -167,14 +174,14 @@ static enum tally_err open_writer(const char *path, struct recovered_writer **re
     (void)snprintf(writer->path, sizeof writer->path, "%s", path);
     (void)snprintf(writer->temporary, sizeof writer->temporary, "%s.new", path);
     writer->file = fopen(writer->temporary, "we");
-    return writer->file == NULL ? cannot("create", writer->temporary, diag) : TALLY_OK;
+    return writer->file == NULL ? fail_io("create", writer->temporary, diag) : TALLY_OK;
 }
 
 static enum tally_err commit(struct recovered_writer *writer, struct tally_diag *diag)
 {
     if (fflush(writer->file) != 0 || fsync(fileno(writer->file)) != 0 ||
         rename(writer->temporary, writer->path) != 0)
-        return cannot("write", writer->path, diag);
+        return fail_io("write", writer->path, diag);
     return file_sync_directory(writer->path, diag);
 }
 
@@ -186,7 +193,8 @@ enum tally_err recovered_write_begin(const char *path, struct bytes genesis_bloc
     enum tally_err err = open_writer(path, &writer, diag);
 
     if (err == TALLY_OK) err = block_header_decode(genesis_block, &writer->header, diag);
-    if (err == TALLY_OK) err = put(writer, bytes_of(first_line, sizeof first_line - 1), diag);
+    if (err == TALLY_OK)
+        err = put_bytes(writer, bytes_of(first_line, sizeof first_line - 1), diag);
     if (err == TALLY_OK) err = put_item(writer, 0, genesis_block, diag);
     if (err != TALLY_OK) {
         recovered_write_close(writer);
@@ -289,7 +297,7 @@ enum tally_err recovered_read(const char *path, recovered_visit *visit, void *co
     struct block_header last = {.index = 0};
     struct recovered_item item;
 
-    if (file == NULL) return cannot("read", path, diag);
+    if (file == NULL) return fail_io("read", path, diag);
     uint8_t *space = malloc(ITEM_SIZE_MAX);
     enum tally_err err = space == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
     bool intact = read_first_line(file);
@@ -320,7 +328,8 @@ enum tally_err recovered_copy(const char *from, const char *to, struct tally_dia
     struct recovered_writer *writer = NULL;
     enum tally_err err = open_writer(to, &writer, diag);
 
-    if (err == TALLY_OK) err = put(writer, bytes_of(first_line, sizeof first_line - 1), diag);
+    if (err == TALLY_OK)
+        err = put_bytes(writer, bytes_of(first_line, sizeof first_line - 1), diag);
     if (err == TALLY_OK) err = recovered_read(from, copy_item, writer, diag);
     if (err == TALLY_OK) err = commit(writer, diag);
     recovered_write_close(writer);

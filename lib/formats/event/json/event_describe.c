@@ -1,4 +1,9 @@
-/* Descriptions and examples of event types. */
+/* Derives an example, a description and a JSON Schema of each event type.
+ *
+ * All three come from the rows that validate events and from protobuf-c's descriptors, whose
+ * fields are in the same order, so none of them can disagree with the ledger about a field.
+ * The functions recurse over the parts of a payload, which nest a few levels and have no
+ * cycles. */
 #include "formats/event/json/event_describe.h"
 
 #include <jansson.h>
@@ -13,9 +18,10 @@
 #include "formats/event/canon.h"
 #include "formats/event/event.h"
 #include "formats/event/event_fields.h"
+#include "formats/event/json/event_json.h"
 #include "formats/event/roles.h"
 
-/* ---- event describe -------------------------------------------------------------------- */
+/* ---- names ----------------------------------------------------------------------------- */
 
 /* Payloads nest a few levels; a field's whole name is short. */
 enum { NAME_SIZE = 96 };
@@ -29,20 +35,27 @@ const char *event_payload_name(enum event_type type, char to[EVENT_PAYLOAD_NAME_
     return to;
 }
 
+static json_t *enum_names(const ProtobufCEnumDescriptor *values)
+{
+    json_t *names = json_array();
+
+    for (unsigned i = 1; i < values->n_values; i++) /* 0 is UNSPECIFIED: absent */
+        (void)json_array_append_new(names, json_string(values->values[i].name));
+    return names;
+}
+
 /* ---- examples ---- */
 
 /* Generate up to 64 plausible bytes for an example: the SHA-256 of `of`, once or twice. */
 static json_t *example_hash(const char *of, size_t size)
 {
     uint8_t bytes[2 * TALLY_HASH_BYTES];
-    char hex[2 * sizeof bytes + 1];
     struct tally_hash hash;
 
     hash_sha256(of, strlen(of), &hash);
     memcpy(bytes, hash.bytes, sizeof hash.bytes);
     memcpy(bytes + sizeof hash.bytes, hash.bytes, sizeof hash.bytes);
-    bytes_hex(bytes, size, hex);
-    return json_string(hex);
+    return message_json_bytes(bytes_of(bytes, size));
 }
 
 static json_t *example_message(const struct event_message *rows);
@@ -78,7 +91,6 @@ static json_t *example_value(const struct event_field *row,
     UNREACHABLE("enum field_form");
 }
 
-/* The recursion is bounded: payloads nest a few levels and have no cycles. */
 static json_t *example_message(const struct event_message *rows)
 {
     json_t *object = json_object();
@@ -137,20 +149,9 @@ static json_t *example_of(const struct event_type_info *info)
     return event;
 }
 
-static enum tally_err give_text(json_t *json, struct arena *arena, struct bytes *ret_json)
-{
-    char *text = json == NULL ? NULL : json_dumps(json, JSON_INDENT(2));
-
-    json_decref(json);
-    if (text == NULL) return TALLY_E_NO_MEMORY;
-    *ret_json = arena_copy(arena, bytes_of(text, strlen(text)));
-    free(text);
-    return ret_json->data == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
-}
-
 enum tally_err event_example(enum event_type type, struct arena *arena, struct bytes *ret_json)
 {
-    return give_text(example_of(event_type_info(type)), arena, ret_json);
+    return message_json_text(example_of(event_type_info(type)), true, arena, ret_json);
 }
 
 /* ---- descriptions ---- */
@@ -200,15 +201,8 @@ static void describe_fields(const struct event_message *rows, const char *above,
         object = json_pack("{s:s, s:s, s:b, s:b, s:s}", "name", name, "form", form_name(row),
                            "required", !row->optional, "list",
                            field->label == PROTOBUF_C_LABEL_REPEATED, "text", row->text);
-        if (row->form == FORM_ENUM) {
-            const ProtobufCEnumDescriptor *values = field->descriptor;
-            json_t *names = json_array();
-
-            for (unsigned k = 1; k < values->n_values; k++) {
-                (void)json_array_append_new(names, json_string(values->values[k].name));
-            }
-            (void)json_object_set_new(object, "values", names);
-        }
+        if (row->form == FORM_ENUM)
+            (void)json_object_set_new(object, "values", enum_names(field->descriptor));
         if (row->form == FORM_NUMBER && row->min > 0) {
             (void)json_object_set_new(object, "min", json_integer((json_int_t)row->min));
         }
@@ -284,12 +278,10 @@ enum tally_err event_description(enum event_type type, struct arena *arena,
     if (json != NULL && type != EVENT_LEDGER_GENESIS) {
         (void)json_object_set_new(json, "example", example_of(info));
     }
-    return give_text(json, arena, ret_json);
+    return message_json_text(json, true, arena, ret_json);
 }
 
-/* ---- schema ---------------------------------------------------------------------------- */
-
-/* JSON Schemas of events, from descriptors and rows. */
+/* ---- JSON Schemas ---------------------------------------------------------------------- */
 
 #define DIALECT "https://json-schema.org/draft/2020-12/schema"
 #define SEGMENT "(?!\\.{1,2}(/|$))[a-z0-9._-]{1,64}"
@@ -337,16 +329,6 @@ static json_t *subject_schema(enum event_subject_kind asked, bool maybe)
     }
     strncat(pattern, maybe ? ")?$" : ")$", sizeof pattern - strlen(pattern) - 1);
     return string_schema(pattern, 0, LIMIT_SUBJECT_SIZE);
-}
-
-static json_t *enum_schema(const ProtobufCEnumDescriptor *values)
-{
-    json_t *names = json_array();
-
-    for (unsigned i = 1; i < values->n_values; i++) { /* 0 is UNSPECIFIED: absent */
-        (void)json_array_append_new(names, json_string(values->values[i].name));
-    }
-    return json_pack("{s:s, s:o}", "type", "string", "enum", names);
 }
 
 static json_t *number_schema(const struct event_field *row,
@@ -402,7 +384,7 @@ static json_t *value_schema(const struct event_field *row,
     case FORM_BYTES:
         return bytes_schema(row->min, row->max);
     case FORM_ENUM:
-        return enum_schema(field->descriptor);
+        return json_pack("{s:s, s:o}", "type", "string", "enum", enum_names(field->descriptor));
     case FORM_SEGMENT:
         return string_schema("^" SEGMENT "$", 0, 0);
     case FORM_TEXT:
@@ -439,7 +421,6 @@ static json_t *field_schema(const struct event_field *row,
     return schema;
 }
 
-/* The recursion is bounded: payloads nest a few levels and have no cycles. */
 static json_t *message_schema(const struct event_message *rows)
 {
     json_t *properties = json_object(), *required = json_array();
@@ -489,21 +470,12 @@ static json_t *schema_of(const struct event_type_info *info)
     if (info->artifact != NULL) must_contain(schema, "artifacts", "role", info->artifact);
     for (size_t i = 0; i < rules_count; i++) { /* no type requires two */
         if ((rules[i].flags & REF_REQUIRED) == 0) continue;
-        must_contain(
-            schema, "refs", "rel",
-            protobuf_c_enum_descriptor_get_value(&tally__rel__descriptor, rules[i].rel)->name);
+        must_contain(schema, "refs", "rel", rel_name(rules[i].rel));
     }
     return schema;
 }
 
 enum tally_err event_schema(enum event_type type, struct arena *arena, struct bytes *ret_json)
 {
-    json_t *schema = schema_of(event_type_info(type));
-    char *text = schema == NULL ? NULL : json_dumps(schema, JSON_INDENT(2));
-
-    json_decref(schema);
-    if (text == NULL) return TALLY_E_NO_MEMORY;
-    *ret_json = arena_copy(arena, bytes_of(text, strlen(text)));
-    free(text);
-    return ret_json->data == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+    return message_json_text(schema_of(event_type_info(type)), true, arena, ret_json);
 }

@@ -1,5 +1,10 @@
-/* Converts JSON to messages of any type, using protobuf-c's descriptors. message_json.c
- * converts in the other direction. */
+/* Converts between protobuf messages and JSON, with one walk over protobuf-c's descriptors for
+ * all types.
+ *
+ * Byte strings are lower-case hexadecimal, enums are names, and a field with its zero value is
+ * absent. An integer above 2^63 - 1, and only such a one, is a string. Unknown and duplicate
+ * members are errors, which name their path. The conversion does not validate an event;
+ * event_decode() does. */
 #include "formats/event/json/event_json.h"
 
 #include <inttypes.h>
@@ -12,23 +17,15 @@
 #include "base/fail.h"
 #include "base/limits.h"
 #include "base/text/decimal.h"
+#include "base/text/out_values.h"
 #include "event.pb-c.h"
 #include "formats/event/canon.h"
 
-/* ---- message --------------------------------------------------------------------------- */
-
-/* Messages to JSON, through protobuf-c's descriptors: one walk for all types. */
+/* ---- message to JSON ------------------------------------------------------------------- */
 
 json_t *message_json_bytes(struct bytes bytes)
 {
-    char *hex = malloc(2 * bytes.size + 1);
-    json_t *json;
-
-    if (hex == NULL) return NULL;
-    bytes_hex(bytes.data, bytes.size, hex);
-    json = json_string(hex);
-    free(hex);
-    return json;
+    return out_json_hex(bytes.data, bytes.size);
 }
 
 static json_t *give_value(const ProtobufCFieldDescriptor *field, const void *at)
@@ -53,14 +50,8 @@ static json_t *give_value(const ProtobufCFieldDescriptor *field, const void *at)
     case PROTOBUF_C_TYPE_SFIXED32:
         return json_integer((json_int_t) * (const int32_t *)at);
     case PROTOBUF_C_TYPE_UINT64:
-    case PROTOBUF_C_TYPE_FIXED64: {
-        const uint64_t value = *(const uint64_t *)at;
-        char text[24];
-
-        if (value <= INT64_MAX) return json_integer((json_int_t)value);
-        snprintf(text, sizeof text, "%" PRIu64, value); /* as take_uint64() expects */
-        return json_string(text);
-    }
+    case PROTOBUF_C_TYPE_FIXED64:
+        return out_json_number(*(const uint64_t *)at);
     case PROTOBUF_C_TYPE_INT64:
     case PROTOBUF_C_TYPE_SINT64:
     case PROTOBUF_C_TYPE_SFIXED64:
@@ -73,7 +64,7 @@ static json_t *give_value(const ProtobufCFieldDescriptor *field, const void *at)
 }
 
 /* Is the field on the wire? Zero and absent are the same. */
-static bool given(const ProtobufCMessage *message, const ProtobufCFieldDescriptor *field)
+static bool is_present(const ProtobufCMessage *message, const ProtobufCFieldDescriptor *field)
 {
     const uint8_t *at = (const uint8_t *)message + field->offset;
 
@@ -116,7 +107,7 @@ json_t *message_json(const ProtobufCMessage *message)
     for (unsigned i = 0; i < message->descriptor->n_fields; i++) {
         const ProtobufCFieldDescriptor *field = &message->descriptor->fields[i];
 
-        if (given(message, field)) {
+        if (is_present(message, field)) {
             json_object_set_new(object, field->name, give_field(message, field));
         }
     }
@@ -126,7 +117,7 @@ json_t *message_json(const ProtobufCMessage *message)
 enum tally_err message_json_text(json_t *json, bool pretty, struct arena *arena,
                                  struct bytes *ret_json)
 {
-    char *text = json_dumps(json, pretty ? JSON_INDENT(2) : JSON_COMPACT);
+    char *text = json == NULL ? NULL : json_dumps(json, pretty ? JSON_INDENT(2) : JSON_COMPACT);
 
     json_decref(json);
     if (text == NULL) return TALLY_E_NO_MEMORY;
@@ -135,7 +126,7 @@ enum tally_err message_json_text(json_t *json, bool pretty, struct arena *arena,
     return ret_json->data == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
 
-/* ---- event json ------------------------------------------------------------------------ */
+/* ---- JSON to message ------------------------------------------------------------------- */
 
 enum { DEPTH_MAX = 8, KEY_PATH_SIZE = 128 }; /* schemas nest less deep */
 
@@ -173,8 +164,8 @@ static void key_path_text(const struct key_path *key_path, char text[KEY_PATH_SI
     text[writer.at] = '\0'; /* truncated if too long */
 }
 
-static enum tally_err wrong(const struct walk *walk, const struct key_path *key_path,
-                            const char *what)
+static enum tally_err fail_at(const struct walk *walk, const struct key_path *key_path,
+                              const char *what)
 {
     char text[KEY_PATH_SIZE];
 
@@ -182,8 +173,6 @@ static enum tally_err wrong(const struct walk *walk, const struct key_path *key_
     return fail(walk->diag, TALLY_E_MALFORMED, "%s: %s",
                 text[0] == '\0' ? "the JSON text" : text, what);
 }
-
-/* ---- JSON to message ---- */
 
 static enum tally_err take_message(const struct walk *walk, const json_t *json,
                                    const ProtobufCMessageDescriptor *descriptor,
@@ -197,12 +186,12 @@ static enum tally_err take_bytes(const struct walk *walk, const json_t *json,
     const size_t size = json_string_length(json);
 
     if (hex == NULL || size % 2 != 0)
-        return wrong(walk, key_path, "must be a string of lower-case hexadecimal digits");
+        return fail_at(walk, key_path, "must be a string of lower-case hexadecimal digits");
     to->len = size / 2;
     to->data = arena_alloc(walk->arena, to->len);
     if (to->data == NULL) return TALLY_E_NO_MEMORY;
     if (!bytes_unhex(hex, size, to->data, to->len)) {
-        return wrong(walk, key_path, "must be a string of lower-case hexadecimal digits");
+        return fail_at(walk, key_path, "must be a string of lower-case hexadecimal digits");
     }
     return TALLY_OK;
 }
@@ -210,25 +199,21 @@ static enum tally_err take_bytes(const struct walk *walk, const json_t *json,
 static enum tally_err take_string(const struct walk *walk, const json_t *json,
                                   const struct key_path *key_path, char **to)
 {
-    struct bytes copy;
-
-    if (!json_is_string(json)) return wrong(walk, key_path, "must be a string");
+    if (!json_is_string(json)) return fail_at(walk, key_path, "must be a string");
     if (!bytes_utf8(json_string_value(json), json_string_length(json))) {
-        return wrong(walk, key_path, "must be UTF-8 without NUL");
+        return fail_at(walk, key_path, "must be UTF-8 without NUL");
     }
-    copy = arena_copy(walk->arena, bytes_of(json_string_value(json), json_string_length(json)));
-    if (copy.data == NULL) return TALLY_E_NO_MEMORY;
-    *to = (char *)copy.data;
-    return TALLY_OK;
+    *to = arena_strdup(walk->arena, json_string_value(json));
+    return *to == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
 
 static enum tally_err take_integer(const struct walk *walk, const json_t *json,
                                    const struct key_path *key_path, int64_t min, int64_t max,
                                    int64_t *ret_value)
 {
-    if (!json_is_integer(json)) return wrong(walk, key_path, "must be an integer");
+    if (!json_is_integer(json)) return fail_at(walk, key_path, "must be an integer");
     *ret_value = json_integer_value(json);
-    if (*ret_value < min || *ret_value > max) return wrong(walk, key_path, "is out of range");
+    if (*ret_value < min || *ret_value > max) return fail_at(walk, key_path, "is out of range");
     return TALLY_OK;
 }
 
@@ -245,8 +230,8 @@ static enum tally_err take_uint64(const struct walk *walk, const json_t *json,
             *ret_value > INT64_MAX) {
             return TALLY_OK;
         }
-        return wrong(walk, key_path,
-                     "must be an integer; only values above 2^63 - 1 are written as strings");
+        return fail_at(walk, key_path,
+                       "must be an integer; only values above 2^63 - 1 are written as strings");
     }
     err = take_integer(walk, json, key_path, 0, INT64_MAX, &integer);
     if (err == TALLY_OK) *ret_value = (uint64_t)integer;
@@ -266,7 +251,7 @@ static enum tally_err take_enum(const struct walk *walk, const json_t *json,
     if (value == NULL) {
         snprintf(text, sizeof text, "must be a value of %s, such as %s", descriptor->short_name,
                  descriptor->values[descriptor->n_values > 1 ? 1 : 0].name);
-        return wrong(walk, key_path, text);
+        return fail_at(walk, key_path, text);
     }
     *to = value->value;
     return TALLY_OK;
@@ -290,7 +275,7 @@ static enum tally_err take_value(const struct walk *walk, const json_t *json,
     case PROTOBUF_C_TYPE_ENUM:
         return take_enum(walk, json, field->descriptor, key_path, to);
     case PROTOBUF_C_TYPE_BOOL:
-        if (!json_is_boolean(json)) return wrong(walk, key_path, "must be true or false");
+        if (!json_is_boolean(json)) return fail_at(walk, key_path, "must be true or false");
         *(protobuf_c_boolean *)to = json_is_true(json);
         return TALLY_OK;
     case PROTOBUF_C_TYPE_UINT32:
@@ -327,7 +312,7 @@ static enum tally_err take_list(const struct walk *walk, const json_t *json,
     const size_t count = json_array_size(json);
     uint8_t *items = arena_zalloc(walk->arena, count, canon_value_size(field));
 
-    if (!json_is_array(json)) return wrong(walk, key_path, "must be a list");
+    if (!json_is_array(json)) return fail_at(walk, key_path, "must be a list");
     if (items == NULL) return TALLY_E_NO_MEMORY;
     for (size_t i = 0; i < count; i++) {
         const struct key_path element = {key_path->above, key_path->key, i};
@@ -351,7 +336,7 @@ static enum tally_err take_field(const struct walk *walk, const json_t *json,
         uint32_t *which = (uint32_t *)((uint8_t *)message + field->quantifier_offset);
 
         if (*which != 0)
-            return wrong(walk, key_path, "is a second payload, but an event has exactly one");
+            return fail_at(walk, key_path, "is a second payload, but an event has exactly one");
         *which = field->id;
     }
     return take_value(walk, json, field, key_path, (uint8_t *)message + field->offset);
@@ -367,7 +352,7 @@ static enum tally_err take_message(const struct walk *walk, const json_t *json,
     json_t *value;
 
     if (message == NULL) return TALLY_E_NO_MEMORY;
-    if (!json_is_object(json)) return wrong(walk, key_path, "must be an object");
+    if (!json_is_object(json)) return fail_at(walk, key_path, "must be an object");
     protobuf_c_message_init(descriptor, message);
     json_object_foreach((json_t *)json, key, value)
     {
@@ -377,7 +362,7 @@ static enum tally_err take_message(const struct walk *walk, const json_t *json,
         enum tally_err err;
 
         if (field == NULL)
-            return wrong(walk, &here, "is not a known field; see proto/event.proto");
+            return fail_at(walk, &here, "is not a known field; see proto/event.proto");
         err = take_field(walk, value, field, &here, message);
         if (err != TALLY_OK) return err;
     }

@@ -1,4 +1,8 @@
-/* Event types for inputs, environments, models, training runs, versions and attestations. */
+/* The event types for inputs, environments, models, training runs, versions and attestations.
+ *
+ * Approvers read the identifier of a hosted model, whereas approvals and findings attach to
+ * hashes. A registration in which they disagree is therefore malformed, and is refused here
+ * before any rule runs. */
 #include <string.h>
 
 #include "crypto/hash.h"
@@ -7,15 +11,7 @@
 #include "formats/event/hosted.h"
 #include "formats/event/rows/rows.h"
 
-/* ---- hosted check ---------------------------------------------------------------------- */
-
-/* Checks that a registration's artifact is that of its hosted model.
- *
- * Approvers read the identifier, whereas approvals and findings attach to the hashes, so an
- * event in which they disagree is malformed. Pure; thread-safe. */
-
-struct ProtobufCBinaryData;
-struct Tally__Event;
+/* ---- hosted models and prompts --------------------------------------------------------- */
 
 static bool equals(ProtobufCBinaryData data, const struct tally_hash *hash)
 {
@@ -53,7 +49,7 @@ static const char *check_prompts(const Tally__Event *event, ProtobufCBinaryData 
 }
 
 /* `hosted` and `files_root` are the fields of the payload. Returns the fault, or NULL. */
-static const char *hosted_check(const Tally__Event *event, const char *hosted,
+static const char *check_hosted(const Tally__Event *event, const char *hosted,
                                 ProtobufCBinaryData files_root)
 {
     static const struct tally_hash none;
@@ -85,7 +81,7 @@ static const char *hosted_check(const Tally__Event *event, const char *hosted,
     return NULL;
 }
 
-/* ---- change ---------------------------------------------------------------------------- */
+/* ---- the types ------------------------------------------------------------------------- */
 
 #define NAMED(example)                                                                         \
     FIELD_TEXT("name", example, "its name at its source"),                                     \
@@ -111,7 +107,7 @@ static const char *check_base(const Tally__Event *event)
 {
     const Tally__BaseModelRegistered *base = event->base_model_registered;
 
-    return hosted_check(event, base->hosted, base->files_root);
+    return check_hosted(event, base->hosted, base->files_root);
 }
 EVENT_TYPE(base_model_registered, "base_model.registered",
            "a base model was registered with its artifact", .subject = SUBJECT_BASE,
@@ -389,7 +385,7 @@ static const char *check_version(const Tally__Event *event)
     const Tally__VersionRegistered *version = event->version_registered;
 
     if (version->merge == NULL || version->kind == TALLY__VERSION_KIND__VERSION_KIND_MERGE) {
-        return hosted_check(event, version->hosted, version->files_root);
+        return check_hosted(event, version->hosted, version->files_root);
     }
     return "version_registered.merge must be absent when kind is not VERSION_KIND_MERGE";
 }

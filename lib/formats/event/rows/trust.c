@@ -1,4 +1,5 @@
-/* Event types for organisations, principals, keys, roles and emergency access. */
+/* The event types for delegations, organisations, principals, keys, roles and emergency
+ * access. rows.h explains the macros. */
 #include <string.h>
 
 #include "crypto/pubkey.h"
@@ -7,9 +8,7 @@
 #include "formats/event/delegation.h"
 #include "formats/event/rows/rows.h"
 
-/* ---- delegation ------------------------------------------------------------------------ */
-
-/* Event types for delegations. */
+/* ---- delegations ----------------------------------------------------------------------- */
 
 static const struct event_field delegation_granted[] = {
     FIELD_TEXT("scopes", "model/credit-scorer",
@@ -59,7 +58,7 @@ EVENT_TYPE(delegation_revoked, "delegation.revoked", "a delegation to a service 
            .subject = SUBJECT_PRINCIPAL, .roles = ANYBODY | ADMIN, .policy = 75,
            .by_role = true, .level = LEVEL_ELIGIBILITY);
 
-/* ---- trust ----------------------------------------------------------------------------- */
+/* ---- organisations, principals, keys, roles and emergencies ---------------------------- */
 
 static const struct event_field organisation_registered[] = {
     FIELD_ENUM("kind", "organisation, unit or site; it must match the form of the subject"),
