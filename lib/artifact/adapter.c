@@ -177,7 +177,7 @@ static void reconcile_with_tensors(struct adapter *adapter)
         "no LoRA tensor has the rank that it states, so the rank is not recorded";
 }
 
-/* ---- settings ------------------------------------------------------------------------ */
+/* ---- settings -------------------------------------------------------------------------- */
 
 /* Without the white space that is not in a string; NULL without memory. */
 static const char *compact(struct bytes text, struct arena *arena)
@@ -303,7 +303,7 @@ enum tally_err adapter_calls(struct bytes json, struct arena *arena,
     return TALLY_OK;
 }
 
-/* ---- the formats --------------------------------------------------------------------- */
+/* ---- the formats ----------------------------------------------------------------------- */
 
 /* The member for alpha: PEFT names it after the method, lora_alpha or psoft_alpha, or alpha. */
 static struct object_number peft_alpha(const struct object *root, const char *method)
@@ -471,7 +471,7 @@ static enum tally_err fail_changed(const struct reading *reading, const char *pa
                 "%s: the file changed while the folder was being read; try again", path);
 }
 
-/* ---- the configuration --------------------------------------------------------------- */
+/* ---- the configuration ----------------------------------------------------------------- */
 
 /* Does the file, in any folder, have the name that loaders look for? */
 static bool is_named(const struct tally_manifest_file *file)
@@ -575,7 +575,7 @@ static enum tally_err find_config(const struct reading *reading, bool top,
     return TALLY_OK;
 }
 
-/* ---- the other files ----------------------------------------------------------------- */
+/* ---- the other files ------------------------------------------------------------------- */
 
 static enum tally_err open_file(const struct reading *reading,
                                 const struct tally_manifest_file *file, int *ret_fd)

@@ -83,7 +83,7 @@ add_fault(struct search *search, enum tally_err err, const char *path, const cha
     if (slot != NULL) *slot = fault;
 }
 
-/* ---- files by their names ------------------------------------------------------------ */
+/* ---- files by their names -------------------------------------------------------------- */
 
 bool faults_ends(const char *path, const char *end)
 {
@@ -120,7 +120,7 @@ static size_t folder_size(const char *path)
     return (size_t)(text_last_segment(path) - path);
 }
 
-/* ---- unfinished downloads ------------------------------------------------------------ */
+/* ---- unfinished downloads -------------------------------------------------------------- */
 
 /* Is this a name that browsers, rsync and others give to weights during a download? */
 static bool is_partial(const char *path)
@@ -155,7 +155,7 @@ static void look_at_name(struct search *search, const char *path)
                   path);
 }
 
-/* ---- whole folders ------------------------------------------------------------------- */
+/* ---- whole folders --------------------------------------------------------------------- */
 
 /* The hub's cache has the model in a folder named after its commit. */
 static void look_for_cache(struct search *search)
@@ -228,7 +228,7 @@ static void look_at_config(struct search *search, const char *path, const struct
                   "download' to fetch them");
 }
 
-/* ---- indexes ------------------------------------------------------------------------- */
+/* ---- indexes --------------------------------------------------------------------------- */
 
 bool faults_is_index(const char *path)
 {
@@ -358,7 +358,7 @@ static enum tally_err look_at_json(struct search *search,
     return err;
 }
 
-/* ---- numbered shards ----------------------------------------------------------------- */
+/* ---- numbered shards ------------------------------------------------------------------- */
 
 /* model-00002-of-00005.safetensors */
 struct numbered {

@@ -311,7 +311,7 @@ struct job {
     uint8_t *to;
 };
 
-/* ---- faults -------------------------------------------------------------------------- */
+/* ---- faults ---------------------------------------------------------------------------- */
 
 static bool location_after(struct config_location a, struct config_location b)
 {
@@ -367,7 +367,7 @@ const char *config_faults(struct config *config)
     return config->report;
 }
 
-/* ---- files --------------------------------------------------------------------------- */
+/* ---- files ----------------------------------------------------------------------------- */
 
 enum tally_err config_open_text(const char *path, struct bytes text, struct config **ret_config,
                                 struct tally_diag *diag)
@@ -419,7 +419,7 @@ void config_close(struct config *config)
     free(config);
 }
 
-/* ---- values -------------------------------------------------------------------------- */
+/* ---- values ---------------------------------------------------------------------------- */
 
 static const char *type_text(enum config_type type)
 {
@@ -568,7 +568,7 @@ static enum tally_err read_texts(struct config *config, const struct config_yaml
     return TALLY_OK;
 }
 
-/* ---- mappings ------------------------------------------------------------------------ */
+/* ---- mappings -------------------------------------------------------------------------- */
 
 /* Add a mapping to the work list. Errors: TALLY_E_NO_MEMORY. */
 static enum tally_err job_add(struct config *config, struct job **jobs,

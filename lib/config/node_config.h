@@ -17,8 +17,8 @@
  *   memory_mib: 512                         the memory budget
  *   log: info                               or debug, warning, error
  *   watch: 127.0.0.1:7600                   the HTTP monitoring endpoint; default: none
- *   rate_limits: ...                        see node_config_rates.h; default: none
- *   readers: ...                            see node_config_readers.h; default: anyone
+ *   rate_limits: ...                        see struct node_config_rates; default: none
+ *   readers: ...                            see struct node_config_reader; default: anyone
  *
  * Nothing that affects durability, identity or trust has a default. Relative paths start at the
  * file's folder. A struct belongs to one thread at a time. */

@@ -250,7 +250,7 @@ static const char *text_or(const struct config_text *text, const char *absent)
     return text->text != NULL ? text->text : absent;
 }
 
-/* ---- persons ------------------------------------------------------------------------- */
+/* ---- persons --------------------------------------------------------------------------- */
 
 /* Errors: TALLY_E_NO_MEMORY. */
 static enum tally_err put_persons(struct work *work, const struct config_maps *maps)
@@ -302,7 +302,7 @@ static uint64_t persons_of(struct work *work, const struct config_texts *texts)
     return persons;
 }
 
-/* ---- lists of facts ------------------------------------------------------------------ */
+/* ---- lists of facts -------------------------------------------------------------------- */
 
 static uint64_t time_of(struct work *work, const struct config_text *age)
 {
@@ -461,7 +461,7 @@ static enum tally_err put_lists(struct work *work, const struct raw_case *raw,
     return err;
 }
 
-/* ---- cases --------------------------------------------------------------------------- */
+/* ---- cases ----------------------------------------------------------------------------- */
 
 static uint32_t unknown_facts(struct work *work, const struct config_texts *texts)
 {

@@ -32,7 +32,7 @@ uint32_t policy_yaml_word(enum policy_word kind, const struct config_text *text,
     return policy_yaml_given(text) ? policy_word_value(kind, text->text) : absent;
 }
 
-/* ---- spelling suggestions ------------------------------------------------------------ */
+/* ---- spelling suggestions -------------------------------------------------------------- */
 
 /* The word of a NULL-terminated or counted list that is most like `text`, or NULL when none is
  * near. */
@@ -60,7 +60,7 @@ static void list_words(const char *const *words, uint32_t count, char known[KNOW
         text_put(&text, "%s%s", i == 0 ? "" : ", ", words[i]);
 }
 
-/* ---- words and names ----------------------------------------------------------------- */
+/* ---- words and names ------------------------------------------------------------------- */
 
 uint32_t policy_yaml_words(struct config *config, enum policy_word kind,
                            const struct config_texts *texts)
@@ -317,7 +317,7 @@ static const struct config_field clause_fields[] = {
 const struct config_table policy_yaml_clause_table =
     CONFIG_TABLE(clause_fields, struct raw_clause);
 
-/* ---- conversion ---------------------------------------------------------------------- */
+/* ---- conversion ------------------------------------------------------------------------ */
 
 static void put_approvals(struct config *config, const struct raw_approvals *raw,
                           const struct policy_yaml_names *roles, struct policy_approvals *to)

@@ -134,7 +134,7 @@ const char *client_data_parse_json(struct bytes data, struct client_data *ret_me
     return NULL;
 }
 
-/* ---- origins ---- */
+/* ---- origins --------------------------------------------------------------------------- */
 
 static bool is_letter(uint8_t byte)
 {
@@ -204,7 +204,7 @@ struct bytes webauthn_rp_id(struct bytes origin)
     return before_colon(origin);
 }
 
-/* ---- assertions ---- */
+/* ---- assertions ------------------------------------------------------------------------ */
 
 bool webauthn_sizes_valid(const struct webauthn_assertion *assertion)
 {

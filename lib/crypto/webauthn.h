@@ -1,4 +1,5 @@
-/* crypto/webauthn - Checks the parts of a WebAuthn assertion that surround its signature.
+/* crypto/webauthn - Checks the parts of a WebAuthn assertion that surround its signature. It
+ * also parses the client data.
  *
  * A passkey does not sign a message directly. The browser puts a challenge and the page's
  * origin into `client_data`, and the authenticator signs `authenticator_data ||

@@ -516,7 +516,7 @@ enum pickle_kind pickle_by_name(const char *path)
     return name_of_pickle(path, strlen(path)) ? PICKLE_NAME : PICKLE_NONE;
 }
 
-/* ---- NumPy --------------------------------------------------------------------------- */
+/* ---- NumPy ----------------------------------------------------------------------------- */
 
 /* Does the header have an object dtype, that is, O after the byte order character? */
 static bool names_objects(const uint8_t *header, size_t size)
@@ -567,7 +567,7 @@ static bool object_array(int fd, uint64_t at, uint64_t size)
 
 /* ---- zip files ------------------------------------------------------------------------- */
 
-/* The same for a compressed array that ends before `end`. */
+/* Does the compressed array that ends before `end` hold objects? */
 static bool packed_object_array(int fd, uint64_t at, uint64_t end)
 {
     const size_t size = end - at < PACKED_MAX ? (size_t)(end - at) : PACKED_MAX;
@@ -590,8 +590,8 @@ static bool packed_object_array(int fd, uint64_t at, uint64_t end)
     return objects;
 }
 
-/* The same for an entry of an .npz file. With an unusual compression method, assume that it
- * holds objects. */
+/* Does this entry of an .npz file hold objects? With an unusual compression method, assume
+ * that it does. */
 static bool entry_is_object_array(int fd, uint64_t size, const struct zip_entry *entry)
 {
     uint64_t at = 0;

@@ -519,7 +519,7 @@ static void legacy_hash_tree(struct harness *harness, const char *tag, const cha
     }
 }
 
-/* ---- placeholders -------------------------------------------------------------------- */
+/* ---- placeholders ---------------------------------------------------------------------- */
 
 /* Return the entry of a task's `metric_list` for the key "NAME,FILTER". */
 static struct elements declared_metric(struct harness *harness, const char *task,
@@ -581,7 +581,7 @@ static bool is_bypass(const char *key)
     return text_begins(key, "bypass,") || text_begins(key, "bypass_stderr,");
 }
 
-/* ---- completeness -------------------------------------------------------------------- */
+/* ---- completeness ---------------------------------------------------------------------- */
 
 enum { GROUP_DEPTH_MAX = 16, VISITS_MAX = 4 * RESULTS_VALUES_MAX };
 
@@ -704,7 +704,7 @@ static void visit(struct walk *walk, const char *name, uint32_t depth)
         visit(walk, element_text(reader, members.items[i]), depth + 1);
 }
 
-/* ---- tasks --------------------------------------------------------------------------- */
+/* ---- tasks ----------------------------------------------------------------------------- */
 
 /* A metric's key is "NAME,FILTER". Returns NULL for a group that aggregates nothing. */
 static struct results_task *add_metrics(struct harness *harness, const char *name,

@@ -578,7 +578,7 @@ void inspect_read(struct reader *reader, struct elements document)
     read_log(reader, document, &samples);
 }
 
-/* ---- archives ------------------------------------------------------------------------ */
+/* ---- archives -------------------------------------------------------------------------- */
 
 static bool is_named(const struct zip_entry *entry, const char *name)
 {

@@ -323,7 +323,7 @@ static void add_selected(struct reader *reader, struct elements document, bool i
     }
 }
 
-/* ---- records ------------------------------------------------------------------------- */
+/* ---- records --------------------------------------------------------------------------- */
 
 /* Adds the keys of a record that the header lacks. */
 static void extend_header(struct reader *reader, struct table_row *header,
@@ -514,7 +514,7 @@ static void add_values(struct reader *reader, const char *suite, struct elements
         add_object(reader, suite, document);
 }
 
-/* ---- the run ------------------------------------------------------------------------- */
+/* ---- the run --------------------------------------------------------------------------- */
 
 enum { SIGN_DEPTH_MAX = 3, SIGN_SIZE_MAX = 1024 * 1024 };
 

@@ -23,7 +23,7 @@
 
 enum { HEAD_SIZE = 256 };
 
-/* ---- encodings ----------------------------------------------------------------------- */
+/* ---- encodings ------------------------------------------------------------------------- */
 
 static uint32_t unit_at(struct bytes text, size_t at, bool big)
 {
@@ -76,7 +76,7 @@ static struct bytes decode_text(struct reader *reader, struct bytes data, uint8_
     return data;
 }
 
-/* ---- formats ------------------------------------------------------------------------- */
+/* ---- formats --------------------------------------------------------------------------- */
 
 static char first_character(struct bytes text)
 {

@@ -48,7 +48,7 @@ static const char *row_name(const struct layout *layout, uint32_t row)
                        layout->table->rows[row].line);
 }
 
-/* ---- numbers ------------------------------------------------------------------------- */
+/* ---- numbers --------------------------------------------------------------------------- */
 
 /* Parse a cell with either decimal separator. `to` receives it with a point. */
 static bool parse_cell(const char *cell, enum results_number *ret_kind,
@@ -108,7 +108,7 @@ static bool is_label(const struct layout *layout, int column)
     return column == layout->group || layout->roles[column] == ROLE_LABEL;
 }
 
-/* ---- totals and averages ------------------------------------------------------------- */
+/* ---- totals and averages --------------------------------------------------------------- */
 
 /* Reduces "sex=Grand Total (n=9):" to "Grand_Total". A longer label becomes "". */
 static const char *word_of(const char *label, char to[WORD_SIZE])
@@ -219,7 +219,7 @@ static void check_summary(const struct layout *layout, uint32_t row)
     }
 }
 
-/* ---- groups -------------------------------------------------------------------------- */
+/* ---- groups ---------------------------------------------------------------------------- */
 
 /* Counts the columns of labels, and those of them that are empty in a row. */
 static int count_labels(const struct layout *layout, uint32_t row, int *ret_empty)
@@ -275,7 +275,7 @@ static const char *group_of(const struct layout *layout, uint32_t row)
     return group;
 }
 
-/* ---- overall values ------------------------------------------------------------------ */
+/* ---- overall values -------------------------------------------------------------------- */
 
 /* An average over all samples lies between the values of the groups, and a count is their sum
  * for each attribute. If the value is one of a group, then only one outside that range can hide
@@ -421,7 +421,7 @@ static struct content content_of(const struct layout *layout, int column)
     return content;
 }
 
-/* ---- columns with a fixed title ------------------------------------------------------ */
+/* ---- columns with a fixed title -------------------------------------------------------- */
 
 static int find_column(const struct layout *layout, const char *names)
 {
@@ -481,7 +481,7 @@ static bool find_long_columns(struct layout *layout)
     return false;
 }
 
-/* ---- the other columns --------------------------------------------------------------- */
+/* ---- the other columns ----------------------------------------------------------------- */
 
 static bool is_attribute(const struct layout *layout, int column, struct content content)
 {
@@ -680,7 +680,7 @@ static void find_columns(struct layout *layout)
         if (layout->roles[column] == ROLE_IGNORED) explain_ignored(layout, column);
 }
 
-/* ---- rows ---------------------------------------------------------------------------- */
+/* ---- rows ------------------------------------------------------------------------------ */
 
 static void add_cell(const struct layout *layout, uint32_t row, int column, const char *name,
                      const char *group, struct results_task *task)

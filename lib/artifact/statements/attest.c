@@ -64,7 +64,7 @@ bool attest_kind_signs(enum attest_kind kind)
     return kind == ATTEST_OMS || kind == ATTEST_IN_TOTO || kind == ATTEST_SLSA;
 }
 
-/* ---- documents ----------------------------------------------------------------------- */
+/* ---- documents ------------------------------------------------------------------------- */
 
 /* "application/vnd.in-toto+json", or with the name of a predicate:
  * "...in-toto.provenance+json". */
@@ -252,7 +252,7 @@ static size_t find_digest(const struct beside *comparison, const struct tally_ha
     return (size_t)(comparison->by_digest[low] - comparison->manifest->files);
 }
 
-/* ---- one file of the statement ------------------------------------------------------- */
+/* ---- one file of the statement --------------------------------------------------------- */
 
 static enum compare_match match_at(const struct beside *comparison,
                                    const struct statement_file *file, size_t position)
@@ -312,7 +312,7 @@ static enum compare_match match_file(const struct beside *comparison,
     return found;
 }
 
-/* ---- files that it does not name ----------------------------------------------------- */
+/* ---- files that it does not name ------------------------------------------------------- */
 
 /* Is it this path, or below it? */
 static bool is_below(const char *path, const char *folder)

@@ -1,4 +1,5 @@
-/* attest - Parses an attestation: its kind, its signed content and the files that it names.
+/* attest - Parses an attestation: its kind, its signed content and the files that it names. It
+ * also compares those files with a directory.
  *
  * OpenSSF Model Signing, in-toto and SLSA statements (bare or in a DSSE envelope), CycloneDX
  * and SPDX are recognised by content. Documents of other kinds are only hashed. Thread-safe: no

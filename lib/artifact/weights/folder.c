@@ -567,7 +567,7 @@ static void add_contents(struct digests *digests, const struct tally_manifest *m
     digests_close_set(digests);
 }
 
-/* ---- the folder ---------------------------------------------------------------------- */
+/* ---- the folder ------------------------------------------------------------------------ */
 
 static enum tally_err add_model(struct folder *folder, struct tensors *tensors)
 {

@@ -413,7 +413,7 @@ struct spans {
     struct listing *listing; /* or NULL */
 };
 
-/* ---- the header ---------------------------------------------------------------------- */
+/* ---- the header ------------------------------------------------------------------------ */
 
 static void hash_number(struct hash_state *state, uint64_t value)
 {
@@ -542,7 +542,7 @@ static enum tally_err read_header(int fd, uint64_t size, struct spans *spans,
     return err == TALLY_OK ? spans->err : err;
 }
 
-/* ---- the data ------------------------------------------------------------------------ */
+/* ---- the data -------------------------------------------------------------------------- */
 
 static int compare_spans(const void *a, const void *b)
 {

@@ -28,7 +28,7 @@ struct tensor_file {
 
 /* Errors: TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err tensors_open(struct tensors **ret_tensors);
-/* The same for a table whose entries also describe their files' headers (listing.h), which
+/* The same for a table whose entries also describe their files' headers, which
  * takes about 1 KiB for each tensor. */
 TALLY_NODISCARD enum tally_err tensors_open_listed(struct tensors **ret_tensors);
 /* Whether the files have more than LISTING_TENSORS_MAX tensors. Some then have no header. */

@@ -103,7 +103,7 @@ bool key_text_take_hex(struct key_text *text, const char *key, uint8_t *ret_byte
     return value != NULL && bytes_unhex(value, length, ret_bytes, size);
 }
 
-/* ---- files --------------------------------------------------------------------------- */
+/* ---- files ----------------------------------------------------------------------------- */
 
 enum tally_err key_text_read(const char *path, bool secret, struct key_text *ret_text,
                              struct tally_diag *diag)
@@ -215,7 +215,7 @@ enum tally_err key_spec_generate(struct key_spec *spec, enum pubkey_type type)
     return err;
 }
 
-/* ---- formatting ---------------------------------------------------------------------- */
+/* ---- formatting ------------------------------------------------------------------------ */
 
 static void put_header(const struct key_spec *spec, bool first_version, struct key_text *text)
 {
@@ -273,7 +273,7 @@ enum tally_err key_spec_create(const char *path, const struct key_spec *spec,
     return err;
 }
 
-/* ---- parsing ------------------------------------------------------------------------- */
+/* ---- parsing --------------------------------------------------------------------------- */
 
 static bool take_key(struct key_text *text, struct pubkey *ret_key)
 {
@@ -360,7 +360,7 @@ enum tally_err key_spec_read(const char *path, struct key_spec *ret_spec,
     return err;
 }
 
-/* ---- encryption ---------------------------------------------------------------------- */
+/* ---- encryption ------------------------------------------------------------------------ */
 
 enum { CIPHER_KEY_BYTES = crypto_aead_xchacha20poly1305_ietf_KEYBYTES };
 

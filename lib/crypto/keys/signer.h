@@ -1,6 +1,6 @@
-/* signer - Signs a message with a struct tally_signer, the interface to every key of a
- * user and every root key, wherever its secret is kept. The functions are thread-safe if the
- * signer's callback is. */
+/* signer - Signs a message with a struct tally_signer, the interface to every key of a user
+ * and every root key, wherever its secret is kept. The functions are thread-safe if the
+ * signer's callback is. It also runs the programs that sign for keys elsewhere. */
 #ifndef KEYS_SIGNER_H
 #define KEYS_SIGNER_H
 

@@ -97,7 +97,7 @@ struct event_genesis {
     uint32_t feature_level, root_threshold, stolen_keys;
     struct bytes config;         /* encoded Config, see ledger_config.h */
     struct bytes policy;         /* version 1, in force from the beginning; size 0: none is */
-    struct bytes sealed_log_key; /* see record/genesis_key.h; size 0: none */
+    struct bytes sealed_log_key; /* see record/genesis.h; size 0: none */
     struct bytes reader_authorities; /* PEM; size 0: anyone may read */
     uint32_t root_keys_count, principals_count;
     const uint8_t (*root_keys)[EVENT_KEY_BYTES];

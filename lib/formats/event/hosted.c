@@ -36,7 +36,7 @@ enum { PARTS_MAX = 12 };
 static const char alias[] = "it has no date or version, so the provider can point it to "
                             "another model";
 
-/* ---- text ---- */
+/* ---- text ------------------------------------------------------------------------------ */
 
 /* Turns A-Z into a-z. */
 static void lower(char *text, size_t size)
@@ -108,7 +108,7 @@ static void split_path(const char *text, struct path *path)
     }
 }
 
-/* ---- OpenAI ---- */
+/* ---- OpenAI ---------------------------------------------------------------------------- */
 
 /* A checkpoint has other weights than the finished model, but it comes from the same job. */
 static void note_checkpoint(struct hosted_form *form, const char *model)
@@ -147,7 +147,7 @@ static const char *read_openai(struct hosted_form *form)
     return NULL;
 }
 
-/* ---- Azure OpenAI ---- */
+/* ---- Azure OpenAI ---------------------------------------------------------------------- */
 
 /* Reduces the URL or the resource id of a deployment to RESOURCE/DEPLOYMENT. */
 static void shorten_azure(char *id)
@@ -196,7 +196,7 @@ static const char *read_azure(struct hosted_form *form)
     return NULL;
 }
 
-/* ---- Bedrock ---- */
+/* ---- Bedrock --------------------------------------------------------------------------- */
 
 /* A cross-region profile and a context window, as in us.MAKER.MODEL-v1:0:200k, select how the
  * same model is served. */
@@ -275,7 +275,7 @@ static const char *read_bedrock(struct hosted_form *form)
     return NULL;
 }
 
-/* ---- Vertex AI ---- */
+/* ---- Vertex AI ------------------------------------------------------------------------- */
 
 static const char vertex_usage[] =
     "give a publisher's model, such as vertex:gemini-2.0-flash-001, or a whole resource name, "
@@ -347,7 +347,7 @@ static const char *read_vertex(struct hosted_form *form)
     return NULL;
 }
 
-/* ---- the provider ---- */
+/* ---- the provider ---------------------------------------------------------------------- */
 
 static const char *read_other(struct hosted_form *form)
 {
@@ -455,7 +455,7 @@ static const char *read_form(const char *text, struct hosted_form *ret_form)
     return read_other(form);
 }
 
-/* ---- hashes ---- */
+/* ---- hashes ---------------------------------------------------------------------------- */
 
 void hosted_digest(const char *identifier, struct tally_hash *ret_digest)
 {
@@ -498,7 +498,7 @@ bool hosted_is_answered(const struct tally_hash *digests, const char *identifier
     return hash_equal(&digest, &digests[HOSTED_ASKS_DIGEST]);
 }
 
-/* ---- identifiers ---- */
+/* ---- identifiers ----------------------------------------------------------------------- */
 
 /* Copies the text without the white space around it. Returns why it is refused, or NULL. */
 static const char *trim(const char *text, char to[HOSTED_TEXT_SIZE])

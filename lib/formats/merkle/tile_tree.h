@@ -1,4 +1,5 @@
-/* tile_tree - Reads the nodes of a Merkle tree from its tiles, for the proofs of merkle.h.
+/* tile_tree - Reads the nodes of a Merkle tree from its tiles, for the proofs of merkle.h. It
+ * also defines the paths and sizes of tiles and bundles.
  *
  * The tiles are not authenticated, so verify each proof against a signed root. A tree caches
  * one full and one partial tile of each level (128 KiB), and belongs to one thread at

@@ -550,7 +550,7 @@ static bool split_words(struct parser *parser, struct bytes line)
     return true;
 }
 
-/* ---- `# tally` lines ------------------------------------------------------------------ */
+/* ---- `# tally` lines ------------------------------------------------------------------- */
 
 static void parse_roots(struct parser *parser)
 {
@@ -688,7 +688,7 @@ static void parse_comment(struct parser *parser, struct bytes line)
     }
 }
 
-/* ---- C2SP lines ----------------------------------------------------------------------- */
+/* ---- C2SP lines ------------------------------------------------------------------------ */
 
 static bool new_name(struct parser *parser, struct bytes name)
 {

@@ -1,5 +1,6 @@
 /* trust_edit - Changes the outside witnesses, the URLs of the log and of the document store,
- * and the requirement of verified answers in the text of a trust file.
+ * and the requirement of verified answers in the text of a trust file. It also rewrites a file
+ * for other members, and reads the URL of the document store.
  *
  * A change of the witnesses writes the recommended quorum, which requires both the members'
  * quorum and a number of the outside witnesses. All other lines are kept. Thread-safe. */

@@ -30,7 +30,7 @@ static const char *const note_words[] = {"first ", "second "};
 static const char *const link_words[] = {"first-link ", "second-link "};
 static const char *const leaf_words[] = {"first-leaf ", "second-leaf "};
 
-/* ---- parsing ---- */
+/* ---- parsing --------------------------------------------------------------------------- */
 
 struct parser {
     struct bytes rest;
@@ -165,7 +165,7 @@ enum tally_err fork_file_parse(struct bytes data, struct arena *arena,
                 (unsigned)parser.number, expected);
 }
 
-/* ---- writing ---- */
+/* ---- writing --------------------------------------------------------------------------- */
 
 static void put_line(struct bytes_writer *writer, const char *word, struct bytes data)
 {
@@ -220,7 +220,7 @@ static enum tally_err unproven(struct tally_diag *diag, const char *why)
     return fail(diag, TALLY_E_PROOF, "no fork is proven: %s", why);
 }
 
-/* ---- signers ---- */
+/* ---- signers --------------------------------------------------------------------------- */
 
 /* Find the membership that signed a side's note, following its links only as far as needed.
  * Errors: those of fork_proof_verify(). */
@@ -291,7 +291,7 @@ static enum tally_err find_keys(const struct fork_file *file, struct fork_verdic
     return TALLY_OK;
 }
 
-/* ---- trees ---- */
+/* ---- trees ----------------------------------------------------------------------------- */
 
 /* Compute the root of all leaves up to the end of node `index`, in a level whose last node is
  * `last`, from the node's hash and its path. If `node` is NULL, the root excludes the node.
@@ -360,7 +360,7 @@ static enum tally_err check_divergence(const struct fork_file *file,
     return TALLY_OK;
 }
 
-/* ---- recoveries ---- */
+/* ---- recoveries ------------------------------------------------------------------------ */
 
 /* Does the trust file list this recovery, or does a link prove that the root keys signed it? */
 static enum tally_err check_authorised(struct bytes trust, const struct fork_side *side,
@@ -609,7 +609,7 @@ static enum tally_err make_proof(struct bytes trust, const struct fork_history *
     return check_prefix(&maker->file, maker->sides, diag);
 }
 
-/* ---- histories with different members ---- */
+/* ---- histories with different members -------------------------------------------------- */
 
 static bool has_cosigner(const struct fork_verdict *verdict)
 {

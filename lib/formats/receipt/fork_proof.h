@@ -1,4 +1,5 @@
-/* fork_proof - Builds and verifies proofs that a ledger's members signed two histories.
+/* fork_proof - Builds and verifies proofs that a ledger's members signed two histories. It
+ * also parses and writes their file.
  *
  * A proof rests only on signatures and on Merkle proofs that verify. A Merkle proof that fails
  * is no evidence, because anyone can make one. Histories also diverge at a disaster recovery.

@@ -109,7 +109,7 @@ struct checked {
     struct tally_receipt_key keys[LIMIT_GENESIS_SIGNERS];
 };
 
-/* ---- checking ------------------------------------------------------------------------ */
+/* ---- checking -------------------------------------------------------------------------- */
 
 /* Report a file that exceeds a limit as malformed. */
 static enum tally_err unreadable(enum tally_err err)
@@ -323,7 +323,7 @@ static enum tally_err check_event(struct checked *checked, struct tally_diag *di
     return check_signers(checked, diag);
 }
 
-/* ---- filling in the result ----------------------------------------------------------- */
+/* ---- filling in the result ------------------------------------------------------------- */
 
 /* The names are copied, because a later receipt can change the judge's members. */
 static enum tally_err fill_checkpoint(struct checked *checked)

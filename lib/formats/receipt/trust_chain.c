@@ -43,7 +43,7 @@ struct trust_chain {
     struct trust_former former;
 };
 
-/* ---- opening ---- */
+/* ---- opening --------------------------------------------------------------------------- */
 
 /* A trust file must name its ledger, and its origin must agree. */
 static enum tally_err check_ledger(const struct trust *trust, struct tally_diag *diag)
@@ -164,7 +164,7 @@ const char *trust_chain_trouble(const struct trust_chain *chain)
     return chain->trouble.text;
 }
 
-/* ---- following a link ---- */
+/* ---- following a link ------------------------------------------------------------------ */
 
 /* Make the members that `next` describes the current ones. The thresholds allow for as many
  * compromised keys as the original file or the new publication policy does. */
@@ -281,7 +281,7 @@ bool trust_chain_follow(struct trust_chain *chain, struct bytes link)
     return err == TALLY_OK;
 }
 
-/* ---- checkpoints ---- */
+/* ---- checkpoints ----------------------------------------------------------------------- */
 
 /* The current quorum's outsiders must also have cosigned a checkpoint of former members.
  * Otherwise the operator could sign another past with the keys of former members. */

@@ -1,4 +1,5 @@
-/* trust_chain - A trust file in memory that follows the ledger's membership changes.
+/* trust_chain - A trust file in memory that follows the ledger's membership changes. A memo
+ * keeps one between verifications.
  *
  * A link is the proof of a Config (config_proof.h) or of a recovery (recovery_proof.h). Each
  * link that the trusted keys signed changes the file as `tally trust update` would: the new

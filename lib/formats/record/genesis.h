@@ -1,4 +1,5 @@
-/* genesis - Creates, signs and seals the genesis file from which a ledger starts.
+/* genesis - Creates, signs and seals the genesis file from which a ledger starts. It also
+ * passes the ledger's first log key to the members.
  *
  * Every root key must sign the file (docs/reference/formats.md, "Genesis"). The genesis event
  * has 32 zero bytes as its ledger id. Sealing turns it into record 0, whose leaf hash is the

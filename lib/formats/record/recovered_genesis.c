@@ -111,7 +111,7 @@ struct bytes history_next(struct bytes_reader *body)
     return body->bad ? (struct bytes){0} : bytes_of(data, size);
 }
 
-/* ---- writing ---- */
+/* ---- writing --------------------------------------------------------------------------- */
 
 struct recovered_writer {
     FILE *file;
@@ -245,7 +245,7 @@ void recovered_write_close(struct recovered_writer *writer)
     free(writer);
 }
 
-/* ---- reading ---- */
+/* ---- reading --------------------------------------------------------------------------- */
 
 static bool read_first_line(FILE *file)
 {

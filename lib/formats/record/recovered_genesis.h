@@ -1,5 +1,5 @@
 /* recovered_genesis - Writes and reads the file from which the nodes of a recovered ledger
- * start.
+ * start. It also encodes the event of the recovery.
  *
  * The file takes the place of the genesis file (docs/reference/formats.md, "Recovery"). It
  * holds the genesis block, HISTORY blocks with all later records up to the recovery, and proofs

@@ -1,3 +1,11 @@
+/* Finds the concerns of a version: the findings on its provenance that apply to it and have
+ * not ended. It also judges results by the clauses that an approval keeps, because a pass is
+ * one way for a failure to end.
+ *
+ * A finding ends by a retraction, an override, a release or a newer pass, and none of these
+ * counts if it depends on a compromised key. A concern that is not binding only blocks a new
+ * approval. Results are read with policy_evidence_read(), as the policy reads them, so the
+ * terms of an approval and the policy cannot disagree about a result. */
 #include "governance/eligibility/concerns.h"
 
 #include <inttypes.h>
@@ -12,7 +20,7 @@
 #include "governance/policy/policy_clauses.h"
 #include "governance/policy/policy_words.h"
 
-/* ---- evidence -------------------------------------------------------------------------- */
+/* ---- results and the terms of an approval ---------------------------------------------- */
 
 enum tally_err evidence_open(struct inquiry *inquiry, const struct provenance *provenance,
                              const struct terms *terms, struct evidence *ret_evidence)
@@ -35,7 +43,7 @@ enum tally_err evidence_open(struct inquiry *inquiry, const struct provenance *p
     return owning_subject_of(entries, provenance->items[0].subject, &ret_evidence->model);
 }
 
-/* ---- people ---- */
+/* ---- people ---------------------------------------------------------------------------- */
 
 /* The id in principal/<id> or giver/<id>. */
 static struct bytes id_of(struct bytes party)
@@ -67,7 +75,7 @@ static bool had_role(const struct result *result, const struct names *roles)
     return !result->has_roles;
 }
 
-/* ---- one result and one clause ---- */
+/* ---- one result and one clause --------------------------------------------------------- */
 
 /* A view has two persons: whoever recorded the baselines, and the recorder of the result. The
  * role bit stands for all roles of the clause's `by`. */
@@ -238,14 +246,13 @@ enum tally_err evidence_counts(const struct evidence *evidence,
     return err == TALLY_OK ? clause_counts(evidence, clause, result, facts, ret_counts) : err;
 }
 
-/* ---- remedies ---- */
+/* ---- remedies -------------------------------------------------------------------------- */
 
 const char *remedy_text(struct inquiry *inquiry, const struct remedy *remedy)
 {
     if (remedy->impossible)
         return "; a pass cannot clear it for this approval, because the recipe's evaluator is "
-               "an "
-               "author, so retract or override it, or have people approve the version again "
+               "an author, so retract or override it, or have people approve the version again "
                "after an independent pass";
     if (remedy->refused_index == 0) return "";
     return inquiry_text(
@@ -254,7 +261,7 @@ const char *remedy_text(struct inquiry *inquiry, const struct remedy *remedy)
                           : "does not meet the terms of the approval");
 }
 
-static void refuse(struct remedy *remedy, uint64_t index, bool by_author)
+static void note_refusal(struct remedy *remedy, uint64_t index, bool by_author)
 {
     if (index > remedy->refused_index)
         *remedy = (struct remedy){.refused_index = index, .by_author = by_author};
@@ -305,7 +312,8 @@ enum tally_err evidence_replaces(const struct evidence *evidence,
         ret_remedy->found = counts && (authors_may || !by_author);
         if (ret_remedy->found) break;
         if (valid)
-            refuse(ret_remedy, result->index, by_author && (counts || clause->exclude_author));
+            note_refusal(ret_remedy, result->index,
+                         by_author && (counts || clause->exclude_author));
     }
     return err;
 }
@@ -349,7 +357,8 @@ static enum tally_err pass_clears(const struct evidence *evidence,
     else
         err = clause_counts(evidence, clause, &pass->result, facts, &remedy->found);
     if (!remedy->found)
-        refuse(remedy, pass->index, by_author && (!authors_may || clause->exclude_author));
+        note_refusal(remedy, pass->index,
+                     by_author && (!authors_may || clause->exclude_author));
     return err;
 }
 
@@ -375,10 +384,10 @@ static bool needs_an_author(const struct evidence *evidence, const struct findin
 }
 
 /* Do these passes, which are newer and valid, clear the failure? */
-static enum tally_err evidence_clears_failure(const struct evidence *evidence,
-                                              const struct finding *failure,
-                                              const struct evidence_pass *passes,
-                                              uint32_t count, struct remedy *ret_remedy)
+static enum tally_err passes_clear(const struct evidence *evidence,
+                                   const struct finding *failure,
+                                   const struct evidence_pass *passes, uint32_t count,
+                                   struct remedy *ret_remedy)
 {
     const struct requirements *kept = &evidence->terms->requirements;
     const struct requirement plain = any_pass(failure->detail, failure->label);
@@ -398,9 +407,7 @@ static enum tally_err evidence_clears_failure(const struct evidence *evidence,
     return err;
 }
 
-/* ---- exempt data ----------------------------------------------------------------------- */
-
-/* Applies the overrides that exempt one data set from a finding. */
+/* ---- overrides that exempt one data set ------------------------------------------------ */
 
 static bool names_a_data_set(const struct finding *finding)
 {
@@ -413,10 +420,8 @@ static bool names_a_data_set(const struct finding *finding)
 static enum tally_err add_inputs(struct arena *arena, const struct provenance_item *item,
                                  struct names *reached)
 {
-    enum tally_err err = TALLY_OK;
+    enum tally_err err = names_add_all(arena, reached, &item->registration.inputs);
 
-    for (uint32_t i = 0; i < item->registration.inputs.count && err == TALLY_OK; i++)
-        err = names_add(arena, reached, item->registration.inputs.items[i]);
     for (uint32_t i = 0; item->what != ITEM_DATA && i < item->registration.keys.count; i++)
         for (uint32_t k = 0; k < item->contents[i].claims_count && err == TALLY_OK; k++)
             err = names_add(arena, reached, item->contents[i].claims[k].input);
@@ -437,10 +442,10 @@ static const struct provenance_item *data_named(const struct provenance *provena
  * source of exempt data sets? Errors: those of the entries.
  *
  * Follows the inputs of everything but exempt data sets, until it reaches the item. */
-static enum tally_err exempt_data(const struct inquiry *inquiry,
-                                  const struct provenance *provenance,
-                                  const struct provenance_item *item,
-                                  const struct finding *finding, bool *ret_exempt)
+static enum tally_err is_exempt_data(const struct inquiry *inquiry,
+                                     const struct provenance *provenance,
+                                     const struct provenance_item *item,
+                                     const struct finding *finding, bool *ret_exempt)
 {
     struct arena *arena = inquiry->entries->arena;
     struct names reached = {.count = 0};
@@ -465,9 +470,7 @@ static enum tally_err exempt_data(const struct inquiry *inquiry,
     return err;
 }
 
-/* ---- failures -------------------------------------------------------------------------- */
-
-/* Finds the passes that clear a failure for a version, from feature level 5 on. */
+/* ---- passes that clear a failure, from feature level 5 on ------------------------------ */
 
 struct failures_search {
     struct inquiry *inquiry;
@@ -504,8 +507,7 @@ static enum tally_err add_passes(struct failures_search *search,
 
 /* Set concern->remedy. concern->binding must reflect the failure's authority alone. Errors:
  * those of the entries. */
-static enum tally_err failure_find_remedy(const struct evidence *evidence,
-                                          struct concern *concern)
+static enum tally_err find_remedy(const struct evidence *evidence, struct concern *concern)
 {
     const struct finding *failure = concern->finding;
     const struct provenance_item *target = concern->item,
@@ -522,11 +524,10 @@ static enum tally_err failure_find_remedy(const struct evidence *evidence,
     if (err == TALLY_OK && target != version)
         err = add_passes(&search, &version->registration, version->subject);
     if (err != TALLY_OK) return err;
-    return evidence_clears_failure(evidence, failure, search.passes, search.count,
-                                   &concern->remedy);
+    return passes_clear(evidence, failure, search.passes, search.count, &concern->remedy);
 }
 
-/* ---- concerns -------------------------------------------------------------------------- */
+/* ---- the effect of a finding on an item ------------------------------------------------ */
 
 struct search {
     struct inquiry *inquiry;
@@ -535,8 +536,6 @@ struct search {
     const struct terms *terms;
     struct evidence evidence; /* opened for the first failure */
 };
-
-/* ---- the effect of a finding on an item ---- */
 
 static bool applies(const struct search *search, const struct provenance_item *item,
                     const struct finding *finding)
@@ -597,7 +596,7 @@ static bool is_binding(const struct search *search, const struct provenance_item
     return item->link == LINK_BY_MAKER && authority_covers(authority, search->version->subject);
 }
 
-/* ---- how a finding ends ---- */
+/* ---- how a finding ends ---------------------------------------------------------------- */
 
 static enum tally_err is_cleared(struct search *search, struct concern *concern,
                                  bool *ret_cleared)
@@ -609,7 +608,7 @@ static enum tally_err is_cleared(struct search *search, struct concern *concern,
     if (search->evidence.inquiry == NULL)
         err = evidence_open(search->inquiry, &search->concerns->provenance, search->terms,
                             &search->evidence);
-    if (err == TALLY_OK) err = failure_find_remedy(&search->evidence, concern);
+    if (err == TALLY_OK) err = find_remedy(&search->evidence, concern);
     *ret_cleared = concern->remedy.found;
     search->concerns->cleared |= concern->remedy.found;
     return err;
@@ -650,15 +649,15 @@ static enum tally_err has_ended(struct search *search, struct concern *concern, 
         err = inquiry_ended(inquiry, finding, ENDING_FOR_VERSION, search->version->subject,
                             ret_ended);
     if (err == TALLY_OK && !*ret_ended)
-        err = exempt_data(inquiry, &search->concerns->provenance, concern->item, finding,
-                          ret_ended);
+        err = is_exempt_data(inquiry, &search->concerns->provenance, concern->item, finding,
+                             ret_ended);
     if (err != TALLY_OK || *ret_ended) return err;
     if (finding->kind == FINDING_FAILURE) return is_cleared(search, concern, ret_ended);
     if (finding->kind == FINDING_QUARANTINE) return is_released(search, concern, ret_ended);
     return inquiry_ended(inquiry, finding, ENDING_FOR_SERVED, "", &concern->spares_served);
 }
 
-/* ---- collecting concerns ---- */
+/* ---- collecting concerns --------------------------------------------------------------- */
 
 /* A result or a rejection is about behaviour; every other finding is about weights. */
 static enum tally_err compare_behaviour(const struct search *search, struct concern *concern)
@@ -769,7 +768,7 @@ uint32_t concerns_reasons(const struct concerns *concerns, uint64_t time_ms, boo
     return reasons;
 }
 
-/* ---- texts ---- */
+/* ---- texts ----------------------------------------------------------------------------- */
 
 /* What happened to the item, as the predicate of a sentence. */
 static const char *predicate_of(struct inquiry *inquiry, const struct finding *finding)

@@ -1,6 +1,6 @@
 /* concerns - Collects the findings that currently apply to a version or a run, and the reasons
  * for a "no" that follow from them. Results live in the inquiry's arena; errors are those of
- * the entries. */
+ * the entries. It also judges results by the clauses that an approval keeps. */
 #ifndef ELIGIBILITY_CONCERNS_H
 #define ELIGIBILITY_CONCERNS_H
 

@@ -1,3 +1,13 @@
+/* Answers whether an artifact may run in an environment (eligibility.h). Nodes and the
+ * verifier of status proofs run this same code, on the state and on a proof's entries.
+ *
+ * An artifact can be registered as several versions. Each that was approved there gets a
+ * verdict, and a yes is preferred. What the caller adds to the question (a base, a hosted
+ * model, strictness, further weight digests) can only turn a yes into a no. Every record that
+ * the answer rests on is noted in the inquiry.
+ *
+ * At feature levels 1 to 3 the legacy rules give the verdict, and the newer state only adds to
+ * it. */
 #include "governance/eligibility/eligibility.h"
 
 #include <stdlib.h>
@@ -11,7 +21,7 @@
 #include "governance/eligibility/warnings.h"
 #include "governance/state/legacy/weights.h"
 
-/* ---- unlisted -------------------------------------------------------------------------- */
+/* ---- weight digests that were not registered ------------------------------------------- */
 
 /* Judges an approved version again, with the weight digests of a question that the
  * registrations of the version and its base do not list.
@@ -90,7 +100,7 @@ static void find_reason(struct inquiry *inquiry, const struct verdict *listed,
 
 /* `listed` is the verdict without the digests, and `warnings` receives those that they add. No
  * entry is read if the registrations list every digest. */
-static enum tally_err unlisted_judge(struct inquiry *inquiry,
+static enum tally_err judge_unlisted(struct inquiry *inquiry,
                                      const struct eligibility_question *question,
                                      const struct verdict *listed, struct warnings *warnings,
                                      struct unlisted *ret_unlisted)
@@ -116,9 +126,9 @@ static enum tally_err unlisted_judge(struct inquiry *inquiry,
 
 /* Finds a version that has one of the question's weight digests, preferring one that is
  * approved in the environment. *ret_version must be "", and stays so if there is none. */
-static enum tally_err unlisted_same_weights(const struct entries *entries,
-                                            const struct eligibility_question *question,
-                                            const char **ret_version)
+static enum tally_err find_same_weights(const struct entries *entries,
+                                        const struct eligibility_question *question,
+                                        const char **ret_version)
 {
     enum tally_err err = TALLY_OK;
 
@@ -141,9 +151,491 @@ static enum tally_err unlisted_same_weights(const struct entries *entries,
     return err;
 }
 
-/* ---- queries --------------------------------------------------------------------------- */
+/* ---- reasons --------------------------------------------------------------------------- */
 
-/* Implements the smaller queries of eligibility.h. */
+static const struct {
+    const char *word;
+    enum tally_err code;
+} outcomes[] = {
+    [REASON_UNKNOWN] = {"unknown", TALLY_E_ABSENT},
+    [REASON_REVOKED] = {"revoked", TALLY_E_REVOKED},
+    [REASON_QUARANTINED] = {"quarantined", TALLY_E_BLOCKED},
+    [REASON_INPUT_REVOKED] = {"input_revoked", TALLY_E_BLOCKED},
+    [REASON_INPUT_QUARANTINED] = {"input_quarantined", TALLY_E_BLOCKED},
+    [REASON_DATA_QUARANTINED] = {"data_quarantined", TALLY_E_WITHDRAWN},
+    [REASON_DATA_WITHDRAWN] = {"data_withdrawn", TALLY_E_WITHDRAWN},
+    [REASON_EVALUATION_FAILED] = {"evaluation_failed", TALLY_E_FAILED},
+    [REASON_RETIRED] = {"retired", TALLY_E_NOT_APPROVED},
+    [REASON_NOT_APPROVED] = {"not_approved", TALLY_E_NOT_APPROVED},
+    [REASON_APPROVAL_EXPIRED] = {"approval_expired", TALLY_E_NOT_APPROVED},
+    [REASON_KEY_COMPROMISED] = {"key_compromised", TALLY_E_IN_DOUBT},
+    [REASON_EVIDENCE_RETRACTED] = {"evidence_retracted", TALLY_E_FAILED},
+    [REASON_MODEL_ARCHIVED] = {"model_archived", TALLY_E_NOT_APPROVED},
+    [REASON_OTHER_BASE] = {"other_base", TALLY_E_NOT_APPROVED},
+    [REASON_WARNING] = {"warning", TALLY_E_WARNING},
+    [REASON_NONE] = {"", TALLY_OK},
+};
+
+/* The answer for the artifact as one version. */
+struct candidate {
+    struct verdict verdict; /* its version is NULL if no version has the artifact */
+    bool fits;              /* the version matches the question */
+    enum reason reason;
+    const char *why;
+    struct warnings warnings;
+    struct tally_check_result check; /* only the fields that describe the approval are set */
+};
+
+/* ---- one version ----------------------------------------------------------------------- */
+
+/* The first input of a version is its base, or the weights that its prompts are for. NULL if it
+ * is not known. */
+static const struct provenance_item *base_of(const struct verdict *verdict)
+{
+    const struct provenance *provenance = &verdict->concerns.provenance;
+
+    return provenance->declared_count > 1 ? &provenance->items[1] : NULL;
+}
+
+/* Turn a yes into a no, which has no warnings. */
+static void turn_down(struct candidate *candidate, enum reason reason, const char *why)
+{
+    candidate->reason = reason;
+    candidate->why = why;
+    candidate->warnings.count = 0;
+}
+
+/* The caller's own conditions can only turn a yes into a no. */
+static void apply_conditions(struct inquiry *inquiry,
+                             const struct eligibility_question *question,
+                             struct candidate *candidate)
+{
+    const struct provenance_item *base = base_of(&candidate->verdict);
+    char given[2 * TALLY_HASH_BYTES + 1];
+
+    if (candidate->reason != REASON_NONE) return;
+    if (question->hosted != NULL &&
+        !hosted_is_answered(question->hosted, candidate->verdict.registration.hosted)) {
+        turn_down(candidate, REASON_NOT_APPROVED,
+                  inquiry_text(inquiry, "%s was not registered as this hosted model",
+                               candidate->verdict.version));
+    } else if (question->base_root != NULL &&
+               (base == NULL || !hash_equal(question->base_root, &base->registration.root))) {
+        bytes_hex(question->base_root->bytes, TALLY_HASH_BYTES, given);
+        turn_down(
+            candidate, REASON_OTHER_BASE,
+            inquiry_text(inquiry, "%s is approved on %s, which differs from the given base %s",
+                         candidate->verdict.version, base == NULL ? "" : base->subject, given));
+    } else if (question->strict && candidate->warnings.count > 0) {
+        candidate->reason = REASON_WARNING;
+        candidate->why = inquiry_text(
+            inquiry, "%s is approved, but it has a warning, which fails a strict check",
+            candidate->verdict.version);
+    }
+}
+
+static enum tally_err put_approval(struct inquiry *inquiry, const struct verdict *verdict,
+                                   struct tally_check_result *check)
+{
+    const struct terms *terms = &verdict->terms;
+    const char **approvers =
+        arena_zalloc(inquiry->entries->arena, terms->voters_count, sizeof *approvers);
+    enum tally_err err = approvers == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
+
+    check->approvers = approvers;
+    if (!verdict->stage.approved) return err;
+    check->index = verdict->stage.index;
+    check->time_ms = verdict->stage.time_ms;
+    check->policy_version = verdict->stage.policy;
+    for (uint32_t i = 0; i < terms->voters_count && err == TALLY_OK; i++) {
+        const struct voter *voter = &terms->voters[i];
+        bool compromised = false;
+
+        err = compromise_check_record(inquiry->entries, &inquiry->compromises, voter->index,
+                                      &compromised);
+        if (!compromised) approvers[check->approvers_count++] = voter->principal;
+        inquiry_note(inquiry, voter->index);
+    }
+    return err;
+}
+
+/* The question's weight digests, too, can only turn a yes into a no. */
+static enum tally_err apply_weights(struct inquiry *inquiry,
+                                    const struct eligibility_question *question,
+                                    struct candidate *candidate)
+{
+    struct unlisted unlisted;
+    const enum tally_err err =
+        judge_unlisted(inquiry, question, &candidate->verdict, &candidate->warnings, &unlisted);
+
+    if (err != TALLY_OK) return err;
+    candidate->verdict.valid_until_ms =
+        time_earlier(candidate->verdict.valid_until_ms, unlisted.valid_until_ms);
+    if (unlisted.reason != REASON_NONE) turn_down(candidate, unlisted.reason, unlisted.why);
+    return TALLY_OK;
+}
+
+/* `environment` is empty for a version that does not fit the question: its approvals must not
+ * count. */
+static enum tally_err judge_version(struct inquiry *inquiry,
+                                    const struct eligibility_question *question,
+                                    const char *version, struct bytes environment,
+                                    struct candidate *ret_candidate)
+{
+    struct candidate *candidate = ret_candidate;
+    struct verdict *verdict = &candidate->verdict;
+    enum tally_err err;
+
+    *candidate = (struct candidate){.fits = environment.size > 0};
+    err = verdict_find(inquiry, version, environment, verdict);
+    if (err == TALLY_OK) err = put_approval(inquiry, verdict, &candidate->check);
+    if (err != TALLY_OK) return err;
+    candidate->reason = reason_first(verdict->reasons);
+    candidate->why = verdict_text(inquiry, verdict, candidate->reason);
+    if (!candidate->fits && candidate->reason == REASON_NOT_APPROVED)
+        candidate->why = inquiry_text(
+            inquiry,
+            "not approved for this environment as %s; the artifact is registered as %s",
+            question->version != NULL ? question->version : question->model, version);
+    if (candidate->reason != REASON_NONE) return TALLY_OK;
+    warnings_of_recovery(inquiry, &candidate->warnings);
+    warnings_of_findings(inquiry, verdict, &candidate->warnings);
+    err = warnings_of_history(inquiry, verdict, &candidate->warnings);
+    if (err == TALLY_OK) err = warnings_of_terms(inquiry, verdict, &candidate->warnings);
+    if (err == TALLY_OK) err = apply_weights(inquiry, question, candidate);
+    apply_conditions(inquiry, question, candidate);
+    return err;
+}
+
+/* ---- the choice among versions --------------------------------------------------------- */
+
+static bool fits(const struct eligibility_question *question, const char *version)
+{
+    if (question->version != NULL && strcmp(question->version, version) != 0) return false;
+    return question->model == NULL || subject_same_top(question->model, version);
+}
+
+/* A yes comes first, then a version that is not retired. */
+static int rank(const struct candidate *candidate)
+{
+    if (candidate->reason == REASON_NONE) return 2;
+    return (candidate->verdict.reasons & REASON(RETIRED)) == 0 ? 1 : 0;
+}
+
+/* Handle the case that no matching version was ever approved in the environment. */
+static enum tally_err judge_unapproved(struct inquiry *inquiry,
+                                       const struct eligibility_question *question,
+                                       const char *first, struct candidate *ret_candidate)
+{
+    struct registration named = {.index = 0};
+    const char *version = first;
+
+    if (question->version != NULL) {
+        const enum tally_err err =
+            registration_get(inquiry->entries, question->version, &named);
+
+        if (err != TALLY_OK) return err;
+        if (named.kind != 0 && hash_equal(&named.root, &question->root))
+            version = question->version;
+    }
+    return judge_version(inquiry, question, version,
+                         fits(question, version) ? question->environment : text_bytes(""),
+                         ret_candidate);
+}
+
+/* An artifact that is not a version, such as a base, never gets a yes. A server that loads
+ * adapters on it must still learn that it is revoked or in quarantine. `first` is the first
+ * subject with its root, whose weights every later one shares. */
+static enum tally_err judge_other(struct inquiry *inquiry, const char *first,
+                                  struct candidate *candidate)
+{
+    const uint32_t own = REASON(REVOKED) | REASON(QUARANTINED);
+    const uint32_t inherited = REASON(INPUT_REVOKED) | REASON(INPUT_QUARANTINED);
+    const struct concern *cause = NULL;
+    struct registration registration;
+    struct concerns concerns;
+    enum tally_err err = registration_get(inquiry->entries, first, &registration);
+
+    if (err == TALLY_OK) err = concerns_find(inquiry, first, &registration, &concerns);
+    if (err != TALLY_OK) return err;
+    for (uint32_t i = 0; i < concerns.count; i++) {
+        const struct concern *concern = &concerns.items[i];
+        const uint32_t counted = concern->binding ? own | inherited : own;
+
+        if ((counted & (UINT32_C(1) << concern->reason)) != 0 &&
+            (cause == NULL || concern->reason < cause->reason))
+            cause = concern;
+    }
+    if (cause == NULL) return TALLY_OK;
+    candidate->reason = cause->reason;
+    candidate->why = concern_text(inquiry, &concerns, cause);
+    return TALLY_OK;
+}
+
+/* Every version is judged, also after a yes, so that the entries that are read do not depend on
+ * the caller's conditions. */
+static enum tally_err judge_each(struct inquiry *inquiry,
+                                 const struct eligibility_question *question,
+                                 const struct names *versions, struct candidate *best)
+{
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < versions->count && err == TALLY_OK; i++) {
+        struct candidate next;
+
+        if (!fits(question, versions->items[i])) continue;
+        err =
+            judge_version(inquiry, question, versions->items[i], question->environment, &next);
+        if (best->verdict.version == NULL || rank(&next) > rank(best)) *best = next;
+    }
+    return err;
+}
+
+static enum tally_err choose_hosted(struct inquiry *inquiry,
+                                    const struct eligibility_question *question,
+                                    struct candidate *best)
+{
+    struct hosted_relatives relatives;
+    enum tally_err err = hosted_relatives(inquiry, question, &relatives);
+
+    if (err == TALLY_OK) err = judge_each(inquiry, question, &relatives.versions, best);
+    if (err != TALLY_OK || best->verdict.version != NULL) return err;
+    best->why = relatives.why;
+    return relatives.first[0] == '\0' ? TALLY_OK : judge_other(inquiry, relatives.first, best);
+}
+
+static enum tally_err choose(struct inquiry *inquiry,
+                             const struct eligibility_question *question,
+                             struct candidate *ret_best)
+{
+    struct names approved = {.count = 0};
+    struct content artifact;
+    enum tally_err err = content_get(inquiry->entries, &question->root, &artifact);
+
+    *ret_best = (struct candidate){.reason = REASON_UNKNOWN,
+                                   .why = "this artifact was never registered as a version"};
+    if (err == TALLY_OK && question->hosted != NULL &&
+        (question->any_prompt || artifact.versions.count == 0))
+        return choose_hosted(inquiry, question, ret_best);
+    if (err != TALLY_OK || artifact.first[0] == '\0') return err;
+    if (artifact.versions.count == 0) return judge_other(inquiry, artifact.first, ret_best);
+    err = verdict_versions(inquiry->entries, &question->root, question->environment, &approved);
+    if (err == TALLY_OK) err = judge_each(inquiry, question, &approved, ret_best);
+    if (err != TALLY_OK || ret_best->verdict.version != NULL) return err;
+    return judge_unapproved(inquiry, question, artifact.versions.items[0], ret_best);
+}
+
+/* ---- levels 1 to 3 --------------------------------------------------------------------- */
+
+/* The rules of levels 1 to 3 give the verdict. Details from the level 4 state are added to
+ * it. */
+static enum tally_err enrich_legacy(struct inquiry *inquiry,
+                                    const struct eligibility_question *question,
+                                    struct candidate *candidate)
+{
+    struct eligibility_question plain = *question;
+    struct verdict *verdict = &candidate->verdict;
+    const uint64_t valid_until_ms = verdict->valid_until_ms;
+    struct candidate next;
+    enum tally_err err;
+
+    plain.base_root = NULL;
+    plain.strict = false;
+    plain.weights_count = 0;
+    err = choose(inquiry, &plain, &next);
+    if (err != TALLY_OK || verdict->version == NULL) return err;
+    err = verdict_find(inquiry, verdict->version, question->environment, verdict);
+    verdict->valid_until_ms = valid_until_ms;
+    if (err != TALLY_OK || candidate->reason != REASON_NONE) return err;
+    if (next.reason != REASON_NONE)
+        WARNINGS_PRINTF(inquiry, &candidate->warnings, "next_level", 0,
+                        "after an upgrade to feature level %d the answer would be no: %s",
+                        LEVEL_ELIGIBILITY, next.why);
+    err = warnings_of_history(inquiry, verdict, &candidate->warnings);
+    if (err == TALLY_OK) err = warnings_of_terms(inquiry, verdict, &candidate->warnings);
+    if (err == TALLY_OK) err = apply_weights(inquiry, question, candidate);
+    apply_conditions(inquiry, question, candidate);
+    return err;
+}
+
+/* A proof of level 3 shows whether an approved artifact has a digest, but nothing about other
+ * digests. */
+static enum tally_err prove_legacy(struct inquiry *inquiry,
+                                   const struct eligibility_question *question,
+                                   struct candidate *candidate)
+{
+    struct tally_hash weights;
+
+    if (candidate->reason != REASON_NONE) return TALLY_OK;
+    const enum tally_err err = weights_in(inquiry->entries, &question->root, &weights);
+
+    if (err != TALLY_OK || !hash_equal(&weights, &question->root)) return err;
+    if (question->weights_count == 0)
+        return hashes_add(inquiry->entries->arena, &candidate->verdict.registration.keys,
+                          &weights);
+    return fail(inquiry->entries->diag, TALLY_E_LEVEL,
+                "a status proof for weight digests that the registration does not list "
+                "requires feature level %d; upgrade the ledger",
+                LEVEL_ELIGIBILITY);
+}
+
+static enum tally_err choose_legacy(struct inquiry *inquiry,
+                                    const struct eligibility_question *question,
+                                    struct candidate *ret_candidate,
+                                    struct tally_check_result *ret_check)
+{
+    struct bridge_answer old;
+    enum tally_err err;
+
+    if (question->provable && (question->base_root != NULL || question->strict))
+        return fail(
+            inquiry->entries->diag, TALLY_E_LEVEL,
+            "a status proof for a strict check or a given base requires feature level %d; "
+            "upgrade the ledger, or query a node without requesting a proof",
+            LEVEL_ELIGIBILITY);
+    err = bridge_answer(inquiry->entries, question, &old);
+    if (err != TALLY_OK) return err;
+    *ret_check = old.check;
+    *ret_candidate = (struct candidate){
+        .verdict = {.version = old.check.version[0] == '\0' ? NULL : old.check.version,
+                    .valid_until_ms = old.valid_until_ms},
+        .fits = true,
+        .reason = old.reason,
+        .why = old.check.why};
+    inquiry_expect(inquiry, old.valid_until_ms);
+    if (old.check.warning[0] != '\0')
+        warnings_add(inquiry, &ret_candidate->warnings,
+                     old.valid_until_ms != 0 ? "data_withdrawal" : "outside_finding", 0,
+                     old.check.warning);
+    return question->provable ? prove_legacy(inquiry, question, ret_candidate)
+                              : enrich_legacy(inquiry, question, ret_candidate);
+}
+
+/* ---- the answer ------------------------------------------------------------------------ */
+
+static enum tally_err put_inputs(struct arena *arena, const struct verdict *verdict,
+                                 struct tally_answer *answer)
+{
+    const struct provenance *provenance = &verdict->concerns.provenance;
+    struct tally_input *inputs =
+        arena_zalloc(arena, provenance->declared_count, sizeof *inputs);
+
+    if (inputs == NULL) return TALLY_E_NO_MEMORY;
+    answer->inputs = inputs;
+    for (uint32_t i = 1; i < provenance->declared_count; i++) {
+        struct tally_input *input = &inputs[answer->inputs_count++];
+
+        input->subject = provenance->items[i].subject;
+        memcpy(input->manifest_root, provenance->items[i].registration.root.bytes,
+               sizeof input->manifest_root);
+    }
+    if (answer->inputs_count > 0) answer->base = inputs[0];
+    return TALLY_OK;
+}
+
+static struct tally_contents contents_of(const struct registration *registration)
+{
+    return (struct tally_contents){registration->keys.items, registration->keys.count};
+}
+
+/* Released clients read one text; it holds as many warnings as fit. */
+static const char *join_warnings(struct inquiry *inquiry, const struct warnings *warnings)
+{
+    char joined[512];
+    struct text text = text_begin(joined, sizeof joined);
+
+    for (uint32_t i = 0; i < warnings->count; i++)
+        text_put(&text, "%s%s", i == 0 ? "" : "; ", warnings->items[i].text);
+    return inquiry_text(inquiry, "%s", joined);
+}
+
+static enum tally_err put_answer(struct inquiry *inquiry,
+                                 const struct eligibility_question *question,
+                                 const struct candidate *candidate, struct tally_answer *answer)
+{
+    const struct verdict *verdict = &candidate->verdict;
+    struct tally_check_result *check = &answer->check;
+
+    check->answer = outcomes[candidate->reason].code;
+    check->why = candidate->why;
+    check->warning = join_warnings(inquiry, &candidate->warnings);
+    check->environment = inquiry_text(inquiry, "%.*s", (int)question->environment.size,
+                                      (const char *)question->environment.data);
+    check->version = inquiry_text(
+        inquiry, "%s", candidate->fits && verdict->version != NULL ? verdict->version : "");
+    memcpy(check->manifest_root, question->root.bytes, sizeof check->manifest_root);
+    answer->reason = outcomes[candidate->reason].word;
+    answer->as_of_ms = inquiry->time_ms;
+    if (candidate->reason == REASON_NONE) {
+        const struct provenance_item *base = base_of(verdict);
+
+        answer->valid_until_ms = time_earlier(
+            verdict->valid_until_ms, question->strict ? candidate->warnings.stale_ms : 0);
+        answer->contents = contents_of(&verdict->registration);
+        answer->behaviour = verdict->registration.behaviour;
+        if (base != NULL) answer->base_contents = contents_of(&base->registration);
+    }
+    answer->model = inquiry_text(inquiry, "%s", question->model == NULL ? "" : question->model);
+    answer->recipe = terms_automatic(&verdict->terms) ? verdict->terms.recipe : "";
+    answer->hosted = "";
+    if (candidate->fits && verdict->registration.hosted != NULL)
+        answer->hosted = verdict->registration.hosted;
+    answer->warnings = candidate->warnings.items;
+    answer->warnings_count = candidate->warnings.count;
+    if (candidate->reason == REASON_UNKNOWN && !question->provable && question->hosted == NULL)
+        return find_same_weights(inquiry->entries, question, &answer->same_weights);
+    return candidate->fits ? put_inputs(inquiry->entries->arena, verdict, answer) : TALLY_OK;
+}
+
+static int compare_indexes(const void *a, const void *b)
+{
+    const uint64_t left = *(const uint64_t *)a, right = *(const uint64_t *)b;
+
+    return (left > right) - (left < right);
+}
+
+/* Sort the record indexes and remove duplicates and zeros (0 means no record). */
+static void put_records(struct inquiry *inquiry, struct eligibility *eligibility)
+{
+    uint64_t *records = inquiry->records, last = 0;
+
+    if (inquiry->records_count == 0) return;
+    qsort(records, inquiry->records_count, sizeof *records, compare_indexes);
+    for (uint32_t i = 0; i < inquiry->records_count; i++) {
+        if (records[i] == last) continue;
+        last = records[i];
+        records[eligibility->records_count++] = last;
+    }
+    eligibility->records = records;
+}
+
+enum tally_err eligibility_answer(const struct entries *entries,
+                                  const struct eligibility_question *asked,
+                                  struct eligibility *ret_eligibility)
+{
+    const struct eligibility_question read = hosted_question(asked), *question = &read;
+    struct eligibility found = {.answer = {.base.subject = "", .same_weights = ""}};
+    struct candidate best;
+    struct inquiry inquiry;
+    enum tally_err err = inquiry_open(entries, question->time_ms, &inquiry);
+
+    if (err != TALLY_OK) return err;
+    if (question->next_level) inquiry.governance.level = LEVEL_NEWEST;
+    if (inquiry.governance.level < LEVEL_ELIGIBILITY) {
+        err = choose_legacy(&inquiry, question, &best, &found.answer.check);
+    } else {
+        err = choose(&inquiry, question, &best);
+        found.answer.check = best.check;
+    }
+    if (err == TALLY_OK) err = put_answer(&inquiry, question, &best, &found.answer);
+    if (err != TALLY_OK) return err;
+    put_records(&inquiry, &found);
+    found.changes_ms = inquiry.changes_ms;
+    *ret_eligibility = found;
+    return inquiry.out_of_memory ? TALLY_E_NO_MEMORY : TALLY_OK;
+}
+
+/* ---- smaller queries ------------------------------------------------------------------- */
 
 enum tally_err eligibility_environment(const struct entries *entries, struct bytes environment)
 {
@@ -219,485 +711,4 @@ enum tally_err eligibility_contains(const struct entries *entries,
         *ret_contains = err == TALLY_OK && hashes_have(&registration.keys, &key);
     }
     return err;
-}
-
-/* ---- eligibility ----------------------------------------------------------------------- */
-
-static const struct {
-    const char *word;
-    enum tally_err code;
-} reasons[] = {
-    [REASON_UNKNOWN] = {"unknown", TALLY_E_ABSENT},
-    [REASON_REVOKED] = {"revoked", TALLY_E_REVOKED},
-    [REASON_QUARANTINED] = {"quarantined", TALLY_E_BLOCKED},
-    [REASON_INPUT_REVOKED] = {"input_revoked", TALLY_E_BLOCKED},
-    [REASON_INPUT_QUARANTINED] = {"input_quarantined", TALLY_E_BLOCKED},
-    [REASON_DATA_QUARANTINED] = {"data_quarantined", TALLY_E_WITHDRAWN},
-    [REASON_DATA_WITHDRAWN] = {"data_withdrawn", TALLY_E_WITHDRAWN},
-    [REASON_EVALUATION_FAILED] = {"evaluation_failed", TALLY_E_FAILED},
-    [REASON_RETIRED] = {"retired", TALLY_E_NOT_APPROVED},
-    [REASON_NOT_APPROVED] = {"not_approved", TALLY_E_NOT_APPROVED},
-    [REASON_APPROVAL_EXPIRED] = {"approval_expired", TALLY_E_NOT_APPROVED},
-    [REASON_KEY_COMPROMISED] = {"key_compromised", TALLY_E_IN_DOUBT},
-    [REASON_EVIDENCE_RETRACTED] = {"evidence_retracted", TALLY_E_FAILED},
-    [REASON_MODEL_ARCHIVED] = {"model_archived", TALLY_E_NOT_APPROVED},
-    [REASON_OTHER_BASE] = {"other_base", TALLY_E_NOT_APPROVED},
-    [REASON_WARNING] = {"warning", TALLY_E_WARNING},
-    [REASON_NONE] = {"", TALLY_OK},
-};
-
-/* The answer for the artifact as one version. */
-struct candidate {
-    struct verdict verdict; /* its version is NULL if no version has the artifact */
-    bool fits;              /* the version matches the question */
-    enum reason reason;
-    const char *why;
-    struct warnings warnings;
-    struct tally_check_result check; /* only the fields that describe the approval are set */
-};
-
-/* ---- one version ---- */
-
-/* The first input of a version is its base, or the weights that its prompts are for. NULL if it
- * is not known. */
-static const struct provenance_item *base_of(const struct verdict *verdict)
-{
-    const struct provenance *provenance = &verdict->concerns.provenance;
-
-    return provenance->declared_count > 1 ? &provenance->items[1] : NULL;
-}
-
-/* The caller's own conditions can only turn a yes into a no. */
-static void apply_conditions(struct inquiry *inquiry,
-                             const struct eligibility_question *question,
-                             struct candidate *candidate)
-{
-    const struct provenance_item *base = base_of(&candidate->verdict);
-    char given[2 * TALLY_HASH_BYTES + 1];
-
-    if (candidate->reason != REASON_NONE) return;
-    if (question->hosted != NULL &&
-        !hosted_is_answered(question->hosted, candidate->verdict.registration.hosted)) {
-        candidate->reason = REASON_NOT_APPROVED;
-        candidate->why = inquiry_text(inquiry, "%s was not registered as this hosted model",
-                                      candidate->verdict.version);
-        candidate->warnings.count = 0;
-    } else if (question->base_root != NULL &&
-               (base == NULL || !hash_equal(question->base_root, &base->registration.root))) {
-        bytes_hex(question->base_root->bytes, TALLY_HASH_BYTES, given);
-        candidate->reason = REASON_OTHER_BASE;
-        candidate->why =
-            inquiry_text(inquiry, "%s is approved on %s, which differs from the given base %s",
-                         candidate->verdict.version, base == NULL ? "" : base->subject, given);
-        candidate->warnings.count = 0;
-    } else if (question->strict && candidate->warnings.count > 0) {
-        candidate->reason = REASON_WARNING;
-        candidate->why = inquiry_text(
-            inquiry, "%s is approved, but it has a warning, which fails a strict check",
-            candidate->verdict.version);
-    }
-}
-
-static enum tally_err put_approval(struct inquiry *inquiry, const struct verdict *verdict,
-                                   struct tally_check_result *check)
-{
-    const struct terms *terms = &verdict->terms;
-    const char **approvers =
-        arena_zalloc(inquiry->entries->arena, terms->voters_count, sizeof *approvers);
-    enum tally_err err = approvers == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
-
-    check->approvers = approvers;
-    if (!verdict->stage.approved) return err;
-    check->index = verdict->stage.index;
-    check->time_ms = verdict->stage.time_ms;
-    check->policy_version = verdict->stage.policy;
-    for (uint32_t i = 0; i < terms->voters_count && err == TALLY_OK; i++) {
-        const struct voter *voter = &terms->voters[i];
-        bool compromised = false;
-
-        err = compromise_check_record(inquiry->entries, &inquiry->compromises, voter->index,
-                                      &compromised);
-        if (!compromised) approvers[check->approvers_count++] = voter->principal;
-        inquiry_note(inquiry, voter->index);
-    }
-    return err;
-}
-
-/* The question's weight digests, too, can only turn a yes into a no. */
-static enum tally_err apply_weights(struct inquiry *inquiry,
-                                    const struct eligibility_question *question,
-                                    struct candidate *candidate)
-{
-    struct unlisted unlisted;
-    const enum tally_err err =
-        unlisted_judge(inquiry, question, &candidate->verdict, &candidate->warnings, &unlisted);
-
-    if (err != TALLY_OK) return err;
-    candidate->verdict.valid_until_ms =
-        time_earlier(candidate->verdict.valid_until_ms, unlisted.valid_until_ms);
-    if (unlisted.reason == REASON_NONE) return TALLY_OK;
-    candidate->reason = unlisted.reason;
-    candidate->why = unlisted.why;
-    candidate->warnings.count = 0;
-    return TALLY_OK;
-}
-
-/* `environment` is empty for a version that does not fit the question: its approvals must not
- * count. */
-static enum tally_err judge(struct inquiry *inquiry,
-                            const struct eligibility_question *question, const char *version,
-                            struct bytes environment, struct candidate *ret_candidate)
-{
-    struct candidate *candidate = ret_candidate;
-    struct verdict *verdict = &candidate->verdict;
-    enum tally_err err;
-
-    *candidate = (struct candidate){.fits = environment.size > 0};
-    err = verdict_find(inquiry, version, environment, verdict);
-    if (err == TALLY_OK) err = put_approval(inquiry, verdict, &candidate->check);
-    if (err != TALLY_OK) return err;
-    candidate->reason = reason_first(verdict->reasons);
-    candidate->why = verdict_text(inquiry, verdict, candidate->reason);
-    if (!candidate->fits && candidate->reason == REASON_NOT_APPROVED)
-        candidate->why = inquiry_text(
-            inquiry,
-            "not approved for this environment as %s; the artifact is registered as %s",
-            question->version != NULL ? question->version : question->model, version);
-    if (candidate->reason != REASON_NONE) return TALLY_OK;
-    warnings_of_recovery(inquiry, &candidate->warnings);
-    warnings_of_findings(inquiry, verdict, &candidate->warnings);
-    err = warnings_of_history(inquiry, verdict, &candidate->warnings);
-    if (err == TALLY_OK) err = warnings_of_terms(inquiry, verdict, &candidate->warnings);
-    if (err == TALLY_OK) err = apply_weights(inquiry, question, candidate);
-    apply_conditions(inquiry, question, candidate);
-    return err;
-}
-
-/* ---- the choice among versions ---- */
-
-static bool fits(const struct eligibility_question *question, const char *version)
-{
-    if (question->version != NULL && strcmp(question->version, version) != 0) return false;
-    return question->model == NULL || subject_same_top(question->model, version);
-}
-
-/* A yes comes first, then a version that is not retired. */
-static int rank(const struct candidate *candidate)
-{
-    if (candidate->reason == REASON_NONE) return 2;
-    return (candidate->verdict.reasons & REASON(RETIRED)) == 0 ? 1 : 0;
-}
-
-/* Handle the case that no matching version was ever approved in the environment. */
-static enum tally_err judge_unapproved(struct inquiry *inquiry,
-                                       const struct eligibility_question *question,
-                                       const char *first, struct candidate *ret_candidate)
-{
-    struct registration named = {.index = 0};
-    const char *version = first;
-
-    if (question->version != NULL) {
-        const enum tally_err err =
-            registration_get(inquiry->entries, question->version, &named);
-
-        if (err != TALLY_OK) return err;
-        if (named.kind != 0 && hash_equal(&named.root, &question->root))
-            version = question->version;
-    }
-    return judge(inquiry, question, version,
-                 fits(question, version) ? question->environment : text_bytes(""),
-                 ret_candidate);
-}
-
-/* An artifact that is not a version, such as a base, never gets a yes. A server that loads
- * adapters on it must still learn that it is revoked or in quarantine. `first` is the first
- * subject with its root, whose weights every later one shares. */
-static enum tally_err judge_other(struct inquiry *inquiry, const char *first,
-                                  struct candidate *candidate)
-{
-    const uint32_t own = REASON(REVOKED) | REASON(QUARANTINED);
-    const uint32_t inherited = REASON(INPUT_REVOKED) | REASON(INPUT_QUARANTINED);
-    const struct concern *cause = NULL;
-    struct registration registration;
-    struct concerns concerns;
-    enum tally_err err = registration_get(inquiry->entries, first, &registration);
-
-    if (err == TALLY_OK) err = concerns_find(inquiry, first, &registration, &concerns);
-    if (err != TALLY_OK) return err;
-    for (uint32_t i = 0; i < concerns.count; i++) {
-        const struct concern *concern = &concerns.items[i];
-        const uint32_t counted = concern->binding ? own | inherited : own;
-
-        if ((counted & (UINT32_C(1) << concern->reason)) != 0 &&
-            (cause == NULL || concern->reason < cause->reason))
-            cause = concern;
-    }
-    if (cause == NULL) return TALLY_OK;
-    candidate->reason = cause->reason;
-    candidate->why = concern_text(inquiry, &concerns, cause);
-    return TALLY_OK;
-}
-
-/* Every version is judged, also after a yes, so that the entries that are read do not depend on
- * the caller's conditions. */
-static enum tally_err judge_each(struct inquiry *inquiry,
-                                 const struct eligibility_question *question,
-                                 const struct names *versions, struct candidate *best)
-{
-    enum tally_err err = TALLY_OK;
-
-    for (uint32_t i = 0; i < versions->count && err == TALLY_OK; i++) {
-        struct candidate next;
-
-        if (!fits(question, versions->items[i])) continue;
-        err = judge(inquiry, question, versions->items[i], question->environment, &next);
-        if (best->verdict.version == NULL || rank(&next) > rank(best)) *best = next;
-    }
-    return err;
-}
-
-static enum tally_err choose_hosted(struct inquiry *inquiry,
-                                    const struct eligibility_question *question,
-                                    struct candidate *best)
-{
-    struct hosted_relatives relatives;
-    enum tally_err err = hosted_relatives(inquiry, question, &relatives);
-
-    if (err == TALLY_OK) err = judge_each(inquiry, question, &relatives.versions, best);
-    if (err != TALLY_OK || best->verdict.version != NULL) return err;
-    best->why = relatives.why;
-    return relatives.first[0] == '\0' ? TALLY_OK : judge_other(inquiry, relatives.first, best);
-}
-
-static enum tally_err choose(struct inquiry *inquiry,
-                             const struct eligibility_question *question,
-                             struct candidate *ret_best)
-{
-    struct names approved = {.count = 0};
-    struct content artifact;
-    enum tally_err err = content_get(inquiry->entries, &question->root, &artifact);
-
-    *ret_best = (struct candidate){.reason = REASON_UNKNOWN,
-                                   .why = "this artifact was never registered as a version"};
-    if (err == TALLY_OK && question->hosted != NULL &&
-        (question->any_prompt || artifact.versions.count == 0))
-        return choose_hosted(inquiry, question, ret_best);
-    if (err != TALLY_OK || artifact.first[0] == '\0') return err;
-    if (artifact.versions.count == 0) return judge_other(inquiry, artifact.first, ret_best);
-    err = verdict_versions(inquiry->entries, &question->root, question->environment, &approved);
-    if (err == TALLY_OK) err = judge_each(inquiry, question, &approved, ret_best);
-    if (err != TALLY_OK || ret_best->verdict.version != NULL) return err;
-    return judge_unapproved(inquiry, question, artifact.versions.items[0], ret_best);
-}
-
-/* ---- levels 1 to 3 ---- */
-
-/* The rules of levels 1 to 3 give the verdict. Details from the level 4 state are added to
- * it. */
-static enum tally_err enrich_legacy(struct inquiry *inquiry,
-                                    const struct eligibility_question *question,
-                                    struct candidate *candidate)
-{
-    struct eligibility_question plain = *question;
-    struct verdict *verdict = &candidate->verdict;
-    const uint64_t valid_until_ms = verdict->valid_until_ms;
-    struct candidate next;
-    enum tally_err err;
-
-    plain.base_root = NULL;
-    plain.strict = false;
-    plain.weights_count = 0;
-    err = choose(inquiry, &plain, &next);
-    if (err != TALLY_OK || verdict->version == NULL) return err;
-    err = verdict_find(inquiry, verdict->version, question->environment, verdict);
-    verdict->valid_until_ms = valid_until_ms;
-    if (err != TALLY_OK || candidate->reason != REASON_NONE) return err;
-    if (next.reason != REASON_NONE)
-        warnings_add(
-            inquiry, &candidate->warnings, "next_level", 0,
-            inquiry_text(inquiry,
-                         "after an upgrade to feature level %d the answer would be no: %s",
-                         LEVEL_ELIGIBILITY, next.why));
-    err = warnings_of_history(inquiry, verdict, &candidate->warnings);
-    if (err == TALLY_OK) err = warnings_of_terms(inquiry, verdict, &candidate->warnings);
-    if (err == TALLY_OK) err = apply_weights(inquiry, question, candidate);
-    apply_conditions(inquiry, question, candidate);
-    return err;
-}
-
-/* A proof of level 3 shows whether an approved artifact has a digest, but nothing about other
- * digests. */
-static enum tally_err prove_legacy(struct inquiry *inquiry,
-                                   const struct eligibility_question *question,
-                                   struct candidate *candidate)
-{
-    struct tally_hash weights;
-
-    if (candidate->reason != REASON_NONE) return TALLY_OK;
-    const enum tally_err err = weights_in(inquiry->entries, &question->root, &weights);
-
-    if (err != TALLY_OK || !hash_equal(&weights, &question->root)) return err;
-    if (question->weights_count == 0)
-        return hashes_add(inquiry->entries->arena, &candidate->verdict.registration.keys,
-                          &weights);
-    return fail(inquiry->entries->diag, TALLY_E_LEVEL,
-                "a status proof for weight digests that the registration does not list "
-                "requires feature level %d; upgrade the ledger",
-                LEVEL_ELIGIBILITY);
-}
-
-static enum tally_err choose_legacy(struct inquiry *inquiry,
-                                    const struct eligibility_question *question,
-                                    struct candidate *ret_candidate,
-                                    struct tally_check_result *ret_check)
-{
-    struct bridge_answer old;
-    enum tally_err err;
-
-    if (question->provable && (question->base_root != NULL || question->strict))
-        return fail(
-            inquiry->entries->diag, TALLY_E_LEVEL,
-            "a status proof for a strict check or a given base requires feature level %d; "
-            "upgrade the ledger, or query a node without requesting a proof",
-            LEVEL_ELIGIBILITY);
-    err = bridge_answer(inquiry->entries, question, &old);
-    if (err != TALLY_OK) return err;
-    *ret_check = old.check;
-    *ret_candidate = (struct candidate){
-        .verdict = {.version = old.check.version[0] == '\0' ? NULL : old.check.version,
-                    .valid_until_ms = old.valid_until_ms},
-        .fits = true,
-        .reason = old.reason,
-        .why = old.check.why};
-    inquiry_expect(inquiry, old.valid_until_ms);
-    if (old.check.warning[0] != '\0')
-        warnings_add(inquiry, &ret_candidate->warnings,
-                     old.valid_until_ms != 0 ? "data_withdrawal" : "outside_finding", 0,
-                     old.check.warning);
-    return question->provable ? prove_legacy(inquiry, question, ret_candidate)
-                              : enrich_legacy(inquiry, question, ret_candidate);
-}
-
-/* ---- the answer ---- */
-
-static enum tally_err put_inputs(struct arena *arena, const struct verdict *verdict,
-                                 struct tally_answer *answer)
-{
-    const struct provenance *provenance = &verdict->concerns.provenance;
-    struct tally_input *inputs =
-        arena_zalloc(arena, provenance->declared_count, sizeof *inputs);
-
-    if (inputs == NULL) return TALLY_E_NO_MEMORY;
-    answer->inputs = inputs;
-    for (uint32_t i = 1; i < provenance->declared_count; i++) {
-        struct tally_input *input = &inputs[answer->inputs_count++];
-
-        input->subject = provenance->items[i].subject;
-        memcpy(input->manifest_root, provenance->items[i].registration.root.bytes,
-               sizeof input->manifest_root);
-    }
-    if (answer->inputs_count > 0) answer->base = inputs[0];
-    return TALLY_OK;
-}
-
-static struct tally_contents contents_of(const struct registration *registration)
-{
-    return (struct tally_contents){registration->keys.items, registration->keys.count};
-}
-
-/* Released clients read one text; it holds as many warnings as fit. */
-static const char *join(struct inquiry *inquiry, const struct warnings *warnings)
-{
-    char joined[512];
-    struct text text = text_begin(joined, sizeof joined);
-
-    for (uint32_t i = 0; i < warnings->count; i++)
-        text_put(&text, "%s%s", i == 0 ? "" : "; ", warnings->items[i].text);
-    return inquiry_text(inquiry, "%s", joined);
-}
-
-static enum tally_err put_answer(struct inquiry *inquiry,
-                                 const struct eligibility_question *question,
-                                 const struct candidate *candidate, struct tally_answer *answer)
-{
-    const struct verdict *verdict = &candidate->verdict;
-    struct tally_check_result *check = &answer->check;
-
-    check->answer = reasons[candidate->reason].code;
-    check->why = candidate->why;
-    check->warning = join(inquiry, &candidate->warnings);
-    check->environment = inquiry_text(inquiry, "%.*s", (int)question->environment.size,
-                                      (const char *)question->environment.data);
-    check->version = inquiry_text(
-        inquiry, "%s", candidate->fits && verdict->version != NULL ? verdict->version : "");
-    memcpy(check->manifest_root, question->root.bytes, sizeof check->manifest_root);
-    answer->reason = reasons[candidate->reason].word;
-    answer->as_of_ms = inquiry->time_ms;
-    if (candidate->reason == REASON_NONE) {
-        const struct provenance_item *base = base_of(verdict);
-
-        answer->valid_until_ms = time_earlier(
-            verdict->valid_until_ms, question->strict ? candidate->warnings.stale_ms : 0);
-        answer->contents = contents_of(&verdict->registration);
-        answer->behaviour = verdict->registration.behaviour;
-        if (base != NULL) answer->base_contents = contents_of(&base->registration);
-    }
-    answer->model = inquiry_text(inquiry, "%s", question->model == NULL ? "" : question->model);
-    answer->recipe = terms_automatic(&verdict->terms) ? verdict->terms.recipe : "";
-    answer->hosted = "";
-    if (candidate->fits && verdict->registration.hosted != NULL)
-        answer->hosted = verdict->registration.hosted;
-    answer->warnings = candidate->warnings.items;
-    answer->warnings_count = candidate->warnings.count;
-    if (candidate->reason == REASON_UNKNOWN && !question->provable && question->hosted == NULL)
-        return unlisted_same_weights(inquiry->entries, question, &answer->same_weights);
-    return candidate->fits ? put_inputs(inquiry->entries->arena, verdict, answer) : TALLY_OK;
-}
-
-static int compare_indexes(const void *a, const void *b)
-{
-    const uint64_t left = *(const uint64_t *)a, right = *(const uint64_t *)b;
-
-    return (left > right) - (left < right);
-}
-
-/* Sort the record indexes and remove duplicates and zeros (0 means no record). */
-static void put_records(struct inquiry *inquiry, struct eligibility *eligibility)
-{
-    uint64_t *records = inquiry->records, last = 0;
-
-    if (inquiry->records_count == 0) return;
-    qsort(records, inquiry->records_count, sizeof *records, compare_indexes);
-    for (uint32_t i = 0; i < inquiry->records_count; i++) {
-        if (records[i] == last) continue;
-        last = records[i];
-        records[eligibility->records_count++] = last;
-    }
-    eligibility->records = records;
-}
-
-enum tally_err eligibility_answer(const struct entries *entries,
-                                  const struct eligibility_question *asked,
-                                  struct eligibility *ret_eligibility)
-{
-    const struct eligibility_question read = hosted_question(asked), *question = &read;
-    struct eligibility found = {.answer = {.base.subject = "", .same_weights = ""}};
-    struct candidate best;
-    struct inquiry inquiry;
-    enum tally_err err = inquiry_open(entries, question->time_ms, &inquiry);
-
-    if (err != TALLY_OK) return err;
-    if (question->next_level) inquiry.governance.level = LEVEL_NEWEST;
-    if (inquiry.governance.level < LEVEL_ELIGIBILITY) {
-        err = choose_legacy(&inquiry, question, &best, &found.answer.check);
-    } else {
-        err = choose(&inquiry, question, &best);
-        found.answer.check = best.check;
-    }
-    if (err == TALLY_OK) err = put_answer(&inquiry, question, &best, &found.answer);
-    if (err != TALLY_OK) return err;
-    put_records(&inquiry, &found);
-    found.changes_ms = inquiry.changes_ms;
-    *ret_eligibility = found;
-    return inquiry.out_of_memory ? TALLY_E_NO_MEMORY : TALLY_OK;
 }

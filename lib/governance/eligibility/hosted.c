@@ -93,14 +93,12 @@ void hosted_warn_approvers(struct inquiry *inquiry, const struct registration *v
     struct hosted hosted;
 
     if (version->hosted == NULL) return;
-    warnings_add(inquiry, warnings, "hosted", version->index,
-                 inquiry_text(inquiry,
-                              "the model is %s; nobody has hashed its weights, so its identity "
-                              "rests on the provider's word",
-                              version->hosted));
+    WARNINGS_PRINTF(inquiry, warnings, "hosted", version->index,
+                    "the model is %s; nobody has hashed its weights, so its identity "
+                    "rests on the provider's word",
+                    version->hosted);
     if (hosted_parse(version->hosted, &hosted, NULL) == TALLY_OK && hosted.movable != NULL)
-        warnings_add(inquiry, warnings, "movable_identifier", version->index,
-                     inquiry_text(inquiry,
-                                  "the model behind %s can change without a new approval: %s",
-                                  version->hosted, hosted.movable));
+        WARNINGS_PRINTF(inquiry, warnings, "movable_identifier", version->index,
+                        "the model behind %s can change without a new approval: %s",
+                        version->hosted, hosted.movable);
 }

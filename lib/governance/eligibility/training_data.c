@@ -55,13 +55,11 @@ static enum tally_err warn_of(struct inquiry *inquiry, const struct verdict *ver
         err = inquiry_pass_counts(inquiry, &result.event, result.index, &counts);
     if (err == TALLY_OK && counts) err = is_replaced(inquiry, list, &result, &replaced);
     if (err != TALLY_OK || !counts || replaced) return err;
-    warnings_add(inquiry, warnings, "tested_on_training_data", result.index,
-                 inquiry_text(inquiry,
-                              "the %s evaluation %.*s was measured on %s, on which the version "
-                              "was trained (record %" PRIu64 ")",
-                              policy_word_text(POLICY_WORD_EVIDENCE, result.kind),
-                              (int)result.suite.size, (const char *)result.suite.data, data,
-                              result.index));
+    WARNINGS_PRINTF(inquiry, warnings, "tested_on_training_data", result.index,
+                    "the %s evaluation %.*s was measured on %s, on which the version "
+                    "was trained (record %" PRIu64 ")",
+                    policy_word_text(POLICY_WORD_EVIDENCE, result.kind), (int)result.suite.size,
+                    (const char *)result.suite.data, data, result.index);
     return TALLY_OK;
 }
 

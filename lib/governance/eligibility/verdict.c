@@ -1,3 +1,11 @@
+/* Finds every reason why one version may not run in one environment at one time, and words it
+ * (verdict.h).
+ *
+ * A version may run exactly if it has no reason. Without an approval, every concern that is in
+ * effect is a reason. With one, only binding concerns are, and withdrawn data become one only
+ * at their deadline if the artifact had served. The approval itself must not have expired,
+ * depend on a compromised key, or have lost a result without a replacement. Every time at
+ * which the verdict would change is reported to the inquiry. */
 #include "governance/eligibility/verdict.h"
 
 #include <inttypes.h>
@@ -7,25 +15,9 @@
 #include "governance/eligibility/legacy/passes.h"
 #include "governance/eligibility/legacy/terms.h"
 
-/* ---- same ------------------------------------------------------------------------------ */
-
-bool eligibility_same(const struct tally_answer *a, const struct tally_answer *b)
-{
-    if (a->check.answer != b->check.answer || strcmp(a->reason, b->reason) != 0 ||
-        a->valid_until_ms != b->valid_until_ms || a->warnings_count != b->warnings_count)
-        return false;
-    for (size_t i = 0; i < a->warnings_count; i++)
-        if (strcmp(a->warnings[i].type, b->warnings[i].type) != 0 ||
-            strcmp(a->warnings[i].text, b->warnings[i].text) != 0)
-            return false;
-    return true;
-}
-
-/* ---- verdict --------------------------------------------------------------------------- */
-
 enum { VERSION_SIZE_MAX = sizeof "model//version/" - 1 + 2 * LIMIT_NAME_SIZE };
 
-/* ---- findings ---- */
+/* ---- findings -------------------------------------------------------------------------- */
 
 static void add_cause(struct verdict *verdict, const struct concern *concern)
 {
@@ -95,7 +87,7 @@ static enum tally_err judge_concern(struct inquiry *inquiry, struct verdict *ver
     return err;
 }
 
-/* ---- the approval ---- */
+/* ---- the approval ---------------------------------------------------------------------- */
 
 /* A result that the approval depends on must still count, or have a replacement. */
 static enum tally_err judge_pass(struct inquiry *inquiry, struct verdict *verdict,
@@ -164,19 +156,17 @@ static enum tally_err judge_approval(struct inquiry *inquiry, struct verdict *ve
     return err;
 }
 
-/* ---- the complete verdict ---- */
+/* ---- the complete verdict -------------------------------------------------------------- */
 
 /* The record that ended a version or a model; 0 if it has not ended. */
 static enum tally_err find_end(struct inquiry *inquiry, const char *subject,
                                uint64_t *ret_index)
 {
     struct subject_state subject_state;
-    bool found;
     enum tally_err err;
 
     if (subject == NULL) return TALLY_E_NO_MEMORY;
-    err =
-        subject_state_find(inquiry->entries, subject, strlen(subject), &found, &subject_state);
+    err = subject_state_of(inquiry->entries, subject, &subject_state);
     *ret_index = err == TALLY_OK && subject_state.ended ? subject_state.head_index : 0;
     inquiry_note(inquiry, *ret_index);
     return err;
@@ -263,7 +253,7 @@ uint32_t verdict_against_rollback(const struct verdict *verdict)
     return verdict->reasons & ~ignored;
 }
 
-/* ---- texts ---- */
+/* ---- texts ----------------------------------------------------------------------------- */
 
 static const char *cause_text(struct inquiry *inquiry, const struct verdict *verdict,
                               const struct concern *cause)
@@ -339,4 +329,18 @@ const char *verdict_text(struct inquiry *inquiry, const struct verdict *verdict,
                         "(record %" PRIu64 ")",
                         version, withdrawn_with(inquiry, verdict),
                         verdict->terms.changed_index);
+}
+
+/* ---- comparing answers ----------------------------------------------------------------- */
+
+bool eligibility_same(const struct tally_answer *a, const struct tally_answer *b)
+{
+    if (a->check.answer != b->check.answer || strcmp(a->reason, b->reason) != 0 ||
+        a->valid_until_ms != b->valid_until_ms || a->warnings_count != b->warnings_count)
+        return false;
+    for (size_t i = 0; i < a->warnings_count; i++)
+        if (strcmp(a->warnings[i].type, b->warnings[i].type) != 0 ||
+            strcmp(a->warnings[i].text, b->warnings[i].text) != 0)
+            return false;
+    return true;
 }

@@ -1,4 +1,5 @@
 /* verdict - Finds every reason why one version may not run in one environment at a given time.
+ * It also compares two answers.
  *
  * eligibility_answer() chooses among the verdicts of an artifact's versions, and the deployment
  * rules read the same verdicts. Results live in the inquiry's arena; errors are those of the

@@ -1,3 +1,11 @@
+/* Collects the warnings about a version: what an operator or an approver should know, although
+ * it does not end the approval (warnings.h).
+ *
+ * They come from findings that are not binding or not yet in effect, from what was reported
+ * about the version, and from the terms of its approval compared with the policy, the tier and
+ * the time now. A warning fails a strict check, so a warning that begins with time sets
+ * stale_ms. There is at most one warning of a type for a record. A lack of memory is noted in
+ * the inquiry, and never drops a warning silently. */
 #include "governance/eligibility/warnings.h"
 
 #include <inttypes.h>
@@ -11,10 +19,26 @@
 #include "governance/eligibility/requirements.h"
 #include "governance/eligibility/training_data.h"
 
-/* ---- result ---------------------------------------------------------------------------- */
+void warnings_add(struct inquiry *inquiry, struct warnings *warnings, const char *type,
+                  uint64_t index, const char *text)
+{
+    struct tally_warning *items;
 
-/* Collects the warnings about a version's results that do not depend on its
- * training data. Results live in the inquiry's arena; errors are those of the entries. */
+    for (uint32_t i = 0; i < warnings->count; i++)
+        if (warnings->items[i].index == index && strcmp(warnings->items[i].type, type) == 0)
+            return;
+    items =
+        arena_grow(inquiry->entries->arena, warnings->items, warnings->count, sizeof *items);
+    if (items == NULL) {
+        inquiry->out_of_memory = true;
+        return;
+    }
+    items[warnings->count++] = (struct tally_warning){type, text, index};
+    warnings->items = items;
+    inquiry_note(inquiry, index);
+}
+
+/* ---- results --------------------------------------------------------------------------- */
 
 static bool same_suite(const struct result *a, const struct result *b)
 {
@@ -54,15 +78,14 @@ static enum tally_err is_current(const struct evidence *evidence, const struct r
     return err;
 }
 
-static void add(const struct evidence *evidence, const struct result *result, const char *type,
-                const char *predicate, struct warnings *warnings)
+static void add_about_result(const struct evidence *evidence, const struct result *result,
+                             const char *type, const char *predicate, struct warnings *warnings)
 {
-    warnings_add(evidence->inquiry, warnings, type, result->index,
-                 inquiry_text(evidence->inquiry,
-                              "the %s evaluation %.*s %s (record %" PRIu64 ")",
-                              policy_word_text(POLICY_WORD_EVIDENCE, result->kind),
-                              (int)result->suite.size, (const char *)result->suite.data,
-                              predicate, result->index));
+    WARNINGS_PRINTF(evidence->inquiry, warnings, type, result->index,
+                    "the %s evaluation %.*s %s (record %" PRIu64 ")",
+                    policy_word_text(POLICY_WORD_EVIDENCE, result->kind),
+                    (int)result->suite.size, (const char *)result->suite.data, predicate,
+                    result->index);
 }
 
 static enum tally_err add_reused(const struct evidence *evidence, const struct result *result,
@@ -73,7 +96,8 @@ static enum tally_err add_reused(const struct evidence *evidence, const struct r
 
     if (err == TALLY_OK && applies) err = is_current(evidence, result, NULL, &applies);
     if (err == TALLY_OK && applies)
-        add(evidence, result, "reused_report",
+        add_about_result(
+            evidence, result, "reused_report",
             "names a report that was already recorded for a model that behaves differently",
             warnings);
     return err;
@@ -101,18 +125,17 @@ static enum tally_err add_missed(const struct evidence *evidence,
         return err;
     err = is_current(evidence, result, &measurement.test_digest, &current);
     if (err == TALLY_OK && current)
-        add(evidence, result, "missed_other_tests",
-            inquiry_text(evidence->inquiry,
-                         "misses a threshold of the approval on other tests: %s",
-                         threshold_miss_text(&miss, text)),
-            warnings);
+        add_about_result(evidence, result, "missed_other_tests",
+                         inquiry_text(evidence->inquiry,
+                                      "misses a threshold of the approval on other tests: %s",
+                                      threshold_miss_text(&miss, text)),
+                         warnings);
     return err;
 }
 
 /* Add reused_report and missed_other_tests, which exist from feature level 5 on. */
-static enum tally_err result_warnings_add(struct inquiry *inquiry,
-                                          const struct verdict *verdict,
-                                          struct warnings *warnings)
+static enum tally_err add_results(struct inquiry *inquiry, const struct verdict *verdict,
+                                  struct warnings *warnings)
 {
     const struct requirements *kept = &verdict->terms.requirements;
     struct evidence evidence;
@@ -129,7 +152,7 @@ static enum tally_err result_warnings_add(struct inquiry *inquiry,
     return err;
 }
 
-/* ---- age ---- */
+/* ---- the age of results ---------------------------------------------------------------- */
 
 /* Find the newest result that the clause counts, in a suite that none of `found` is of. */
 static enum tally_err find_newest(const struct evidence *evidence,
@@ -192,26 +215,23 @@ static enum tally_err add_stale(struct inquiry *inquiry, const struct verdict *v
         inquiry_expect(inquiry, stale_ms);
         return TALLY_OK;
     }
-    warnings_add(
-        inquiry, warnings, "stale_evaluation", pass.index,
-        inquiry_text(inquiry,
-                     "the newest passing %s test%s is from %s, but the policy requires "
-                     "one that is at most %s old",
-                     policy_word_text(POLICY_WORD_EVIDENCE, pass.kind),
-                     inquiry_at_level_5(inquiry) && pass.suite.size > 0
-                         ? inquiry_text(inquiry, " that counts in the suite %.*s",
-                                        (int)pass.suite.size, (const char *)pass.suite.data)
-                         : "",
-                     inquiry_date(inquiry, pass.time_ms),
-                     duration_format(clause->span_ms, limit)));
+    WARNINGS_PRINTF(inquiry, warnings, "stale_evaluation", pass.index,
+                    "the newest passing %s test%s is from %s, but the policy requires "
+                    "one that is at most %s old",
+                    policy_word_text(POLICY_WORD_EVIDENCE, pass.kind),
+                    inquiry_at_level_5(inquiry) && pass.suite.size > 0
+                        ? inquiry_text(inquiry, " that counts in the suite %.*s",
+                                       (int)pass.suite.size, (const char *)pass.suite.data)
+                        : "",
+                    inquiry_date(inquiry, pass.time_ms),
+                    duration_format(clause->span_ms, limit));
     return TALLY_OK;
 }
 
 /* Add stale_evaluation for each of these clauses whose results are too old. */
-static enum tally_err result_warnings_add_stale(struct inquiry *inquiry,
-                                                const struct verdict *verdict,
-                                                const struct requirements *clauses,
-                                                struct warnings *warnings)
+static enum tally_err add_all_stale(struct inquiry *inquiry, const struct verdict *verdict,
+                                    const struct requirements *clauses,
+                                    struct warnings *warnings)
 {
     enum tally_err err = TALLY_OK;
 
@@ -221,28 +241,7 @@ static enum tally_err result_warnings_add_stale(struct inquiry *inquiry,
     return err;
 }
 
-/* ---- warnings -------------------------------------------------------------------------- */
-
-void warnings_add(struct inquiry *inquiry, struct warnings *warnings, const char *type,
-                  uint64_t index, const char *text)
-{
-    struct tally_warning *items;
-
-    for (uint32_t i = 0; i < warnings->count; i++)
-        if (warnings->items[i].index == index && strcmp(warnings->items[i].type, type) == 0)
-            return;
-    items =
-        arena_grow(inquiry->entries->arena, warnings->items, warnings->count, sizeof *items);
-    if (items == NULL) {
-        inquiry->out_of_memory = true;
-        return;
-    }
-    items[warnings->count++] = (struct tally_warning){type, text, index};
-    warnings->items = items;
-    inquiry_note(inquiry, index);
-}
-
-/* ---- findings ---- */
+/* ---- findings -------------------------------------------------------------------------- */
 
 /* A finding can concern a version through several inputs. Is it binding through one of them? */
 static bool binds(const struct concerns *concerns, const struct finding *finding)
@@ -258,13 +257,11 @@ void warnings_of_recovery(struct inquiry *inquiry, struct warnings *warnings)
     const unsigned long long index = inquiry->governance.recovery.index;
 
     if (index == 0) return;
-    warnings_add(
-        inquiry, warnings, "unacknowledged_recovery", index,
-        inquiry_text(inquiry,
-                     "the ledger was recovered in record %llu from a snapshot of %llu "
-                     "records, so later revocations may be lost; an administrator must "
-                     "record them again, then run 'tally cluster acknowledge'",
-                     index, index));
+    WARNINGS_PRINTF(inquiry, warnings, "unacknowledged_recovery", index,
+                    "the ledger was recovered in record %llu from a snapshot of %llu "
+                    "records, so later revocations may be lost; an administrator must "
+                    "record them again, then run 'tally cluster acknowledge'",
+                    index, index);
 }
 
 void warnings_of_findings(struct inquiry *inquiry, const struct verdict *verdict,
@@ -281,24 +278,23 @@ void warnings_of_findings(struct inquiry *inquiry, const struct verdict *verdict
             continue;
         text = concern_text(inquiry, &verdict->concerns, concern);
         if (concern->binding)
-            warnings_add(inquiry, warnings, "data_withdrawal", index,
-                         inquiry_text(inquiry, "the artifact may run only until %s: %s",
-                                      inquiry_date(inquiry, deadline_ms), text));
+            WARNINGS_PRINTF(inquiry, warnings, "data_withdrawal", index,
+                            "the artifact may run only until %s: %s",
+                            inquiry_date(inquiry, deadline_ms), text);
         else if (!concern_in_effect(concern, inquiry->time_ms))
             warnings_add(inquiry, warnings, "data_withdrawal", index, text);
         else
-            warnings_add(inquiry, warnings, "outside_finding", index,
-                         inquiry_text(inquiry,
-                                      "%s; that finding is not binding for this version, so it "
-                                      "only blocks a new approval%s",
-                                      text,
-                                      concern->of_other_behaviour
-                                          ? "; to clear it, repeat that test on this version"
-                                          : ""));
+            WARNINGS_PRINTF(inquiry, warnings, "outside_finding", index,
+                            "%s; that finding is not binding for this version, so it "
+                            "only blocks a new approval%s",
+                            text,
+                            concern->of_other_behaviour
+                                ? "; to clear it, repeat that test on this version"
+                                : "");
     }
 }
 
-/* ---- history ---- */
+/* ---- history --------------------------------------------------------------------------- */
 
 #define WORD_OF(words, number)                                                                 \
     ((number) < sizeof(words) / sizeof(words)[0] ? (words)[number] : "other")
@@ -337,8 +333,8 @@ static void add_report(struct inquiry *inquiry, const struct finding *finding,
         text = inquiry_text(inquiry, "%s about %s is open", finding->subject, finding->label);
         break;
     }
-    warnings_add(inquiry, warnings, type, finding->index,
-                 inquiry_text(inquiry, "%s (record %" PRIu64 ")", text, finding->index));
+    WARNINGS_PRINTF(inquiry, warnings, type, finding->index, "%s (record %" PRIu64 ")", text,
+                    finding->index);
 }
 
 static void add_concern(struct inquiry *inquiry, const struct verdict *verdict,
@@ -380,11 +376,10 @@ static void add_untraced(struct inquiry *inquiry, const struct provenance *prove
     const struct provenance_item *item = ancestry_untraced(inquiry, provenance);
 
     if (item == NULL) return;
-    warnings_add(inquiry, warnings, "untraced", item->registration.index,
-                 inquiry_text(inquiry,
-                              "%s is a merge or a quantised copy that names no source version, "
-                              "so findings against its sources cannot be traced to it",
-                              item == provenance->items ? "the version" : item->subject));
+    WARNINGS_PRINTF(inquiry, warnings, "untraced", item->registration.index,
+                    "%s is a merge or a quantised copy that names no source version, "
+                    "so findings against its sources cannot be traced to it",
+                    item == provenance->items ? "the version" : item->subject);
 }
 
 enum tally_err warnings_of_history(struct inquiry *inquiry, const struct verdict *verdict,
@@ -407,10 +402,10 @@ enum tally_err warnings_of_history(struct inquiry *inquiry, const struct verdict
                      "the model is archived, so no new deployment of it is allowed");
     add_untraced(inquiry, &verdict->concerns.provenance, warnings);
     err = training_data_warn(inquiry, verdict, warnings);
-    return err == TALLY_OK ? result_warnings_add(inquiry, verdict, warnings) : err;
+    return err == TALLY_OK ? add_results(inquiry, verdict, warnings) : err;
 }
 
-/* ---- the terms of the approval ---- */
+/* ---- the terms of the approval --------------------------------------------------------- */
 
 static enum tally_err add_tier(struct inquiry *inquiry, const struct verdict *verdict,
                                struct warnings *warnings)
@@ -437,11 +432,10 @@ static enum tally_err add_tier(struct inquiry *inquiry, const struct verdict *ve
         cause = "a risk assessment gives it the tier";
     }
     if (tier <= verdict->terms.tier) return err;
-    warnings_add(inquiry, warnings, "stricter_tier", index,
-                 inquiry_text(inquiry,
-                              "the version was approved at the risk tier %s, but %s %s",
-                              policy_word_text(POLICY_WORD_TIER, verdict->terms.tier), cause,
-                              policy_word_text(POLICY_WORD_TIER, tier)));
+    WARNINGS_PRINTF(inquiry, warnings, "stricter_tier", index,
+                    "the version was approved at the risk tier %s, but %s %s",
+                    policy_word_text(POLICY_WORD_TIER, verdict->terms.tier), cause,
+                    policy_word_text(POLICY_WORD_TIER, tier));
     return err;
 }
 
@@ -546,12 +540,10 @@ static enum tally_err add_kind(struct inquiry *inquiry, const struct verdict *ve
         if (correction->kind == *ret_kind) index = correction->index;
     }
     if (err != TALLY_OK || *ret_kind <= earlier) return err;
-    warnings_add(inquiry, warnings, "stricter_policy", index,
-                 inquiry_text(inquiry,
-                              "the version was approved by the rules for an environment of the "
-                              "kind %s, but the kind was corrected to %s (record %" PRIu64 ")",
-                              environment_kind_word(earlier), environment_kind_word(*ret_kind),
-                              index));
+    WARNINGS_PRINTF(inquiry, warnings, "stricter_policy", index,
+                    "the version was approved by the rules for an environment of the "
+                    "kind %s, but the kind was corrected to %s (record %" PRIu64 ")",
+                    environment_kind_word(earlier), environment_kind_word(*ret_kind), index);
     return TALLY_OK;
 }
 
@@ -608,13 +600,11 @@ static enum tally_err add_policy(struct inquiry *inquiry, const struct verdict *
     if (err != TALLY_OK) return err;
     unmet = requirements_unmet(requirements, &verdict->terms.requirements);
     if (unmet != NULL)
-        warnings_add(
-            inquiry, warnings, "stricter_policy", note.index,
-            inquiry_text(inquiry,
-                         "the policy in force (version %" PRIu64
-                         ") is stricter than the terms of this approval: it requires %s",
-                         version,
-                         requirement_text(inquiry, unmet, &verdict->terms.requirements)));
+        WARNINGS_PRINTF(inquiry, warnings, "stricter_policy", note.index,
+                        "the policy in force (version %" PRIu64
+                        ") is stricter than the terms of this approval: it requires %s",
+                        version,
+                        requirement_text(inquiry, unmet, &verdict->terms.requirements));
     return TALLY_OK;
 }
 
@@ -622,18 +612,16 @@ static enum tally_err add_recipe(struct inquiry *inquiry, const char *recipe,
                                  struct warnings *warnings)
 {
     struct subject_state state;
-    bool found;
     enum tally_err err;
 
     if (event_subject_kind(recipe, NULL) != SUBJECT_RECIPE)
         return entry_damaged(inquiry->entries, "name of a recipe");
-    err = subject_state_find(inquiry->entries, recipe, strlen(recipe), &found, &state);
+    err = subject_state_of(inquiry->entries, recipe, &state);
     if (err == TALLY_OK && state.ended)
-        warnings_add(inquiry, warnings, "recipe_withdrawn", state.head_index,
-                     inquiry_text(inquiry,
-                                  "%s, by which the version was approved, has since been "
-                                  "withdrawn (record %" PRIu64 ")",
-                                  recipe, state.head_index));
+        WARNINGS_PRINTF(inquiry, warnings, "recipe_withdrawn", state.head_index,
+                        "%s, by which the version was approved, has since been "
+                        "withdrawn (record %" PRIu64 ")",
+                        recipe, state.head_index);
     return err;
 }
 
@@ -650,7 +638,5 @@ enum tally_err warnings_of_terms(struct inquiry *inquiry, const struct verdict *
         err = add_policy(inquiry, verdict, &environment, &requirements, warnings);
     if (err == TALLY_OK && terms_automatic(&verdict->terms))
         err = add_recipe(inquiry, verdict->terms.recipe, warnings);
-    return err == TALLY_OK
-               ? result_warnings_add_stale(inquiry, verdict, &requirements, warnings)
-               : err;
+    return err == TALLY_OK ? add_all_stale(inquiry, verdict, &requirements, warnings) : err;
 }

@@ -18,6 +18,9 @@ struct warnings {
  */
 void warnings_add(struct inquiry *inquiry, struct warnings *warnings, const char *type,
                   uint64_t index, const char *text);
+/* warnings_add() with the arguments of inquiry_text(). */
+#define WARNINGS_PRINTF(inquiry, warnings, type, index, ...)                                   \
+    warnings_add(inquiry, warnings, type, index, inquiry_text(inquiry, __VA_ARGS__))
 /* Add unacknowledged_recovery, which applies to every version of the ledger. */
 void warnings_of_recovery(struct inquiry *inquiry, struct warnings *warnings);
 /* Add the findings that do not end the approval: outside_finding and data_withdrawal. */

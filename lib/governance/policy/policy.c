@@ -1,3 +1,9 @@
+/* Encodes and decodes a policy, and finds the feature level that it needs (policy.h).
+ *
+ * A policy has exactly one encoding, so its digest identifies it: the protobuf form is
+ * canonical, names and texts are sorted and unique, and rule ids ascend. Decoding makes every
+ * check that does not need the ledger's state. The evaluation relies on those checks, and
+ * asserts the limits. */
 #include "governance/policy/policy.h"
 
 #include <string.h>
@@ -11,7 +17,7 @@
 #include "formats/event/level.h"
 #include "policy.pb-c.h"
 
-/* ---- encode ---------------------------------------------------------------------------- */
+/* ---- encoding -------------------------------------------------------------------------- */
 
 /* Storage for the messages of one clause. Only one member of the union is used. */
 struct clause_messages {
@@ -238,7 +244,7 @@ struct bytes policy_encode(const struct policy *policy, struct arena *arena)
     return canon_pack(&encoded, arena);
 }
 
-/* ---- policy ---------------------------------------------------------------------------- */
+/* ---- names and levels ------------------------------------------------------------------ */
 
 static uint64_t name_bit(const char *const *names, uint32_t count, const char *name)
 {
@@ -323,10 +329,7 @@ void policy_digest(struct bytes encoded, struct tally_hash *ret_digest)
     hash_sha256(encoded.data, encoded.size, ret_digest);
 }
 
-/* ---- decode ---------------------------------------------------------------------------- */
-
-/* Decodes a canonically encoded policy, with every check that does not need the ledger's
- * state. */
+/* ---- decoding -------------------------------------------------------------------------- */
 
 /* These keywords must have the same numbers as in event.proto. */
 #define SAME(mine, theirs) _Static_assert((int)(mine) == (int)(theirs), #mine)
@@ -406,7 +409,7 @@ static bool text_valid(const char *text)
     return text[0] != '\0' && strlen(text) <= LIMIT_NAME_SIZE;
 }
 
-/* ---- match --------------------------------------------------------------------------- */
+/* ---- decoding a match ------------------------------------------------------------------ */
 
 static enum tally_err take_match(const struct work *work, const Tally__PolicyMatch *from,
                                  struct policy_match *to)
@@ -440,7 +443,7 @@ static enum tally_err take_match(const struct work *work, const Tally__PolicyMat
                       "subject prefixes must be valid, unique and sorted", &to->subjects);
 }
 
-/* ---- clauses ------------------------------------------------------------------------- */
+/* ---- decoding clauses ------------------------------------------------------------------ */
 
 static enum tally_err take_approvals(struct work *work, const Tally__PolicyApprovals *from,
                                      struct policy_approvals *to)
@@ -644,7 +647,7 @@ static enum tally_err take_clause(struct work *work, const Tally__PolicyClause *
     return malformed(work, "a clause is empty");
 }
 
-/* ---- rules --------------------------------------------------------------------------- */
+/* ---- decoding rules -------------------------------------------------------------------- */
 
 static enum tally_err take_rule(struct work *work, const Tally__PolicyRule *from,
                                 struct policy_rule *to)

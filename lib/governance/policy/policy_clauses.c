@@ -1,3 +1,10 @@
+/* Evaluates single clauses of a policy rule, and single approvals and results against them
+ * (policy_clauses.h).
+ *
+ * An evidence clause judges each suite by its newest result, and one failing suite fails the
+ * clause however many others pass. A missed threshold remains until a newer pass of the same
+ * tests replaces it. An approval or a result that is dated in the future never counts.
+ * Approval clauses are only prepared here; policy_decide.c decides them together. */
 #include "governance/policy/policy_clauses.h"
 
 #include <stdio.h>
@@ -7,10 +14,11 @@
 #include "governance/policy/licence.h"
 #include "governance/policy/policy_thresholds.h"
 
-/* ---- recipe ---------------------------------------------------------------------------- */
+/* ---- recipes --------------------------------------------------------------------------- */
 
 /* An approval of a recipe is judged like a vote, by the roles that its person has kept. */
-static uint32_t counting(const struct policy_recipe_need *need, const struct policy_view *view)
+static uint32_t counted_approvals(const struct policy_recipe_need *need,
+                                  const struct policy_view *view)
 {
     const struct policy_approvals clause = {.roles = need->roles,
                                             .distinct = POLICY_DISTINCT_PERSON,
@@ -38,10 +46,10 @@ static uint32_t counting(const struct policy_recipe_need *need, const struct pol
 }
 
 /* Does the clause hold? If not, `miss` gets the cause. */
-static bool policy_recipe_holds(const struct policy_recipe_need *need,
-                                const struct policy_view *view, struct policy_miss *miss)
+static bool recipe_holds(const struct policy_recipe_need *need, const struct policy_view *view,
+                         struct policy_miss *miss)
 {
-    miss->have = (uint64_t)__builtin_popcount(counting(need, view));
+    miss->have = (uint64_t)__builtin_popcount(counted_approvals(need, view));
     miss->need = need->count;
     if (view->by_recipe && miss->have >= miss->need) return true;
     miss->lack = POLICY_LACK_RECIPE;
@@ -65,8 +73,8 @@ uint32_t policy_recipe_counted(const struct policy *policy, const struct policy_
 
             if (clause->type != POLICY_CLAUSE_RECIPE || !policy_matches(policy, rule, view))
                 continue;
-            if (policy_recipe_holds(&clause->recipe, view, &miss))
-                approvals |= counting(&clause->recipe, view);
+            if (recipe_holds(&clause->recipe, view, &miss))
+                approvals |= counted_approvals(&clause->recipe, view);
             else
                 (void)policy_text_lack(clause, view, &miss, why);
         }
@@ -74,7 +82,7 @@ uint32_t policy_recipe_counted(const struct policy *policy, const struct policy_
     return approvals;
 }
 
-/* ---- approvals ----------------------------------------------------------------------- */
+/* ---- approvals ------------------------------------------------------------------------- */
 
 /* Is `time_ms` neither in the future nor older than `max_age_ms` (0: any age)? */
 static bool fresh(uint64_t now_ms, uint64_t time_ms, uint64_t max_age_ms)
@@ -126,7 +134,7 @@ uint64_t policy_clause_eligible(const struct policy_approvals *clause,
     return persons;
 }
 
-/* ---- evidence ------------------------------------------------------------------------ */
+/* ---- evidence -------------------------------------------------------------------------- */
 
 static bool concerns(const struct policy_evidence_need *need,
                      const struct policy_result *result)
@@ -256,9 +264,9 @@ static const struct policy_result *remaining_miss(const struct policy_evidence_n
 
 /* Find the newest result of a suite for each reading. The newest failure is compared with the
  * newest pass, and only one of them is kept. If time and index are equal, the failure wins. */
-static void ask_suite(const struct policy_evidence_need *need, const struct policy_view *view,
-                      const char *suite,
-                      const struct policy_result *ret_newest[READING_FAILURE + 1])
+static void find_newest_of_suite(const struct policy_evidence_need *need,
+                                 const struct policy_view *view, const char *suite,
+                                 const struct policy_result *ret_newest[READING_FAILURE + 1])
 {
     const struct policy_result **pass = &ret_newest[READING_PASS],
                                **failure = &ret_newest[READING_FAILURE];
@@ -285,7 +293,7 @@ const struct policy_result *policy_evidence_failure(const struct policy_evidence
 {
     const struct policy_result *newest[READING_FAILURE + 1] = {NULL};
 
-    ask_suite(need, view, suite, newest);
+    find_newest_of_suite(need, view, suite, newest);
     return newest[READING_FAILURE];
 }
 
@@ -309,7 +317,7 @@ static bool evidence_holds(const struct policy_evidence_need *need,
         const struct policy_result *newest[READING_FAILURE + 1] = {NULL};
 
         if (!first_of_suite(need, view, i)) continue;
-        ask_suite(need, view, view->results[i].suite, newest);
+        find_newest_of_suite(need, view, view->results[i].suite, newest);
         holding += newest[READING_PASS] != NULL;
         failing += newest[READING_FAILURE] != NULL;
         keep_newest(&failure, newest[READING_FAILURE]);
@@ -323,7 +331,7 @@ static bool evidence_holds(const struct policy_evidence_need *need,
     return false;
 }
 
-/* ---- other clauses ------------------------------------------------------------------- */
+/* ---- other clauses --------------------------------------------------------------------- */
 
 static bool lacks(struct policy_miss *miss, enum policy_lack lack)
 {
@@ -425,7 +433,7 @@ bool policy_clause_holds(const struct policy_clause *clause, enum policy_effect 
     case POLICY_CLAUSE_EVIDENCE:
         return evidence_holds(&clause->evidence, view, miss);
     case POLICY_CLAUSE_RECIPE:
-        return policy_recipe_holds(&clause->recipe, view, miss);
+        return recipe_holds(&clause->recipe, view, miss);
     case POLICY_CLAUSE_BASE_OK:
         return input_holds(clause->input_needed, view->base, miss);
     case POLICY_CLAUSE_DATA_OK:

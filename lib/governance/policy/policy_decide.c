@@ -1,3 +1,12 @@
+/* Decides one event by a policy (policy_decide.h).
+ *
+ * An event is allowed exactly if no matching FORBID holds, every matching REQUIRE holds, and
+ * some matching PERMIT holds. The order of the rules does not matter, and an unknown fact
+ * gives the stricter result.
+ *
+ * Approvals are decided together, because a person may fill only one seat among all REQUIREs
+ * and the PERMIT. Seats are assigned by augmenting paths, so the assignment is maximal
+ * whatever the order of the votes. Nothing here allocates or reads a clock. */
 #include "governance/policy/policy_decide.h"
 
 #include <string.h>
@@ -6,7 +15,7 @@
 #include "base/text/text.h"
 #include "governance/policy/policy_clauses.h"
 
-/* ---- seats ----------------------------------------------------------------------------- */
+/* ---- approval seats -------------------------------------------------------------------- */
 
 enum { NOBODY = UINT8_MAX };
 
@@ -124,7 +133,7 @@ static void move_up(struct search *search, uint32_t person)
 }
 
 /* Fill one more seat of clause `number`, if that is possible. */
-static bool fill_one(struct policy_seats *seats, uint32_t number)
+static bool fill_seat(struct policy_seats *seats, uint32_t number)
 {
     struct search search = {.seats = seats};
 
@@ -151,7 +160,7 @@ uint32_t policy_seats_add(struct policy_seats *seats, const struct policy_seats_
     seats->clauses[number] = *clause;
     seats->clauses[number].filled = 0;
     seats->clauses[number].short_of = false;
-    while (seats->clauses[number].filled < clause->count && fill_one(seats, number)) continue;
+    while (seats->clauses[number].filled < clause->count && fill_seat(seats, number)) continue;
     return seats->clauses[number].filled;
 }
 
@@ -192,21 +201,7 @@ uint32_t policy_seats_alone(const struct policy_seats *seats,
     return count;
 }
 
-/* ---- policy decide --------------------------------------------------------------------- */
-
-/* The state of one decision. */
-struct work {
-    const struct policy *policy;
-    const struct policy_view *view;
-    struct policy_decision *decision;
-    struct policy_misses *misses; /* NULL if the caller does not need them */
-    struct policy_seats seats;    /* of the REQUIREs */
-    bool seats_begun;
-    bool matched[POLICY_RULES_MAX]; /* PERMITs */
-    bool failed[POLICY_RULES_MAX];
-};
-
-/* ---- the view ------------------------------------------------------------------------ */
+/* ---- the view -------------------------------------------------------------------------- */
 
 static bool persons_valid(const struct policy_view *view)
 {
@@ -261,7 +256,7 @@ bool policy_view_valid(const struct policy_view *view)
            persons_valid(view) && facts_valid(view);
 }
 
-/* ---- match --------------------------------------------------------------------------- */
+/* ---- match ----------------------------------------------------------------------------- */
 
 /* Does a rule that names a fact match? An unknown fact gives the stricter result. */
 static bool fact_matches(const struct policy_rule *rule, const struct policy_view *view,
@@ -353,7 +348,19 @@ uint64_t policy_valid_for_ms(const struct policy *policy, const struct policy_vi
     return shortest_ms;
 }
 
-/* ---- clauses ------------------------------------------------------------------------- */
+/* ---- clauses --------------------------------------------------------------------------- */
+
+/* The state of one decision. */
+struct work {
+    const struct policy *policy;
+    const struct policy_view *view;
+    struct policy_decision *decision;
+    struct policy_misses *misses; /* NULL if the caller does not need them */
+    struct policy_seats seats;    /* of the REQUIREs */
+    bool seats_begun;
+    bool matched[POLICY_RULES_MAX]; /* PERMITs */
+    bool failed[POLICY_RULES_MAX];
+};
 
 static void add_miss(struct work *work, uint32_t rule, const struct policy_miss *miss)
 {
@@ -417,7 +424,7 @@ static void add_seat_miss(struct work *work, const struct policy_seats *seats,
                                    .need = clause->count});
 }
 
-/* ---- rules --------------------------------------------------------------------------- */
+/* ---- rules ----------------------------------------------------------------------------- */
 
 /* Evaluate the FORBIDs and REQUIREs, and find the matching PERMITs. A PERMIT fails if one of
  * its clauses other than APPROVALS does not hold. */
@@ -496,7 +503,7 @@ static void look_at_permits(struct work *work)
     }
 }
 
-/* ---- result -------------------------------------------------------------------------- */
+/* ---- result ---------------------------------------------------------------------------- */
 
 static void add_failed(struct policy_decision *decision, uint16_t id)
 {

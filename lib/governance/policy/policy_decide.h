@@ -1,4 +1,5 @@
 /* policy_decide - Evaluates a policy for one event, using facts that the caller has gathered.
+ * It also assigns approvers to approval seats.
  *
  * An event is allowed if no matching FORBID holds, every matching REQUIRE holds, and a matching
  * PERMIT holds. The caller must already have checked that the actor may sign at all.

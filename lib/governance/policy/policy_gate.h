@@ -1,6 +1,6 @@
 /* policy_gate - Checks whether a given set of people could satisfy the rules that match one
  * kind of event (a "gate"). policy_survey and the lock-out checks use it. Pure and
- * thread-safe. */
+ * thread-safe. It also declares that survey of a whole policy. */
 #ifndef POLICY_POLICY_GATE_H
 #define POLICY_POLICY_GATE_H
 

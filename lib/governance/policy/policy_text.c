@@ -1,3 +1,8 @@
+/* Words the clauses of a policy, what an unmet clause lacks, and why an approval or a result
+ * does not count (policy_text.h).
+ *
+ * The texts explain decisions and make none: each reason comes from the function that the
+ * decision itself calls. A text is truncated to POLICY_TEXT_SIZE. Nothing here allocates. */
 #include "governance/policy/policy_text.h"
 
 #include <string.h>
@@ -9,37 +14,7 @@
 #include "governance/policy/policy_decide.h"
 #include "governance/policy/policy_thresholds.h"
 
-/* ---- threshold ------------------------------------------------------------------------- */
-
-/* Explains what would help a result that does not meet a threshold.
- * Pure and thread-safe. */
-
-/* Continue the text of `miss`, which policy_thresholds_judge() found for the result, with the
- * version in use that decides it or with a remedy. */
-static void policy_threshold_put_advice(struct text *text,
-                                        const struct policy_evidence_need *need,
-                                        const struct policy_view *view,
-                                        const struct policy_result *result,
-                                        const struct threshold_miss *miss)
-{
-    const char *in_use = policy_deciding_view(need, view, result).version_in_use;
-
-    if (miss->outcome == THRESHOLD_NO_BASELINE && view->too_many_in_use)
-        text_put(text, "; more than %d versions are in use, so take some out of service",
-                 POLICY_IN_USE_MAX);
-    else if (miss->outcome == THRESHOLD_NO_BASELINE)
-        text_put(text, "; evaluate %s with the same suite and tests", in_use);
-    else if (miss->outcome == THRESHOLD_MISSED && threshold_is_relative(miss->threshold->kind))
-        text_put(text, " (the version in use is %s)", in_use);
-    if (policy_miss_persists(need, view, result))
-        text_put(text, "; only a newer result of the same tests can replace this one");
-}
-
-/* ---- fact ------------------------------------------------------------------------------ */
-
-/* Implements the texts of policy_text.h about single approvals and results. */
-
-/* ---- approvals ---- */
+/* ---- approvals ------------------------------------------------------------------------- */
 
 static const char *const lapses[] = {
     [POLICY_LAPSE_UNKNOWN] =
@@ -110,7 +85,7 @@ const char *policy_text_approval(const struct policy_approvals *clause,
     return to;
 }
 
-/* ---- results ---- */
+/* ---- results --------------------------------------------------------------------------- */
 
 /* Why does the clause refuse a result whose verdict and metrics would suffice? */
 static const char *refusal_of(const struct policy_evidence_need *need,
@@ -191,7 +166,7 @@ const char *policy_text_result(const struct policy_evidence_need *need,
     return to;
 }
 
-/* ---- policy text ----------------------------------------------------------------------- */
+/* ---- lists and ages -------------------------------------------------------------------- */
 
 static void put_names(struct text *text, uint64_t bits, const char *const *names,
                       uint32_t count)
@@ -216,6 +191,13 @@ static void put_words(struct text *text, enum policy_word kind, uint32_t bits)
     }
 }
 
+static void put_excluded(struct text *text, uint32_t exclude)
+{
+    if (exclude == 0) return;
+    text_put(text, ", excluding any ");
+    put_words(text, POLICY_WORD_EXCLUDE, exclude);
+}
+
 static void put_age(struct text *text, uint64_t max_age_ms)
 {
     char span[DURATION_TEXT_SIZE];
@@ -223,7 +205,7 @@ static void put_age(struct text *text, uint64_t max_age_ms)
     if (max_age_ms != 0) text_put(text, ", at most %s old", duration_format(max_age_ms, span));
 }
 
-/* ---- clauses ------------------------------------------------------------------------- */
+/* ---- clauses --------------------------------------------------------------------------- */
 
 static void put_approvals(struct text *text, const struct policy *policy,
                           const struct policy_approvals *clause)
@@ -236,10 +218,7 @@ static void put_approvals(struct text *text, const struct policy *policy,
     if (clause->distinct != POLICY_DISTINCT_PERSON)
         text_put(text, ", each from a different %s",
                  policy_word_text(POLICY_WORD_DISTINCT, clause->distinct));
-    if (clause->exclude != 0) {
-        text_put(text, ", excluding any ");
-        put_words(text, POLICY_WORD_EXCLUDE, clause->exclude);
-    }
+    put_excluded(text, clause->exclude);
     put_age(text, clause->max_age_ms);
 }
 
@@ -316,10 +295,7 @@ static void put_recipe(struct text *text, const struct policy *policy,
     text_put(text, "a recipe with %u approval%s by people with role ", clause->count,
              clause->count == 1 ? "" : "s");
     put_names(text, clause->roles, policy->roles, policy->roles_count);
-    if (clause->exclude != 0) {
-        text_put(text, ", excluding any ");
-        put_words(text, POLICY_WORD_EXCLUDE, clause->exclude);
-    }
+    put_excluded(text, clause->exclude);
     put_age(text, clause->max_age_ms);
 }
 
@@ -416,7 +392,7 @@ const char *policy_text_clause(const struct policy *policy, const struct policy_
     return to;
 }
 
-/* ---- unmet clauses ------------------------------------------------------------------- */
+/* ---- unmet clauses --------------------------------------------------------------------- */
 
 static void put_count(struct text *text, const struct policy_miss *miss, const char *what)
 {
@@ -498,6 +474,26 @@ static void put_artifact_lack(struct text *text, const struct policy_evidence_ne
     }
 }
 
+/* Continue the text of `miss`, which policy_thresholds_judge() found for the result, with the
+ * version in use that decides it or with a remedy. */
+static void put_threshold_advice(struct text *text, const struct policy_evidence_need *need,
+                                 const struct policy_view *view,
+                                 const struct policy_result *result,
+                                 const struct threshold_miss *miss)
+{
+    const char *in_use = policy_deciding_view(need, view, result).version_in_use;
+
+    if (miss->outcome == THRESHOLD_NO_BASELINE && view->too_many_in_use)
+        text_put(text, "; more than %d versions are in use, so take some out of service",
+                 POLICY_IN_USE_MAX);
+    else if (miss->outcome == THRESHOLD_NO_BASELINE)
+        text_put(text, "; evaluate %s with the same suite and tests", in_use);
+    else if (miss->outcome == THRESHOLD_MISSED && threshold_is_relative(miss->threshold->kind))
+        text_put(text, " (the version in use is %s)", in_use);
+    if (policy_miss_persists(need, view, result))
+        text_put(text, "; only a newer result of the same tests can replace this one");
+}
+
 /* Explain why this result fails the clause, or lacks a metric. */
 static void put_result_lack(struct text *text, const struct policy_evidence_need *need,
                             const struct policy_view *view, const struct policy_result *result)
@@ -520,7 +516,7 @@ static void put_result_lack(struct text *text, const struct policy_evidence_need
         text_put(text, "the newest result is worse than the required verdict");
     } else {
         text_put(text, "in suite %s, %s", result->suite, threshold_miss_text(&miss, one));
-        policy_threshold_put_advice(text, need, view, result, &miss);
+        put_threshold_advice(text, need, view, result, &miss);
     }
 }
 

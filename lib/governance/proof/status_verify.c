@@ -1,3 +1,10 @@
+/* Verifies status proofs and proofs of a subject's history offline (tally/status.h).
+ *
+ * A proof is a receipt for the newest record of its checkpoint, which holds the root of the
+ * state tree, together with some entries of that tree. It contains no answer: the verifier
+ * checks the entries against the root, and computes the answer from them with the node's own
+ * code. An entry that the proof neither contains nor shows to be absent fails the
+ * verification. */
 #include <stdlib.h>
 #include <tally/status.h>
 
@@ -15,83 +22,7 @@
 #include "governance/state/shown.h"
 #include "governance/state/subject.h"
 
-/* ---- age ------------------------------------------------------------------------------- */
-
-/* tally_status_check_age() of tally/status.h.
- *
- * The members date a record, so they could date a yes in the future and present it after a
- * revocation. An outside witness dates its cosignature by its own clock, which reveals this. */
-
-enum { SKEW_MS = 5 * 60 * 1000 };
-
-static bool too_old(uint64_t time_ms, uint64_t now_ms, uint64_t max_age_ms)
-{
-    return now_ms > time_ms && now_ms - time_ms > max_age_ms;
-}
-
-static bool is_ahead(uint64_t time_ms, uint64_t now_ms)
-{
-    return time_ms > now_ms && time_ms - now_ms > SKEW_MS;
-}
-
-/* A cosignature has whole seconds, so it may have been made up to 999 ms later. */
-static uint64_t cosigned_ms(uint64_t time_s)
-{
-    return time_s >= UINT64_MAX / 1000 ? UINT64_MAX : time_s * 1000 + 999;
-}
-
-static enum tally_err check_outsiders(const struct tally_receipt *receipt, uint64_t now_ms,
-                                      uint64_t max_age_ms, struct tally_diag *diag)
-{
-    const struct trust_signed by = receipt_signed(receipt);
-    const uint32_t outsiders = by.found->witnesses & trust_outsiders(by.trust);
-    uint32_t counted = by.found->witnesses, named = 0;
-    char limit[DURATION_TEXT_SIZE];
-
-    for (uint32_t i = 0; i < by.trust->witnesses_count; i++) {
-        if ((outsiders >> i & 1) == 0) continue;
-        const uint64_t time_ms = cosigned_ms(by.found->times_s[i]);
-
-        if (!too_old(time_ms, now_ms, max_age_ms) && !is_ahead(time_ms, now_ms)) continue;
-        counted &= ~(UINT32_C(1) << i);
-        named = i;
-    }
-    if (counted == by.found->witnesses || trust_satisfied(by.trust, counted)) return TALLY_OK;
-    if (is_ahead(cosigned_ms(by.found->times_s[named]), now_ms))
-        tally_diag_set(diag,
-                       "the cosignature of the witness '%.40s' is dated in the future; check "
-                       "its clock and this machine's",
-                       by.trust->witnesses[named].name);
-    else
-        tally_diag_set(diag,
-                       "the cosignature of the witness '%.40s' exceeds the maximum age of %s; "
-                       "check that the witness is running, and create a new proof",
-                       by.trust->witnesses[named].name, duration_format(max_age_ms, limit));
-    return TALLY_E_STALE;
-}
-
-enum tally_err tally_status_check_age(const struct tally_status *status, uint64_t now_ms,
-                                      uint64_t max_age_ms, struct tally_diag *diag)
-{
-    char age[DURATION_TEXT_SIZE], limit[DURATION_TEXT_SIZE];
-
-    if (status->receipt->expires_s != 0 && now_ms / 1000 >= status->receipt->expires_s)
-        return fail(diag, TALLY_E_STALE, "the trust file has expired");
-    if (check_outsiders(status->receipt, now_ms, max_age_ms, diag) != TALLY_OK)
-        return TALLY_E_STALE;
-    if (is_ahead(status->time_ms, now_ms))
-        tally_diag_set(diag, "the status proof is dated in the future; check whether this "
-                             "machine's clock is behind");
-    else if (too_old(status->time_ms, now_ms, max_age_ms))
-        tally_diag_set(diag, "the status proof is %s old, which exceeds the maximum age of %s",
-                       duration_format((now_ms - status->time_ms + 999) / 1000 * 1000, age),
-                       duration_format(max_age_ms, limit));
-    else
-        return TALLY_OK;
-    return TALLY_E_STALE;
-}
-
-/* ---- status verify --------------------------------------------------------------------- */
+/* ---- status proofs --------------------------------------------------------------------- */
 
 enum { ARENA_SIZE_MAX = 16 * 1024 * 1024 };
 
@@ -280,8 +211,9 @@ void status_refuse_mismatch(struct tally_status *status)
     status->answer = answer->check;
 }
 
-static enum tally_err answer(struct checked *checked, const struct tally_question *asked,
-                             uint64_t now_ms, struct tally_diag *diag)
+static enum tally_err compute_answer(struct checked *checked,
+                                     const struct tally_question *asked, uint64_t now_ms,
+                                     struct tally_diag *diag)
 {
     const struct entries entries = status_entries(&checked->notes, checked->arena, diag);
     struct status_answer *found = &checked->found;
@@ -357,7 +289,7 @@ static enum tally_err verify(struct receipt_verifier by, struct bytes proof,
     enum tally_err err = check_query(&question->check, diag);
 
     if (err == TALLY_OK) err = open_proof(by, proof, &checked, diag);
-    if (err == TALLY_OK) err = answer(checked, question, now_ms, diag);
+    if (err == TALLY_OK) err = compute_answer(checked, question, now_ms, diag);
     if (err == TALLY_OK)
         *ret_status = &checked->status;
     else if (checked != NULL)
@@ -397,7 +329,81 @@ enum tally_err tally_status_verify(const void *trust, size_t trust_size, const v
                                   clock_wall_ms(), ret_status, diag);
 }
 
-/* ---- the history of a subject ---- */
+/* ---- the age of a proof ---------------------------------------------------------------- */
+
+/* The members date a record, so they could date a yes in the future and present it after a
+ * revocation. An outside witness dates its cosignature by its own clock, which reveals this. */
+
+enum { SKEW_MS = 5 * 60 * 1000 };
+
+static bool too_old(uint64_t time_ms, uint64_t now_ms, uint64_t max_age_ms)
+{
+    return now_ms > time_ms && now_ms - time_ms > max_age_ms;
+}
+
+static bool is_ahead(uint64_t time_ms, uint64_t now_ms)
+{
+    return time_ms > now_ms && time_ms - now_ms > SKEW_MS;
+}
+
+/* A cosignature has whole seconds, so it may have been made up to 999 ms later. */
+static uint64_t cosigned_ms(uint64_t time_s)
+{
+    return time_s >= UINT64_MAX / 1000 ? UINT64_MAX : time_s * 1000 + 999;
+}
+
+static enum tally_err check_outsiders(const struct tally_receipt *receipt, uint64_t now_ms,
+                                      uint64_t max_age_ms, struct tally_diag *diag)
+{
+    const struct trust_signed by = receipt_signed(receipt);
+    const uint32_t outsiders = by.found->witnesses & trust_outsiders(by.trust);
+    uint32_t counted = by.found->witnesses, named = 0;
+    char limit[DURATION_TEXT_SIZE];
+
+    for (uint32_t i = 0; i < by.trust->witnesses_count; i++) {
+        if ((outsiders >> i & 1) == 0) continue;
+        const uint64_t time_ms = cosigned_ms(by.found->times_s[i]);
+
+        if (!too_old(time_ms, now_ms, max_age_ms) && !is_ahead(time_ms, now_ms)) continue;
+        counted &= ~(UINT32_C(1) << i);
+        named = i;
+    }
+    if (counted == by.found->witnesses || trust_satisfied(by.trust, counted)) return TALLY_OK;
+    if (is_ahead(cosigned_ms(by.found->times_s[named]), now_ms))
+        tally_diag_set(diag,
+                       "the cosignature of the witness '%.40s' is dated in the future; check "
+                       "its clock and this machine's",
+                       by.trust->witnesses[named].name);
+    else
+        tally_diag_set(diag,
+                       "the cosignature of the witness '%.40s' exceeds the maximum age of %s; "
+                       "check that the witness is running, and create a new proof",
+                       by.trust->witnesses[named].name, duration_format(max_age_ms, limit));
+    return TALLY_E_STALE;
+}
+
+enum tally_err tally_status_check_age(const struct tally_status *status, uint64_t now_ms,
+                                      uint64_t max_age_ms, struct tally_diag *diag)
+{
+    char age[DURATION_TEXT_SIZE], limit[DURATION_TEXT_SIZE];
+
+    if (status->receipt->expires_s != 0 && now_ms / 1000 >= status->receipt->expires_s)
+        return fail(diag, TALLY_E_STALE, "the trust file has expired");
+    if (check_outsiders(status->receipt, now_ms, max_age_ms, diag) != TALLY_OK)
+        return TALLY_E_STALE;
+    if (is_ahead(status->time_ms, now_ms))
+        tally_diag_set(diag, "the status proof is dated in the future; check whether this "
+                             "machine's clock is behind");
+    else if (too_old(status->time_ms, now_ms, max_age_ms))
+        tally_diag_set(diag, "the status proof is %s old, which exceeds the maximum age of %s",
+                       duration_format((now_ms - status->time_ms + 999) / 1000 * 1000, age),
+                       duration_format(max_age_ms, limit));
+    else
+        return TALLY_OK;
+    return TALLY_E_STALE;
+}
+
+/* ---- the history of a subject ---------------------------------------------------------- */
 
 void tally_story_add(struct tally_story *story, const uint8_t *record, size_t size)
 {
@@ -417,12 +423,10 @@ static enum tally_err read_story(struct checked *checked, const char *subject,
     const struct entries entries = status_entries(&checked->notes, checked->arena, diag);
     struct governance governance = {0};
     struct subject_state subject_state;
-    bool found;
     enum tally_err err = governance_get(&entries, &governance);
 
     if (err == TALLY_OK) err = check_members(checked, governance.members, diag);
-    if (err == TALLY_OK)
-        err = subject_state_find(&entries, subject, strlen(subject), &found, &subject_state);
+    if (err == TALLY_OK) err = subject_state_of(&entries, subject, &subject_state);
     if (err == TALLY_E_PROOF)
         return fail(diag, TALLY_E_MISMATCH, "the proof was not made for %s", subject);
     if (err != TALLY_OK) return err == TALLY_E_CORRUPT ? TALLY_E_MALFORMED : err;

@@ -1,33 +1,10 @@
+/* The table of built-in rules, with the text and the remedy of each (rules.h). Numbers and
+ * names are stored in ledgers, so a row may be reworded, but never renumbered, renamed or
+ * removed. */
 #include "governance/rule_table/rules.h"
 
 #include "base/count.h"
 #include "formats/event/level.h"
-
-/* ---- lookup ---------------------------------------------------------------------------- */
-
-/* Finds a rule of the table by its number. */
-
-const struct rule_info *rule_info(uint16_t number)
-{
-    static const struct rule_info of_policy = {
-        .name = "policy_rule", .text = "a rule of the policy in force denies the event"};
-    static const struct rule_info unknown = {
-        .name = "unknown_rule",
-        .text = "the event fails a rule that is unknown to this version of Tally"};
-    size_t count = 0;
-    const struct rule_info *rules = rules_all(&count);
-
-    for (size_t i = 0; i < count; i++)
-        if (rules[i].number == number) return &rules[i];
-    return number > RULES_OF_POLICY ? &of_policy : &unknown;
-}
-
-const char *rule_name(uint16_t number)
-{
-    return rule_info(number)->name;
-}
-
-/* ---- rules ----------------------------------------------------------------------------- */
 
 static const struct rule_info rules[] = {
     {RULE_KEY_REVOKED, "key_revoked", AUTHORITY,
@@ -507,4 +484,22 @@ const struct rule_info *rules_all(size_t *ret_count)
 {
     *ret_count = COUNT(rules);
     return rules;
+}
+
+const struct rule_info *rule_info(uint16_t number)
+{
+    static const struct rule_info of_policy = {
+        .name = "policy_rule", .text = "a rule of the policy in force denies the event"};
+    static const struct rule_info unknown = {
+        .name = "unknown_rule",
+        .text = "the event fails a rule that is unknown to this version of Tally"};
+
+    for (size_t i = 0; i < COUNT(rules); i++)
+        if (rules[i].number == number) return &rules[i];
+    return number > RULES_OF_POLICY ? &of_policy : &unknown;
+}
+
+const char *rule_name(uint16_t number)
+{
+    return rule_info(number)->name;
 }

@@ -107,7 +107,7 @@ struct facts {
     struct approval approvals[REQUEST_APPROVALS_MAX]; /* that it relies on */
     uint32_t approvals_count;
     uint32_t approval_position;  /* approval.granted: the vote's number in the request */
-    struct recipe_facts *recipe; /* that it names or is about (recipes/match.h); or NULL */
+    struct recipe_facts *recipe; /* that it names or is about (recipes.c); or NULL */
     struct stage stage;          /* of the version there, before the event */
     const char *version;         /* alias.*, deployment.*: which one it is about; NULL: none */
     struct bytes environment;    /* deployment.*: that of the endpoint */

@@ -81,9 +81,7 @@ static enum tally_err gather_path(const struct entries *entries, const char *pat
                                   struct decide_subject *ret_subject)
 {
     struct subject_state subject_state;
-    bool found;
-    const enum tally_err err =
-        subject_state_find(entries, path, strlen(path), &found, &subject_state);
+    const enum tally_err err = subject_state_of(entries, path, &subject_state);
 
     if (err == TALLY_OK) *ret_subject = subject_of(&subject_state);
     return err;

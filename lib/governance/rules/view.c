@@ -1,3 +1,10 @@
+/* Builds the view on which a policy decides: the persons, the facts about the subject, the
+ * results and the votes (view.h).
+ *
+ * The policy reads nothing but this view, so every look-up in the state happens here. Persons
+ * are referred to by their position in the view, and so the order of the steps matters:
+ * results come before the request, the versions in use come last, and the thresholds are
+ * applied after all of them. */
 #include "governance/rules/view.h"
 
 #include <stdio.h>
@@ -19,7 +26,20 @@
 #include "governance/state/in_use.h"
 #include "governance/state/results.h"
 
-/* ---- results ---- */
+/* Copy a string into the arena. If memory runs out, set *err and return "". */
+static const char *view_text(struct view_maker *maker, struct bytes bytes, enum tally_err *err)
+{
+    char *text = arena_zalloc(maker->entries->arena, 1, bytes.size + 1);
+
+    if (text == NULL) {
+        *err = TALLY_E_NO_MEMORY;
+        return "";
+    }
+    if (bytes.size > 0) memcpy(text, bytes.data, bytes.size);
+    return text;
+}
+
+/* ---- results --------------------------------------------------------------------------- */
 
 /* Add what thresholds need to a result that has this number. */
 static enum tally_err put_metrics(const struct view_maker *maker, const struct result *result,
@@ -40,8 +60,6 @@ static enum tally_err put_metrics(const struct view_maker *maker, const struct r
     to->may_fail = !retracted || measurement.contested;
     return err;
 }
-
-static const char *view_text(struct view_maker *maker, struct bytes bytes, enum tally_err *err);
 
 /* Read result `number` of an artifact, and add the principals that recorded it. */
 static enum tally_err read_result(struct view_maker *maker, const struct tally_hash *root,
@@ -96,8 +114,7 @@ static enum tally_err add_baselines(struct view_maker *maker, const char *versio
     struct tally_hash list;
     struct result stored;
     uint32_t count = 0;
-    bool found;
-    enum tally_err err = subject_state_find(entries, version, strlen(version), &found, &state);
+    enum tally_err err = subject_state_of(entries, version, &state);
 
     if (err == TALLY_OK) err = find_list(maker, version, &state.manifest_root, &list);
     if (err == TALLY_OK) err = results_count(entries, &list, &count);
@@ -135,7 +152,7 @@ static bool compares(const struct view_maker *maker)
 
 /* Add the versions in use and their results, if the version has results to compare with them.
  * Call it last, so that their recorders take no other person's position in the list. */
-static enum tally_err view_baselines(struct view_maker *maker)
+static enum tally_err gather_baselines(struct view_maker *maker)
 {
     const uint32_t level = maker->facts->governance.level;
     struct policy_view *view = &maker->to->view;
@@ -193,9 +210,8 @@ static enum tally_err put_origin(struct view_maker *maker, const struct result *
                          &view->result_retractions[at]);
 }
 
-/* Add the results for the version's artifact, and the principals that recorded them
- * (view_request.c). */
-static enum tally_err view_results(struct view_maker *maker)
+/* Add the results for the version's artifact, and the principals that recorded them. */
+static enum tally_err gather_results(struct view_maker *maker)
 {
     const struct decide_subject *subject = &maker->facts->facts.subject;
     const char *version = maker->event->subject;
@@ -228,7 +244,7 @@ static enum tally_err view_results(struct view_maker *maker)
     return err;
 }
 
-/* ---- requests ---- */
+/* ---- requests -------------------------------------------------------------------------- */
 
 /* Did a result of the same kind and suite fail after record `index`? From feature level 3 on,
  * retracting that failure does not help: a vote never regains its evidence. */
@@ -325,8 +341,8 @@ static enum tally_err add_approval(struct view_maker *maker, const struct approv
 }
 
 /* Add the facts about the request, and the votes that a transition relies on. Call it after
- * view_results(). */
-static enum tally_err view_request(struct view_maker *maker)
+ * gather_results(). */
+static enum tally_err gather_request(struct view_maker *maker)
 {
     const struct facts *facts = maker->facts;
     struct policy_view *view = &maker->to->view;
@@ -344,8 +360,8 @@ static enum tally_err view_request(struct view_maker *maker)
 }
 
 /* Judge the results by the thresholds of the matching rules, and mark the votes that have
- * lapsed with their evidence. Call it after view_baselines(). */
-static void view_apply_limits(struct view_maker *maker)
+ * lapsed with their evidence. Call it after gather_baselines(). */
+static void apply_limits(struct view_maker *maker)
 {
     struct facts_view *to = maker->to;
     struct policy_approval *votes =
@@ -362,22 +378,7 @@ static void view_apply_limits(struct view_maker *maker)
     }
 }
 
-/* ---- view ------------------------------------------------------------------------------ */
-
-/* Copy a string into the arena. If memory runs out, set *err and return "". */
-static const char *view_text(struct view_maker *maker, struct bytes bytes, enum tally_err *err)
-{
-    char *text = arena_zalloc(maker->entries->arena, 1, bytes.size + 1);
-
-    if (text == NULL) {
-        *err = TALLY_E_NO_MEMORY;
-        return "";
-    }
-    if (bytes.size > 0) memcpy(text, bytes.data, bytes.size);
-    return text;
-}
-
-/* ---- persons ---- */
+/* ---- persons --------------------------------------------------------------------------- */
 
 /* Is the principal an admin without a scope at this time? */
 static bool is_admin(const struct principal *principal, uint64_t time_ms)
@@ -574,7 +575,7 @@ static enum tally_err gather_persons(struct view_maker *maker, const struct batc
     return err;
 }
 
-/* ---- the subject ---- */
+/* ---- the subject ----------------------------------------------------------------------- */
 
 static bool asks(const uint64_t events[2], uint32_t number)
 {
@@ -763,7 +764,7 @@ static enum tally_err gather_subject(struct view_maker *maker)
     return err;
 }
 
-/* ---- fields ---- */
+/* ---- fields ---------------------------------------------------------------------------- */
 
 static enum tally_err gather_fields(struct view_maker *maker)
 {
@@ -810,10 +811,10 @@ enum tally_err view_gather(const struct govern *govern, const struct batch *batc
     if (err == TALLY_OK) err = gather_persons(&maker, batch);
     if (err == TALLY_OK && (asks(govern->policy.evidence, to->view.event) ||
                             event->type == EVENT_STAGE_TRANSITIONED))
-        err = view_results(&maker);
-    if (err == TALLY_OK) err = view_request(&maker);
-    if (err == TALLY_OK) err = view_baselines(&maker);
-    if (err == TALLY_OK) view_apply_limits(&maker);
+        err = gather_results(&maker);
+    if (err == TALLY_OK) err = gather_request(&maker);
+    if (err == TALLY_OK) err = gather_baselines(&maker);
+    if (err == TALLY_OK) apply_limits(&maker);
     if (err != TALLY_OK || event->bytes.size == 0 ||
         !asks(govern->policy.fields, to->view.event))
         return err;

@@ -239,10 +239,9 @@ static enum tally_err find_newest(const struct list *list, const char *except,
     while (err == TALLY_OK && link.older[0] != '\0') {
         struct subject_state state = {.ended = false};
         const char *version = link.older;
-        bool found;
 
         if (list->which == IN_USE_APPROVED)
-            err = subject_state_find(list->entries, version, strlen(version), &found, &state);
+            err = subject_state_of(list->entries, version, &state);
         if (err == TALLY_OK && !state.ended && strcmp(version, except) != 0) {
             *ret_version = version;
             break;
@@ -266,7 +265,7 @@ enum tally_err in_use_find(const struct entries *entries, const char *version,
                                                    : err;
 }
 
-/* ---- rollouts and observations ---- */
+/* ---- rollouts and observations --------------------------------------------------------- */
 
 struct pairs {
     uint32_t count;
@@ -374,7 +373,7 @@ enum tally_err in_use_observed(const struct entries *entries, const struct tally
     return err;
 }
 
-/* ---- all versions in use ---- */
+/* ---- all versions in use --------------------------------------------------------------- */
 
 struct search {
     struct list list;

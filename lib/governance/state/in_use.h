@@ -1,5 +1,6 @@
-/* in_use - Stores which versions of a model serve, or are approved, in an environment, in order
- * to find the version in use (entry.h).
+/* in_use - Stores which versions of a model serve, or are approved, in an environment, in
+ * order to find the version in use (entry.h). It also indexes the approvals of artifacts that
+ * share results or weights.
  *
  * Each model and environment has two doubly linked lists, the newest version first. A change
  * therefore writes a few small entries, however many versions the model has.

@@ -28,7 +28,7 @@ enum tally_err giver_until_put(const struct entries *entries, struct bytes perso
     return entry_put_number(entries, GIVER_KEY(person), until_ms);
 }
 
-/* ---- principals ---- */
+/* ---- principals ------------------------------------------------------------------------ */
 
 enum {
     PRINCIPAL_SIZE_MAX =
@@ -157,7 +157,7 @@ enum tally_err role_since_put(const struct entries *entries, struct bytes princi
     return entry_put_number(entries, key_of_role(principal, role, NEW_KEY), index);
 }
 
-/* ---- keys ---- */
+/* ---- keys ------------------------------------------------------------------------------ */
 
 /* An entry begins with its Ed25519 key. That of a typed key begins with zeros instead, has this
  * flag in its state byte, and has the key's size and the key before the principal. The size
@@ -244,7 +244,7 @@ enum tally_err passkey_index_put(const struct entries *entries,
     return entry_put_number(entries, KEY_OF_HASH('A', plain_id), index);
 }
 
-/* ---- rosters ---- */
+/* ---- rosters --------------------------------------------------------------------------- */
 
 static bool decode_roster(struct bytes value, void *ret)
 {
@@ -288,7 +288,7 @@ enum tally_err roster_put(const struct entries *entries, struct bytes role,
                      bytes_of(value, writer.at));
 }
 
-/* ---- parties ---- */
+/* ---- parties --------------------------------------------------------------------------- */
 
 void parties_encode(struct bytes_writer *writer, const struct parties *parties)
 {

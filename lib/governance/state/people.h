@@ -1,4 +1,5 @@
-/* people - Stores principals, their keys and their roles (entry.h).
+/* people - Stores principals, their keys and their roles (entry.h). It also stores the expiry
+ * of each person's delegations.
  *
  *   key            value
  *   'A' key id     u64: the record that enrolled this Ed25519 or P-256 key inside a passkey

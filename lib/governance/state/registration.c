@@ -157,7 +157,7 @@ enum tally_err registration_attached(struct arena *arena,
     return err == TALLY_OK ? hashes_add_all(arena, ret_keys, registration->shared) : err;
 }
 
-/* ---- from an event to its subject ---- */
+/* ---- from an event to its subject ------------------------------------------------------ */
 
 enum tally_err registered_path_get(const struct entries *entries,
                                    const struct tally_hash *event, const char **ret_path)
@@ -173,7 +173,7 @@ enum tally_err registered_path_put(const struct entries *entries,
     return entry_put(entries, KEY_OF_HASH('B', event), bytes_of(path, strlen(path) + 1));
 }
 
-/* ---- models and environments ---- */
+/* ---- models and environments ----------------------------------------------------------- */
 
 static void decode_setting(struct value_reader *reader, void *ret)
 {
@@ -234,7 +234,7 @@ const char *environment_kind_word(uint8_t kind)
     return kind < COUNT(words) ? words[kind] : "";
 }
 
-/* ---- incidents ---- */
+/* ---- incidents ------------------------------------------------------------------------- */
 
 static void decode_links(struct value_reader *reader, void *ret)
 {

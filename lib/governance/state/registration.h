@@ -1,5 +1,6 @@
-/* registration - Stores the artifact, weights and inputs with which each subject was registered
- * (entry.h).
+/* registration - Stores the artifact, weights and inputs with which each subject was
+ * registered (entry.h). It also stores corrections, the settings of models and environments,
+ * and the links of incidents.
  *
  *   key              value
  *   'O' path         struct registration of a base, data set, version, run or code

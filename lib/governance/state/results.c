@@ -240,7 +240,7 @@ enum tally_err result_put(const struct entries *entries, const struct tally_hash
                : err;
 }
 
-/* ---- reports ---- */
+/* ---- reports --------------------------------------------------------------------------- */
 
 #define REPORT_KEY(digest) KEY_OF_PARTS('J', text_bytes("r"), hash_bytes(digest))
 

@@ -1,5 +1,5 @@
-/* results - Stores the evaluations, risk assessments and attestations of an artifact (entry.h).
- * Policies require them as evidence.
+/* results - Stores the evaluations, risk assessments and attestations of an artifact
+ * (entry.h). Policies require them as evidence. Their metrics are stored beside them.
  *
  *   key                     value
  *   'v' list                u16: the number of results

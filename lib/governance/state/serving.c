@@ -39,7 +39,7 @@ static void encode_served(struct bytes_writer *writer, const void *from)
     bytes_put_u64(writer, served->time_ms);
 }
 
-/* ---- endpoints ---- */
+/* ---- endpoints ------------------------------------------------------------------------- */
 
 static void decode_endpoint(struct value_reader *reader, void *ret)
 {
@@ -101,7 +101,7 @@ enum tally_err endpoint_model(const struct entries *entries, const struct endpoi
     return served != NULL && *ret_model == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
 
-/* ---- aliases ---- */
+/* ---- aliases --------------------------------------------------------------------------- */
 
 #define ALIAS_KEY(model, environment, alias)                                                   \
     KEY_OF_PARTS('j', text_bytes(model), text_bytes(environment), text_bytes(alias))
@@ -121,7 +121,7 @@ enum tally_err alias_put(const struct entries *entries, const char *model,
     return value_put(entries, ALIAS_KEY(model, environment, alias), encode_served, target);
 }
 
-/* ---- the time at which an artifact began to serve ---- */
+/* ---- the time at which an artifact began to serve -------------------------------------- */
 
 #define SERVICE_KEY(root, environment) KEY_OF_PARTS('U', hash_bytes(root), environment)
 

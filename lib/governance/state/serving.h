@@ -1,5 +1,5 @@
-/* serving - Stores the artifacts that endpoints and aliases serve, and when each began to serve
- * (entry.h).
+/* serving - Stores the artifacts that endpoints and aliases serve, and when each began to
+ * serve (entry.h). It also keeps the index of endpoints that status proofs contain.
  *
  *   key                                  value
  *   'd' endpoint                         struct endpoint

@@ -139,6 +139,14 @@ enum tally_err subject_state_find(const struct entries *entries, const char *pat
     return subject_state_get(entries, &key, ret_found, ret_subject_state);
 }
 
+enum tally_err subject_state_of(const struct entries *entries, const char *path,
+                                struct subject_state *ret_subject_state)
+{
+    bool found;
+
+    return subject_state_find(entries, path, strlen(path), &found, ret_subject_state);
+}
+
 static size_t top_size(const char *path)
 {
     const char *name = strchr(path, '/');

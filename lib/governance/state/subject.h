@@ -59,6 +59,9 @@ TALLY_NODISCARD enum tally_err subject_state_find(const struct entries *entries,
                                                   const char *path, size_t size,
                                                   bool *ret_found,
                                                   struct subject_state *ret_subject_state);
+/* The same for a string, without telling whether it is found. */
+TALLY_NODISCARD enum tally_err subject_state_of(const struct entries *entries, const char *path,
+                                                struct subject_state *ret_subject_state);
 
 /* Find the owning subject of a subject that has an artifact: a base or a data set owns itself,
  * and a model owns its versions. The result is the owner's list number, or 0 if it is not

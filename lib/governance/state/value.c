@@ -131,6 +131,19 @@ enum tally_err names_add_all(struct arena *arena, struct names *names, const str
     return err;
 }
 
+enum tally_err names_add_copies(struct arena *arena, struct names *names,
+                                const struct bytes *from, uint32_t count)
+{
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < count && err == TALLY_OK; i++) {
+        const char *copy = (const char *)arena_copy(arena, from[i]).data;
+
+        err = copy == NULL ? TALLY_E_NO_MEMORY : names_add(arena, names, copy);
+    }
+    return err;
+}
+
 void value_names(struct value_reader *reader, struct names *ret_names)
 {
     ret_names->items = value_list(reader, sizeof *ret_names->items, &ret_names->count);

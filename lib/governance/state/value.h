@@ -56,6 +56,9 @@ TALLY_NODISCARD enum tally_err names_add(struct arena *arena, struct names *name
                                          const char *name);
 TALLY_NODISCARD enum tally_err names_add_all(struct arena *arena, struct names *names,
                                              const struct names *from);
+/* Add a copy of each of `count` names, unless it is there. Errors: TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err names_add_copies(struct arena *arena, struct names *names,
+                                                const struct bytes *from, uint32_t count);
 void value_names(struct value_reader *reader, struct names *ret_names);
 void value_put_names(struct bytes_writer *writer, const struct names *names);
 value_decode value_decode_names; /* a value that is one set of names */

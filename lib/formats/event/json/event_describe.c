@@ -44,7 +44,7 @@ static json_t *enum_names(const ProtobufCEnumDescriptor *values)
     return names;
 }
 
-/* ---- examples ---- */
+/* ---- examples -------------------------------------------------------------------------- */
 
 /* Generate up to 64 plausible bytes for an example: the SHA-256 of `of`, once or twice. */
 static json_t *example_hash(const char *of, size_t size)
@@ -154,7 +154,7 @@ enum tally_err event_example(enum event_type type, struct arena *arena, struct b
     return message_json_text(example_of(event_type_info(type)), true, arena, ret_json);
 }
 
-/* ---- descriptions ---- */
+/* ---- descriptions ---------------------------------------------------------------------- */
 
 static const char *form_name(const struct event_field *row)
 {

@@ -1,4 +1,5 @@
-/* event_json - Converts events to and from JSON.
+/* event_json - Converts events to and from JSON. It also converts any other protobuf message
+ * to JSON.
  *
  * Field names are those of proto/event.proto. Byte strings are lower-case hex, and enums are
  * names. 64-bit integers are JSON integers, or decimal strings above 2^63 - 1. As in protobuf,

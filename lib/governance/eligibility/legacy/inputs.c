@@ -1,9 +1,15 @@
+/* Reads the status assertions and the lineage that apply to an artifact at feature levels 1 to
+ * 3, and reduces its inputs to their worst status (inputs.h).
+ *
+ * The reach selects the entries: those of the artifact, of its weights, or of one owning
+ * subject. An override has already been subtracted from the stored status, so the assertion is
+ * added again here if that override depends on a compromised key. */
 #include "governance/eligibility/legacy/inputs.h"
 
 #include "crypto/hash.h"
 #include "governance/authority/compromise.h"
 
-/* ---- applicable ------------------------------------------------------------------------ */
+/* ---- assertions that apply ------------------------------------------------------------- */
 
 /* An assertion counts again if its override depends on a compromised key. */
 static void count_again(const struct override *override, struct owner_assertion *by_owner)

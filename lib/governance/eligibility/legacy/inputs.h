@@ -1,5 +1,5 @@
-/* inputs - Evaluates the status of the inputs that an artifact is built from, at feature levels
- * 1 to 3.
+/* inputs - Evaluates the status of the inputs that an artifact is built from, at feature
+ * levels 1 to 3. It also reads the status assertions that apply to an artifact.
  *
  * A status is looked up when needed and never propagated: to learn whether an artifact is
  * tainted, the ledger reads the status of each of its inputs. Revoking a base with a million

@@ -1,3 +1,10 @@
+/* Decides whether an artifact may run at feature levels 1 to 3 (legacy.h). These decisions are
+ * recorded in ledgers, so they must not change.
+ *
+ * The artifact is judged as each version that was approved in the environment, newest first,
+ * until one gives a yes. Four steps run in a fixed order, and the first no is the answer: the
+ * artifact's status, its inputs, its results and its approval. At level 3 only the assertions
+ * of the owning subject end an approval; a second pass turns the others into a warning. */
 #include "governance/eligibility/legacy/legacy.h"
 
 #include <stdio.h>
@@ -13,7 +20,7 @@
 #include "governance/state/stage.h"
 #include "governance/state/subject.h"
 
-/* ---- version --------------------------------------------------------------------------- */
+/* ---- approved versions ----------------------------------------------------------------- */
 
 /* Iterates over the versions as which an artifact is approved in an environment, at
  * feature levels 1 to 3. All approvals are kept, so approving the same artifact under another
@@ -25,22 +32,16 @@ struct version {
     bool ended;
     struct stage stage; /* in the environment */
 };
-/* Advance to the version that was approved before *version, within the model that the question
- * names. If *version is empty, start with the newest. */
-TALLY_NODISCARD enum tally_err version_next(const struct entries *entries,
-                                            const struct legacy_question *question,
-                                            struct version *version);
 
 enum { VERSION_SIZE_MAX = sizeof "model//version/" - 1 + 2 * LIMIT_NAME_SIZE };
 
-static enum tally_err look_at(const struct entries *entries,
-                              const struct legacy_question *question, const char *name,
-                              struct version *ret_version)
+/* The result has no name unless the version was registered with this artifact. */
+static enum tally_err read_version(const struct entries *entries,
+                                   const struct legacy_question *question, const char *name,
+                                   struct version *ret_version)
 {
     struct subject_state subject_state;
-    bool found;
-    enum tally_err err =
-        subject_state_find(entries, name, strlen(name), &found, &subject_state);
+    enum tally_err err = subject_state_of(entries, name, &subject_state);
 
     *ret_version = (struct version){.name = NULL};
     if (err != TALLY_OK || !subject_state.registered ||
@@ -52,14 +53,6 @@ static enum tally_err look_at(const struct entries *entries,
     return err == TALLY_OK
                ? stage_get(entries, name, question->environment, &ret_version->stage)
                : err;
-}
-
-/* Find the version that the question names, if it was registered with this artifact. */
-static enum tally_err version_named(const struct entries *entries,
-                                    const struct legacy_question *question,
-                                    struct version *ret_version)
-{
-    return look_at(entries, question, question->version, ret_version);
 }
 
 static bool is_of_model(const char *version, const char *model)
@@ -85,8 +78,11 @@ static enum tally_err step_back(const struct entries *entries,
                : err;
 }
 
-enum tally_err version_next(const struct entries *entries,
-                            const struct legacy_question *question, struct version *version)
+/* Advance to the version that was approved before *version, within the model that the question
+ * names. If *version is empty, start with the newest. */
+static enum tally_err version_next(const struct entries *entries,
+                                   const struct legacy_question *question,
+                                   struct version *version)
 {
     struct bytes name = text_bytes(version->name);
     enum tally_err err;
@@ -97,10 +93,10 @@ enum tally_err version_next(const struct entries *entries,
              !is_of_model((const char *)name.data, question->model));
     *version = (struct version){.name = NULL};
     if (err != TALLY_OK || name.data == NULL) return err;
-    return look_at(entries, question, (const char *)name.data, version);
+    return read_version(entries, question, (const char *)name.data, version);
 }
 
-/* ---- standing text --------------------------------------------------------------------- */
+/* ---- codes and texts ------------------------------------------------------------------- */
 
 enum tally_err legacy_code(enum legacy_answer answer)
 {
@@ -171,7 +167,7 @@ void legacy_text(const struct legacy_result *legacy_result, char ret_text[LEGACY
         break;
     }
 #undef PUT
-    UNREACHABLE("enum standing_answer");
+    UNREACHABLE("enum legacy_answer");
 }
 
 static const char *text_in(struct arena *arena, struct bytes text)
@@ -211,7 +207,7 @@ enum tally_err legacy_to_answer(const struct entries *entries,
     return TALLY_OK;
 }
 
-/* ---- legacy ---------------------------------------------------------------------------- */
+/* ---- one question ---------------------------------------------------------------------- */
 
 struct judged {
     struct result result;
@@ -231,7 +227,7 @@ struct asking {
     struct consent consent; /* the votes and evidence for that version */
 };
 
-/* ---- adverse status assertions ---- */
+/* ---- adverse status assertions --------------------------------------------------------- */
 
 static enum tally_err judge_artifact(struct asking *asking)
 {
@@ -296,7 +292,7 @@ static enum tally_err judge_inputs(struct asking *asking)
     return err;
 }
 
-/* ---- tests ---- */
+/* ---- tests ----------------------------------------------------------------------------- */
 
 static enum tally_err load_results(struct asking *asking)
 {
@@ -353,7 +349,7 @@ static enum tally_err judge_results(struct asking *asking)
     return TALLY_OK;
 }
 
-/* ---- the approval ---- */
+/* ---- the approval ---------------------------------------------------------------------- */
 
 static bool is_listed(const struct consent *consent, const struct tally_hash *event)
 {
@@ -437,10 +433,10 @@ static enum tally_err judge_approval(struct asking *asking)
     return err;
 }
 
-/* ---- the complete evaluation ---- */
+/* ---- the complete evaluation ----------------------------------------------------------- */
 
 /* Initialise the query for the ledger's feature level, and load the relevant test results. */
-static enum tally_err begin(struct asking *asking)
+static enum tally_err begin_asking(struct asking *asking)
 {
     const struct tally_hash *root = &asking->question->root;
     struct governance governance = {0};
@@ -489,7 +485,7 @@ static enum tally_err judge_versions(struct asking *asking)
     enum tally_err err = TALLY_OK;
 
     if (asking->question->version != NULL) {
-        err = version_named(asking->entries, asking->question, &best);
+        err = read_version(asking->entries, asking->question, asking->question->version, &best);
         return err == TALLY_OK ? judge_as(asking, &best) : err;
     }
     for (;;) {
@@ -544,7 +540,7 @@ enum tally_err legacy_find(const struct entries *entries,
     struct asking asking = {
         .entries = entries, .question = question, .legacy_result = ret_result};
     bool known = false;
-    enum tally_err err = begin(&asking);
+    enum tally_err err = begin_asking(&asking);
 
     if (err == TALLY_OK) err = lineage_known(entries, &question->root, &known);
     if (err == TALLY_OK && !known) ret_result->answer = LEGACY_UNKNOWN;
@@ -565,7 +561,7 @@ enum tally_err legacy_failed(const struct entries *entries, const struct tally_h
     enum tally_err err;
 
     if (legacy_result == NULL) return TALLY_E_NO_MEMORY;
-    err = begin(&asking);
+    err = begin_asking(&asking);
     if (err == TALLY_OK) err = judge_results(&asking);
     *ret_failed = legacy_result->answer != LEGACY_APPROVED;
     return err;
@@ -577,7 +573,7 @@ enum tally_err legacy_obstacle(const struct entries *entries, const struct tally
     const struct legacy_question question = {.root = *root};
     struct asking asking = {
         .entries = entries, .question = &question, .legacy_result = ret_result};
-    const enum tally_err err = begin(&asking);
+    const enum tally_err err = begin_asking(&asking);
 
     return err == TALLY_OK && asking.reach != REACH_ARTIFACT ? judge_all(&asking, STEPS - 1)
                                                              : err;

@@ -8,7 +8,7 @@
  *          approval. Otherwise a user who sees "not approved" would request an approval that
  *          the artifact cannot get.
  * Levels   At level 3, an assertion ends an existing approval only if it is by the owning
- *          subject (applicable.h); any other assertion is a warning. Withdrawn data end an
+ *          subject (inputs.h); any other assertion is a warning. Withdrawn data end an
  *          approval after a grace period (30 days unless the policy sets another), during which
  *          two people can override the withdrawal.
  * Errors   Those of the entries. The rules call these functions to decide events, so no name in

@@ -1,3 +1,10 @@
+/* Gathers, decides and applies the rules about artifacts, by calling the other files of this
+ * folder in order (artifacts.h).
+ *
+ * The facts come from the legacy state below feature level 4 and from findings after it, but
+ * one function decides on them. Registrations, findings and incidents are stored at every
+ * level, so that an upgrade only changes the rules. From level 5 on a registration also
+ * records its behaviour, its run and code, and their authors. */
 #include "governance/rules/artifacts/artifacts.h"
 
 #include "crypto/hash.h"
@@ -15,31 +22,14 @@
 #include "governance/state/code.h"
 #include "governance/state/content.h"
 
-/* ---- origins --------------------------------------------------------------------------- */
-
-/* Adds to a new registration what feature level 5 knows about where the artifact
- * comes from: its behaviour, its run and code, and their authors. Errors are those of the
- * entries. */
-
-static enum tally_err add_parties(struct arena *arena, const struct bytes *parties,
-                                  uint32_t count, struct registration *to)
-{
-    enum tally_err err = TALLY_OK;
-
-    for (uint32_t i = 0; i < count && err == TALLY_OK; i++) {
-        const char *party = (const char *)arena_copy(arena, parties[i]).data;
-
-        err = party == NULL ? TALLY_E_NO_MEMORY : names_add(arena, &to->authors, party);
-    }
-    return err;
-}
+/* ---- origins, from feature level 5 on -------------------------------------------------- */
 
 /* Add a run or code, with its own origins and authors. */
 static enum tally_err add_origin(const struct entries *entries, const char *path,
                                  struct registration *to)
 {
     struct arena *arena = entries->arena;
-    const char *copy = (const char *)arena_copy(arena, text_bytes(path)).data;
+    const char *copy = arena_strdup(arena, path);
     struct registration origin;
     enum tally_err err = registration_get(entries, path, &origin);
 
@@ -87,7 +77,7 @@ static enum tally_err add_behaviour(const struct entries *entries, const struct 
 }
 
 /* Complete facts->registration, for an event that registrations_about() accepts. */
-static enum tally_err origins_gather(const struct entries *entries, const struct event *event,
+static enum tally_err gather_origins(const struct entries *entries, const struct event *event,
                                      struct facts *facts)
 {
     struct registration *to = &facts->registration;
@@ -98,22 +88,23 @@ static enum tally_err origins_gather(const struct entries *entries, const struct
         return TALLY_OK;
     if (event->type != EVENT_RUN_STARTED) err = add_behaviour(entries, event, to);
     if (err != TALLY_OK || event->type == EVENT_BASE_MODEL_REGISTERED) return err;
-    err = add_parties(entries->arena, facts->parties.items, facts->parties.count, to);
+    err = names_add_copies(entries->arena, &to->authors, facts->parties.items,
+                           facts->parties.count);
     if (err != TALLY_OK) return err;
     if (event->type == EVENT_RUN_STARTED) return add_code(entries, event, to);
     return subject_run(event, run) ? add_origin(entries, run, to) : TALLY_OK;
 }
 
 /* Store the authors and the first name of the code that a code.registered event registers. */
-static enum tally_err origins_put_code(const struct govern *govern, const struct event *event,
-                                       const struct facts *facts)
+static enum tally_err put_code(const struct govern *govern, const struct event *event,
+                               const struct facts *facts)
 {
     const struct entries *entries = &govern->entries;
     struct registration code = {.index = govern->index};
 
     if (facts->governance.level < LEVEL_EVIDENCE) return TALLY_OK;
-    enum tally_err err =
-        add_parties(entries->arena, facts->parties.items, facts->parties.count, &code);
+    enum tally_err err = names_add_copies(entries->arena, &code.authors, facts->parties.items,
+                                          facts->parties.count);
 
     if (err == TALLY_OK) err = registration_put(entries, event->subject, &code);
     if (err == TALLY_OK)
@@ -122,15 +113,12 @@ static enum tally_err origins_put_code(const struct govern *govern, const struct
     return err == TALLY_OK ? registered_path_put(entries, &event->hash, event->subject) : err;
 }
 
-/* ---- artifacts ------------------------------------------------------------------------- */
-
-enum { STATUS_REVOKED = 3 }; /* BaseStatus */
-
-/* ---- facts ---- */
+/* ---- facts ----------------------------------------------------------------------------- */
 
 /* Does this signature express the person's own intent, and may that person act? */
-static enum tally_err counts(const struct entries *entries, const struct batch_signer *signer,
-                             const char *principal, struct facts *facts, bool *ret_counts)
+static enum tally_err signer_counts(const struct entries *entries,
+                                    const struct batch_signer *signer, const char *principal,
+                                    struct facts *facts, bool *ret_counts)
 {
     struct principal *person = &facts->view.person;
     bool found = false, known = false;
@@ -180,7 +168,8 @@ enum tally_err artifacts_count_signers(const struct govern *govern, const struct
 
         err = key_get(entries, batch->signers[i].key_id.bytes, &found, &keys[count]);
         if (err == TALLY_OK && found)
-            err = counts(entries, &batch->signers[i], keys[count].principal, facts, &one);
+            err =
+                signer_counts(entries, &batch->signers[i], keys[count].principal, facts, &one);
         if (one && answers) one = may_revoke_all(govern, person);
         if (one && !answers && govern->policy.version == 0)
             one = roles_may(person->roles, person->roles_count, event, facts->facts.time_ms,
@@ -198,11 +187,10 @@ static enum tally_err gather_named(const struct entries *entries, const struct e
 {
     const char *named = event->bytes_changed.named;
     struct subject_state subject_state;
-    bool found;
     enum tally_err err;
 
     if (named == NULL || named[0] == '\0') return TALLY_OK;
-    err = subject_state_find(entries, named, strlen(named), &found, &subject_state);
+    err = subject_state_of(entries, named, &subject_state);
     facts->facts.assertion.named_absent = !subject_state.registered;
     return err;
 }
@@ -216,7 +204,7 @@ enum tally_err artifacts_gather(struct govern *govern, const struct batch *batch
     if (err == TALLY_OK && event->type == EVENT_DATASET_REGISTERED)
         err = data_sets_gather(&govern->entries, event, facts);
     if (err == TALLY_OK && registrations_about(event->type))
-        err = origins_gather(&govern->entries, event, facts);
+        err = gather_origins(&govern->entries, event, facts);
     if (err != TALLY_OK) return err;
     if (facts->governance.level >= LEVEL_ELIGIBILITY) {
         err = usage_gather(govern, event, facts);
@@ -233,7 +221,7 @@ enum tally_err artifacts_gather(struct govern *govern, const struct batch *batch
                : err;
 }
 
-/* ---- the rules ---- */
+/* ---- the rules ------------------------------------------------------------------------- */
 
 const struct tally_hash *artifacts_used(const struct event *event)
 {
@@ -274,6 +262,8 @@ const struct tally_hash *artifacts_asserted(const struct event *event)
         return NULL;
     }
 }
+
+enum { STATUS_REVOKED = 3 }; /* BaseStatus */
 
 bool artifacts_revokes(const struct event *event)
 {
@@ -327,7 +317,7 @@ void artifacts_decide(const struct decide_assertion *assertion, const struct eve
     check_assertion(assertion, event, failures);
 }
 
-/* ---- state changes ---- */
+/* ---- state changes --------------------------------------------------------------------- */
 
 static enum tally_err change_legacy(struct govern *govern, const struct event *event,
                                     struct facts *facts)
@@ -347,7 +337,7 @@ enum tally_err artifacts_change(struct govern *govern, const struct event *event
 
     if (err == TALLY_OK) err = registrations_change(govern, event, facts);
     if (err == TALLY_OK && event->type == EVENT_CODE_REGISTERED)
-        err = origins_put_code(govern, event, facts);
+        err = put_code(govern, event, facts);
     if (err == TALLY_OK) err = findings_change(govern, event, facts);
     return err == TALLY_OK ? incidents_change(govern, event, facts->governance.level) : err;
 }

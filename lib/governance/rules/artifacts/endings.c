@@ -1,3 +1,10 @@
+/* The rules for events that end a finding or correct a registration, from feature level 4 on
+ * (endings.h).
+ *
+ * A failure can be retracted only by its own actor. An override of any finding needs two
+ * persons who may revoke versions, and so does a correction of a licence or of an
+ * environment's kind, because it can permit what the policy denied. An ending that depends on
+ * a compromised key does not count, so it can be recorded again. */
 #include "governance/rules/artifacts/endings.h"
 
 #include "crypto/hash.h"
@@ -9,16 +16,11 @@
 #include "governance/state/data_files.h"
 #include "governance/state/licences.h"
 
-/* ---- correct --------------------------------------------------------------------------- */
+/* ---- corrections ----------------------------------------------------------------------- */
 
-/* Implements the rules for corrections of a licence or of the kind of an environment.
- *
- * Such a correction can permit what the policy denied, so it needs the signers of an override.
- * Errors are those of the entries. */
-
-/* Both require event_corrects_registration(). The first sets facts->facts.objection. */
-static enum tally_err correct_gather(const struct govern *govern, const struct batch *batch,
-                                     const struct event *event, struct facts *facts)
+/* Set facts->facts.objection, for an event that event_corrects_registration() accepts. */
+static enum tally_err gather_correction(const struct govern *govern, const struct batch *batch,
+                                        const struct event *event, struct facts *facts)
 {
     struct decide_objection *objection = &facts->facts.objection;
     struct stated_licence licence = {.index = 0};
@@ -69,7 +71,7 @@ static enum tally_err correct_licence(const struct entries *entries, const char 
     return err == TALLY_OK ? licence_put_first(entries, &licence, files) : err;
 }
 
-static enum tally_err correct_change(const struct govern *govern, const struct event *event)
+static enum tally_err apply_correction(const struct govern *govern, const struct event *event)
 {
     const struct correction correction = {govern->index, event->correction_recorded.licence,
                                           (uint8_t)event->correction_recorded.kind};
@@ -78,7 +80,7 @@ static enum tally_err correct_change(const struct govern *govern, const struct e
                                                                    event->subject, &correction);
 }
 
-/* ---- endings --------------------------------------------------------------------------- */
+/* ---- releases, retractions and overrides ----------------------------------------------- */
 
 enum { PERSONS_TO_OVERRIDE = 2 };
 
@@ -189,7 +191,8 @@ enum tally_err endings_gather(struct govern *govern, const struct batch *batch,
     struct search search;
     enum tally_err err;
 
-    if (event_corrects_registration(event)) return correct_gather(govern, batch, event, facts);
+    if (event_corrects_registration(event))
+        return gather_correction(govern, batch, event, facts);
     if (!retracts && !is_override(event) && artifacts_asserted(event) == NULL) return TALLY_OK;
     search.inquiry = inquiry_of(&govern->entries, &facts->governance, govern->time_ms);
     err = findings_of_subject(&govern->entries, event, facts, &search.findings);
@@ -217,7 +220,7 @@ void endings_decide(const struct decide_objection *objection, struct failures *f
 enum tally_err endings_change(const struct govern *govern, const struct event *event,
                               const struct facts *facts)
 {
-    if (facts->facts.objection.corrects) return correct_change(govern, event);
+    if (facts->facts.objection.corrects) return apply_correction(govern, event);
     if (!facts->facts.objection.answered || !facts->overrides_failure) return TALLY_OK;
     return retracted_put(&govern->entries, &event_ref(event, REL_CORRECTS)->event_hash,
                          govern->index);

@@ -2,7 +2,7 @@
  * overrides.
  *
  * Undoing a finding requires as much authority as recording it. At feature level 3 the facts
- * about an override come from legacy/objections.h. Errors are those of the entries. */
+ * about an override come from legacy/assertions.h. Errors are those of the entries. */
 #ifndef ARTIFACTS_ENDINGS_H
 #define ARTIFACTS_ENDINGS_H
 
@@ -18,7 +18,7 @@ struct govern;
 
 struct decide_objection {
     bool answered;    /* the event is an override */
-    bool corrects;    /* the event corrects a registration (correct.h) */
+    bool corrects;    /* the event corrects a registration */
     bool holds;       /* it names a finding, or a registration, that it would change */
     uint32_t persons; /* the number of signers who may revoke versions of every model */
     bool not_own;     /* the event retracts a failure that somebody else recorded */

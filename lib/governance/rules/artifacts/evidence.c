@@ -1,3 +1,10 @@
+/* Stores evaluations, risk assessments and attestations as results, with the data that they
+ * were measured on (evidence.h).
+ *
+ * An artifact has a limited number of slots for results, and each principal has a share of
+ * them, so that nobody can keep another's result out. From feature level 3 on a result can
+ * replace one that has no effect any more, and a failure can replace any result that is not a
+ * failure. From level 5 on, artifacts with the same behaviour share one list. */
 #include "governance/rules/artifacts/evidence.h"
 
 #include "crypto/hash.h"
@@ -9,7 +16,7 @@
 #include "governance/state/legacy/weights.h"
 #include "governance/state/test_data.h"
 
-/* ---- tested data ----------------------------------------------------------------------- */
+/* ---- the data that a result was measured on -------------------------------------------- */
 
 static enum tally_err add_keys(struct arena *arena, const struct hashes *keys,
                                struct test_data *data)
@@ -82,7 +89,7 @@ enum tally_err tested_data_of(const struct entries *entries, const struct event 
     return err;
 }
 
-/* ---- evidence -------------------------------------------------------------------------- */
+/* ---- kinds and verdicts ---------------------------------------------------------------- */
 
 enum { CATEGORY_LAST = 6, KIND_MODEL_CARD = 6, KIND_ANNEX_IV = 8, KIND_DPIA = 9 };
 
@@ -140,7 +147,7 @@ bool evidence_adds(const struct event *event)
     return evidence_kind(event) != 0 && !hash_is_zero(&event->judged.manifest_root);
 }
 
-/* ---- slots ---- */
+/* ---- slots ----------------------------------------------------------------------------- */
 
 /* Choose the slot for a new result about an artifact or its weights. Each principal may use
  * only a share of the slots, so that no single one can fill them. From feature level 3 on, a
@@ -228,7 +235,7 @@ static enum tally_err find_slot(const struct entries *entries, const struct tall
     return err;
 }
 
-/* ---- a result ---- */
+/* ---- a result -------------------------------------------------------------------------- */
 
 static enum tally_err find_list(const struct entries *entries, const struct facts *facts,
                                 const char *subject, const struct tally_hash *root,
@@ -252,9 +259,7 @@ static enum tally_err add_roles(const struct govern *govern, const struct event 
         if ((role->expires_ms != 0 && govern->time_ms >= role->expires_ms) ||
             !role_covers(role->scope, event->subject))
             continue;
-        const char *name = (const char *)arena_copy(arena, role->name).data;
-
-        err = name == NULL ? TALLY_E_NO_MEMORY : names_add(arena, &result->roles, name);
+        err = names_add_copies(arena, &result->roles, &role->name, 1);
     }
     return err;
 }

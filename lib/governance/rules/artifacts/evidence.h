@@ -1,5 +1,6 @@
 /* evidence - Records the results that policies can require as evidence, from
- * evaluation.recorded, risk.assessed and attestation.attached events. */
+ * evaluation.recorded, risk.assessed and attestation.attached events. It also finds the data
+ * on which a result was measured. */
 #ifndef ARTIFACTS_EVIDENCE_H
 #define ARTIFACTS_EVIDENCE_H
 

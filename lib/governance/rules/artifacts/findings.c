@@ -1,3 +1,10 @@
+/* Stores the findings that events record against weights, the passes that may clear them, and
+ * their endings (findings.h). This state is maintained at every feature level.
+ *
+ * A finding is stored under each of its subject's own content keys, together with the
+ * authority of its signers. A newer finding replaces older ones of its series, so the lists
+ * stay bounded. Apart from that, only a monitoring report removes a finding: a retraction,
+ * release or override adds an ending to it, which stops counting if its key is compromised. */
 #include "governance/rules/artifacts/findings.h"
 
 #include <stdlib.h>
@@ -11,7 +18,7 @@
 #include "governance/state/content.h"
 #include "governance/state/period.h"
 
-/* ---- scopes ---------------------------------------------------------------------------- */
+/* ---- the authority of an event --------------------------------------------------------- */
 
 /* Computes the authority of an event: the subjects against which its signers could
  * have recorded the same event. The authority is stored with a finding, and with a pass that
@@ -51,7 +58,7 @@ static enum tally_err add_signer(struct trial *trial, const struct batch_signer 
         trial->signers[i].acts |= acts;
         return TALLY_OK;
     }
-    signer->id = (const char *)arena_copy(entries->arena, text_bytes(key.principal)).data;
+    signer->id = arena_strdup(entries->arena, key.principal);
     if (signer->id == NULL) return TALLY_E_NO_MEMORY;
     err = principal_get(entries, signer->id, &found, &signer->principal);
     if (err == TALLY_OK)
@@ -71,11 +78,8 @@ static enum tally_err add_prefixes(struct trial *trial)
     for (uint32_t i = 0; i < trial->signers_count; i++) {
         const struct principal *principal = &trial->signers[i].principal;
 
-        for (uint32_t k = 0; k < principal->roles_count && err == TALLY_OK; k++) {
-            const char *scope = (const char *)arena_copy(arena, principal->roles[k].scope).data;
-
-            err = scope == NULL ? TALLY_E_NO_MEMORY : names_add(arena, &trial->prefixes, scope);
-        }
+        for (uint32_t k = 0; k < principal->roles_count && err == TALLY_OK; k++)
+            err = names_add_copies(arena, &trial->prefixes, &principal->roles[k].scope, 1);
     }
     for (uint32_t i = 0; policy != NULL && i < policy->rules_count; i++) {
         const struct policy_match *match = &policy->rules[i].match;
@@ -86,7 +90,7 @@ static enum tally_err add_prefixes(struct trial *trial)
     return err == TALLY_OK ? names_add(arena, &trial->prefixes, trial->event->subject) : err;
 }
 
-/* ---- the decision for another subject ---- */
+/* ---- the decision for another subject -------------------------------------------------- */
 
 static bool roles_allow(const struct trial *trial, const char *subject)
 {
@@ -147,9 +151,10 @@ static int compare_lengths(const void *a, const void *b)
 
 /* Call it after the policy's view was gathered. The result lives in the entries' arena; errors
  * are those of the entries. */
-static enum tally_err scopes_of_signers(const struct govern *govern, const struct batch *batch,
-                                        const struct event *event, const struct facts *facts,
-                                        struct authority *ret_authority)
+static enum tally_err authority_of_signers(const struct govern *govern,
+                                           const struct batch *batch, const struct event *event,
+                                           const struct facts *facts,
+                                           struct authority *ret_authority)
 {
     struct arena *arena = govern->entries.arena;
     struct trial trial = {.govern = govern, .event = event, .facts = facts};
@@ -178,157 +183,7 @@ static enum tally_err scopes_of_signers(const struct govern *govern, const struc
     return TALLY_OK;
 }
 
-/* ---- endpoint reports ------------------------------------------------------------------ */
-
-/* Stores the warnings that monitoring reports and rollbacks record against
- * the weights of an artifact, and ends those of monitoring.
- *
- * This state is maintained at every feature level. Errors are those of the entries. */
-
-/* Values of DeploymentFault and MonitoringOutcome in event.proto. */
-enum { FAULT_CAPACITY = 3, FAULT_CANCELLED = 4 };
-enum { OUTCOME_BREACH = 3 };
-/* How far a reporter's clock may be ahead of the ledger's. */
-enum { CLOCK_TOLERANCE_MS = 5 * 60 * 1000 };
-
-/* Judge a monitoring report by its outcome and by the policy. A missed threshold becomes
- * the label of the finding, which is NULL if memory runs out. */
-static enum policy_report judge_report(struct arena *arena, const struct event *event,
-                                       const struct decide_governed *governed,
-                                       struct finding *report)
-{
-    char text[THRESHOLD_TEXT_SIZE];
-    struct threshold_miss miss;
-    const enum policy_report judged =
-        governed->policy == NULL ? POLICY_REPORT_UNJUDGED
-                                 : policy_monitor(governed->policy, governed->view, &miss);
-
-    if (judged == POLICY_REPORT_BREACH) {
-        report->label =
-            (const char *)arena_copy(arena, text_bytes(threshold_miss_text(&miss, text))).data;
-        return judged;
-    }
-    if (event->monitoring.outcome == METRIC_MEASURED) return judged;
-    return event->monitoring.outcome == OUTCOME_BREACH ? POLICY_REPORT_BREACH
-                                                       : POLICY_REPORT_WITHIN;
-}
-
-/* ---- periods ---- */
-
-/* A report can only be about the past. */
-static struct period period_of(const struct event *event, uint64_t time_ms)
-{
-    const uint64_t from_ms = event->monitoring.from_ms, to_ms = event->monitoring.to_ms;
-
-    return (struct period){from_ms < time_ms ? from_ms : 0, to_ms < time_ms ? to_ms : time_ms};
-}
-
-/* Does the report claim a period that is not over? */
-static bool is_premature(const struct event *event, uint64_t time_ms)
-{
-    return event->monitoring.from_ms >= time_ms ||
-           event->monitoring.to_ms > time_ms + CLOCK_TOLERANCE_MS;
-}
-
-/* Find the record of the breach that stands in the report's series; 0 if there is none. */
-static enum tally_err find_breach(const struct entries *entries, const struct hashes *keys,
-                                  const struct finding *report, uint64_t *ret_index)
-{
-    struct content content = {.first = ""};
-    const enum tally_err err =
-        keys->count == 0 ? TALLY_OK : content_get(entries, &keys->items[0], &content);
-
-    *ret_index = 0;
-    for (uint32_t i = 0; i < content.findings.count && err == TALLY_OK; i++) {
-        const struct finding *finding = &content.findings.items[i];
-
-        if (finding->kind == FINDING_BREACH && finding->detail == report->detail &&
-            hash_equal(&finding->root, &report->root) &&
-            strcmp(finding->subject, report->subject) == 0)
-            *ret_index = finding->index;
-    }
-    return err;
-}
-
-static enum tally_err findings_attach(const struct entries *entries, const struct hashes *keys,
-                                      const struct finding *finding, bool adds);
-
-/* Let the periods decide whether a report replaces or ends the breach of its series. */
-static enum tally_err weigh_report(const struct govern *govern, const struct event *event,
-                                   const struct hashes *keys, const struct finding *report,
-                                   bool is_breach)
-{
-    const struct entries *entries = &govern->entries;
-    struct period own = period_of(event, govern->time_ms), standing = {0, 0};
-    uint64_t index;
-    enum tally_err err = find_breach(entries, keys, report, &index);
-
-    if (err == TALLY_OK && index != 0) err = period_get(entries, index, &standing);
-    if (err != TALLY_OK) return err;
-    if (!is_breach) {
-        const bool ends = index != 0 && !is_premature(event, govern->time_ms) &&
-                          own.start_ms >= standing.start_ms && own.end_ms > standing.end_ms;
-
-        return ends ? findings_attach(entries, keys, report, false) : TALLY_OK;
-    }
-    /* One breach stands for both, so only a report that is later than both ends it. */
-    if (own.start_ms < standing.start_ms) own.start_ms = standing.start_ms;
-    if (own.end_ms < standing.end_ms)
-        return period_put(entries, index, (struct period){own.start_ms, standing.end_ms});
-    err = period_put(entries, report->index, own);
-    return err == TALLY_OK ? findings_attach(entries, keys, report, true) : err;
-}
-
-/* ---- events ---- */
-
-static enum tally_err add_report(const struct govern *govern, const struct event *event,
-                                 const struct facts *facts, struct finding *report)
-{
-    const struct entries *entries = &govern->entries;
-    const enum policy_report judged =
-        judge_report(entries->arena, event, &facts->facts.governed, report);
-    const bool is_breach = judged == POLICY_REPORT_BREACH;
-    struct hashes keys;
-
-    if (report->label == NULL) return TALLY_E_NO_MEMORY;
-    if (judged == POLICY_REPORT_UNJUDGED) return TALLY_OK;
-    report->kind = FINDING_BREACH;
-    report->detail = (uint8_t)event->monitoring.kind;
-    report->root = event->monitoring.manifest_root;
-    const enum tally_err err = registrations_keys_of(entries, &report->root, &keys);
-
-    if (err != TALLY_OK) return err;
-    return facts->governance.level < LEVEL_EVIDENCE
-               ? findings_attach(entries, &keys, report, is_breach)
-               : weigh_report(govern, event, &keys, report, is_breach);
-}
-
-static enum tally_err add_rollback(const struct entries *entries, const struct event *event,
-                                   struct finding *report)
-{
-    struct hashes keys;
-
-    report->kind = FINDING_ROLLBACK;
-    report->detail = (uint8_t)event->deployment.cause;
-    report->root = event->deployment.manifest_root;
-    if (report->detail == FAULT_CAPACITY || report->detail == FAULT_CANCELLED) return TALLY_OK;
-    const enum tally_err err = registrations_keys_of(entries, &report->root, &keys);
-
-    return err == TALLY_OK ? findings_attach(entries, &keys, report, true) : err;
-}
-
-/* Apply a monitoring report or a rollback. `report` holds the members that every finding of the
- * event has; this function completes it. */
-static enum tally_err endpoint_reports_change(const struct govern *govern,
-                                              const struct event *event,
-                                              const struct facts *facts, struct finding *report)
-{
-    return event->type == EVENT_MONITORING_REPORTED
-               ? add_report(govern, event, facts, report)
-               : add_rollback(&govern->entries, event, report);
-}
-
-/* ---- findings -------------------------------------------------------------------------- */
+/* ---- limits ---------------------------------------------------------------------------- */
 
 enum {
     FAILURES_OF_TEST_MAX = 8, /* by one principal, who could retract all of them anyway */
@@ -338,7 +193,7 @@ enum {
 /* Values of BaseStatus in event.proto. */
 enum { STATUS_ADVISORY = 1, STATUS_DEPRECATED = 2 };
 
-/* ---- where findings are stored ---- */
+/* ---- where findings are stored --------------------------------------------------------- */
 
 /* A run or some code has no content keys of its own, but can have an artifact. */
 static enum tally_err keys_of_subject(const struct entries *entries, const struct event *event,
@@ -378,7 +233,7 @@ enum tally_err findings_of_event(const struct entries *entries, const struct fin
     return err;
 }
 
-/* ---- the finding that an event records ---- */
+/* ---- the finding that an event records ------------------------------------------------- */
 
 static void describe_result(const struct event *event, const struct facts *facts,
                             struct finding *to)
@@ -496,10 +351,10 @@ enum tally_err findings_gather(const struct govern *govern, const struct batch *
         err = test_has_failed(&govern->entries, &test, &needed);
     }
     if (err != TALLY_OK || !needed || facts->facts.governed.too_many) return err;
-    return scopes_of_signers(govern, batch, event, facts, &facts->authority);
+    return authority_of_signers(govern, batch, event, facts, &facts->authority);
 }
 
-/* ---- adding ---- */
+/* ---- adding ---------------------------------------------------------------------------- */
 
 /* Remove the oldest findings of a series until `keep` are left. Did it remove one? */
 static bool shorten_series(struct findings *findings, const struct finding *newer,
@@ -515,8 +370,8 @@ static bool shorten_series(struct findings *findings, const struct finding *newe
 
 /* Store a finding under some content keys. If `adds` is false, only remove the earlier findings
  * of its series. */
-static enum tally_err findings_attach(const struct entries *entries, const struct hashes *keys,
-                                      const struct finding *finding, bool adds)
+static enum tally_err attach_finding(const struct entries *entries, const struct hashes *keys,
+                                     const struct finding *finding, bool adds)
 {
     const uint32_t keep = finding->kind == FINDING_FAILURE ? FAILURES_OF_TEST_MAX - 1 : 0;
     enum tally_err err = TALLY_OK;
@@ -555,7 +410,7 @@ static enum tally_err add_finding(const struct govern *govern, const struct even
             (const char *)arena_copy(entries->arena, facts->request.environment).data;
         if (finding->label == NULL) return TALLY_E_NO_MEMORY;
     }
-    return err == TALLY_OK ? findings_attach(entries, &keys, finding, true) : err;
+    return err == TALLY_OK ? attach_finding(entries, &keys, finding, true) : err;
 }
 
 static enum tally_err add_pass(const struct govern *govern, const struct event *event,
@@ -590,7 +445,134 @@ static enum tally_err add_pass(const struct govern *govern, const struct event *
     return passes_put(entries, &facts->result.list, &test, &passes);
 }
 
-/* ---- ending ---- */
+/* ---- monitoring reports and rollbacks -------------------------------------------------- */
+
+/* Values of DeploymentFault and MonitoringOutcome in event.proto. */
+enum { FAULT_CAPACITY = 3, FAULT_CANCELLED = 4 };
+enum { OUTCOME_BREACH = 3 };
+/* How far a reporter's clock may be ahead of the ledger's. */
+enum { CLOCK_TOLERANCE_MS = 5 * 60 * 1000 };
+
+/* Judge a monitoring report by its outcome and by the policy. A missed threshold becomes
+ * the label of the finding, which is NULL if memory runs out. */
+static enum policy_report judge_report(struct arena *arena, const struct event *event,
+                                       const struct decide_governed *governed,
+                                       struct finding *report)
+{
+    char text[THRESHOLD_TEXT_SIZE];
+    struct threshold_miss miss;
+    const enum policy_report judged =
+        governed->policy == NULL ? POLICY_REPORT_UNJUDGED
+                                 : policy_monitor(governed->policy, governed->view, &miss);
+
+    if (judged == POLICY_REPORT_BREACH) {
+        report->label = arena_strdup(arena, threshold_miss_text(&miss, text));
+        return judged;
+    }
+    if (event->monitoring.outcome == METRIC_MEASURED) return judged;
+    return event->monitoring.outcome == OUTCOME_BREACH ? POLICY_REPORT_BREACH
+                                                       : POLICY_REPORT_WITHIN;
+}
+
+/* A report can only be about the past. */
+static struct period period_of(const struct event *event, uint64_t time_ms)
+{
+    const uint64_t from_ms = event->monitoring.from_ms, to_ms = event->monitoring.to_ms;
+
+    return (struct period){from_ms < time_ms ? from_ms : 0, to_ms < time_ms ? to_ms : time_ms};
+}
+
+/* Does the report claim a period that is not over? */
+static bool is_premature(const struct event *event, uint64_t time_ms)
+{
+    return event->monitoring.from_ms >= time_ms ||
+           event->monitoring.to_ms > time_ms + CLOCK_TOLERANCE_MS;
+}
+
+/* Find the record of the breach that stands in the report's series; 0 if there is none. */
+static enum tally_err find_breach(const struct entries *entries, const struct hashes *keys,
+                                  const struct finding *report, uint64_t *ret_index)
+{
+    struct content content = {.first = ""};
+    const enum tally_err err =
+        keys->count == 0 ? TALLY_OK : content_get(entries, &keys->items[0], &content);
+
+    *ret_index = 0;
+    for (uint32_t i = 0; i < content.findings.count && err == TALLY_OK; i++) {
+        const struct finding *finding = &content.findings.items[i];
+
+        if (finding->kind == FINDING_BREACH && finding->detail == report->detail &&
+            hash_equal(&finding->root, &report->root) &&
+            strcmp(finding->subject, report->subject) == 0)
+            *ret_index = finding->index;
+    }
+    return err;
+}
+
+/* Let the periods decide whether a report replaces or ends the breach of its series. */
+static enum tally_err weigh_report(const struct govern *govern, const struct event *event,
+                                   const struct hashes *keys, const struct finding *report,
+                                   bool is_breach)
+{
+    const struct entries *entries = &govern->entries;
+    struct period own = period_of(event, govern->time_ms), standing = {0, 0};
+    uint64_t index;
+    enum tally_err err = find_breach(entries, keys, report, &index);
+
+    if (err == TALLY_OK && index != 0) err = period_get(entries, index, &standing);
+    if (err != TALLY_OK) return err;
+    if (!is_breach) {
+        const bool ends = index != 0 && !is_premature(event, govern->time_ms) &&
+                          own.start_ms >= standing.start_ms && own.end_ms > standing.end_ms;
+
+        return ends ? attach_finding(entries, keys, report, false) : TALLY_OK;
+    }
+    /* One breach stands for both, so only a report that is later than both ends it. */
+    if (own.start_ms < standing.start_ms) own.start_ms = standing.start_ms;
+    if (own.end_ms < standing.end_ms)
+        return period_put(entries, index, (struct period){own.start_ms, standing.end_ms});
+    err = period_put(entries, report->index, own);
+    return err == TALLY_OK ? attach_finding(entries, keys, report, true) : err;
+}
+
+/* `report` holds the members that every finding of the event has, and is completed here. */
+static enum tally_err add_report(const struct govern *govern, const struct event *event,
+                                 const struct facts *facts, struct finding *report)
+{
+    const struct entries *entries = &govern->entries;
+    const enum policy_report judged =
+        judge_report(entries->arena, event, &facts->facts.governed, report);
+    const bool is_breach = judged == POLICY_REPORT_BREACH;
+    struct hashes keys;
+
+    if (report->label == NULL) return TALLY_E_NO_MEMORY;
+    if (judged == POLICY_REPORT_UNJUDGED) return TALLY_OK;
+    report->kind = FINDING_BREACH;
+    report->detail = (uint8_t)event->monitoring.kind;
+    report->root = event->monitoring.manifest_root;
+    const enum tally_err err = registrations_keys_of(entries, &report->root, &keys);
+
+    if (err != TALLY_OK) return err;
+    return facts->governance.level < LEVEL_EVIDENCE
+               ? attach_finding(entries, &keys, report, is_breach)
+               : weigh_report(govern, event, &keys, report, is_breach);
+}
+
+static enum tally_err add_rollback(const struct entries *entries, const struct event *event,
+                                   struct finding *report)
+{
+    struct hashes keys;
+
+    report->kind = FINDING_ROLLBACK;
+    report->detail = (uint8_t)event->deployment.cause;
+    report->root = event->deployment.manifest_root;
+    if (report->detail == FAULT_CAPACITY || report->detail == FAULT_CANCELLED) return TALLY_OK;
+    const enum tally_err err = registrations_keys_of(entries, &report->root, &keys);
+
+    return err == TALLY_OK ? attach_finding(entries, &keys, report, true) : err;
+}
+
+/* ---- ending ---------------------------------------------------------------------------- */
 
 /* Add an ending to the finding that the event `ended` recorded against the same subject. */
 static enum tally_err end_finding(const struct govern *govern, const struct event *event,
@@ -650,8 +632,9 @@ enum tally_err findings_change(const struct govern *govern, const struct event *
         return end_finding(govern, event, facts, &event_ref(event, REL_CORRECTS)->event_hash,
                            facts->override);
     case EVENT_MONITORING_REPORTED:
+        return add_report(govern, event, facts, &finding);
     case EVENT_DEPLOYMENT_ROLLED_BACK:
-        return endpoint_reports_change(govern, event, facts, &finding);
+        return add_rollback(&govern->entries, event, &finding);
     default:
         break;
     }

@@ -137,12 +137,10 @@ static enum tally_err by_approval(struct work *work, const char *version,
     struct subject_state state = {.ended = false};
     struct stage stage = {.approved = false};
     struct terms terms;
-    bool found;
     enum tally_err err = terms_get(entries, version, environment, &terms);
 
     if (err == TALLY_OK) err = stage_get(entries, version, environment, &stage);
-    if (err == TALLY_OK)
-        err = subject_state_find(entries, version, strlen(version), &found, &state);
+    if (err == TALLY_OK) err = subject_state_of(entries, version, &state);
     if (err != TALLY_OK || !stage.approved || state.ended ||
         (terms.expires_ms != 0 && terms.expires_ms <= work->govern->time_ms))
         return err;

@@ -1,3 +1,11 @@
+/* Computes and stores the registration of a base, a data set, a run or a version: its inputs
+ * and its content keys (registrations.h).
+ *
+ * Findings are stored under content keys, so the keys decide what a finding reaches. Every
+ * subject with one manifest root has the keys of the first, whatever digests it lists, and
+ * weights that an input already contains do not become a subject's own. Inputs are also stored
+ * with the weights, as claims that say whether a maker of those weights made them, so a new
+ * name cannot drop an input. */
 #include "governance/rules/artifacts/registrations.h"
 
 #include "crypto/hash.h"
@@ -8,39 +16,6 @@
 #include "governance/state/licences.h"
 #include "governance/state/registration.h"
 
-/* ---- prompts --------------------------------------------------------------------------- */
-
-/* Ties a version that consists of prompts to the weights that it runs on.
- * Thread-safe: no shared state. */
-
-/* Moves the input that the version's manifest root covers to the front of `inputs`, where a
- * check expects the base. Sets *unmatched if there is no such input. It does nothing for
- * another kind of version. */
-static enum tally_err prompts_order_inputs(const struct entries *entries,
-                                           const struct event *event, struct names *inputs,
-                                           bool *unmatched)
-{
-    if (!event_is_prompts(event)) return TALLY_OK;
-    /* The base is examined last, because a source version may have the same files. */
-    for (uint32_t i = inputs->count; i-- > 0;) {
-        const char *name = inputs->items[i];
-        struct registration input;
-        const enum tally_err err = registration_get(entries, name, &input);
-
-        if (err != TALLY_OK) return err;
-        if (event_subject_kind(name, NULL) == SUBJECT_DATASET || input.hosted != NULL ||
-            !prompts_are_for(event, &input.root))
-            continue;
-        for (; i > 0; i--) inputs->items[i] = inputs->items[i - 1];
-        inputs->items[0] = name;
-        return TALLY_OK;
-    }
-    *unmatched = true;
-    return TALLY_OK;
-}
-
-/* ---- registrations --------------------------------------------------------------------- */
-
 enum { MAKERS_MAX = ABOUT_AUTHORS_MAX };
 
 bool registrations_about(enum event_type type)
@@ -49,16 +24,7 @@ bool registrations_about(enum event_type type)
            type == EVENT_VERSION_REGISTERED || type == EVENT_RUN_STARTED;
 }
 
-static enum tally_err add_names(struct arena *arena, struct names *to, const struct names *from)
-{
-    enum tally_err err = TALLY_OK;
-
-    for (uint32_t i = 0; i < from->count && err == TALLY_OK; i++)
-        err = names_add(arena, to, from->items[i]);
-    return err;
-}
-
-/* ---- inputs ---- */
+/* ---- inputs ---------------------------------------------------------------------------- */
 
 static enum tally_err add_referenced(const struct entries *entries, const struct event *event,
                                      struct names *inputs)
@@ -100,7 +66,33 @@ static enum tally_err add_version_inputs(const struct entries *entries,
     }
     if (err != TALLY_OK || !subject_run(event, run)) return err;
     err = registration_get(entries, run, &other);
-    return err == TALLY_OK ? add_names(entries->arena, inputs, &other.inputs) : err;
+    return err == TALLY_OK ? names_add_all(entries->arena, inputs, &other.inputs) : err;
+}
+
+/* Moves the input that the version's manifest root covers to the front of `inputs`, where a
+ * check expects the base. Sets *unmatched if there is no such input. It does nothing for
+ * another kind of version. */
+static enum tally_err order_prompt_inputs(const struct entries *entries,
+                                          const struct event *event, struct names *inputs,
+                                          bool *unmatched)
+{
+    if (!event_is_prompts(event)) return TALLY_OK;
+    /* The base is examined last, because a source version may have the same files. */
+    for (uint32_t i = inputs->count; i-- > 0;) {
+        const char *name = inputs->items[i];
+        struct registration input;
+        const enum tally_err err = registration_get(entries, name, &input);
+
+        if (err != TALLY_OK) return err;
+        if (event_subject_kind(name, NULL) == SUBJECT_DATASET || input.hosted != NULL ||
+            !prompts_are_for(event, &input.root))
+            continue;
+        for (; i > 0; i--) inputs->items[i] = inputs->items[i - 1];
+        inputs->items[0] = name;
+        return TALLY_OK;
+    }
+    *unmatched = true;
+    return TALLY_OK;
 }
 
 /* A base whose weights were first registered as a version is built from that version. */
@@ -117,7 +109,7 @@ static enum tally_err add_base_inputs(const struct entries *entries, struct regi
         err = registration_get(entries, content.first, &first);
         if (err != TALLY_OK) return err;
         err = first.kind != 0 ? names_add(entries->arena, &base->inputs, content.first)
-                              : add_names(entries->arena, &base->inputs, &first.inputs);
+                              : names_add_all(entries->arena, &base->inputs, &first.inputs);
     }
     return err;
 }
@@ -142,7 +134,7 @@ static enum tally_err inherit_kind(const struct entries *entries, struct registr
     return err;
 }
 
-/* ---- content keys ---- */
+/* ---- content keys ---------------------------------------------------------------------- */
 
 static enum tally_err add_digests(struct arena *arena, struct hashes *keys,
                                   const struct tally_hash *digests, uint32_t count)
@@ -228,8 +220,8 @@ enum tally_err registrations_gather(const struct govern *govern, const struct ev
         registration->kind = (uint8_t)event->version_registered.kind;
         err = add_version_inputs(entries, event, facts);
         if (err == TALLY_OK)
-            err = prompts_order_inputs(entries, event, &registration->inputs,
-                                       &facts->facts.assertion.merged_other);
+            err = order_prompt_inputs(entries, event, &registration->inputs,
+                                      &facts->facts.assertion.merged_other);
     }
     if (err == TALLY_OK) err = add_keys(entries, artifact, registration);
     if (err != TALLY_OK || event->type == EVENT_DATASET_REGISTERED) return err;
@@ -252,7 +244,7 @@ enum tally_err registrations_keys_of(const struct entries *entries,
     return err;
 }
 
-/* ---- what is stored with the content ---- */
+/* ---- what is stored with the content --------------------------------------------------- */
 
 /* A statement by some principals that a model built some weights from some inputs. */
 struct statement {
@@ -261,27 +253,15 @@ struct statement {
     uint64_t index;
 };
 
-static enum tally_err add_authors(struct arena *arena, const struct bytes *authors,
-                                  uint32_t count, struct names *to)
-{
-    enum tally_err err = TALLY_OK;
-
-    for (uint32_t i = 0; i < count && err == TALLY_OK; i++) {
-        const char *author = (const char *)arena_copy(arena, authors[i]).data;
-
-        err = author == NULL ? TALLY_E_NO_MEMORY : names_add(arena, to, author);
-    }
-    return err;
-}
-
 static enum tally_err add_run_authors(const struct entries *entries, const char *run,
                                       struct names *to)
 {
     struct about about;
     const enum tally_err err = about_get(entries, run, strlen(run), &about);
 
-    return err == TALLY_OK ? add_authors(entries->arena, about.authors, about.authors_count, to)
-                           : err;
+    return err == TALLY_OK
+               ? names_add_copies(entries->arena, to, about.authors, about.authors_count)
+               : err;
 }
 
 static enum tally_err add_claim(struct arena *arena, struct content *content,
@@ -404,8 +384,8 @@ static enum tally_err put_registered(const struct govern *govern, const struct e
     const struct entries *entries = &govern->entries;
     struct statement statement = {.inputs = facts->registration.inputs, .index = govern->index};
     char run[LIMIT_SUBJECT_SIZE + 1];
-    enum tally_err err = add_authors(entries->arena, facts->parties.items, facts->parties.count,
-                                     &statement.authors);
+    enum tally_err err = names_add_copies(entries->arena, &statement.authors,
+                                          facts->parties.items, facts->parties.count);
 
     if (event->type == EVENT_VERSION_REGISTERED) {
         statement.model = subject_top(entries->arena, event->subject);

@@ -1,3 +1,10 @@
+/* The status of artifacts at feature levels 1 to 3: declared inputs, status assertions,
+ * overrides, and their part of the policy's view (assertions.h).
+ *
+ * Ledgers record decisions that were made on this state, so neither the entries that are
+ * written nor the facts that are gathered may change. Up to level 2 a status attaches to an
+ * artifact. At level 3 it also attaches to its weights, both overall and for each owning
+ * subject. */
 #include "governance/rules/legacy/assertions.h"
 
 #include <tally/err.h>
@@ -10,7 +17,7 @@
 #include "governance/rules/subjects.h"
 #include "governance/state/legacy/weights.h"
 
-/* ---- claims ---------------------------------------------------------------------------- */
+/* ---- declared inputs ------------------------------------------------------------------- */
 
 /* Records the inputs that runs and versions declare, at feature levels 1 to 3.
  *
@@ -99,9 +106,7 @@ static enum tally_err add_merged(struct claims *claims, const struct event_merge
 {
     struct ancestor merged = {.root = source->manifest_root, .made = true};
     struct subject_state subject_state;
-    bool found;
-    enum tally_err err = subject_state_find(claims->entries, source->version,
-                                            strlen(source->version), &found, &subject_state);
+    enum tally_err err = subject_state_of(claims->entries, source->version, &subject_state);
 
     if (err == TALLY_OK)
         err = owning_subject_of(claims->entries, source->version, &merged.owning_subject);
@@ -155,7 +160,7 @@ static enum tally_err add_claims(struct claims *claims, const struct event *even
 /* For run.started, run.completed and version.registered: put all declared inputs into
  * facts->inputs.lineage, and those declared by the owning subject into facts->own.lineage.
  * `root` is the artifact of a version. Errors: those of the entries. */
-static enum tally_err claims_gather(const struct entries *entries, const struct event *event,
+static enum tally_err gather_claims(const struct entries *entries, const struct event *event,
                                     const struct tally_hash *root, struct facts *facts)
 {
     struct claims all = {.entries = entries,
@@ -251,7 +256,7 @@ static enum tally_err put_registered(const struct entries *entries, const struct
     return put_lineage(entries, event, &bytes.root, facts);
 }
 
-static enum tally_err claims_change(const struct entries *entries, const struct event *event,
+static enum tally_err change_claims(const struct entries *entries, const struct event *event,
                                     const struct facts *facts)
 {
     switch (event->type) {
@@ -268,7 +273,7 @@ static enum tally_err claims_change(const struct entries *entries, const struct 
     }
 }
 
-/* ---- facts ---- */
+/* ---- facts ----------------------------------------------------------------------------- */
 
 /* Return the reach of the status assertions that apply to this event. */
 static enum assertion_reach assertions_reach(const struct facts *facts,
@@ -309,7 +314,7 @@ static enum tally_err gather_start(const struct entries *entries, const struct e
                                    const struct tally_hash *root, struct facts *facts)
 {
     struct inputs *inputs = &facts->inputs, *own = &facts->own;
-    enum tally_err err = claims_gather(entries, event, root, facts);
+    enum tally_err err = gather_claims(entries, event, root, facts);
 
     if (err != TALLY_OK) return err;
     if (facts->governance.level < LEVEL_STATUS_PROOFS)
@@ -370,7 +375,7 @@ enum tally_err assertions_gather(struct govern *govern, const struct event *even
     struct decide_assertion *assertion = &facts->facts.assertion;
     enum tally_err err = TALLY_OK;
 
-    if (event->type == EVENT_RUN_COMPLETED) return claims_gather(entries, event, NULL, facts);
+    if (event->type == EVENT_RUN_COMPLETED) return gather_claims(entries, event, NULL, facts);
     if (artifacts_asserted(event) != NULL) return gather_own_assertions(govern, event, facts);
     if (root == NULL && !starts) return TALLY_OK;
     if (facts->governance.level >= LEVEL_STATUS_PROOFS && deployments_judged(event->type))
@@ -382,7 +387,7 @@ enum tally_err assertions_gather(struct govern *govern, const struct event *even
     return err;
 }
 
-/* ---- state changes ---- */
+/* ---- state changes --------------------------------------------------------------------- */
 
 /* An artifact has the worst status of any subject that was registered with it. */
 static void change_status(const struct event *event, enum assertion_status status,
@@ -520,9 +525,8 @@ static enum tally_err flag_overridden(const struct entries *entries,
  *
  * The first override removes the assertion from the stored status. It can be repeated if the
  * earlier override depends on a compromised key. */
-static enum tally_err assertions_take_back(struct govern *govern, const struct event *event,
-                                           const struct tally_hash *overridden,
-                                           struct facts *facts)
+static enum tally_err take_back(struct govern *govern, const struct event *event,
+                                const struct tally_hash *overridden, struct facts *facts)
 {
     const struct entries *entries = &govern->entries;
     const struct tally_hash *root = &facts->subject.manifest_root;
@@ -560,11 +564,11 @@ enum tally_err assertions_change(struct govern *govern, const struct event *even
 {
     const struct tally_hash *says = artifacts_asserted(event);
 
-    return says == NULL ? claims_change(&govern->entries, event, facts)
+    return says == NULL ? change_claims(&govern->entries, event, facts)
                         : change_own_assertions(govern, event, says, facts);
 }
 
-/* ---- objections ------------------------------------------------------------------------ */
+/* ---- overrides ------------------------------------------------------------------------- */
 
 static enum tally_err has_failed(const struct entries *entries, const struct tally_hash *root,
                                  const struct tally_hash *event, bool *ret_failed)
@@ -658,10 +662,10 @@ enum tally_err objections_change(struct govern *govern, const struct event *even
     if (err != TALLY_OK || facts->objection == EVENT_EVALUATION_RECORDED ||
         facts->objection == EVENT_ATTESTATION_ATTACHED)
         return err;
-    return assertions_take_back(govern, event, overridden, facts);
+    return take_back(govern, event, overridden, facts);
 }
 
-/* ---- view ------------------------------------------------------------------------------ */
+/* ---- the policy's view ----------------------------------------------------------------- */
 
 /* The weights of an approval may have been registered before, with a stricter tier and by other
  * makers. */

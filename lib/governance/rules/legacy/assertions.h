@@ -1,5 +1,6 @@
-/* assertions - Reads and updates the status of artifacts (quarantined, revoked, or built from a
- * revoked input) at feature levels 1 to 3.
+/* assertions - Reads and updates the status of artifacts (quarantined, revoked, or built from
+ * a revoked input) at feature levels 1 to 3. It also implements overrides, and fills the
+ * policy view at these levels.
  *
  * A status attaches to the artifact, and at level 3 to its weights, rather than to a name, so
  * the same artifact stays blocked under another name.

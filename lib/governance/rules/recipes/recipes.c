@@ -1,3 +1,11 @@
+/* The rules for recipes, and the comparison of a version with the recipe that is to approve it
+ * automatically (recipes.h).
+ *
+ * People approve a recipe once, and a service then applies it, so nothing that the service
+ * controls alone may decide the match: neither a name, nor a repeated test, nor a baseline.
+ * The comparison covers the scope, the origin of the version, its results and its history. A
+ * mismatch is not an error. It is stored as a sentence for the rule that it fails, and the
+ * first sentence of each rule is kept. */
 #include "governance/rules/recipes/recipes.h"
 
 #include <inttypes.h>
@@ -18,11 +26,6 @@
 #include "governance/state/data_files.h"
 #include "governance/state/recipe.h"
 #include "governance/state/terms.h"
-
-/* Compares a version with a recipe. Internal to lib/governance/rules/recipes.
- *
- * A mismatch is not an error. It is stored as a sentence for the rule that it fails. Everything
- * lives in the entries' arena, and errors are those of the entries. */
 
 /* The recipe of one event, and what was found out about it. */
 struct recipe_facts {
@@ -51,18 +54,14 @@ struct match {
 /* Fail a rule with a sentence, unless it has failed already. */
 #define MATCH_FAULT(match, rule, ...)                                                          \
     match_fault(match, rule, inquiry_text(&(match)->inquiry, __VA_ARGS__))
-static inline void match_fault(struct match *match, enum rule rule, const char *text)
+static void match_fault(struct match *match, enum rule rule, const char *text)
 {
     const char **fault = &match->facts->facts.recipe.faults[rule - RULE_RECIPE_ABSENT];
 
     if (*fault == NULL) *fault = text;
 }
 
-/* ---- match origin ---------------------------------------------------------------------- */
-
-/* Stores how data sets, runs and versions were recorded, and compares that with a recipe. */
-
-/* ---- storing ---- */
+/* ---- storing origins ------------------------------------------------------------------- */
 
 static enum tally_err add_code(const struct entries *entries, const struct event *event,
                                struct hashes *code)
@@ -80,8 +79,8 @@ static enum tally_err add_code(const struct entries *entries, const struct event
 }
 
 /* Store the origin of the subject of an allowed event, if a recipe can constrain it. */
-static enum tally_err match_store_origin(const struct govern *govern, const struct event *event,
-                                         const struct facts *facts)
+static enum tally_err store_origin(const struct govern *govern, const struct event *event,
+                                   const struct facts *facts)
 {
     const struct entries *entries = &govern->entries;
     char run[LIMIT_SUBJECT_SIZE + 1];
@@ -109,9 +108,9 @@ static enum tally_err match_store_origin(const struct govern *govern, const stru
     return origin_put(entries, event->subject, &origin);
 }
 
-/* ---- comparing ---- */
+/* ---- matching the origin --------------------------------------------------------------- */
 
-#define FAULT(match, ...) MATCH_FAULT(match, RULE_RECIPE_ORIGIN, __VA_ARGS__)
+#define ORIGIN_FAULT(match, ...) MATCH_FAULT(match, RULE_RECIPE_ORIGIN, __VA_ARGS__)
 
 static bool is_among(const struct tally_hash *roots, uint32_t count,
                      const struct tally_hash *root)
@@ -132,13 +131,13 @@ static enum tally_err check_step(struct match *match, const struct origin_step *
     for (uint32_t i = 0; i < actors->count; i++)
         permitted = permitted || strcmp(actors->items[i], step->actor) == 0;
     if (!permitted) {
-        FAULT(match, "%s was %s by %s, which the recipe does not name for that", subject, verb,
-              step->actor[0] == '\0' ? "an unknown principal" : step->actor);
+        ORIGIN_FAULT(match, "%s was %s by %s, which the recipe does not name for that", subject,
+                     verb, step->actor[0] == '\0' ? "an unknown principal" : step->actor);
         return TALLY_OK;
     }
     const enum tally_err err = key_compromise_get(match->entries, step->signature.line, &since);
     if (step->signature.index >= since)
-        FAULT(match, "%s was %s with a compromised key", subject, verb);
+        ORIGIN_FAULT(match, "%s was %s with a compromised key", subject, verb);
     authorisation_add_signature(match->facts, &step->signature);
     return err;
 }
@@ -232,8 +231,8 @@ static enum tally_err check_files(struct match *match, const char *dataset, stru
             err = is_named(match, content.first, &named);
         if (err == TALLY_OK && !named) err = is_permitted(match, content.first, &permitted);
         if (!permitted)
-            FAULT(match, "%s has a file of %s, which the recipe does not permit", dataset,
-                  first);
+            ORIGIN_FAULT(match, "%s has a file of %s, which the recipe does not permit",
+                         dataset, first);
     }
     return err;
 }
@@ -257,8 +256,8 @@ static enum tally_err check_named_data(struct match *match, const char *dataset,
         if (err == TALLY_OK && content.first[0] != '\0')
             err = is_named(match, content.first, &named);
         if (!named)
-            FAULT(match, "%s has the content of %s, which the recipe does not permit", dataset,
-                  content.first);
+            ORIGIN_FAULT(match, "%s has the content of %s, which the recipe does not permit",
+                         dataset, content.first);
     }
     if (err == TALLY_OK) err = check_files(match, dataset, registration_own(registration));
     if (err == TALLY_OK) err = check_files(match, dataset, registration->shared);
@@ -280,12 +279,14 @@ static enum tally_err check_input(struct match *match, const char *input, struct
     if (err != TALLY_OK) return err;
     if (kind == SUBJECT_BASE) {
         if (!is_among(recipe->base_roots, recipe->base_roots_count, &registration.root))
-            FAULT(match, "%s does not have the manifest root of a base in the recipe", input);
+            ORIGIN_FAULT(match, "%s does not have the manifest root of a base in the recipe",
+                         input);
         return TALLY_OK;
     }
     if (kind != SUBJECT_DATASET) {
-        FAULT(match, "the version is built from %s, but a recipe permits no source version",
-              input);
+        ORIGIN_FAULT(match,
+                     "the version is built from %s, but a recipe permits no source version",
+                     input);
         return TALLY_OK;
     }
     *has_data = true;
@@ -293,9 +294,10 @@ static enum tally_err check_input(struct match *match, const char *input, struct
         return TALLY_OK;
     err = judge_name(match, input, &named, &other);
     if (other != NULL)
-        FAULT(match, "the recipe does not permit %s, whose name is for %s", input, other);
+        ORIGIN_FAULT(match, "the recipe does not permit %s, whose name is for %s", input,
+                     other);
     if (!named) {
-        FAULT(match, "the recipe does not permit %s", input);
+        ORIGIN_FAULT(match, "the recipe does not permit %s", input);
         return err;
     }
     for (uint32_t i = 0; i < registration.inputs.count && err == TALLY_OK; i++)
@@ -319,10 +321,11 @@ static enum tally_err check_run(struct match *match, const char *path,
     if (err == TALLY_OK)
         err = check_step(match, &origin.completed, &service, path, "completed");
     if (err != TALLY_OK) return err;
-    if (origin.code.count == 0) FAULT(match, "%s names no training code", path);
+    if (origin.code.count == 0) ORIGIN_FAULT(match, "%s names no training code", path);
     for (uint32_t i = 0; i < origin.code.count; i++)
         if (!is_among(recipe->code_roots, recipe->code_roots_count, &origin.code.items[i]))
-            FAULT(match, "%s ran code that does not have a manifest root in the recipe", path);
+            ORIGIN_FAULT(match, "%s ran code that does not have a manifest root in the recipe",
+                         path);
     /* The inputs of a version include those of its run. */
     for (uint32_t i = 0; i < version->inputs.count && err == TALLY_OK; i++)
         err = names_add(match->entries->arena, &inputs, version->inputs.items[i]);
@@ -330,9 +333,9 @@ static enum tally_err check_run(struct match *match, const char *path,
         err = check_input(match, inputs.items[i], &inputs, &has_data);
     for (uint32_t i = 0; i < version->inputs.count; i++)
         if (!names_have(&run.inputs, version->inputs.items[i]))
-            FAULT(match, "the version names %s, but its run does not",
-                  version->inputs.items[i]);
-    if (!has_data) FAULT(match, "%s names no data set", path);
+            ORIGIN_FAULT(match, "the version names %s, but its run does not",
+                         version->inputs.items[i]);
+    if (!has_data) ORIGIN_FAULT(match, "%s names no data set", path);
     return err;
 }
 
@@ -348,12 +351,13 @@ static void check_weights(struct match *match, const struct provenance_item *ver
 
         if (!own && names_have(&registration->inputs, content->first)) continue;
         if (content->first[0] != '\0' && strcmp(content->first, version->subject) != 0)
-            FAULT(match, "the version has weights that were first registered as %s",
-                  content->first);
+            ORIGIN_FAULT(match, "the version has weights that were first registered as %s",
+                         content->first);
         for (uint32_t k = 0; k < content->claims_count; k++)
             if (!names_have(&registration->inputs, content->claims[k].input))
-                FAULT(match, "another run or version of %s names %s as an input of the weights",
-                      content->claims[k].model, content->claims[k].input);
+                ORIGIN_FAULT(match,
+                             "another run or version of %s names %s as an input of the weights",
+                             content->claims[k].model, content->claims[k].input);
     }
 }
 
@@ -368,23 +372,22 @@ static enum tally_err match_origin(struct match *match, const struct provenance_
 
     if (err != TALLY_OK) return err;
     if (origin.run[0] == '\0') {
-        FAULT(match, "the version names no training run; register it with --run");
+        ORIGIN_FAULT(match, "the version names no training run; register it with --run");
         return TALLY_OK;
     }
     if (kind != POLICY_KIND_ADAPTER && kind != POLICY_KIND_FULL)
-        FAULT(match, "a recipe covers only versions of the kinds adapter and full");
-    if (origin.pickle) FAULT(match, "a file of the version can run code when it is loaded");
+        ORIGIN_FAULT(match, "a recipe covers only versions of the kinds adapter and full");
+    if (origin.pickle)
+        ORIGIN_FAULT(match, "a file of the version can run code when it is loaded");
     err = check_step(match, &origin.registered, &service, version->subject, "registered");
     if (err == TALLY_OK) err = check_run(match, origin.run, &version->registration);
     check_weights(match, version);
     return err;
 }
 
-/* ---- match results --------------------------------------------------------------------- */
+/* ---- matching the results -------------------------------------------------------------- */
 
-/* Compares the results of a version, as the policy's view has them, with a recipe's tests. */
-
-#define MATCH_RESULTS_FAULT(match, ...) MATCH_FAULT(match, RULE_RECIPE_RESULTS, __VA_ARGS__)
+#define RESULTS_FAULT(match, ...) MATCH_FAULT(match, RULE_RECIPE_RESULTS, __VA_ARGS__)
 
 /* The evidence clause that a policy would have for the same test. */
 static struct policy_evidence_need need_of(const struct recipe_suite *suite)
@@ -405,8 +408,9 @@ static bool is_by(const struct policy_view *view, const struct policy_result *re
 
 /* Copy the view with only the baselines that the suite's evaluator recorded. Otherwise the
  * service could lower the value that its new version is compared with. */
-static enum tally_err narrow(const struct match *match, const struct recipe_suite *suite,
-                             struct policy_view *ret_view)
+static enum tally_err narrow_baselines(const struct match *match,
+                                       const struct recipe_suite *suite,
+                                       struct policy_view *ret_view)
 {
     const struct policy_view *view = &match->facts->view.view;
     struct policy_result *baselines =
@@ -424,8 +428,9 @@ static enum tally_err narrow(const struct match *match, const struct recipe_suit
 
 /* Why a result of the test does not qualify; NULL if it does. A miss fails the rule at once,
  * so that neither a retraction nor another attempt can hide it. */
-static const char *judge(struct match *match, const struct recipe_suite *suite,
-                         const struct policy_view *view, const struct policy_result *result)
+static const char *judge_result(struct match *match, const struct recipe_suite *suite,
+                                const struct policy_view *view,
+                                const struct policy_result *result)
 {
     const struct policy_evidence_need need = need_of(suite);
     struct threshold_miss miss;
@@ -434,8 +439,8 @@ static const char *judge(struct match *match, const struct recipe_suite *suite,
     if (policy_result_incomplete(result) && !view->below_level_5)
         return "the result is inconclusive";
     if (policy_thresholds_judge(&need, view, result, &miss) == THRESHOLD_MISSED)
-        MATCH_RESULTS_FAULT(match, "in the suite %s, %s (record %" PRIu64 ")", suite->suite,
-                            threshold_miss_text(&miss, text), result->index);
+        RESULTS_FAULT(match, "in the suite %s, %s (record %" PRIu64 ")", suite->suite,
+                      threshold_miss_text(&miss, text), result->index);
     if (miss.outcome == THRESHOLD_NO_BASELINE && view->versions_in_use_count > 1)
         return inquiry_text(&match->inquiry, "%s; evaluate %s with the same suite and tests",
                             threshold_miss_text(&miss, text),
@@ -457,7 +462,7 @@ static enum tally_err check_suite(struct match *match, const struct recipe_suite
     struct facts *facts = match->facts;
     const char *lack = NULL;
     struct policy_view view = {.results_count = 0};
-    enum tally_err err = narrow(match, suite, &view);
+    enum tally_err err = narrow_baselines(match, suite, &view);
 
     for (uint32_t i = 0; i < view.results_count && err == TALLY_OK; i++) {
         struct policy_result *result = &facts->view.results[i];
@@ -469,7 +474,7 @@ static enum tally_err check_suite(struct match *match, const struct recipe_suite
             !hash_equal(&result->test_digest, &suite->digest))
             continue;
         if (inquiry_at_level_5(&match->inquiry)) policy_evidence_limit(&need, &view, result);
-        const char *why = judge(match, suite, &view, result);
+        const char *why = judge_result(match, suite, &view, result);
         if (why == NULL && facts->view.result_reuses[i])
             why = "the report was already recorded for a model that behaves differently";
         err = event_position_get(match->entries, event, &found, &position);
@@ -485,8 +490,8 @@ static enum tally_err check_suite(struct match *match, const struct recipe_suite
         err = counted_results_keep_baselines(match->entries->arena, &need, &view, result, pass);
     }
     if (pass->index != 0) return err;
-    if (lack != NULL) MATCH_RESULTS_FAULT(match, "in the suite %s, %s", suite->suite, lack);
-    MATCH_RESULTS_FAULT(
+    if (lack != NULL) RESULTS_FAULT(match, "in the suite %s, %s", suite->suite, lack);
+    RESULTS_FAULT(
         match,
         "%s has recorded no result with metrics for the %s suite %s on the recipe's tests",
         suite->evaluator, policy_word_text(POLICY_WORD_EVIDENCE, suite->category),
@@ -503,14 +508,14 @@ static enum tally_err match_results(struct match *match)
     for (uint32_t i = 0; i < match->recipe->suites_count && err == TALLY_OK; i++)
         err = check_suite(match, &match->recipe->suites[i], &match->facts->recipe->passes[i]);
     if (view->results_count >= RESULTS_OF_ONE_MAX)
-        MATCH_RESULTS_FAULT(
-            match, "the artifact has %d or more results, so a miss may have been replaced",
-            RESULTS_OF_ONE_MAX);
+        RESULTS_FAULT(match,
+                      "the artifact has %d or more results, so a miss may have been replaced",
+                      RESULTS_OF_ONE_MAX);
     for (uint32_t i = 0; i < view->results_count; i++)
         if (view->results[i].verdict == POLICY_VERDICT_FAILED)
-            MATCH_RESULTS_FAULT(match, "the artifact has failed a %s test (record %" PRIu64 ")",
-                                policy_word_text(POLICY_WORD_EVIDENCE, view->results[i].kind),
-                                view->results[i].index);
+            RESULTS_FAULT(match, "the artifact has failed a %s test (record %" PRIu64 ")",
+                          policy_word_text(POLICY_WORD_EVIDENCE, view->results[i].kind),
+                          view->results[i].index);
     return err;
 }
 
@@ -537,7 +542,7 @@ static enum tally_err match_requirements(const struct govern *govern,
     return err;
 }
 
-/* ---- recipes --------------------------------------------------------------------------- */
+/* ---- one match ------------------------------------------------------------------------- */
 
 static struct match match_of(const struct govern *govern, const struct event *event,
                              struct facts *facts)
@@ -556,7 +561,7 @@ static enum tally_err match_end(const struct match *match, enum tally_err err)
     return err == TALLY_OK && match->inquiry.out_of_memory ? TALLY_E_NO_MEMORY : err;
 }
 
-/* ---- proposals and approvals ---- */
+/* ---- proposals and approvals ----------------------------------------------------------- */
 
 static enum tally_err check_proposal(struct match *match)
 {
@@ -582,7 +587,7 @@ static enum tally_err check_proposal(struct match *match)
 }
 
 /* facts->recipe stays NULL if there is no such recipe. */
-static enum tally_err load(struct match *match, const char *path)
+static enum tally_err load_recipe(struct match *match, const char *path)
 {
     const struct entries *entries = match->entries;
     struct recipe_facts *recipe = arena_zalloc(entries->arena, 1, sizeof *recipe);
@@ -633,7 +638,7 @@ static void check_approval(struct match *match)
 static enum tally_err check_answer(struct match *match)
 {
     const struct event *event = match->event;
-    const enum tally_err err = load(match, event->subject);
+    const enum tally_err err = load_recipe(match, event->subject);
 
     if (err != TALLY_OK || match->facts->recipe == NULL) return err;
     if (!hash_equal(&event->recipe_answer.proposal, &match->facts->subject.registration))
@@ -648,16 +653,15 @@ static enum tally_err check_named(struct match *match)
     const char *path =
         inquiry_text(&match->inquiry, RECIPE_PREFIX "%s", match->event->transition.recipe);
     struct subject_state state = {.ended = false};
-    bool found;
 
     if (match->inquiry.out_of_memory) return TALLY_E_NO_MEMORY;
-    enum tally_err err = load(match, path);
+    enum tally_err err = load_recipe(match, path);
     if (err != TALLY_OK) return err;
     if (match->facts->recipe == NULL) {
         MATCH_FAULT(match, RULE_RECIPE_ABSENT, "%s was never proposed", path);
         return TALLY_OK;
     }
-    err = subject_state_find(match->entries, path, strlen(path), &found, &state);
+    err = subject_state_of(match->entries, path, &state);
     if (state.ended)
         MATCH_FAULT(match, RULE_RECIPE_OVER, "%s was withdrawn (record %" PRIu64 ")", path,
                     state.head_index);
@@ -678,7 +682,7 @@ enum tally_err recipes_gather(const struct govern *govern, const struct event *e
     return match_end(&match, answers ? check_answer(&match) : check_named(&match));
 }
 
-/* ---- the policy's view ---- */
+/* ---- the policy's view ----------------------------------------------------------------- */
 
 /* Does this person answer for the service, or for this transition? */
 static bool is_interested(const struct facts *facts, struct bytes person)
@@ -723,7 +727,7 @@ enum tally_err recipes_view(struct view_maker *maker)
                         &view->requesters);
 }
 
-/* ---- automatic approvals ---- */
+/* ---- automatic approvals --------------------------------------------------------------- */
 
 static void check_scope(struct match *match, const struct policy_view *view)
 {
@@ -874,7 +878,7 @@ void recipes_decide(const struct decide_recipe *recipe, struct failures *failure
         fail_if(failures, recipe->faults[i] != NULL, (enum rule)(RULE_RECIPE_ABSENT + i));
 }
 
-/* ---- state changes ---- */
+/* ---- state changes --------------------------------------------------------------------- */
 
 enum tally_err recipes_terms(const struct govern *govern, const struct facts *facts,
                              struct terms *terms)
@@ -912,7 +916,7 @@ enum tally_err recipes_change(const struct govern *govern, const struct event *e
 
         return recipe_entry_put(&govern->entries, event->subject, &entry);
     }
-    if (event->type != EVENT_RECIPE_APPROVED) return match_store_origin(govern, event, facts);
+    if (event->type != EVENT_RECIPE_APPROVED) return store_origin(govern, event, facts);
     recipe->entry.approvals[recipe->position] =
         (struct approval){.event = event->hash,
                           .key_id = facts->actor_key,

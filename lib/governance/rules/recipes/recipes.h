@@ -1,7 +1,7 @@
 /* recipes - Implements the rules for recipe.* events, and for a stage.transitioned that names a
  * recipe and so approves a version automatically.
  *
- * The built-in rules decide whether the version matches the recipe (match.h). The policy's
+ * The built-in rules decide whether the version matches the recipe. The policy's
  * `recipe` clause decides whether enough people have approved the recipe. The rules deny the
  * transition unless such a clause holds, so a policy that does not mention recipes accepts
  * none. docs/reference/rules.md states the rules. Errors are those of the entries. */

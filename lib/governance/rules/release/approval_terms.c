@@ -1,3 +1,10 @@
+/* Computes and stores the terms of a new approval (approval_terms.h).
+ *
+ * The terms are all that later checks know about the approval: its voters, its tier and
+ * expiry, the requirements that the policy set, and the results that met them. From feature
+ * level 5 on they keep the newest result that each clause counts in each suite, and the values
+ * of the versions in use that it was compared with, so that a replacement can be judged by the
+ * same limits. */
 #include "governance/rules/release/approval_terms.h"
 
 #include "crypto/hash.h"
@@ -9,7 +16,7 @@
 #include "governance/state/hosted_index.h"
 #include "governance/state/in_use.h"
 
-/* ---- counted results ------------------------------------------------------------------- */
+/* ---- the results that count ------------------------------------------------------------ */
 
 /* A metric can have several values, of which the least favourable one counts. */
 static enum tally_err add_values(struct arena *arena, const struct metrics *from,
@@ -115,7 +122,7 @@ static enum tally_err counted_results_add(struct arena *arena, const struct fact
     return err;
 }
 
-/* ---- approval terms -------------------------------------------------------------------- */
+/* ---- the terms ------------------------------------------------------------------------- */
 
 static enum tally_err add_voters(const struct entries *entries, const struct event *event,
                                  const struct request *request, struct terms *terms)

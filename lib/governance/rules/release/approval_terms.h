@@ -1,6 +1,7 @@
 /* approval_terms - Stores the terms on which a stage.transitioned approves a version: its
  * voters, the passes that they relied on, the tier, the policy's requirements and the expiry
- * time. This state is maintained at every feature level. */
+ * time. This state is maintained at every feature level. It also finds the results that a new
+ * approval depends on. */
 #ifndef RELEASE_APPROVAL_TERMS_H
 #define RELEASE_APPROVAL_TERMS_H
 

@@ -1,3 +1,9 @@
+/* Applies allowed deployments, observations and aliases to the serving state (endpoints.h).
+ *
+ * An event changes the list of one endpoint. The count of live endpoints of an approval, the
+ * time since which an artifact serves, the versions in use and the index of the endpoint all
+ * follow from that change, and are updated with it. Having served can turn a no into a yes, so
+ * an observation counts as service only while the artifact may run. */
 #include "governance/rules/release/endpoints.h"
 
 #include "crypto/hash.h"
@@ -50,7 +56,7 @@ static enum tally_err apply_item(const struct entries *entries, const char *endp
 
 /* Apply the change of an endpoint from `before` to `after`, which keeps the order of the items
  * that both have. */
-static enum tally_err versions_in_use_update(const struct entries *entries,
+static enum tally_err update_versions_in_use(const struct entries *entries,
                                              const char *endpoint, struct bytes environment,
                                              const struct endpoint *before,
                                              const struct endpoint *after)
@@ -79,7 +85,7 @@ enum tally_err versions_in_use_build(const struct entries *entries, const char *
 
     if (err == TALLY_OK) err = endpoint_get(entries, endpoint, &stored);
     if (err != TALLY_OK) return err;
-    return versions_in_use_update(entries, endpoint, about.environment, &empty, &stored);
+    return update_versions_in_use(entries, endpoint, about.environment, &empty, &stored);
 }
 
 enum tally_err versions_in_use_change(const struct entries *entries, const struct event *event,
@@ -100,15 +106,13 @@ enum tally_err versions_in_use_change(const struct entries *entries, const struc
     return err;
 }
 
-/* ---- endpoints ------------------------------------------------------------------------- */
+/* ---- the time at which an artifact began to serve -------------------------------------- */
 
 struct change {
     const struct govern *govern;
     struct bytes environment;
     struct endpoint *endpoint;
 };
-
-/* ---- the time at which an artifact began to serve ---- */
 
 /* `rollouts` is +1 if a rollout begins, -1 if one ends, and otherwise 0. `confirms` means that
  * the artifact is actually serving. */
@@ -129,7 +133,7 @@ static enum tally_err update_service(const struct change *change, const struct t
     return service_put(&govern->entries, root, change->environment, &service);
 }
 
-/* ---- the list of an endpoint ---- */
+/* ---- the list of an endpoint ----------------------------------------------------------- */
 
 /* Add `difference` (+1 or -1) to the number of endpoints at which this item is live. */
 static enum tally_err count_live(const struct change *change, const struct served *item,
@@ -201,7 +205,7 @@ static enum tally_err add_item(const struct change *change, struct served item)
                            : err;
 }
 
-/* ---- observations ---- */
+/* ---- observations ---------------------------------------------------------------------- */
 
 /* Having served can turn a no into a yes, and every model server holds a key that records for
  * replicas. Their observations therefore count as service only while the artifact may run. */
@@ -348,7 +352,7 @@ static enum tally_err change_indexed(const struct change *change, const struct e
 
     if (err == TALLY_OK) err = endpoint_index_update(entries, event->subject, change->endpoint);
     if (err != TALLY_OK) return err;
-    return versions_in_use_update(entries, event->subject, change->environment, &before,
+    return update_versions_in_use(entries, event->subject, change->environment, &before,
                                   change->endpoint);
 }
 

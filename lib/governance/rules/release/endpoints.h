@@ -1,5 +1,6 @@
 /* endpoints - Applies allowed alias.* and deployment.* events to the serving state
- * (state/serving.h). deployments.h has the rules that decide these events. */
+ * (state/serving.h). deployments.h has the rules that decide these events. It also tracks the
+ * versions that serve through a rollout or an observation. */
 #ifndef RELEASE_ENDPOINTS_H
 #define RELEASE_ENDPOINTS_H
 

@@ -1,3 +1,10 @@
+/* Decides whether an approval request is still open, whether a vote for it counts, and who may
+ * comment on it (requests.h).
+ *
+ * A vote is judged by the policy's view of the transition to which it leads. A request ends
+ * when a later decision supersedes it, or when another policy is published, so old votes can
+ * neither renew an approval nor bring back one that was withdrawn. From feature level 5 on
+ * that includes decisions about other versions of the model with the same behaviour. */
 #include "governance/rules/release/requests.h"
 
 #include "crypto/hash.h"
@@ -8,7 +15,7 @@
 #include "governance/state/in_use.h"
 #include "governance/state/terms.h"
 
-/* ---- twins ----------------------------------------------------------------------------- */
+/* ---- versions with the same behaviour -------------------------------------------------- */
 
 static enum tally_err is_twin(const struct entries *entries, const struct registration *version,
                               const char *other, bool *ret_twin)
@@ -156,7 +163,7 @@ enum tally_err votes_kept(struct view_maker *maker, const struct approval *appro
     return err;
 }
 
-/* ---- requests -------------------------------------------------------------------------- */
+/* ---- open requests --------------------------------------------------------------------- */
 
 /* From feature level 4 on, an approval or its withdrawal ends every older request. Otherwise
  * the votes on a second old request could renew the approval or bring it back. From level 5 on,

@@ -1,4 +1,5 @@
-/* requests - Determines whether an approval request is still open.
+/* requests - Determines whether an approval request is still open. It also judges votes and
+ * comments, and finds the decisions about versions with the same behaviour.
  *
  * The rules and the list of pending requests both ask it. From feature level 5 on, a version
  * has at most one open request for an environment: the one that its stage names. Errors and

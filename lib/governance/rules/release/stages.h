@@ -42,7 +42,7 @@ struct decide_stage {
     /* approval.granted, from feature level 3 on: */
     bool vote_void;       /* it would not count */
     bool evidence_fallen; /* a result that the request lists no longer counts */
-    /* approval.commented (comments.h): */
+    /* approval.commented (requests.h): */
     bool comment_forbidden, comments_full;
 };
 
