@@ -1,7 +1,6 @@
 #include "artifact/weights.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #include "artifact/faults_internal.h"
 #include "base/count.h"
@@ -12,8 +11,7 @@ static bool is_state(const char *path)
 {
     static const char *const begins[] = {"optimizer", "scheduler",     "scaler",
                                          "rng_state", "training_args", "random_states"};
-    const char *slash = strrchr(path, '/');
-    const char *name = slash == NULL ? path : slash + 1;
+    const char *name = text_last_segment(path);
 
     for (size_t i = 0; i < COUNT(begins); i++)
         if (text_begins(name, begins[i])) return true;

@@ -2,8 +2,9 @@
  * an output folder.
  *
  * The content selects the format. The name only decides whether a file that cannot be parsed
- * is an error or some other document. Sizes are checked before a file is read, and the parsers
- * get UTF-8 without a byte-order mark that ends with a NUL. */
+ * is an error or some other document. Sizes are checked before a file is read, UTF-16 is
+ * converted to UTF-8, and the text that a parser gets has no byte-order mark and ends with a
+ * NUL. */
 #include "artifact/results/results.h"
 
 #include <dirent.h>

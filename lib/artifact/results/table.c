@@ -10,6 +10,7 @@
 #include <strings.h>
 
 #include "artifact/results/reader.h"
+#include "base/assert.h"
 #include "crypto/hash.h"
 
 enum { NO_COLUMN = -1 };
@@ -794,6 +795,7 @@ static void check_overall_rows(const struct layout *layout, const char *suite)
 
 void table_read(struct reader *reader, const struct table *table, const char *suite)
 {
+    ASSERT(table->count > 0);
     struct layout layout = {
         .reader = reader, .table = table, .first = 1, .width = (int)table->rows[0].count};
 

@@ -1,12 +1,12 @@
 #include "artifact/statements/dsse.h"
 
-#include <inttypes.h>
 #include <jansson.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "base/fail.h"
 #include "base/text/base64.h"
+#include "base/text/out_values.h"
 #include "base/text/text.h"
 
 static const char bundle_type[] = "application/vnd.dev.sigstore.bundle";
@@ -107,9 +107,7 @@ static enum tally_err read_envelope(const json_t *envelope, struct arena *arena,
 
     if (json_string_length(type) == 0 || json_string_length(type) > DSSE_TYPE_SIZE_MAX)
         return fault(diag, "payloadType is missing, empty or too long");
-    to->payload_type = (const char *)arena_copy(
-                           arena, bytes_of(json_string_value(type), json_string_length(type)))
-                           .data;
+    to->payload_type = arena_strdup(arena, json_string_value(type));
     if (to->payload_type == NULL) return TALLY_E_NO_MEMORY;
     err = decode(json_object_get(envelope, "payload"), SIZE_MAX, arena, "payload", &to->payload,
                  diag);
@@ -192,9 +190,7 @@ static enum tally_err read_old_bundle(const json_t *root, struct arena *arena,
 
 static bool is_bundle(const json_t *root)
 {
-    const char *type = json_string_value(json_object_get(root, "mediaType"));
-
-    return (type != NULL && text_begins(type, bundle_type)) ||
+    return text_begins(out_text_in(root, "mediaType"), bundle_type) ||
            json_object_get(root, "dsseEnvelope") != NULL;
 }
 

@@ -48,12 +48,6 @@ static enum tally_err fault(struct reader *reader, const char *what, const char 
     return fail(reader->diag, TALLY_E_MALFORMED, "%s%.200s", what, name);
 }
 
-/* NULL without memory. */
-static char *copy(struct arena *arena, const char *text)
-{
-    return (char *)(uintptr_t)arena_copy(arena, bytes_of(text, strlen(text))).data;
-}
-
 static const char *without_dot(const char *path)
 {
     return text_begins(path, "./") ? path + 2 : path;
@@ -117,11 +111,11 @@ static bool read_range(char *name, struct entry *entry)
 static enum tally_err take_entry(struct reader *reader, const char *name, const char *hex,
                                  struct entry *entry)
 {
-    char *own = copy(reader->arena, without_dot(name));
+    char *own = arena_strdup(reader->arena, without_dot(name));
 
     entry->name = own;
-    entry->algorithm =
-        entry->kind != NULL ? digest_name(entry->kind) : copy(reader->arena, entry->algorithm);
+    entry->algorithm = entry->kind != NULL ? digest_name(entry->kind)
+                                           : arena_strdup(reader->arena, entry->algorithm);
     if (own == NULL || entry->algorithm == NULL) return TALLY_E_NO_MEMORY;
     /* A subject need not be a file, so its identifier need not be a digest. */
     if (!read_digest(hex, entry) && (entry->kind != NULL || reader->model != NULL))
@@ -333,7 +327,7 @@ static enum tally_err read_ignored(struct reader *reader, const json_t *predicat
     for (size_t i = 0; i < count; i++) {
         const char *path = json_string_value(json_array_get(list, i));
 
-        paths[i] = copy(reader->arena, path == NULL ? "" : without_dot(path));
+        paths[i] = arena_strdup(reader->arena, path == NULL ? "" : without_dot(path));
         if (paths[i] == NULL) return TALLY_E_NO_MEMORY;
     }
     statement->ignored = paths;
@@ -360,7 +354,7 @@ static enum tally_err read_type(struct reader *reader, const json_t *root,
     for (size_t i = 0; i < COUNT(model_types); i++)
         if (strcmp(model_types[i].type, type) == 0) reader->model = &model_types[i];
     statement->is_model = reader->model != NULL;
-    statement->predicate = copy(reader->arena, type);
+    statement->predicate = arena_strdup(reader->arena, type);
     return statement->predicate == NULL ? TALLY_E_NO_MEMORY : TALLY_OK;
 }
 

@@ -1,9 +1,10 @@
 /* Reads small files and pipes whole, and writes files atomically (file.h).
  *
  * A file is opened without blocking and is examined through its descriptor, so a pipe or a
- * device in its place cannot stall the reader. A write goes to a temporary file with a unique
- * name beside the target, which is synced and then renamed, so concurrent writers each publish
- * a whole file. Only a file system that cannot rename or link gets a direct write. */
+ * device in the place of a regular file is refused at once. A write goes to a temporary file
+ * with a unique name beside the target, which is synced and then renamed, so concurrent
+ * writers each publish a whole file. The target is written directly only where it cannot be
+ * renamed or linked. */
 #include "base/os/file.h"
 
 #include <errno.h>

@@ -4,8 +4,8 @@
  *
  * A finding ends by a retraction, an override, a release or a newer pass, and none of these
  * counts if it depends on a compromised key. A concern that is not binding only blocks a new
- * approval. Results are read with policy_evidence_read(), as the policy reads them, so the
- * terms of an approval and the policy cannot disagree about a result. */
+ * approval. Results are read with policy_evidence_read(), the function with which the policy
+ * reads them. */
 #include "governance/eligibility/concerns.h"
 
 #include <inttypes.h>

@@ -47,14 +47,14 @@ void inquiry_expect(struct inquiry *inquiry, uint64_t time_ms)
 const char *inquiry_text(struct inquiry *inquiry, const char *format, ...)
 {
     char text[512];
-    struct bytes copy;
     va_list arguments;
 
     va_start(arguments, format);
     (void)vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
-    copy = arena_copy(inquiry->entries->arena, text_bytes(text));
-    if (copy.data != NULL) return (const char *)copy.data;
+    const char *copy = arena_strdup(inquiry->entries->arena, text);
+
+    if (copy != NULL) return copy;
     inquiry->out_of_memory = true;
     return "";
 }

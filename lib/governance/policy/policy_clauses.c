@@ -3,8 +3,8 @@
  *
  * An evidence clause judges each suite by its newest result, and one failing suite fails the
  * clause however many others pass. A missed threshold remains until a newer pass of the same
- * tests replaces it. An approval or a result that is dated in the future never counts.
- * Approval clauses are only prepared here; policy_decide.c decides them together. */
+ * tests replaces it. An approval or a result that is dated in the future never satisfies a
+ * clause. Approval clauses are only prepared here; policy_decide.c decides them together. */
 #include "governance/policy/policy_clauses.h"
 
 #include <stdio.h>

@@ -2,8 +2,7 @@
  * (people.h).
  *
  * Every list has a fixed limit. The rules enforce it before they write, so the encoders assert
- * it; a decoder treats a larger count as corruption. Decoded names point into the stored
- * value. */
+ * it; a decoder treats a larger count as corruption. */
 #include "governance/state/people.h"
 
 #include "base/assert.h"

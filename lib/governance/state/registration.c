@@ -3,7 +3,7 @@
  *
  * A field that a later feature level added is written at the end of its value, and only if it
  * is set, so the values of older levels keep their bytes. Overlapping data is the exception:
- * it is marked by a kind of its own. Status proofs contain these values, so a decoder checks
+ * it is marked by a kind of its own. Status proofs contain such values, so a decoder checks
  * every count. */
 #include "governance/state/registration.h"
 

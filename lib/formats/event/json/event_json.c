@@ -7,7 +7,6 @@
  * event_decode() does. */
 #include "formats/event/json/event_json.h"
 
-#include <inttypes.h>
 #include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -2,9 +2,9 @@
  * were measured on (evidence.h).
  *
  * An artifact has a limited number of slots for results, and each principal has a share of
- * them, so that nobody can keep another's result out. From feature level 3 on a result can
- * replace one that has no effect any more, and a failure can replace any result that is not a
- * failure. From level 5 on, artifacts with the same behaviour share one list. */
+ * them, so that no single one can fill them. From feature level 3 on a result can replace one
+ * that has no effect any more, and a failure can replace any result that is not a failure.
+ * From level 5 on, artifacts with the same behaviour share one list. */
 #include "governance/rules/artifacts/evidence.h"
 
 #include "crypto/hash.h"

@@ -1,10 +1,11 @@
 /* Stores the findings that events record against weights, the passes that may clear them, and
  * their endings (findings.h). This state is maintained at every feature level.
  *
- * A finding is stored under each of its subject's own content keys, together with the
- * authority of its signers. A newer finding replaces older ones of its series, so the lists
- * stay bounded. Apart from that, only a monitoring report removes a finding: a retraction,
- * release or override adds an ending to it, which stops counting if its key is compromised. */
+ * A finding is stored under each of its subject's own content keys, with the authority of its
+ * signers if that decides for whom it is binding. A finding that repeats or updates others
+ * replaces the oldest of that series. Apart from that, only a monitoring report removes a
+ * finding: a retraction, release or override adds an ending to it, which stops counting if its
+ * key is compromised. */
 #include "governance/rules/artifacts/findings.h"
 
 #include <stdlib.h>

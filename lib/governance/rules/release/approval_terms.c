@@ -1,10 +1,10 @@
 /* Computes and stores the terms of a new approval (approval_terms.h).
  *
- * The terms are all that later checks know about the approval: its voters, its tier and
- * expiry, the requirements that the policy set, and the results that met them. From feature
- * level 5 on they keep the newest result that each clause counts in each suite, and the values
- * of the versions in use that it was compared with, so that a replacement can be judged by the
- * same limits. */
+ * The terms are what later checks compare with the state: its voters, its tier and expiry, the
+ * requirements that the policy set, and the results that met them. From feature level 5 on
+ * they keep the newest result that each clause counts in each suite, and the values of the
+ * versions in use that it was compared with, so that a replacement can be judged by the same
+ * limits. */
 #include "governance/rules/release/approval_terms.h"
 
 #include "crypto/hash.h"
