@@ -139,6 +139,14 @@ enum tally_err subject_state_find(const struct entries *entries, const char *pat
     return subject_state_get(entries, &key, ret_found, ret_subject_state);
 }
 
+enum tally_err subject_state_of(const struct entries *entries, const char *path,
+                                struct subject_state *ret_subject_state)
+{
+    bool found;
+
+    return subject_state_find(entries, path, strlen(path), &found, ret_subject_state);
+}
+
 static size_t top_size(const char *path)
 {
     const char *name = strchr(path, '/');
@@ -206,7 +214,6 @@ enum tally_err about_put(const struct entries *entries, const char *path,
     enum { ABOUT_SIZE_MAX = 6 + (2 + ABOUT_AUTHORS_MAX) * (2 + LIMIT_SUBJECT_SIZE) };
     uint8_t *value = arena_alloc(entries->arena, ABOUT_SIZE_MAX);
     struct bytes_writer writer = bytes_writer(value, ABOUT_SIZE_MAX);
-    struct entry_key key;
 
     if (value == NULL) return TALLY_E_NO_MEMORY;
     ASSERT(about->authors_count <= ABOUT_AUTHORS_MAX);
@@ -221,8 +228,7 @@ enum tally_err about_put(const struct entries *entries, const char *path,
     for (uint32_t i = 0; i < about->authors_count; i++)
         entry_text_put(&writer, about->authors[i]);
     ASSERT(!writer.bad);
-    entry_key_make('w', path, strlen(path), &key);
-    return entry_put(entries, &key, bytes_of(value, writer.at));
+    return entry_put(entries, KEY_OF_TEXT('w', path), bytes_of(value, writer.at));
 }
 
 /* ---- events ---- */
@@ -284,10 +290,7 @@ enum tally_err retracted_get(const struct entries *entries, const struct tally_h
 enum tally_err retracted_put(const struct entries *entries, const struct tally_hash *event,
                              uint64_t index)
 {
-    struct entry_key key;
-
-    entry_key_make('r', event->bytes, sizeof event->bytes, &key);
-    return entry_put_number(entries, &key, index);
+    return entry_put_number(entries, KEY_OF_HASH('r', event), index);
 }
 
 /* ---- event ids ---- */

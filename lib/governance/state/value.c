@@ -131,6 +131,19 @@ enum tally_err names_add_all(struct arena *arena, struct names *names, const str
     return err;
 }
 
+enum tally_err names_add_copies(struct arena *arena, struct names *names,
+                                const struct bytes *from, uint32_t count)
+{
+    enum tally_err err = TALLY_OK;
+
+    for (uint32_t i = 0; i < count && err == TALLY_OK; i++) {
+        const char *copy = (const char *)arena_copy(arena, from[i]).data;
+
+        err = copy == NULL ? TALLY_E_NO_MEMORY : names_add(arena, names, copy);
+    }
+    return err;
+}
+
 void value_names(struct value_reader *reader, struct names *ret_names)
 {
     ret_names->items = value_list(reader, sizeof *ret_names->items, &ret_names->count);
@@ -141,6 +154,16 @@ void value_put_names(struct bytes_writer *writer, const struct names *names)
 {
     value_put_count(writer, names->count);
     for (uint32_t i = 0; i < names->count; i++) value_put_string(writer, names->items[i]);
+}
+
+void value_decode_names(struct value_reader *reader, void *ret)
+{
+    value_names(reader, ret);
+}
+
+void value_encode_names(struct bytes_writer *writer, const void *from)
+{
+    value_put_names(writer, from);
 }
 
 bool hashes_have(const struct hashes *hashes, const struct tally_hash *hash)
