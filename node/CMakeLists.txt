@@ -1,8 +1,8 @@
 # tallyd, as one static library per folder, which may need only the folders before it; tests link what they include.
 set(needs_store tally_ledger ${ROCKSDB})
-set(needs_net tally_node_raft tally_node_store PkgConfig::MICROHTTPD)
+set(needs_net tally_node_raft tally_node_store)
 set(needs_core tally_node_net)
-set(needs_run tally_node_core)
+set(needs_run tally_node_core tally_http_server)
 
 add_library(tally_node INTERFACE)
 foreach(folder fastpath raft store net core run)

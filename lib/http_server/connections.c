@@ -513,7 +513,8 @@ static void read_request(struct http_connection *connection)
     while (connection->state == READING && has_room(connection)) {
         const size_t size = input_size(connection);
 
-        if (size > 0 && connection->reader == NULL) connection->reader = http_reader_open();
+        if (size > 0 && connection->reader == NULL)
+            connection->reader = http_reader_open(connection->all->options->head_max);
         const enum http_progress progress =
             size == 0 ? HTTP_READ_MORE : http_reader_feed(connection->reader, input);
         if (size > 0)
@@ -539,7 +540,8 @@ void http_connection_respond(struct http_connection *connection, struct http_res
         return;
     }
     connection->state = WRITING;
-    connection->last = !connection->complete || !reading->keep_alive || all->stopping;
+    connection->last = !connection->complete || !reading->keep_alive || all->stopping ||
+                       all->options->embedded;
     http_write_response(
         bufferevent_get_output(connection->stream), response,
         (struct http_framing){.head_only = strcmp(reading->request.method, "HEAD") == 0,

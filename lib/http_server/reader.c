@@ -109,32 +109,6 @@ static bool copy_url(char *url, struct arena *arena, struct http_request *reques
     return true;
 }
 
-/* Set the request's path, query, headers and host. The `size` bytes of `texts` are the URL and
- * then names and values in turn, each with a NUL. The request borrows `texts` and `arena`. */
-static struct http_refusal http_head_convert(char *texts, size_t size, struct arena *arena,
-                                             struct http_request *request)
-{
-    const size_t url_size = strlen(texts);
-    char host[HTTP_HOST_SIZE];
-
-    request->headers = split_fields(arena, texts + url_size + 1, texts + size);
-    /* Each header has two NULs in place of ": " and CRLF. */
-    if (size - 1 + 2 * request->headers.count > HTTP_HEAD_SIZE)
-        return (struct http_refusal){431, "the request headers are longer than 16 KiB"};
-    if (url_size >= HTTP_URL_SIZE)
-        return (struct http_refusal){414, "the URL is longer than 2047 bytes"};
-    if (is_ambiguous(request))
-        return (struct http_refusal){400, "the request has a malformed or repeated header, or "
-                                          "the length of its body is ambiguous"};
-    if (!copy_url(texts, arena, request))
-        return (struct http_refusal){400, "the URL is malformed; use the form "
-                                          "/PATH?NAME=VALUE&NAME=VALUE, without %00"};
-    const char *authority = http_header(request, "Host");
-    http_host(authority == NULL ? "" : authority, host);
-    request->host = copy_text(arena, host);
-    return (struct http_refusal){0, NULL};
-}
-
 /* ---- reader ---------------------------------------------------------------------------- */
 
 enum {
@@ -150,7 +124,8 @@ struct http_reader {
     const char *checked; /* in the present slice: the end of what check_framing() has seen */
     char previous;       /* the last byte that it has seen */
     size_t framing_size; /* the bytes of the request that are not its body */
-    size_t limit;
+    size_t head_max, url_max;
+    size_t limit; /* of the body */
     struct evbuffer *body;
     char too_large[96];
     size_t texts_size;
@@ -171,6 +146,41 @@ static int refuse_size(struct http_reader *reader)
     (void)snprintf(reader->too_large, sizeof reader->too_large,
                    "the body is longer than the limit of %zu bytes", reader->limit);
     return refuse(reader, (struct http_refusal){413, reader->too_large});
+}
+
+static int refuse_head_size(struct http_reader *reader, unsigned status)
+{
+    (void)snprintf(reader->too_large, sizeof reader->too_large,
+                   "the request headers are longer than %zu KiB", reader->head_max / 1024);
+    return refuse(reader, (struct http_refusal){status, reader->too_large});
+}
+
+/* Set the request's path, query, headers and host, which borrow the reader's texts. */
+static int convert_head(struct http_reader *reader)
+{
+    struct http_request *request = &reader->state.request;
+    struct arena *arena = reader->state.arena;
+    char *url = reader->texts, host[HTTP_HOST_SIZE];
+    const size_t url_size = strlen(url);
+
+    request->headers = split_fields(arena, url + url_size + 1, url + reader->texts_size);
+    /* Each header has two NULs in place of ": " and CRLF. */
+    if (reader->texts_size - 1 + 2 * request->headers.count > reader->head_max)
+        return refuse_head_size(reader, 431);
+    if (url_size > reader->url_max)
+        return refuse(reader, (struct http_refusal){414, "the URL is longer than 2047 bytes"});
+    if (is_ambiguous(request))
+        return refuse(reader, (struct http_refusal){
+                                  400, "the request has a malformed or repeated header, or "
+                                       "the length of its body is ambiguous"});
+    if (!copy_url(url, arena, request))
+        return refuse(reader,
+                      (struct http_refusal){400, "the URL is malformed; use the form "
+                                                 "/PATH?NAME=VALUE&NAME=VALUE, without %00"});
+    const char *authority = http_header(request, "Host");
+    http_host(authority == NULL ? "" : authority, host);
+    request->host = copy_text(arena, host);
+    return 0;
 }
 
 /* Outside the body, CR and LF must occur only as a pair, and no line may begin with white
@@ -196,9 +206,7 @@ static int on_text(llhttp_t *parser, const char *text, size_t size)
     struct http_reader *reader = parser->data;
 
     if (reader->in_body) return 0;
-    if (size > RAW_HEAD_SIZE - reader->texts_size)
-        return refuse(reader,
-                      (struct http_refusal){400, "the request headers are longer than 16 KiB"});
+    if (size > RAW_HEAD_SIZE - reader->texts_size) return refuse_head_size(reader, 400);
     memcpy(reader->texts + reader->texts_size, text, size);
     reader->texts_size += size;
     return 0;
@@ -281,8 +289,7 @@ static enum http_progress end_head(struct http_reader *reader)
 
     reader->in_body = true;
     request->method = reader->other_method || !is_standard(method) ? "OTHER" : method;
-    state->refusal =
-        http_head_convert(reader->texts, reader->texts_size, state->arena, request);
+    (void)convert_head(reader);
     if (llhttp_get_http_major(parser) != 1 || reader->previous != '\n' || (chunked && old) ||
         chunked != (http_header(request, "Transfer-Encoding") != NULL))
         (void)refuse(reader, malformed);
@@ -321,8 +328,7 @@ enum http_progress http_reader_feed(struct http_reader *reader, struct evbuffer 
     if (check_framing(reader, end) != 0) return HTTP_READ_REFUSED;
     (void)evbuffer_drain(input, (size_t)(end - data));
     if (!reader->in_body && reader->framing_size > RAW_HEAD_SIZE) {
-        (void)refuse(reader,
-                     (struct http_refusal){400, "the request headers are longer than 16 KiB"});
+        (void)refuse_head_size(reader, 400);
         return HTTP_READ_REFUSED;
     }
     if (reader->framing_size + reader->state.request.body.size >
@@ -344,12 +350,14 @@ bool http_reader_allow(struct http_reader *reader, size_t limit)
     return true;
 }
 
-struct http_reader *http_reader_open(void)
+struct http_reader *http_reader_open(size_t head_max)
 {
     struct http_reader *reader = allocated(malloc(sizeof *reader + RAW_HEAD_SIZE));
 
     *reader = (struct http_reader){
-        .state.request = {.method = "-", .path = "-", .host = "", .body = bytes_of("", 0)}};
+        .state.request = {.method = "-", .path = "-", .host = "", .body = bytes_of("", 0)},
+        .head_max = head_max == 0 ? HTTP_HEAD_SIZE : head_max,
+        .url_max = head_max == 0 ? HTTP_URL_SIZE - 1 : head_max};
     ALLOCATED(arena_open(0, &reader->state.arena) == TALLY_OK);
     llhttp_init(&reader->parser, HTTP_REQUEST, &callbacks);
     reader->parser.data = reader;

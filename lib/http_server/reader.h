@@ -34,8 +34,8 @@ struct http_reading {
     bool expects_continue;
 };
 
-/* Begin to read a request. */
-struct http_reader *http_reader_open(void);
+/* Begin to read a request. `head_max` is as in struct http_server_options. */
+struct http_reader *http_reader_open(size_t head_max);
 /* NULL is accepted. */
 void http_reader_close(struct http_reader *reader);
 struct http_reading *http_reader_state(struct http_reader *reader);

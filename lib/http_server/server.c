@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <event2/event.h>
+#include <fcntl.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdatomic.h>
@@ -474,23 +475,44 @@ static void allow_files(unsigned connections)
     (void)setrlimit(RLIMIT_NOFILE, &files);
 }
 
-static enum tally_err start(struct http_server *server, int listener)
+/* Return whether `count` more files can be opened; otherwise errno has the reason. libevent
+ * ends the process if it cannot open those of an event loop. */
+static bool has_descriptors(int fd, unsigned count)
 {
+    const int copy = fcntl(fd, F_DUPFD_CLOEXEC, 0);
+    const bool enough = copy >= 0 && (count == 1 || has_descriptors(fd, count - 1));
+
+    if (copy >= 0) (void)close(copy);
+    return enough;
+}
+
+static enum tally_err start(struct http_server *server, const struct address *address,
+                            struct tally_diag *diag)
+{
+    enum { OPEN_DESCRIPTORS = 8 }; /* the listener, the event loop's and a few to spare */
     const struct timeval second = {.tv_sec = 1};
     struct http_server_options *options = &server->options;
 
-    if (options->workers == 0) options->workers = HTTP_WORKERS;
+    if (options->workers == 0 && options->handle != NULL) options->workers = HTTP_WORKERS;
     if (options->connections == 0) options->connections = HTTP_CONNECTIONS;
     if (options->request_ms == 0) options->request_ms = HTTP_REQUEST_MS;
     if (options->response_ms == 0) options->response_ms = HTTP_RESPONSE_MS;
     if (options->stop_ms == 0) options->stop_ms = HTTP_STOP_MS;
-    allow_files(options->connections);
+    if (!options->embedded) allow_files(options->connections);
     (void)signal(SIGPIPE, SIG_IGN); /* a disconnecting client must not end the process */
     server->signal = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    const int listener =
+        server->signal >= 0 && has_descriptors(server->signal, OPEN_DESCRIPTORS)
+            ? address_listen(address, SOMAXCONN)
+            : -1;
+    if (listener < 0)
+        return fail(diag, TALLY_E_IO, "cannot listen on %s: %s", options->address,
+                    strerror(errno));
     server->base = event_base_new();
-    if (server->signal < 0 || server->base == NULL ||
-        queue_open(options->connections, &server->done) != TALLY_OK)
+    if (server->base == NULL || queue_open(options->connections, &server->done) != TALLY_OK) {
+        (void)close(listener);
         return TALLY_E_NO_MEMORY;
+    }
     server->signalled = allocated(
         event_new(server->base, server->signal, EV_READ | EV_PERSIST, on_signal, server));
     server->tick = allocated(event_new(server->base, -1, EV_PERSIST, on_tick, server));
@@ -514,19 +536,15 @@ enum tally_err http_server_open(const struct http_server_options *options,
     struct http_server *server = calloc(1, sizeof *server);
     if (server == NULL) return TALLY_E_NO_MEMORY;
     server->options = *options;
+    server->signal = -1;
     TAILQ_INIT(&server->asleep);
     enum tally_err err = http_site_open(options, &server->site, diag);
-    const int listener = err == TALLY_OK ? address_listen(&address, SOMAXCONN) : -1;
-    if (err == TALLY_OK && listener < 0)
-        err = fail(diag, TALLY_E_IO, "cannot listen on %s: %s", options->address,
-                   strerror(errno));
-    if (err != TALLY_OK) {
-        http_site_close(&server->site);
-        free(server);
-        return err;
-    }
-    *ret_server = server;
-    return start(server, listener);
+    if (err == TALLY_OK) err = start(server, &address, diag);
+    if (err == TALLY_OK)
+        *ret_server = server;
+    else
+        http_server_close(server);
+    return err;
 }
 
 const char *http_server_url(const struct http_server *server)

@@ -27,7 +27,8 @@ struct http_listen {
     const char *address, *certificate, *key, *public_url;
 };
 
-/* The strings and `context` must stay valid. Only `address` and `handle` are required. */
+/* The strings and `context` must stay valid. Only `address` and `handle` are required. A
+ * server whose `probe` answers every request needs no `handle`, and then has no workers. */
 struct http_server_options {
     const char *address; /* "127.0.0.1:7700"; must be loopback without a certificate */
     const char *certificate, *key; /* PEM files, reloaded when they change; NULL: HTTP */
@@ -38,7 +39,13 @@ struct http_server_options {
      * a browser's cookies or network position that it would not give to any other client. */
     bool any_site;
     bool plain_anywhere; /* any address may be used without a certificate */
+    /* The server is a minor part of its process. It leaves the limit on open files unchanged,
+     * and closes each connection after one response, so that a few connections are enough. */
+    bool embedded;
 
+    /* The limit of the URL and the headers together, in bytes, up to HTTP_HEAD_SIZE. The URL
+     * then has no limit of its own. 0: HTTP_HEAD_SIZE, of which HTTP_URL_SIZE for the URL. */
+    size_t head_max;
     size_t body_max;      /* in bytes; 0: requests have no body */
     unsigned workers;     /* 0: HTTP_WORKERS */
     unsigned connections; /* 0: HTTP_CONNECTIONS */
@@ -73,9 +80,9 @@ struct http_server_options {
 
 struct http_server;
 
-/* Start to listen. Errors: TALLY_E_INVALID (an
- * unusable address, URL, certificate or secret), TALLY_E_IO (cannot listen), TALLY_E_NO_MEMORY,
- * and those of file_read() for the secret. */
+/* Start to listen. Errors: TALLY_E_INVALID (an unusable address, URL, certificate or secret),
+ * TALLY_E_IO (cannot listen, or too few file descriptors are free), TALLY_E_NO_MEMORY, and
+ * those of file_read() for the secret. */
 TALLY_NODISCARD enum tally_err http_server_open(const struct http_server_options *options,
                                                 struct http_server **ret_server,
                                                 struct tally_diag *diag);

@@ -4,15 +4,24 @@ Method: the pages of three nodes, of which one is killed, then another one; the 
 wants to."""
 import http.client
 import re
+import socket
 
 from support import Cluster, check, model, until
 
 
 class Watched(Cluster):
+    def endpoint(self, name):
+        return "%s.%s" % (self.env["TALLY_NET"].removesuffix(".0/24"), name[1:]), 7600
+
+    def exchange(self, name, request):
+        """All that the node sends until it closes the connection."""
+        with socket.create_connection(self.endpoint(name), timeout=10) as connection:
+            connection.sendall(request.encode())
+            return connection.makefile("rb").read().decode()
+
     def get(self, name, path, method="GET"):
         """Status and text; (0, "") when nobody answers."""
-        net = self.env["TALLY_NET"].removesuffix(".0/24")
-        connection = http.client.HTTPConnection("%s.%s" % (net, name[1:]), 7600, timeout=10)
+        connection = http.client.HTTPConnection(*self.endpoint(name), timeout=10)
         try:
             connection.request(method, path)
             answer = connection.getresponse()
@@ -57,6 +66,18 @@ def nothing_else(cluster):
     for method in "POST", "DELETE":
         check(cluster.get("n1", "/livez", method)[0] == 405, method)
     check(cluster.get("n1", "/" + "x" * 20000)[0] in (0, 414, 431), "a request of any size")
+    check(cluster.get("n1", "/livez?" + "x" * 9000)[0] == 431, "a request above 8 KiB")
+
+
+def any_client(cluster):
+    """A probe may use any host name or none. The node closes each connection, and does not wait for a body."""
+    for request in ("GET /livez HTTP/1.0\r\n\r\n",
+                    "GET /livez?verbose HTTP/1.1\r\nHost: node.example\r\nOrigin: https://other.example\r\n\r\n",
+                    "GET /livez HTTP/1.1\r\nHost: node.example\r\nContent-Length: 5\r\n\r\n"):
+        response = cluster.exchange("n1", request)
+        check(response.startswith("HTTP/1.1 200 ") and response.endswith("\r\n\r\nthe node is alive\n"), response)
+        check("Connection: close\r\n" in response and "Content-Type: text/plain; version=0.0.4" in response, response)
+    check("Allow: GET, HEAD\r\n" in cluster.exchange("n1", "PURGE /livez HTTP/1.0\r\n\r\n"), "the methods are not named")
 
 
 def main():
@@ -64,6 +85,7 @@ def main():
         names = ["n1", "n2", "n3"]
         first = all_is_well(cluster, names)
         nothing_else(cluster)
+        any_client(cluster)
         second, last = [name for name in names if name != first]
         cluster.local("kill", "--node=" + first)
         until(lambda: all(cluster.figures(name)['tally_network_member_reachable{member="%s"}' % first] == 0

@@ -67,7 +67,7 @@ MAY = {
     "node/fastpath": CRYPTO,
     "node/raft": set(),
     "node/store": CRYPTO | {"lib/store"},
-    "node/net": LIB | HTTP | below("node", "store raft"),  # peer_codec encodes the messages of raft.h
+    "node/net": LIB | below("node", "store raft"),  # peer_codec encodes the messages of raft.h
     "node/core": LIB | below("node", "raft store net"),  # of net, the messages
     "node/run": LIB | HTTP | NODE,
     "node": LIB | NODE,
@@ -113,7 +113,6 @@ THIRD = {
     "nng": r"lib/wire/\w+\.[ch]",
     "event2": r"lib/(wire/http|http_server)/\w+\.c|tests/bench/bench_gateway\.c",
     "llhttp.h": r"lib/http_server/reader\.c",
-    "microhttpd.h": r"node/net/monitor_http\.c",
     "rocksdb": r"node/store/store_rocksdb\w*\.[ch]",
     "jansson.h": r"(lib/(artifact|formats/event|formats/record|client/documents|client/read|client/build|base)/[\w/]+|tools/tally/\w+/[\w/]+|tools/tally/main|node/main|node/run/memory)\.c",
     "zlib.h": r"lib/artifact/formats/inflate\.c|lib/wire/http/client\.c",

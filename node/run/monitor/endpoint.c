@@ -1,22 +1,31 @@
-/* The monitoring endpoint. The event loop publishes a status snapshot, and the other values can
- * be read from any thread. The lock is never held during I/O. */
+/* The monitoring endpoint: /livez, /readyz and /metrics, for anyone who can reach its address.
+ *
+ * One thread runs the HTTP server and writes the pages. It never waits for the event loop or
+ * for a queue, so that it can report a node that is stuck. The loop publishes a status snapshot
+ * instead, and the other values can be read from any thread. The lock is never held during
+ * I/O. If the endpoint fails, the node logs a warning and runs without it. */
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "base/alloc.h"
+#include "base/fail.h"
 #include "base/os/clock.h"
 #include "base/os/disk.h"
+#include "http_server/server.h"
 #include "ledger/state_tree/state_tree.h"
-#include "net/monitor_http.h"
 #include "run/memory.h"
 #include "run/run_internal.h"
 #include "store/budget.h"
 
-enum { LOOK_MS = 100, STATUS_GOOD = 200, STATUS_NO_PAGE = 404, STATUS_NOT_NOW = 503 };
+enum { STATUS_GOOD = 200, STATUS_NO_PAGE = 404, STATUS_NO_METHOD = 405, STATUS_NOT_NOW = 503 };
+enum { LOOK_MS = 100, DEADLINE_MS = 5000 };
+enum { CONNECTIONS = 32, REQUEST_SIZE = 8 * 1024, PAGE_SIZE_MAX = 64 * 1024 };
 
 struct run_monitor {
-    struct monitor_http *net;
+    struct http_server *server;
+    pthread_t thread;
+    char page[PAGE_SIZE_MAX]; /* the thread's */
     pthread_mutex_t lock;
     struct watch now; /* under the lock; changed by the loop alone */
     uint64_t started_ms;
@@ -92,10 +101,9 @@ static unsigned ready(const struct watch *watch, uint64_t now_ms, struct text *t
     return STATUS_NOT_NOW;
 }
 
-/* On the thread of the monitor_http. */
-static unsigned on_page(void *context, const char *path, struct text *page)
+/* Returns the page's HTTP status. */
+static unsigned write_page(struct run *run, const char *path, struct text *page)
 {
-    struct run *run = context;
     const uint64_t now_ms = clock_monotonic_ms();
     struct monitor_values metrics;
     struct watch watch;
@@ -115,6 +123,51 @@ static unsigned on_page(void *context, const char *path, struct text *page)
     return STATUS_GOOD;
 }
 
+/* As the server's `probe`, it answers under any host name, and does not wait for a body. */
+static bool answer(void *context, const struct http_request *request,
+                   struct http_response *ret_response)
+{
+    struct run *run = context;
+    struct text page = text_begin(run->watch->page, sizeof run->watch->page);
+    unsigned status = STATUS_NO_METHOD;
+
+    if (strcmp(request->method, "GET") == 0 || strcmp(request->method, "HEAD") == 0)
+        status = write_page(run, request->path, &page);
+    else
+        text_put(&page, "only GET and HEAD are supported\n");
+    *ret_response = http_response_copy(status, "text/plain; version=0.0.4; charset=utf-8",
+                                       bytes_of(page.to, page.at));
+    if (status == STATUS_NO_METHOD) http_response_header(ret_response, "Allow", "GET, HEAD");
+    return true;
+}
+
+static void log_failure(const struct run *run, enum tally_err err,
+                        const struct tally_diag *diag)
+{
+    run_log(run, RUN_LOG_WARNING, "watch_failed", "error=%s why=\"%s\"", tally_err_name(err),
+            diag->text);
+}
+
+/* Without workers, the server can be closed even after an error. */
+static void *serve_pages(void *context)
+{
+    const struct run *run = context;
+    struct tally_diag diag = {{0}};
+
+    (void)pthread_setname_np(pthread_self(), "monitor");
+    const enum tally_err err = http_server_run(run->watch->server, &diag);
+    if (err != TALLY_OK) log_failure(run, err, &diag);
+    return NULL;
+}
+
+static void free_monitor(struct run *run)
+{
+    http_server_close(run->watch->server);
+    (void)pthread_mutex_destroy(&run->watch->lock);
+    free(run->watch);
+    run->watch = NULL;
+}
+
 void run_monitor_look(struct run *run, uint64_t now_ms)
 {
     struct run_monitor *watch = run->watch;
@@ -130,6 +183,16 @@ void run_monitor_look(struct run *run, uint64_t now_ms)
 void run_monitor_open(struct run *run)
 {
     const char *address = run->config->watch;
+    const struct http_server_options options = {.address = address,
+                                                .plain_anywhere = true,
+                                                .embedded = true,
+                                                .head_max = REQUEST_SIZE,
+                                                .connections = CONNECTIONS,
+                                                .request_ms = DEADLINE_MS,
+                                                .response_ms = DEADLINE_MS,
+                                                .stop_ms = 1, /* no client delays a stop */
+                                                .probe = answer,
+                                                .context = run};
     struct tally_diag diag = {{0}};
     struct run_monitor *watch;
     enum tally_err err;
@@ -143,23 +206,21 @@ void run_monitor_open(struct run *run)
     run_monitor_look(run, clock_monotonic_ms());
     /* The checkpoint that was there at the start is as old as the newest record, or older. */
     watch->now.published_wall_ms = atomic_load(&run->time_ms);
-    err = monitor_http_open(address, on_page, run, &watch->net, &diag);
+    err = http_server_open(&options, &watch->server, &diag);
+    if (err == TALLY_OK && pthread_create(&watch->thread, NULL, serve_pages, run) != 0)
+        err = fail(&diag, TALLY_E_NO_MEMORY, "cannot start a thread");
     if (err == TALLY_OK) {
         run_log(run, RUN_LOG_INFO, "watch_listens", "url=http://%s/metrics", address);
         return;
     }
-    run_log(run, RUN_LOG_WARNING, "watch_failed", "error=%s why=\"%s\"", tally_err_name(err),
-            diag.text);
-    run_monitor_close(run);
+    log_failure(run, err, &diag);
+    free_monitor(run);
 }
 
 void run_monitor_close(struct run *run)
 {
-    struct run_monitor *watch = run->watch;
-
-    if (watch == NULL) return;
-    monitor_http_close(watch->net);
-    run->watch = NULL;
-    (void)pthread_mutex_destroy(&watch->lock);
-    free(watch);
+    if (run->watch == NULL) return;
+    http_server_stop(run->watch->server);
+    (void)pthread_join(run->watch->thread, NULL);
+    free_monitor(run);
 }
