@@ -32,7 +32,7 @@ struct bytes mem_item_value(const struct mem_item *item)
     return bytes_of(item->data + item->key_size, item->value_size);
 }
 
-static bool before(const struct mem_item *item, struct bytes key, bool after)
+static bool precedes(const struct mem_item *item, struct bytes key, bool after)
 {
     const int order = bytes_compare(mem_item_key(item), key);
 
@@ -52,7 +52,7 @@ static struct position find(const struct mem_table *table, struct bytes key, boo
         const size_t middle = position.leaf + (high - position.leaf) / 2;
 
         leaf = table->leaves[middle];
-        if (before(leaf->items[leaf->count - 1], key, after)) {
+        if (precedes(leaf->items[leaf->count - 1], key, after)) {
             position.leaf = middle + 1;
         } else {
             high = middle;
@@ -68,7 +68,7 @@ static struct position find(const struct mem_table *table, struct bytes key, boo
     while (position.at < high) {
         const size_t middle = position.at + (high - position.at) / 2;
 
-        if (before(leaf->items[middle], key, after)) {
+        if (precedes(leaf->items[middle], key, after)) {
             position.at = middle + 1;
         } else {
             high = middle;
@@ -96,11 +96,15 @@ struct mem_item *mem_table_get(const struct mem_table *table, struct bytes key)
     return item != NULL && bytes_equal(mem_item_key(item), key) ? item : NULL;
 }
 
-struct mem_item *mem_table_last(const struct mem_table *table)
+struct mem_item *mem_table_seek_back(const struct mem_table *table, struct bytes key,
+                                     bool before)
 {
-    const struct mem_leaf *leaf = table->count == 0 ? NULL : table->leaves[table->count - 1];
+    const struct position next = find(table, key, !before);
 
-    return leaf == NULL ? NULL : leaf->items[leaf->count - 1];
+    if (next.at == 0 && next.leaf == 0) return NULL;
+    const struct mem_leaf *leaf = table->leaves[next.at == 0 ? next.leaf - 1 : next.leaf];
+
+    return leaf->items[(next.at == 0 ? leaf->count : next.at) - 1];
 }
 
 /* Insert an empty leaf at index `at` of the directory. */
@@ -110,11 +114,7 @@ static struct mem_leaf *add_leaf(struct mem_table *table, size_t at)
 
     ALLOCATED(leaf != NULL);
     leaf->count = 0;
-    if (table->count == table->capacity) {
-        table->capacity = table->capacity == 0 ? 16 : 2 * table->capacity;
-        table->leaves = realloc(table->leaves, table->capacity * sizeof(void *));
-        ALLOCATED(table->leaves != NULL);
-    }
+    ALLOCATED(ARRAY_RESERVE(table->leaves, table->capacity, table->count + 1));
     memmove(&table->leaves[at + 1], &table->leaves[at], (table->count - at) * sizeof(void *));
     table->leaves[at] = leaf;
     table->count++;

@@ -1,8 +1,8 @@
-/* mem_table - An ordered in-memory map from byte strings to byte strings, for store_mem.
+/* mem_table - An ordered in-memory map from byte strings to byte strings.
  *
  * It is a two-level tree of sorted leaves under one directory. An update moves at most one leaf
- * and the directory, so a million keys in any order cost about a microsecond each. Not
- * thread-safe. */
+ * and the directory, so a million keys in any order cost about a microsecond each. Several
+ * threads may read a table while none changes it. */
 #ifndef STORE_MEM_TABLE_H
 #define STORE_MEM_TABLE_H
 
@@ -37,8 +37,9 @@ struct bytes mem_item_value(const struct mem_item *item);
 struct mem_item *mem_table_get(const struct mem_table *table, struct bytes key);
 /* The first item whose key is >= `key`, or > `key` when `after`; NULL: none. */
 struct mem_item *mem_table_seek(const struct mem_table *table, struct bytes key, bool after);
-/* The item with the largest key, or NULL. */
-struct mem_item *mem_table_last(const struct mem_table *table);
+/* The last item whose key is <= `key`, or < `key` when `before`; NULL: none. */
+struct mem_item *mem_table_seek_back(const struct mem_table *table, struct bytes key,
+                                     bool before);
 /* Insert or replace the item with `key`, or remove it if `item` is NULL. The table takes
  * ownership of `item`. Returns the old item, which the caller must free(), or NULL. */
 struct mem_item *mem_table_set(struct mem_table *table, struct bytes key,

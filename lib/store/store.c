@@ -1,16 +1,31 @@
+/* What all kinds of store share: the framing of blocks, the cache of recent ones, and the
+ * assertions of the interface.
+ *
+ * Every block is checked against its frame when it is read, so a backend cannot return a
+ * damaged or misplaced one. Readers take no lock against the writer; struct store explains the
+ * order of updates that makes this safe. */
 #include "store/store.h"
 
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/alloc.h"
 #include "base/assert.h"
 #include "base/fail.h"
 #include "crypto/hash.h"
 #include "store/index_buffer.h"
 #include "store/store_internal.h"
 
-enum { CHECK_SIZE = 8, KEY_SIZE_MAX = 512 };
+enum { CHECK_SIZE = 8 };
 enum frame_version { FRAME_SHA256 = 1, FRAME_SIPHASH = 2 };
+
+struct bytes store_block_key(uint64_t index, uint8_t ret_key[8])
+{
+    struct bytes_writer writer = bytes_writer(ret_key, 8);
+
+    bytes_put_u64(&writer, index);
+    return bytes_of(ret_key, 8);
+}
 
 static void frame_check(enum frame_version version, uint64_t index, struct bytes data,
                         uint8_t check[CHECK_SIZE])
@@ -18,15 +33,13 @@ static void frame_check(enum frame_version version, uint64_t index, struct bytes
     struct hash_state state;
     struct tally_hash hash;
     uint8_t number[8];
-    struct bytes_writer writer = bytes_writer(number, sizeof number);
 
     if (version == FRAME_SIPHASH) {
         hash_short(index, data.data, data.size, check);
         return;
     }
-    bytes_put_u64(&writer, index);
     hash_begin(&state);
-    hash_update(&state, number, sizeof number);
+    hash_update(&state, store_block_key(index, number).data, sizeof number);
     hash_update(&state, data.data, data.size);
     hash_finish(&state, &hash);
     memcpy(check, hash.bytes, CHECK_SIZE);
@@ -47,8 +60,8 @@ void store_frame(const struct store *store, uint64_t index, struct bytes data,
     ASSERT(!writer.bad && writer.at == STORE_FRAME_SIZE);
 }
 
-enum tally_err store_unframe(uint64_t index, struct bytes framed, struct bytes *ret_data,
-                             struct tally_diag *diag)
+static enum tally_err unframe(uint64_t index, struct bytes framed, struct bytes *ret_data,
+                              struct tally_diag *diag)
 {
     struct bytes_reader reader = bytes_reader(framed.data, framed.size);
     const uint8_t version = bytes_get_u8(&reader);
@@ -77,21 +90,15 @@ enum tally_err store_collect_add(struct store_collect *collect, struct bytes fra
 {
     const uint64_t index = collect->from + collect->count;
     struct bytes data;
-    enum tally_err err = store_unframe(index, framed, &data, diag);
+    enum tally_err err = unframe(index, framed, &data, diag);
 
     if (err != TALLY_OK) return err;
     if (collect->count > 0 && collect->size + data.size > collect->size_max) {
         *ret_more = false;
         return TALLY_OK;
     }
-    if (collect->count == collect->capacity) {
-        const size_t capacity = collect->capacity == 0 ? 16 : 2 * collect->capacity;
-        struct buffer **grown = realloc(collect->blocks, capacity * sizeof *grown);
-
-        if (grown == NULL) return TALLY_E_NO_MEMORY;
-        collect->blocks = grown;
-        collect->capacity = capacity;
-    }
+    if (!ARRAY_RESERVE(collect->blocks, collect->capacity, collect->count + 1))
+        return TALLY_E_NO_MEMORY;
     collect->blocks[collect->count] = buffer_copy(data);
     if (collect->blocks[collect->count] == NULL) return TALLY_E_NO_MEMORY;
     collect->count++;
@@ -128,6 +135,55 @@ static void collect_free(struct store_collect *collect)
     for (size_t i = 0; i < collect->count; i++) buffer_release(collect->blocks[i]);
     free(collect->blocks);
     *collect = (struct store_collect){0};
+}
+
+static enum tally_err put_block_row(struct store *store, const struct store_block *block,
+                                    struct tally_diag *diag)
+{
+    const size_t size = STORE_FRAME_SIZE + block->data.size;
+    uint8_t *framed = malloc(size), key[8];
+
+    if (framed == NULL) return TALLY_E_NO_MEMORY;
+    store_frame(store, block->index, block->data, framed);
+    if (block->data.size > 0)
+        memcpy(framed + STORE_FRAME_SIZE, block->data.data, block->data.size);
+    const struct store_put put = {.family = STORE_FAMILIES,
+                                  .key = store_block_key(block->index, key),
+                                  .value = bytes_of(framed, size)};
+    const enum tally_err err = store->ops->put(store, &put, 1, diag);
+
+    free(framed);
+    return err;
+}
+
+enum tally_err store_rows_append(struct store *store, const struct store_append *append,
+                                 uint64_t last, struct tally_diag *diag)
+{
+    enum tally_err err = TALLY_OK;
+
+    ASSERT(append->truncate_from == 0 || append->truncate_from > last);
+    for (size_t i = 0; i < append->blocks_count && err == TALLY_OK; i++)
+        err = put_block_row(store, &append->blocks[i], diag);
+    return err;
+}
+
+enum tally_err store_rows_read(struct store *store, struct store_collect *collect,
+                               struct tally_diag *diag)
+{
+    enum tally_err err = TALLY_OK;
+
+    for (bool more = true; more && err == TALLY_OK;) {
+        struct store_value value = {.data = NULL};
+        uint8_t key[8];
+
+        err =
+            store->ops->get(store, STORE_FAMILIES,
+                            store_block_key(collect->from + collect->count, key), &value, diag);
+        if (err == TALLY_OK)
+            err = store_collect_add(collect, bytes_of(value.data, value.size), &more, diag);
+        store_value_free(&value);
+    }
+    return err == TALLY_E_NOT_FOUND ? TALLY_E_CORRUPT : err;
 }
 
 void store_new_forms(struct store *store)
@@ -240,8 +296,8 @@ enum tally_err store_read(struct store *store, uint64_t from, size_t count_max, 
     return err;
 }
 
-static void keep(struct store *store, uint64_t index, uint64_t truncations,
-                 struct buffer *block)
+static void cache_block(struct store *store, uint64_t index, uint64_t truncations,
+                        struct buffer *block)
 {
     (void)pthread_mutex_lock(&store->held_lock);
     const uint32_t slot = store->held_next++ % STORE_HELD;
@@ -256,7 +312,7 @@ static void keep(struct store *store, uint64_t index, uint64_t truncations,
 void store_keep(struct store *store, uint64_t index, struct buffer *block)
 {
     ASSERT(index > 0 && index <= store->last);
-    keep(store, index, store->truncations, block);
+    cache_block(store, index, store->truncations, block);
 }
 
 enum tally_err store_hold(struct store *store, uint64_t index, struct buffer **ret_block,
@@ -280,7 +336,7 @@ enum tally_err store_hold(struct store *store, uint64_t index, struct buffer **r
     if (err != TALLY_OK) return err;
     block = buffer_hold(collect.blocks[0]);
     collect_free(&collect);
-    keep(store, index, truncations, block);
+    cache_block(store, index, truncations, block);
     *ret_block = block;
     return TALLY_OK;
 }
@@ -296,7 +352,7 @@ enum tally_err store_put(struct store *store, const struct store_put *puts, size
 {
     for (size_t i = 0; i < puts_count; i++) {
         ASSERT(puts[i].family < STORE_FAMILIES);
-        ASSERT(puts[i].key.size > 0 && puts[i].key.size <= KEY_SIZE_MAX);
+        ASSERT(puts[i].key.size > 0 && puts[i].key.size <= STORE_KEY_SIZE_MAX);
     }
     if (puts_count == 0) return TALLY_OK;
     if (store->index_buffer != NULL && atomic_load(&store->new_forms))
@@ -320,6 +376,16 @@ enum tally_err store_get(struct store *store, enum store_family family, struct b
     return store->ops->get(store, family, key, ret_value, diag);
 }
 
+enum tally_err store_value_copy(struct bytes value, struct store_value *ret_value)
+{
+    uint8_t *copy = malloc(value.size + 1);
+
+    if (copy == NULL) return TALLY_E_NO_MEMORY;
+    memcpy(copy, value.data, value.size);
+    *ret_value = (struct store_value){.data = copy, .size = value.size, .handle = copy};
+    return TALLY_OK;
+}
+
 void store_value_free(struct store_value *value)
 {
     if (value == NULL) return;
@@ -332,6 +398,7 @@ enum tally_err store_scan(struct store *store, enum store_family family, struct 
                           struct tally_diag *diag)
 {
     ASSERT(family < STORE_FAMILIES);
+    if (bytes_compare(from, prefix) < 0) from = prefix;
     return store->ops->scan(store, family, prefix, from, visit, context, diag);
 }
 
@@ -351,10 +418,10 @@ const char *store_path(const struct store *store)
 void store_forget(struct store *store)
 {
     release_held(store);
-    store->ops->forget(store);
+    if (store->ops->forget != NULL) store->ops->forget(store);
 }
 
 void store_spare_space(struct store *store, bool spare)
 {
-    store->ops->spare_space(store, spare);
+    if (store->ops->spare_space != NULL) store->ops->spare_space(store, spare);
 }

@@ -1,8 +1,9 @@
 /* store - The interface to a node's durable state: the block log, and column families of
  * derived data.
  *
- * store_rocksdb.c implements it on disk, and store_mem.c in memory for the simulator and tests.
- * The same tests run against both. See docs/internals/storage.md.
+ * node/store/store_rocksdb.c implements it on disk, and tests/support/store_mem.c in memory for
+ * the simulator. The same tests run against both. A replay uses store_sqlite.h or
+ * store_overlay.h, which implement a part of it. See docs/internals/storage.md.
  *
  * The writer thread calls store_append() and the apply thread calls store_put(). There may be
  * one writer of the log and one of the families at a time. Any thread may read concurrently.
@@ -117,8 +118,6 @@ TALLY_NODISCARD enum tally_err store_rocksdb_opens_again(const char *path,
 /* Return the bytes in the block cache and in the write buffers of a RocksDB store.
  * Thread-safe. */
 void store_rocksdb_memory(struct store *store, uint64_t *ret_cache, uint64_t *ret_buffers);
-/* An empty store in memory. Errors: TALLY_E_NO_MEMORY. See store_mem.h for its faults. */
-TALLY_NODISCARD enum tally_err store_mem_open(struct store **ret_store);
 /* Close; NULL is accepted. */
 void store_close(struct store *store);
 

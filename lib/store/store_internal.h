@@ -1,4 +1,4 @@
-/* store_internal - The backend interface that the RocksDB and in-memory stores implement. */
+/* store_internal - The backend interface that each kind of store implements. */
 #ifndef STORE_STORE_INTERNAL_H
 #define STORE_STORE_INTERNAL_H
 
@@ -9,6 +9,7 @@
 
 struct store_collect;
 
+/* The stores of a replay have no `repair` and no `clear`. */
 struct store_ops {
     void (*close)(struct store *store);
     /* `last` is the index of the last block before this step. */
@@ -24,16 +25,18 @@ struct store_ops {
     enum tally_err (*clear)(struct store *store, struct tally_diag *diag);
     enum tally_err (*get)(struct store *store, enum store_family family, struct bytes key,
                           struct store_value *ret_value, struct tally_diag *diag);
+    /* `from` is not below `prefix`. */
     enum tally_err (*scan)(struct store *store, enum store_family family, struct bytes prefix,
                            struct bytes from, store_visit *visit, void *context,
                            struct tally_diag *diag);
     enum tally_err (*scan_back)(struct store *store, enum store_family family,
                                 struct bytes prefix, store_visit *visit, void *context,
                                 struct tally_diag *diag);
-    void (*forget)(struct store *store);
-    void (*spare_space)(struct store *store, bool spare);
+    void (*forget)(struct store *store);                  /* NULL: it has no cache of its own */
+    void (*spare_space)(struct store *store, bool spare); /* NULL: it has no compactions */
 };
 
+enum { STORE_KEY_SIZE_MAX = 512 };
 enum { STORE_HELD = 32 }; /* blocks of store_keep() and store_hold() */
 
 /* The first member of each implementation. Only the writer changes `last` and `hard_state`.
@@ -66,8 +69,8 @@ void store_begin(struct store *store, const struct store_ops *ops);
 enum { STORE_FRAME_SIZE = 1 + 8 + 8 };
 void store_frame(const struct store *store, uint64_t index, struct bytes data,
                  uint8_t ret_frame[STORE_FRAME_SIZE]);
-TALLY_NODISCARD enum tally_err store_unframe(uint64_t index, struct bytes framed,
-                                             struct bytes *ret_data, struct tally_diag *diag);
+/* Return the key of a block, which is its index in big-endian order. */
+struct bytes store_block_key(uint64_t index, uint8_t ret_key[8]);
 
 /* Consecutive blocks that are being read. */
 struct store_collect {
@@ -81,5 +84,17 @@ struct store_collect {
 TALLY_NODISCARD enum tally_err store_collect_add(struct store_collect *collect,
                                                  struct bytes framed, bool *ret_more,
                                                  struct tally_diag *diag);
+
+/* `append` and `read` for a store whose `put` and `get` also accept STORE_FAMILIES as a family,
+ * in which these keep the blocks. Such a log cannot be truncated, and has no hard state. */
+TALLY_NODISCARD enum tally_err store_rows_append(struct store *store,
+                                                 const struct store_append *append,
+                                                 uint64_t last, struct tally_diag *diag);
+TALLY_NODISCARD enum tally_err store_rows_read(struct store *store,
+                                               struct store_collect *collect,
+                                               struct tally_diag *diag);
+/* Return a copy of `value`, as `get` does. Errors: TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err store_value_copy(struct bytes value,
+                                                struct store_value *ret_value);
 
 #endif

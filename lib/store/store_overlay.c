@@ -12,8 +12,8 @@ enum { OLDER, NEWER, AGES };
 
 struct store_overlay {
     struct store store;
-    struct store *base;
-    struct mem_table tables[STORE_FAMILIES][AGES];
+    struct store *base;                                /* may be NULL */
+    struct mem_table tables[STORE_FAMILIES + 1][AGES]; /* the last family has the blocks */
 };
 
 static enum tally_err put(struct store *store, const struct store_put *puts, size_t count,
@@ -24,12 +24,11 @@ static enum tally_err put(struct store *store, const struct store_put *puts, siz
     (void)diag;
     for (size_t i = 0; i < count; i++) {
         struct mem_table *tables = self->tables[puts[i].family];
-        struct mem_item *item = mem_item_new(puts[i].key, puts[i].value);
 
         ASSERT(!puts[i].erase);
-        if (item == NULL) return TALLY_E_NO_MEMORY;
         free(mem_table_set(&tables[OLDER], puts[i].key, NULL));
-        free(mem_table_set(&tables[NEWER], puts[i].key, item));
+        free(mem_table_set(&tables[NEWER], puts[i].key,
+                           mem_item_new(puts[i].key, puts[i].value)));
     }
     return TALLY_OK;
 }
@@ -41,59 +40,53 @@ static enum tally_err get(struct store *store, enum store_family family, struct 
     const struct mem_item *item = mem_table_get(&self->tables[family][NEWER], key);
 
     if (item == NULL) item = mem_table_get(&self->tables[family][OLDER], key);
-    if (item == NULL) return store_get(self->base, family, key, ret_value, diag);
-    uint8_t *copy = malloc(item->value_size + 1);
-
-    if (copy == NULL) return TALLY_E_NO_MEMORY;
-    memcpy(copy, mem_item_value(item).data, item->value_size);
-    *ret_value = (struct store_value){.data = copy, .size = item->value_size, .handle = copy};
-    return TALLY_OK;
+    if (item != NULL) return store_value_copy(mem_item_value(item), ret_value);
+    if (self->base == NULL) return TALLY_E_NOT_FOUND;
+    return self->base->ops->get(self->base, family, key, ret_value, diag);
 }
 
-/* ---- scans ---- */
-
-/* Merges the overlay's items into a scan of the base. */
+/* Merges the overlay's items into a scan of the base. A scan costs only what it visits. */
 struct merge {
-    const struct mem_item **items; /* ascending */
-    size_t count, taken;
+    const struct mem_table *tables;
+    struct bytes prefix;
+    const struct mem_item *next; /* NULL: no further item has the prefix */
     bool back, ended;
     store_visit *visit;
     void *context;
 };
 
-static int compare_items(const void *a, const void *b)
+/* Compare two keys in the order of the scan. */
+static int compare(const struct merge *merge, struct bytes a, struct bytes b)
 {
-    return bytes_compare(mem_item_key(*(const struct mem_item *const *)a),
-                         mem_item_key(*(const struct mem_item *const *)b));
+    return merge->back ? bytes_compare(b, a) : bytes_compare(a, b);
 }
 
-/* Counts the items from `start` on that begin with `prefix`, and lists them if `to` is set. */
-static size_t list_items(const struct mem_table *tables, struct bytes prefix,
-                         struct bytes start, const struct mem_item **to)
+/* Find the next item from `key` on, or beyond it. */
+static void seek(struct merge *merge, struct bytes key, bool beyond)
 {
-    size_t count = 0;
-
+    merge->next = NULL;
     for (size_t age = 0; age < AGES; age++) {
-        for (const struct mem_item *item = mem_table_seek(&tables[age], start, false);
-             item != NULL && bytes_begin_with(mem_item_key(item), prefix);
-             item = mem_table_seek(&tables[age], mem_item_key(item), true), count++)
-            if (to != NULL) to[count] = item;
+        const struct mem_item *item = (merge->back ? mem_table_seek_back : mem_table_seek)(
+            &merge->tables[age], key, beyond);
+
+        if (item == NULL || !bytes_begin_with(mem_item_key(item), merge->prefix)) continue;
+        if (merge->next == NULL ||
+            compare(merge, mem_item_key(item), mem_item_key(merge->next)) < 0)
+            merge->next = item;
     }
-    return count;
 }
 
 /* Visits the items up to `key`, or all if that is NULL. Returns whether one had that key. */
 static bool visit_items(struct merge *merge, const struct bytes *key)
 {
-    while (!merge->ended && merge->taken < merge->count) {
-        const struct mem_item *item =
-            merge->items[merge->back ? merge->count - 1 - merge->taken : merge->taken];
-        const int order = key == NULL ? 0 : bytes_compare(mem_item_key(item), *key);
+    while (!merge->ended && merge->next != NULL) {
+        const struct mem_item *item = merge->next;
+        const int order = key == NULL ? -1 : compare(merge, mem_item_key(item), *key);
 
-        if (merge->back ? order < 0 : order > 0) break;
-        merge->taken++;
+        if (order > 0) break;
         merge->ended = !merge->visit(merge->context, mem_item_key(item), mem_item_value(item));
-        if (key != NULL && order == 0) return true;
+        seek(merge, mem_item_key(item), true);
+        if (order == 0) return true;
     }
     return false;
 }
@@ -108,22 +101,20 @@ static bool visit_base(void *context, struct bytes key, struct bytes value)
 }
 
 static enum tally_err scan_merged(struct store *store, enum store_family family,
-                                  struct bytes prefix, struct bytes start, struct merge merge,
+                                  struct bytes start, struct merge merge,
                                   struct tally_diag *diag)
 {
     struct store_overlay *self = (struct store_overlay *)store;
+    enum tally_err err = TALLY_OK;
 
-    merge.count = list_items(self->tables[family], prefix, start, NULL);
-    merge.items = calloc(merge.count + 1, sizeof(const struct mem_item *));
-    if (merge.items == NULL) return TALLY_E_NO_MEMORY;
-    (void)list_items(self->tables[family], prefix, start, merge.items);
-    qsort(merge.items, merge.count, sizeof(const struct mem_item *), compare_items);
-    const enum tally_err err =
-        merge.back ? store_scan_back(self->base, family, prefix, visit_base, &merge, diag)
-                   : store_scan(self->base, family, prefix, start, visit_base, &merge, diag);
-
+    merge.tables = self->tables[family];
+    seek(&merge, start, false);
+    if (self->base != NULL)
+        err =
+            merge.back
+                ? store_scan_back(self->base, family, merge.prefix, visit_base, &merge, diag)
+                : store_scan(self->base, family, merge.prefix, start, visit_base, &merge, diag);
     if (err == TALLY_OK) (void)visit_items(&merge, NULL);
-    free(merge.items);
     return err;
 }
 
@@ -131,36 +122,23 @@ static enum tally_err scan(struct store *store, enum store_family family, struct
                            struct bytes from, store_visit *visit, void *context,
                            struct tally_diag *diag)
 {
-    return scan_merged(store, family, prefix, bytes_compare(from, prefix) > 0 ? from : prefix,
-                       (struct merge){.visit = visit, .context = context}, diag);
+    const struct merge merge = {.prefix = prefix, .visit = visit, .context = context};
+
+    return scan_merged(store, family, from, merge, diag);
 }
 
 static enum tally_err scan_back(struct store *store, enum store_family family,
                                 struct bytes prefix, store_visit *visit, void *context,
                                 struct tally_diag *diag)
 {
-    return scan_merged(store, family, prefix, prefix,
-                       (struct merge){.back = true, .visit = visit, .context = context}, diag);
-}
+    const struct merge merge = {
+        .prefix = prefix, .back = true, .visit = visit, .context = context};
+    uint8_t last[STORE_KEY_SIZE_MAX]; /* the largest key with the prefix */
 
-/* ---- the rest ---- */
-
-static enum tally_err append(struct store *store, const struct store_append *step,
-                             uint64_t last, struct tally_diag *diag)
-{
-    (void)store;
-    (void)last;
-    (void)diag;
-    ASSERT(step->blocks_count == 0 && step->truncate_from == 0);
-    return TALLY_OK;
-}
-
-static enum tally_err read_blocks(struct store *store, struct store_collect *collect,
-                                  struct tally_diag *diag)
-{
-    struct store *base = ((struct store_overlay *)store)->base;
-
-    return base->ops->read(base, collect, diag);
+    ASSERT(prefix.size <= sizeof last);
+    memset(last, UINT8_MAX, sizeof last);
+    if (prefix.size > 0) memcpy(last, prefix.data, prefix.size);
+    return scan_merged(store, family, bytes_of(last, sizeof last), merge, diag);
 }
 
 static void close_overlay(struct store *store)
@@ -172,10 +150,9 @@ static void close_overlay(struct store *store)
     free(self);
 }
 
-/* A replay needs no other operations. */
 static const struct store_ops ops = {.close = close_overlay,
-                                     .append = append,
-                                     .read = read_blocks,
+                                     .append = store_rows_append,
+                                     .read = store_rows_read,
                                      .put = put,
                                      .get = get,
                                      .scan = scan,
@@ -185,10 +162,11 @@ enum tally_err store_overlay_open(struct store *base, struct store **ret_store)
 {
     struct store_overlay *self = calloc(1, sizeof *self);
 
+    ASSERT(base == NULL || base->ops->read == store_rows_read);
     if (self == NULL) return TALLY_E_NO_MEMORY;
     store_begin(&self->store, &ops);
     self->base = base;
-    self->store.last = store_last(base);
+    self->store.last = base == NULL ? 0 : store_last(base);
     *ret_store = &self->store;
     return TALLY_OK;
 }
@@ -198,7 +176,7 @@ void store_overlay_age(struct store *store)
     struct store_overlay *self = (struct store_overlay *)store;
 
     ASSERT(store->ops == &ops);
-    for (size_t family = 0; family < STORE_FAMILIES; family++) {
+    for (size_t family = 0; family <= STORE_FAMILIES; family++) {
         struct mem_table *tables = self->tables[family];
 
         mem_table_clear(&tables[OLDER]);

@@ -1,13 +1,14 @@
-/* store_overlay - A store that reads another one, and keeps its own writes in memory.
+/* store_overlay - A store that keeps its writes in memory, and reads the rest from a base.
  *
- * It is for private replays. It cannot erase keys or write blocks, and a visitor must not write
- * to it. It belongs to one thread at a time. */
+ * It is for replays. It cannot erase keys or truncate the log, and a visitor must not write to
+ * it. Several threads may read it while none writes. */
 #ifndef STORE_STORE_OVERLAY_H
 #define STORE_STORE_OVERLAY_H
 
 #include "store/store.h"
 
-/* On success the overlay owns `base`. Errors: TALLY_E_NO_MEMORY. */
+/* `base` is a store of store_sqlite.h, which the overlay owns on success, or NULL for a store
+ * that begins empty. Errors: TALLY_E_NO_MEMORY. */
 TALLY_NODISCARD enum tally_err store_overlay_open(struct store *base, struct store **ret_store);
 /* Forget the values that were last written before the previous call. The base must have them by
  * now. */

@@ -229,10 +229,8 @@ struct store_sqlite {
 
 /* ---- store sqlite ---------------------------------------------------------------------- */
 
-enum { BLOCKS = STORE_FAMILIES, ROW_KEY_SIZE_MAX = 1 + 512 + 1 };
-
 struct row_key {
-    uint8_t data[ROW_KEY_SIZE_MAX];
+    uint8_t data[1 + STORE_KEY_SIZE_MAX + 1];
     int size;
 };
 
@@ -370,16 +368,9 @@ static enum tally_err get_row(struct store *store, enum store_family family, str
     bind_mark(self, get);
     int code = step(self, get);
     if (code == SQLITE_ROW && sqlite3_column_type(get, 0) == SQLITE_NULL) code = SQLITE_DONE;
-    if (code == SQLITE_ROW) {
-        uint8_t *copy = column(get, 0, &value) ? malloc(value.size + 1) : NULL;
-
-        if (copy == NULL) {
-            code = SQLITE_NOMEM;
-        } else {
-            memcpy(copy, value.data, value.size);
-            *ret_value = (struct store_value){.data = copy, .size = value.size, .handle = copy};
-        }
-    }
+    if (code == SQLITE_ROW &&
+        (!column(get, 0, &value) || store_value_copy(value, ret_value) != TALLY_OK))
+        code = SQLITE_NOMEM;
     (void)sqlite3_reset(get);
     const enum tally_err err = store_sqlite_finish(self, code, diag);
 
@@ -419,8 +410,7 @@ static enum tally_err scan_rows(struct store *store, enum store_family family,
                                 struct bytes prefix, struct bytes from, store_visit *visit,
                                 void *context, struct tally_diag *diag)
 {
-    return visit_rows(store, ROW_SCAN, (int)family, prefix,
-                      bytes_compare(from, prefix) > 0 ? from : prefix, visit, context, diag);
+    return visit_rows(store, ROW_SCAN, (int)family, prefix, from, visit, context, diag);
 }
 
 static enum tally_err scan_rows_back(struct store *store, enum store_family family,
@@ -430,73 +420,6 @@ static enum tally_err scan_rows_back(struct store *store, enum store_family fami
     return visit_rows(store, ROW_SCAN_BACK, (int)family, prefix, prefix, visit, context, diag);
 }
 
-static enum tally_err clear_rows(struct store *store, struct tally_diag *diag)
-{
-    struct store_sqlite *self = store_sqlite_lock(store);
-    char sql[64];
-
-    (void)snprintf(sql, sizeof sql, "DELETE FROM entries WHERE key < x'%02x'", BLOCKS);
-    return store_sqlite_finish(self, store_sqlite_execute(self, sql), diag);
-}
-
-/* ---- blocks ---- */
-
-static struct bytes block_key(uint64_t index, uint8_t ret_key[8])
-{
-    struct bytes_writer writer = bytes_writer(ret_key, 8);
-
-    bytes_put_u64(&writer, index);
-    return bytes_of(ret_key, 8);
-}
-
-static enum tally_err put_block(struct store *store, const struct store_block *block,
-                                struct tally_diag *diag)
-{
-    const size_t size = STORE_FRAME_SIZE + block->data.size;
-    uint8_t *framed = malloc(size), key[8];
-
-    if (framed == NULL) return TALLY_E_NO_MEMORY;
-    store_frame(store, block->index, block->data, framed);
-    if (block->data.size > 0)
-        memcpy(framed + STORE_FRAME_SIZE, block->data.data, block->data.size);
-    const struct store_put put = {.key = block_key(block->index, key),
-                                  .value = bytes_of(framed, size)};
-    struct store_sqlite *self = store_sqlite_lock(store);
-    const int code = put_row(self, BLOCKS, &put);
-
-    free(framed);
-    return store_sqlite_finish(self, code, diag);
-}
-
-static enum tally_err append_blocks(struct store *store, const struct store_append *append,
-                                    uint64_t last, struct tally_diag *diag)
-{
-    enum tally_err err = TALLY_OK;
-
-    ASSERT(append->truncate_from == 0 || append->truncate_from > last);
-    for (size_t i = 0; i < append->blocks_count && err == TALLY_OK; i++)
-        err = put_block(store, &append->blocks[i], diag);
-    return err;
-}
-
-static enum tally_err read_blocks(struct store *store, struct store_collect *collect,
-                                  struct tally_diag *diag)
-{
-    enum tally_err err = TALLY_OK;
-
-    for (bool more = true; more && err == TALLY_OK;) {
-        struct store_value value = {.data = NULL};
-        uint8_t key[8];
-
-        err = get_row(store, STORE_FAMILIES, block_key(collect->from + collect->count, key),
-                      &value, diag);
-        if (err == TALLY_OK)
-            err = store_collect_add(collect, bytes_of(value.data, value.size), &more, diag);
-        store_value_free(&value);
-    }
-    return err == TALLY_E_NOT_FOUND ? TALLY_E_CORRUPT : err;
-}
-
 static bool take_last(void *context, struct bytes key, struct bytes value)
 {
     struct bytes_reader reader = bytes_reader(key.data, key.size);
@@ -504,40 +427,6 @@ static bool take_last(void *context, struct bytes key, struct bytes value)
     (void)value;
     ((struct store *)context)->last = bytes_get_u64(&reader);
     return false;
-}
-
-static void forget_pages(struct store *store)
-{
-    (void)sqlite3_db_release_memory(((struct store_sqlite *)store)->db);
-}
-
-static void spare_no_space(struct store *store, bool spare)
-{
-    (void)store; /* there are no compactions */
-    (void)spare;
-}
-
-static void store_sqlite_close(struct store *store);
-
-static const struct store_ops store_sqlite_ops = {
-    .close = store_sqlite_close,
-    .append = append_blocks,
-    .repair = put_block,
-    .read = read_blocks,
-    .put = put_rows,
-    .clear = clear_rows,
-    .get = get_row,
-    .scan = scan_rows,
-    .scan_back = scan_rows_back,
-    .forget = forget_pages,
-    .spare_space = spare_no_space,
-};
-
-/* Find the last block. */
-static enum tally_err store_sqlite_begin(struct store_sqlite *self, struct tally_diag *diag)
-{
-    return scan_rows_back(&self->store, STORE_FAMILIES, (struct bytes){0}, take_last,
-                          &self->store, diag);
 }
 
 /* ---- open ------------------------------------------------------------------------------ */
@@ -613,6 +502,16 @@ static void store_sqlite_close(struct store *store)
     free(self);
 }
 
+static const struct store_ops store_sqlite_ops = {
+    .close = store_sqlite_close,
+    .append = store_rows_append,
+    .read = store_rows_read,
+    .put = put_rows,
+    .get = get_row,
+    .scan = scan_rows,
+    .scan_back = scan_rows_back,
+};
+
 static int prepare(struct store_sqlite *self)
 {
     int reserved = CHECKSUMS_RESERVED_SIZE, code = SQLITE_OK;
@@ -657,7 +556,9 @@ static enum tally_err open_as(const struct store_dialect *dialect, const char *p
             err = store_sqlite_finish(store_sqlite_lock(&self->store),
                                       code == SQLITE_OK ? prepare(self) : code, diag);
     }
-    if (err == TALLY_OK) err = store_sqlite_begin(self, diag);
+    if (err == TALLY_OK)
+        err = scan_rows_back(&self->store, STORE_FAMILIES, (struct bytes){0}, take_last,
+                             &self->store, diag);
     if (err == TALLY_OK && dialect == &with_history)
         err = store_sqlite_seek(&self->store, 0, INT64_MAX, diag);
     if (err != TALLY_OK && err != TALLY_E_NOT_FOUND) {

@@ -346,12 +346,11 @@ static enum tally_err scan_rocksdb(struct store *store, enum store_family family
                                    void *context, struct tally_diag *diag)
 {
     struct store_rocksdb *self = rocks(store);
-    const struct bytes start = bytes_compare(from, prefix) > 0 ? from : prefix;
     rocksdb_iterator_t *iterator = rocksdb_create_iterator_cf(
         self->db, self->read, self->families[STORE_FIRST_FAMILY + family]);
     char *message = NULL;
 
-    rocksdb_iter_seek(iterator, (const char *)start.data, start.size);
+    rocksdb_iter_seek(iterator, (const char *)from.data, from.size);
     for (; rocksdb_iter_valid(iterator); rocksdb_iter_next(iterator)) {
         size_t key_size = 0, value_size = 0;
         const char *key = rocksdb_iter_key(iterator, &key_size);

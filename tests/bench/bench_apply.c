@@ -23,10 +23,10 @@
 #include "crypto/hash.h"
 #include "formats/event/level.h"
 #include "ledger/ledger.h"
-#include "store/store_mem.h"
 #include "support/ledger/ledger_fixture.h"
 #include "support/ledger/ledger_run.h"
 #include "support/ledger/policy_run.h"
+#include "support/store_mem.h"
 
 enum {
     EVENTS = 100000,

@@ -16,6 +16,7 @@
 #include "ledger/ledger.h"
 #include "support/ledger/ledger_run.h"
 #include "support/ledger/policy_run.h"
+#include "support/store_mem.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -23,8 +23,8 @@
 #include "run/jobs/jobs.h"
 #include "sim/sim.h"
 #include "store/safety_file.h"
-#include "store/store_mem.h"
 #include "support/ledger/ledger_fixture.h"
+#include "support/store_mem.h"
 
 enum {
     NODES_MAX = LIMIT_VOTERS + 6, /* those of the start and those that join */

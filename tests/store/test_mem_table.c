@@ -53,17 +53,15 @@ static void check_seek(uint32_t key, bool after)
 static void check_all(void)
 {
     uint8_t text[2];
-    uint32_t last = KEYS;
+    const struct mem_item *last = NULL;
 
     for (uint32_t key = 0; key < KEYS; key++) {
         check_seek(key, false);
         check_seek(key, true);
         ck_assert_int_eq(mem_table_get(&table, key_of(key, text)) != NULL, value_of[key] != 0);
-        if (value_of[key] != 0) last = key;
-    }
-    ck_assert_int_eq(mem_table_last(&table) == NULL, last == KEYS);
-    if (last != KEYS) {
-        ck_assert(bytes_equal(mem_item_key(mem_table_last(&table)), key_of(last, text)));
+        ck_assert_ptr_eq(mem_table_seek_back(&table, key_of(key, text), true), last);
+        if (value_of[key] != 0) last = mem_table_get(&table, key_of(key, text));
+        ck_assert_ptr_eq(mem_table_seek_back(&table, key_of(key, text), false), last);
     }
     for (size_t i = 0; i < table.count; i++) ck_assert_uint_gt(table.leaves[i]->count, 0);
 }

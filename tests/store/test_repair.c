@@ -10,9 +10,9 @@
 #include "crypto/hash.h"
 #include "formats/record/block.h"
 #include "run/jobs/jobs.h"
-#include "store/store_mem.h"
 #include "support/check_main.h"
 #include "support/folder.h"
+#include "support/store_mem.h"
 #include "support/store_texts.h"
 
 enum { BLOCKS = 20, NOBODY = 0 };

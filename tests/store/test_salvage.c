@@ -7,8 +7,8 @@
 #include "crypto/hash.h"
 #include "formats/record/block.h"
 #include "run/jobs/jobs.h"
-#include "store/store_mem.h"
 #include "support/check_main.h"
+#include "support/store_mem.h"
 
 enum { BLOCKS = 40, DAMAGED_BIT = 8 * 60 };
 

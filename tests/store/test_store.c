@@ -6,9 +6,9 @@
 #include <string.h>
 
 #include "store/store_internal.h"
-#include "store/store_mem.h"
 #include "support/check_main.h"
 #include "support/folder.h"
+#include "support/store_mem.h"
 #include "support/store_texts.h"
 
 enum { DAMAGES = 2 + (17 + 3) * 8 }; /* misplaced, lost, each bit of a frame and 3 bytes */

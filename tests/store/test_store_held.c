@@ -3,8 +3,8 @@
 
 #include "base/buffer.h"
 #include "store/store.h"
-#include "store/store_mem.h"
 #include "support/check_main.h"
+#include "support/store_mem.h"
 #include "support/store_texts.h"
 
 static struct store *store;

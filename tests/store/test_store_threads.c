@@ -9,9 +9,9 @@
 #include <string.h>
 
 #include "store/store.h"
-#include "store/store_mem.h"
 #include "support/check_main.h"
 #include "support/folder.h"
+#include "support/store_mem.h"
 #include "support/store_texts.h"
 
 enum { MEM, ROCKSDB, STORES, READERS = 3, READS = 200, KEPT = 20 };

@@ -19,6 +19,7 @@
 #include "ledger/apply/apply.h"
 #include "ledger/replay/replay_internal.h"
 #include "ledger/state_tree/update.h"
+#include "store/store_overlay.h"
 
 /* ---- void ------------------------------------------------------------------------------ */
 
@@ -122,7 +123,7 @@ enum tally_err replay_decode_known(struct bytes leaf, const struct tally_hash *h
 enum tally_err replay_open(const struct replay_sink *sink, struct ledger_replay **ret_replay)
 {
     struct store *store = NULL;
-    const enum tally_err err = store_mem_open(&store);
+    const enum tally_err err = store_overlay_open(NULL, &store);
 
     return err == TALLY_OK ? replay_open_on(sink, store, ret_replay) : err;
 }
@@ -202,8 +203,6 @@ void replay_root(const struct ledger_replay *replay, struct tally_hash *ret_root
 
 enum tally_err replay_flush(struct ledger_replay *replay, struct tally_diag *diag)
 {
-    const struct store_hard_state hard_state = {.commit = 1};
-    const struct store_append sync = {.hard_state = &hard_state};
     enum tally_err err = ledger_state_tree_follow(replay->ledger, diag);
 
     if (err == TALLY_OK)
@@ -211,7 +210,7 @@ enum tally_err replay_flush(struct ledger_replay *replay, struct tally_diag *dia
                                                : ledger_write_now(replay->ledger, diag);
     arena_reset(replay->ledger->results, 0);
     replay->flushed = replay->ledger->applied.size;
-    return err == TALLY_OK ? store_append(replay->store, &sync, diag) : err;
+    return err;
 }
 
 /* ---- genesis ---- */

@@ -51,7 +51,7 @@ struct ledger_replay {
 TALLY_NODISCARD enum tally_err replay_open_on(const struct replay_sink *sink,
                                               struct store *store,
                                               struct ledger_replay **ret_replay);
-/* Make pending writes visible to readers of the store, and discard their undo data. */
+/* Make pending writes visible to readers of the store. */
 TALLY_NODISCARD enum tally_err replay_flush(struct ledger_replay *replay,
                                             struct tally_diag *diag);
 /* saved.c: call this between batches. A replay with history marks its state if that is due. A

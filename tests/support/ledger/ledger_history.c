@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "base/assert.h"
+#include "support/store_mem.h"
 
 static void must(enum tally_err err, const struct tally_diag *diag)
 {

@@ -6,6 +6,7 @@
 #include "crypto/hash.h"
 #include "formats/event/level.h"
 #include "ledger/replay/replay.h"
+#include "support/store_mem.h"
 
 static void must(enum tally_err err, const struct tally_diag *diag)
 {

@@ -7,6 +7,7 @@
 #include "base/buffer.h"
 #include "formats/event/level.h"
 #include "store/store.h"
+#include "support/store_mem.h"
 
 enum { ELECTION_MS = 100, HEARTBEAT_MS = 20 };
 

@@ -19,9 +19,9 @@
 #include "crypto/keys/keyfile.h"
 #include "formats/event/level.h"
 #include "ledger/ledger.h"
-#include "store/store_mem.h"
 #include "support/authenticator.h"
 #include "support/ledger/ledger_run.h"
+#include "support/store_mem.h"
 
 enum { READ_BLOCKS = 64 };
 

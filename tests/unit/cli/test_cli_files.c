@@ -15,6 +15,7 @@
 #include "support/command/cli_run.h"
 #include "support/ledger/ledger_fixture.h"
 #include "support/ledger/paper_ledger.h"
+#include "support/store_mem.h"
 
 static bool said(const char *text)
 {

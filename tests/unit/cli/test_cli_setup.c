@@ -14,6 +14,7 @@
 #include "ledger/ledger.h"
 #include "support/check_main.h"
 #include "support/command/cli_run.h"
+#include "support/store_mem.h"
 
 static char lines[3][MEMBER_LINE_SIZE];
 

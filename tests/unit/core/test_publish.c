@@ -14,6 +14,7 @@
 #include "store/store.h"
 #include "support/check_main.h"
 #include "support/ledger/ledger_fixture.h"
+#include "support/store_mem.h"
 
 enum { MEMBERS = 3, SIZE = 10, OTHER = 11 };
 

@@ -9,6 +9,7 @@
 #include "store/store.h"
 #include "support/check_main.h"
 #include "support/ledger/ledger_fixture.h"
+#include "support/store_mem.h"
 
 enum { MEMBERS = 3, SIZE = 10, LATER = 20 };
 

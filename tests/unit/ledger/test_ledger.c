@@ -8,9 +8,9 @@
 #include "formats/record/record.h"
 #include "governance/rule_table/rules.h"
 #include "ledger/ledger.h"
-#include "store/store_mem.h"
 #include "support/check_main.h"
 #include "support/ledger/ledger_run.h"
+#include "support/store_mem.h"
 
 static struct ledger_run run;
 

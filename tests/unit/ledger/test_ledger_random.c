@@ -12,6 +12,7 @@
 #include "ledger/ledger.h"
 #include "support/check_main.h"
 #include "support/ledger/random_history.h"
+#include "support/store_mem.h"
 
 enum { SEEDS = 20, BLOCKS = 160, KINDS_MIN = 15 /* types of allowed events */ };
 

@@ -7,9 +7,9 @@
 #include "formats/record/record.h"
 #include "ledger/ledger.h"
 #include "ledger/storage/codec.h"
-#include "store/store_mem.h"
 #include "support/check_main.h"
 #include "support/ledger/ledger_history.h"
+#include "support/store_mem.h"
 
 static struct history history;
 

@@ -4,10 +4,10 @@
 
 #include "crypto/hash.h"
 #include "ledger/ledger.h"
-#include "store/store_mem.h"
 #include "support/check_main.h"
 #include "support/ledger/ledger_history.h"
 #include "support/ledger/ledger_run.h"
+#include "support/store_mem.h"
 
 static struct history history;
 

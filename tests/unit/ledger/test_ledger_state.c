@@ -1,6 +1,7 @@
 /* An event id that was used is found, however long ago that was. */
 #include "ledger/storage/state.h"
 #include "support/check_main.h"
+#include "support/store_mem.h"
 
 enum { IDS = 3 * RECENT_IDS + 100, KEY_SIZE = 17 };
 

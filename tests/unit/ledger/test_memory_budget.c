@@ -14,6 +14,7 @@
 #include "support/check_main.h"
 #include "support/folder.h"
 #include "support/ledger/random_history.h"
+#include "support/store_mem.h"
 
 enum { TURNS = 120, CHANGES = 60, KEYS = 6000, SHARE = 48 << 10, PROOF_SIZE = 8192 };
 

@@ -12,6 +12,7 @@
 #include "store/store_internal.h"
 #include "support/check_main.h"
 #include "support/folder.h"
+#include "support/store_mem.h"
 
 enum { KEY_PATHS = 3000, MANY = KEEPER_DUE / 3 };
 

@@ -13,6 +13,7 @@
 #include "support/ledger/ledger_run.h"
 #include "support/ledger/log_dir.h"
 #include "support/ledger/policy_run.h"
+#include "support/store_mem.h"
 
 enum { BLOCKS_MAX = 64, NOTES = 8 };
 

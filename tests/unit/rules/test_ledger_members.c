@@ -12,9 +12,9 @@
 #include "formats/record/record.h"
 #include "governance/rule_table/rules.h"
 #include "ledger/ledger.h"
-#include "store/store_mem.h"
 #include "support/check_main.h"
 #include "support/ledger/member_run.h"
+#include "support/store_mem.h"
 
 static struct ledger_run run;
 static struct tally_diag diag;

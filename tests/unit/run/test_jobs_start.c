@@ -3,10 +3,10 @@
 #include <string.h>
 
 #include "run/jobs/jobs.h"
-#include "store/store_mem.h"
 #include "support/check_main.h"
 #include "support/ledger/ledger_run.h"
 #include "support/ledger/member_run.h"
+#include "support/store_mem.h"
 
 /* Goal: a node whose database was rebuilt starts, however often the members changed: none of
  * their Configs is applied again yet. Method: hundreds of Configs above the genesis block. */

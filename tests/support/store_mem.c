@@ -1,4 +1,4 @@
-#include "store/store_mem.h"
+#include "support/store_mem.h"
 
 #include <pthread.h>
 #include <stdlib.h>
@@ -73,18 +73,12 @@ static void close_mem(struct store *store)
     free(self);
 }
 
-static struct bytes block_key(uint64_t index, uint8_t key[8])
-{
-    struct bytes_writer writer = bytes_writer(key, 8);
-
-    bytes_put_u64(&writer, index);
-    return bytes_of(key, 8);
-}
-
 /* Load the state from the simulated disk, as opening a store does. */
 static void load(struct store_mem *self)
 {
-    const struct mem_item *item = mem_table_last(&self->tables[BLOCKS]);
+    uint8_t end[8];
+    const struct mem_item *item =
+        mem_table_seek_back(&self->tables[BLOCKS], store_block_key(UINT64_MAX, end), false);
     struct bytes_reader reader;
 
     self->store.hard_state = self->hard_state;
@@ -127,7 +121,7 @@ static void frame_block(struct store_mem *self, const struct store_block *block)
     if (block->data.size > 0) {
         memcpy(framed + STORE_FRAME_SIZE, block->data.data, block->data.size);
     }
-    block_key(block->index, key);
+    store_block_key(block->index, key);
     free(mem_table_set(&self->tables[BLOCKS], bytes_of(key, 8),
                        mem_item_new(bytes_of(key, 8), bytes_of(framed, size))));
     free(framed);
@@ -140,11 +134,11 @@ static void append_blocks(struct store_mem *self, const struct store_append *app
     uint8_t key[8];
 
     for (uint64_t index = append->truncate_from; index > 0 && index <= last; index++) {
-        free(mem_table_set(table, block_key(index, key), NULL));
+        free(mem_table_set(table, store_block_key(index, key), NULL));
     }
     for (size_t i = 0; i < append->blocks_count; i++) {
         frame_block(self, &append->blocks[i]);
-        note_undo(self, BLOCKS, block_key(append->blocks[i].index, key), NULL);
+        note_undo(self, BLOCKS, store_block_key(append->blocks[i].index, key), NULL);
     }
     if (append->hard_state != NULL) self->hard_state = *append->hard_state;
     self->unsynced++;
@@ -184,7 +178,7 @@ static enum tally_err read_blocks(const struct mem_table *table, struct store_co
 
     while (more) {
         const uint64_t index = collect->from + collect->count;
-        const struct mem_item *item = mem_table_get(table, block_key(index, key));
+        const struct mem_item *item = mem_table_get(table, store_block_key(index, key));
         enum tally_err err;
 
         if (item == NULL)
@@ -276,8 +270,7 @@ static enum tally_err scan_mem(struct store *store, enum store_family family,
                                struct bytes prefix, struct bytes from, store_visit *visit,
                                void *context, struct tally_diag *diag)
 {
-    const struct bytes start = bytes_compare(from, prefix) > 0 ? from : prefix;
-    struct mem_item *item = seek_copy(store, family, start, false);
+    struct mem_item *item = seek_copy(store, family, from, false);
 
     (void)diag;
     while (item != NULL) {
@@ -324,17 +317,6 @@ static enum tally_err scan_back_mem(struct store *store, enum store_family famil
     return TALLY_OK;
 }
 
-static void forget_mem(struct store *store)
-{
-    (void)store; /* there is no cache */
-}
-
-static void spare_space_mem(struct store *store, bool spare)
-{
-    (void)store;
-    (void)spare;
-}
-
 static const struct store_ops ops = {
     .close = close_mem,
     .append = append_mem,
@@ -345,8 +327,6 @@ static const struct store_ops ops = {
     .get = get_mem,
     .scan = scan_mem,
     .scan_back = scan_back_mem,
-    .forget = forget_mem,
-    .spare_space = spare_space_mem,
 };
 
 enum tally_err store_mem_open(struct store **ret_store)
@@ -403,7 +383,7 @@ bool store_mem_flip(struct store *store, uint64_t index, size_t bit)
 {
     struct store_mem *self = locked(store);
     uint8_t key[8];
-    struct mem_item *item = mem_table_get(&self->tables[BLOCKS], block_key(index, key));
+    struct mem_item *item = mem_table_get(&self->tables[BLOCKS], store_block_key(index, key));
 
     store_forget(store);
     if (item != NULL) {
@@ -419,8 +399,8 @@ bool store_mem_misdirect(struct store *store, uint64_t index)
     struct store_mem *self = locked(store);
     struct mem_table *table = &self->tables[BLOCKS];
     uint8_t key[8];
-    const struct mem_item *from = mem_table_get(table, block_key(index, key));
-    const struct mem_item *to = mem_table_get(table, block_key(index + 1, key));
+    const struct mem_item *from = mem_table_get(table, store_block_key(index, key));
+    const struct mem_item *to = mem_table_get(table, store_block_key(index + 1, key));
     const bool found = from != NULL && to != NULL;
 
     if (found) {
@@ -435,7 +415,8 @@ bool store_mem_lose(struct store *store, uint64_t index)
 {
     struct store_mem *self = locked(store);
     uint8_t key[8];
-    struct mem_item *item = mem_table_set(&self->tables[BLOCKS], block_key(index, key), NULL);
+    struct mem_item *item =
+        mem_table_set(&self->tables[BLOCKS], store_block_key(index, key), NULL);
 
     const bool found = item != NULL;
 

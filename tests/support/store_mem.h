@@ -3,10 +3,13 @@
  * It is deterministic. Reads are thread-safe alongside a writer, as store.h requires, and only
  * the writer may call the functions here. Data on the simulated disk survives
  * store_mem_crash(), but is lost when the store is closed. */
-#ifndef STORE_STORE_MEM_H
-#define STORE_STORE_MEM_H
+#ifndef SUPPORT_STORE_MEM_H
+#define SUPPORT_STORE_MEM_H
 
 #include "store/store.h"
+
+/* Open an empty store. Errors: TALLY_E_NO_MEMORY. */
+TALLY_NODISCARD enum tally_err store_mem_open(struct store **ret_store);
 
 enum store_mem_fault {
     STORE_MEM_FAILED,               /* the write fails and has no effect */
