@@ -20,10 +20,8 @@
 #include "crypto/keys/keyfile.h"
 #include "fastpath/hash_lanes.h"
 #include "fastpath/known_keys.h"
-#include "run/data/drill.h"
 #include "run/data/setup.h"
 #include "run/memory.h"
-#include "run/rate_limits.h"
 #include "run/run.h"
 
 enum { EXIT_USAGE = 64 };
@@ -192,6 +190,24 @@ static void wait_for_end(struct run *run, const sigset_t *signals)
 
     while (sigwait(signals, &got) != 0 || !run_signal(run, got)) {
     }
+}
+
+static struct rate_limit rate_of(const struct node_config_rate *rate)
+{
+    return (struct rate_limit){(uint32_t)rate->events_per_second.value,
+                               node_config_burst(rate)};
+}
+
+/* The result borrows `overrides`, which the function fills, and the names in `rates`. */
+static struct rate_limits rate_limits_of(const struct node_config_rates *rates,
+                                         struct rate_override overrides[NODE_CONFIG_RATES_MAX])
+{
+    const struct node_config_rate *principals = rates->principals.items;
+
+    for (uint32_t i = 0; i < rates->principals.count; i++)
+        overrides[i] = (struct rate_override){node_config_principal(&principals[i]),
+                                              rate_of(&principals[i])};
+    return (struct rate_limits){rate_of(&rates->others), overrides, rates->principals.count};
 }
 
 static int run_node(const struct node_config *node)

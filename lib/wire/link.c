@@ -63,7 +63,70 @@ struct link {
 
 /* The caller of the functions below holds the lock. */
 
-enum link_event { LINK_NOTHING, LINK_GREETED, LINK_MESSAGE };
+/* ---- the socket, under the lock -------------------------------------------------------- */
+
+/* Send or receive without blocking, by cancelling the operation as soon as it has started.
+ * Returns an NNG error, which is NNG_EAGAIN if nothing was transferred.
+ *
+ * In NNG 1.12, aborting a finished operation overwrites its result, so the byte count decides.
+ * If that hides an error, the asynchronous operation that follows fails too. */
+static int try(struct link *link, void (*operation)(nng_stream *, nng_aio *), uint8_t *data,
+               size_t size, size_t *ret_done)
+{
+    const nng_iov iov = {.iov_buf = data, .iov_len = size};
+
+    (void)nng_aio_set_iov(link->trying, 1, &iov);
+    operation(link->stream, link->trying);
+    nng_aio_abort(link->trying, NNG_EAGAIN);
+    nng_aio_wait(link->trying);
+    *ret_done = nng_aio_count(link->trying);
+    return *ret_done > 0 ? 0 : nng_aio_result(link->trying);
+}
+
+/* Mark the link as closed, and stop all I/O. */
+static void link_is_over(struct link *link, const char *why)
+{
+    if (link->over) return;
+    link->over = true;
+    (void)snprintf(link->why, sizeof link->why, "%s", why);
+    nng_stream_close(link->stream);
+}
+
+/* Send queued bytes until the kernel accepts no more. */
+static void link_flush(struct link *link)
+{
+    while (!link->late && !link->over) {
+        size_t done = 0;
+
+        if (link->waiting.bad) {
+            link_is_over(link, "out of memory");
+            return;
+        }
+        if (link->left == link->leaving.size) {
+            byte_buffer_clear(
+                &link->leaving); /* even if nothing follows: the link may stay idle */
+            link->left = 0;
+            if (link->waiting.size == 0) return;
+            const struct byte_buffer empty = link->leaving;
+            link->leaving = link->waiting;
+            link->waiting = empty;
+        }
+        uint8_t *const data = link->leaving.data + link->left;
+        const size_t size = link->leaving.size - link->left;
+        const int rv = try(link, nng_stream_send, data, size, &done);
+        link->left += done;
+        if (rv == NNG_EAGAIN) {
+            const nng_iov iov = {.iov_buf = data, .iov_len = size};
+
+            (void)nng_aio_set_iov(link->sending, 1, &iov);
+            link->late = true;
+            link->flows++;
+            nng_stream_send(link->stream, link->sending);
+        } else if (rv != 0) {
+            link_is_over(link, nng_strerror(rv));
+        }
+    }
+}
 
 /* ---- format ---------------------------------------------------------------------------- */
 
@@ -79,7 +142,7 @@ enum {
 /* This bit marks the last request number before the message body. */
 #define NUMBER_BIT UINT32_C(0x80000000)
 
-static void link_is_over(struct link *link, const char *why);
+enum link_event { LINK_NOTHING, LINK_GREETED, LINK_MESSAGE };
 
 static void put(struct link *link, const uint8_t *data, size_t size)
 {
@@ -95,8 +158,6 @@ static void greeting_of(bool dialed, uint8_t ret_greeting[GREETING_SIZE])
 
     memcpy(ret_greeting, greeting, sizeof greeting);
 }
-
-static void link_flush(struct link *link);
 
 /* Advance the TLS handshake. Returns true once it is complete and the greeting is queued. */
 static bool link_shake(struct link *link)
@@ -225,84 +286,18 @@ static void link_put_message(struct link *link, uint32_t number, struct bytes me
     put(link, message.data + part, message.size - part);
 }
 
-/* ---- link ------------------------------------------------------------------------------ */
+/* ---- flows ----------------------------------------------------------- */
 
 enum { READS_MAX = 64 }; /* consecutive reads before other links get the thread */
 
 static atomic_uint_fast64_t up_ms;
+
 static atomic_uint apart_count;
 
 uint64_t link_up_ms(void)
 {
     return atomic_load(&up_ms);
 }
-
-/* ---- under the lock ------------------------------------------------------------------ */
-
-/* Send or receive without blocking, by cancelling the operation as soon as it has started.
- * Returns an NNG error, which is NNG_EAGAIN if nothing was transferred.
- *
- * In NNG 1.12, aborting a finished operation overwrites its result, so the byte count decides.
- * If that hides an error, the asynchronous operation that follows fails too. */
-static int try(struct link *link, void (*operation)(nng_stream *, nng_aio *), uint8_t *data,
-               size_t size, size_t *ret_done)
-{
-    const nng_iov iov = {.iov_buf = data, .iov_len = size};
-
-    (void)nng_aio_set_iov(link->trying, 1, &iov);
-    operation(link->stream, link->trying);
-    nng_aio_abort(link->trying, NNG_EAGAIN);
-    nng_aio_wait(link->trying);
-    *ret_done = nng_aio_count(link->trying);
-    return *ret_done > 0 ? 0 : nng_aio_result(link->trying);
-}
-
-/* Mark the link as closed, and stop all I/O. */
-static void link_is_over(struct link *link, const char *why)
-{
-    if (link->over) return;
-    link->over = true;
-    (void)snprintf(link->why, sizeof link->why, "%s", why);
-    nng_stream_close(link->stream);
-}
-
-/* Send queued bytes until the kernel accepts no more. */
-static void link_flush(struct link *link)
-{
-    while (!link->late && !link->over) {
-        size_t done = 0;
-
-        if (link->waiting.bad) {
-            link_is_over(link, "out of memory");
-            return;
-        }
-        if (link->left == link->leaving.size) {
-            byte_buffer_clear(
-                &link->leaving); /* even if nothing follows: the link may stay idle */
-            link->left = 0;
-            if (link->waiting.size == 0) return;
-            const struct byte_buffer empty = link->leaving;
-            link->leaving = link->waiting;
-            link->waiting = empty;
-        }
-        uint8_t *const data = link->leaving.data + link->left;
-        const size_t size = link->leaving.size - link->left;
-        const int rv = try(link, nng_stream_send, data, size, &done);
-        link->left += done;
-        if (rv == NNG_EAGAIN) {
-            const nng_iov iov = {.iov_buf = data, .iov_len = size};
-
-            (void)nng_aio_set_iov(link->sending, 1, &iov);
-            link->late = true;
-            link->flows++;
-            nng_stream_send(link->stream, link->sending);
-        } else if (rv != 0) {
-            link_is_over(link, nng_strerror(rv));
-        }
-    }
-}
-
-/* ---- flows ----------------------------------------------------------- */
 
 /* End a flow. The last one to end on a closed link reports `down`. */
 static void flow_ends(struct link *link)

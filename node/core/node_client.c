@@ -11,15 +11,236 @@
 #include "core/node_internal.h"
 #include "formats/record/block.h"
 
-/* ---- read ------------------------------------------------------------------------------ */
+/* ---- causes of failures ---------------------------------------------------------------- */
 
-/* Linearizable reads and status proofs on a follower or a learner (Ongaro 6.4).
+/* Other threads set deadlines with a clock that includes pauses. */
+bool node_client_late(const struct node *node, uint64_t deadline_ms)
+{
+    return deadline_ms <= node->now_ms + node->paused_ms;
+}
+
+/* node_client.c
  *
- * Invariant: a read uses only a read index that was requested after the read arrived. The
- * leader confirms its leadership after it receives that request, so the index covers every
- * append that was acknowledged before the read began. One request serves all reads that are
- * waiting when it is sent. A wait that the leader cannot help soon fails with E_NOT_LEADER and
- * a cause, so that the client tries another node. */
+ * Return the error for a request to a non-leader. It is E_BUSY if there is no leader and
+ * this node is out of disk space, which may be the cause. */
+static enum tally_err node_client_not_leading(const struct node *node)
+{
+    return raft_leader(node->raft) == RAFT_NOBODY && node_no_space(node) ? TALLY_E_BUSY
+                                                                         : TALLY_E_NOT_LEADER;
+}
+
+static const char *busy_why(const struct node *node)
+{
+    return node_no_space(node)
+               ? "the node is out of disk space, so nothing was recorded; free space on the "
+                 "nodes and the ledger resumes automatically (see 'tally cluster status')"
+               : "the node has too many requests in progress; try again";
+}
+
+/* Return the cause of an E_BUSY or E_NOT_LEADER, or NULL for other codes. Static. */
+static const char *node_client_why(const struct node *node, enum tally_err code)
+{
+    if (code != TALLY_E_NOT_LEADER) return code == TALLY_E_BUSY ? busy_why(node) : NULL;
+    const char *obstacle = node_forward_obstacle(node);
+
+    return obstacle != NULL ? obstacle : "this node is not the leader";
+}
+
+/* ---- waits ----------------------------------------------------------------------------- */
+
+/* Return true if the condition that this request waits for is met. */
+static bool waiting_done(const struct node *node, const struct waiting *waiting,
+                         const struct buffer **ret_checkpoint)
+{
+    *ret_checkpoint = NULL;
+    switch (waiting->kind) {
+    case NODE_WAIT_PROOF:
+        *ret_checkpoint =
+            publish_find(node->publish, waiting->index, waiting->cosignatures_min);
+        return *ret_checkpoint != NULL;
+    case NODE_WAIT_RECORDS:
+        return node->size > waiting->index;
+    case NODE_WAIT_READ:
+        return waiting->released && (waiting->member != 0 || node->applied >= waiting->index);
+    }
+    UNREACHABLE("wait kind");
+}
+
+/* to its `member` */
+static void node_read_reply(struct node *node, const struct waiting *waiting)
+{
+    const struct peer_forward reply = {
+        .kind = PEER_FORWARD_READ_REPLY,
+        .id = waiting->handle,
+        .term = raft_role(node->raft) == RAFT_LEADER ? raft_term(node->raft) : 0,
+        .index = waiting->index,
+        .wall_ms = node->wall_ms,
+    };
+
+    node_backlog_announce(node, reply.index);
+    node_forward_send(node, waiting->member, reply, NULL);
+}
+
+static void answer_wait(struct node *node, const struct waiting *waiting, enum tally_err code,
+                        const struct buffer *checkpoint)
+{
+    if (waiting->member != 0) {
+        if (code == TALLY_OK) node_read_reply(node, waiting); /* otherwise it asks again */
+        return;
+    }
+    struct node_action *action = node_action_add(node->out, NODE_ANSWER_WAIT);
+
+    if (code == TALLY_OK && waiting->kind == NODE_WAIT_READ && waiting->give_up_ms != 0)
+        node->read.total++;
+    action->answer_wait.handle = waiting->handle;
+    action->answer_wait.code = code;
+    action->answer_wait.index = waiting->index;
+    action->answer_wait.leader = raft_leader(node->raft);
+    action->answer_wait.why = node_client_why(node, code);
+    action->answer_wait.size = node->size;
+    action->answer_wait.boundary_ms = node->boundary.time_ms;
+    if (code == TALLY_OK && waiting->kind == NODE_WAIT_READ && node->size > 0)
+        checkpoint = publish_find(node->publish, node->size - 1, 0);
+    if (checkpoint != NULL) {
+        action->answer_wait.checkpoint = buffer_hold((struct buffer *)checkpoint);
+    }
+}
+
+/* Remove waits[at], whose position the last wait takes, and answer it with E_NOT_LEADER. */
+static void node_wait_redirect(struct node *node, size_t at, const char *why)
+{
+    answer_wait(node, &node->waits[at], TALLY_E_NOT_LEADER, NULL);
+    node->out->items[node->out->count - 1].answer_wait.why = why;
+    node->waits[at] = node->waits[--node->waits_count];
+}
+
+static void wait_add(struct node *node, const struct waiting *waiting, bool status_proof)
+{
+    /* Any client can wait for a receipt or a record for a minute. The lower limit keeps
+     * capacity free for reads and status proofs. */
+    const size_t waits_max =
+        waiting->kind == NODE_WAIT_READ || status_proof ? NODE_WAITS_MAX : NODE_WAITS_LONG_MAX;
+    const struct buffer *checkpoint;
+
+    if (waiting_done(node, waiting, &checkpoint)) {
+        answer_wait(node, waiting, TALLY_OK, checkpoint);
+    } else if (node_client_late(node, waiting->deadline_ms)) {
+        answer_wait(node, waiting, TALLY_E_TIMEOUT, NULL);
+    } else if (node->waits_count >= waits_max) {
+        answer_wait(node, waiting, TALLY_E_BUSY, NULL);
+    } else {
+        node->waits[node->waits_count++] = *waiting;
+    }
+}
+
+/* answer the waits whose condition is met */
+static void node_wait_settle(struct node *node)
+{
+    const struct buffer *checkpoint;
+
+    for (size_t i = 0; i < node->waits_count;) {
+        const struct waiting waiting = node->waits[i];
+
+        if (!waiting_done(node, &waiting, &checkpoint)) {
+            i++;
+            continue;
+        }
+        node->waits[i] = node->waits[--node->waits_count];
+        answer_wait(node, &waiting, TALLY_OK, checkpoint);
+    }
+}
+
+static void node_wait_expire(struct node *node)
+{
+    for (size_t i = 0; i < node->waits_count;) {
+        const struct waiting waiting = node->waits[i];
+
+        if (!node_client_late(node, waiting.deadline_ms)) {
+            i++;
+            continue;
+        }
+        node->waits[i] = node->waits[--node->waits_count];
+        answer_wait(node, &waiting, TALLY_E_TIMEOUT, NULL);
+    }
+}
+
+static void node_wait_stepped_down(struct node *node)
+{
+    for (size_t i = 0; i < node->waits_count;) {
+        const struct waiting waiting = node->waits[i];
+
+        if (waiting.kind != NODE_WAIT_READ || waiting.released) {
+            i++;
+            continue;
+        }
+        node->waits[i] = node->waits[--node->waits_count];
+        answer_wait(node, &waiting, TALLY_E_NOT_LEADER, NULL);
+    }
+}
+
+static void node_wait_abandon(struct node *node)
+{
+    for (size_t i = 0; i < node->waits_count; i++) {
+        answer_wait(node, &node->waits[i], TALLY_E_TIMEOUT, NULL);
+    }
+    node->waits_count = 0;
+}
+
+/* ---- reads on a leader ----------------------------------------------------------------- */
+
+/* Return the block that a read must wait for once its round has ended; see node_backlog.c. */
+static uint64_t read_index(const struct node *node, const struct waiting *waiting)
+{
+    return waiting->store_only ? node->announced : raft_commit(node->raft);
+}
+
+/* On a leader, ask Raft for a new read round. */
+static void read_begin(struct node *node, struct waiting *waiting)
+{
+    struct raft_event event = {.type = RAFT_EVENT_READ};
+    uint64_t round;
+
+    node_backlog_note_read(node);
+    node_feed(node, &event);
+    round = node->effects->read_round;
+    ASSERT(round != 0);
+    waiting->released = node->effects->rounds_released >= round;
+    waiting->index = waiting->released ? read_index(node, waiting) : round;
+}
+
+void node_client_released(struct node *node, uint64_t round)
+{
+    for (size_t i = 0; i < node->waits_count; i++) {
+        struct waiting *waiting = &node->waits[i];
+
+        if (waiting->kind != NODE_WAIT_READ || waiting->released || waiting->index > round) {
+            continue;
+        }
+        if (waiting->give_up_ms != 0) continue; /* it waits for a reply, not for a round */
+        waiting->released = true;
+        waiting->index = read_index(node, waiting);
+    }
+    node_wait_settle(node);
+}
+
+void node_wait_read_for(struct node *node, uint32_t member, uint64_t id)
+{
+    struct waiting waiting = {.handle = id,
+                              .kind = NODE_WAIT_READ,
+                              .member = member,
+                              .deadline_ms = node_forward_give_up_ms(node) + node->paused_ms};
+
+    read_begin(node, &waiting);
+    wait_add(node, &waiting, false);
+}
+
+/* ---- reads and status proofs on a follower --------------------------------------------- */
+
+/* Invariant (Ongaro 6.4): a read uses only a read index that was requested after the read
+ * arrived. The leader confirms its leadership after it receives that request, so the index
+ * covers every append that was acknowledged before the read began. One request serves all
+ * reads that are waiting when it is sent. A wait that the leader cannot help soon fails with
+ * E_NOT_LEADER and a cause, so that the client tries another node. */
 
 enum {
     AGAIN_HEARTBEATS = 2, /* interval between requests that have had no effect */
@@ -78,21 +299,6 @@ static void node_read_ask(struct node *node)
     }
 }
 
-/* to its `member` */
-static void node_read_reply(struct node *node, const struct waiting *waiting)
-{
-    const struct peer_forward reply = {
-        .kind = PEER_FORWARD_READ_REPLY,
-        .id = waiting->handle,
-        .term = raft_role(node->raft) == RAFT_LEADER ? raft_term(node->raft) : 0,
-        .index = waiting->index,
-        .wall_ms = node->wall_ms,
-    };
-
-    node_backlog_announce(node, reply.index);
-    node_forward_send(node, waiting->member, reply, NULL);
-}
-
 /* Return why this node must not serve reads with this reply, or NULL. Answers are evaluated at
  * this node's time, so a wrong clock could hide that an approval has expired. */
 static const char *unusable(const struct node *node, const struct peer_forward *reply)
@@ -103,10 +309,6 @@ static const char *unusable(const struct node *node, const struct peer_forward *
     if (apart_ms > node->config.future_ms) return "this node's clock differs from the leader's";
     return reply->index > raft_last_index(node->raft) + BEHIND_BLOCKS ? behind : NULL;
 }
-
-static void node_wait_redirect(struct node *node, size_t at, const char *why);
-
-static void node_wait_settle(struct node *node);
 
 void node_read_on_reply(struct node *node, uint32_t from, const struct peer_forward *reply)
 {
@@ -155,221 +357,10 @@ void node_read_tick(struct node *node)
     node_read_ask(node);
 }
 
-/* ---- wait ------------------------------------------------------------------------------ */
-
-/* Requests that wait for a read round, a checkpoint or new records. node_read.c adds what a
- * follower needs from the leader for them. */
-
-/* Return true if the condition that this request waits for is met. */
-static bool waiting_done(const struct node *node, const struct waiting *waiting,
-                         const struct buffer **ret_checkpoint)
-{
-    *ret_checkpoint = NULL;
-    switch (waiting->kind) {
-    case NODE_WAIT_PROOF:
-        *ret_checkpoint =
-            publish_find(node->publish, waiting->index, waiting->cosignatures_min);
-        return *ret_checkpoint != NULL;
-    case NODE_WAIT_RECORDS:
-        return node->size > waiting->index;
-    case NODE_WAIT_READ:
-        return waiting->released && (waiting->member != 0 || node->applied >= waiting->index);
-    }
-    UNREACHABLE("wait kind");
-}
-
-static const char *node_client_why(const struct node *node, enum tally_err code);
-
-static void answer_wait(struct node *node, const struct waiting *waiting, enum tally_err code,
-                        const struct buffer *checkpoint)
-{
-    if (waiting->member != 0) {
-        if (code == TALLY_OK) node_read_reply(node, waiting); /* otherwise it asks again */
-        return;
-    }
-    struct node_action *action = node_action_add(node->out, NODE_ANSWER_WAIT);
-
-    if (code == TALLY_OK && waiting->kind == NODE_WAIT_READ && waiting->give_up_ms != 0)
-        node->read.total++;
-    action->answer_wait.handle = waiting->handle;
-    action->answer_wait.code = code;
-    action->answer_wait.index = waiting->index;
-    action->answer_wait.leader = raft_leader(node->raft);
-    action->answer_wait.why = node_client_why(node, code);
-    action->answer_wait.size = node->size;
-    action->answer_wait.boundary_ms = node->boundary.time_ms;
-    if (code == TALLY_OK && waiting->kind == NODE_WAIT_READ && node->size > 0)
-        checkpoint = publish_find(node->publish, node->size - 1, 0);
-    if (checkpoint != NULL) {
-        action->answer_wait.checkpoint = buffer_hold((struct buffer *)checkpoint);
-    }
-}
-
-/* Remove waits[at], whose position the last wait takes, and answer it with E_NOT_LEADER. */
-static void node_wait_redirect(struct node *node, size_t at, const char *why)
-{
-    answer_wait(node, &node->waits[at], TALLY_E_NOT_LEADER, NULL);
-    node->out->items[node->out->count - 1].answer_wait.why = why;
-    node->waits[at] = node->waits[--node->waits_count];
-}
-
-/* Return the block that a read must wait for once its round has ended; see node_backlog.c. */
-static uint64_t read_index(const struct node *node, const struct waiting *waiting)
-{
-    return waiting->store_only ? node->announced : raft_commit(node->raft);
-}
-
-/* On a leader, ask Raft for a new read round. */
-static void read_begin(struct node *node, struct waiting *waiting)
-{
-    struct raft_event event = {.type = RAFT_EVENT_READ};
-    uint64_t round;
-
-    node_backlog_note_read(node);
-    node_feed(node, &event);
-    round = node->effects->read_round;
-    ASSERT(round != 0);
-    waiting->released = node->effects->rounds_released >= round;
-    waiting->index = waiting->released ? read_index(node, waiting) : round;
-}
-
-void node_client_released(struct node *node, uint64_t round)
-{
-    for (size_t i = 0; i < node->waits_count; i++) {
-        struct waiting *waiting = &node->waits[i];
-
-        if (waiting->kind != NODE_WAIT_READ || waiting->released || waiting->index > round) {
-            continue;
-        }
-        if (waiting->give_up_ms != 0) continue; /* it waits for a reply, not for a round */
-        waiting->released = true;
-        waiting->index = read_index(node, waiting);
-    }
-    node_wait_settle(node);
-}
-
-static void wait_add(struct node *node, const struct waiting *waiting, bool status_proof)
-{
-    /* Any client can wait for a receipt or a record for a minute. The lower limit keeps
-     * capacity free for reads and status proofs. */
-    const size_t waits_max =
-        waiting->kind == NODE_WAIT_READ || status_proof ? NODE_WAITS_MAX : NODE_WAITS_LONG_MAX;
-    const struct buffer *checkpoint;
-
-    if (waiting_done(node, waiting, &checkpoint)) {
-        answer_wait(node, waiting, TALLY_OK, checkpoint);
-    } else if (node_client_late(node, waiting->deadline_ms)) {
-        answer_wait(node, waiting, TALLY_E_TIMEOUT, NULL);
-    } else if (node->waits_count >= waits_max) {
-        answer_wait(node, waiting, TALLY_E_BUSY, NULL);
-    } else {
-        node->waits[node->waits_count++] = *waiting;
-    }
-}
-
-static enum tally_err node_client_not_leading(const struct node *node);
-
-void node_client_wait(struct node *node, const struct node_event *event)
-{
-    struct waiting waiting = {
-        .handle = event->wait.handle,
-        .kind = event->wait.kind,
-        .index = event->wait.index,
-        .store_only = event->wait.store_only,
-        .cosignatures_min = event->wait.cosignatures_min,
-        .deadline_ms = event->wait.deadline_ms,
-    };
-    const bool leads = raft_role(node->raft) == RAFT_LEADER;
-    const bool follows = !leads && (waiting.kind == NODE_WAIT_READ || event->wait.needs_leader);
-
-    if (follows && node_forward_obstacle(node) != NULL) {
-        answer_wait(node, &waiting, node_client_not_leading(node), NULL);
-        return;
-    }
-    if (node->boundary.time_ms < event->wait.since_ms && (leads || follows)) {
-        if (leads) node->boundary_wanted = true;
-        if (waiting.index < node->size) waiting.index = node->size; /* in the new checkpoint */
-    }
-    if (leads && waiting.kind == NODE_WAIT_READ) read_begin(node, &waiting);
-    if (follows) node_read_follow(node, &waiting);
-    wait_add(node, &waiting, event->wait.since_ms != 0);
-    if (follows) node_read_ask(node);
-}
-
-void node_wait_read_for(struct node *node, uint32_t member, uint64_t id)
-{
-    struct waiting waiting = {.handle = id,
-                              .kind = NODE_WAIT_READ,
-                              .member = member,
-                              .deadline_ms = node_forward_give_up_ms(node) + node->paused_ms};
-
-    read_begin(node, &waiting);
-    wait_add(node, &waiting, false);
-}
-
-/* answer the waits whose condition is met */
-static void node_wait_settle(struct node *node)
-{
-    const struct buffer *checkpoint;
-
-    for (size_t i = 0; i < node->waits_count;) {
-        const struct waiting waiting = node->waits[i];
-
-        if (!waiting_done(node, &waiting, &checkpoint)) {
-            i++;
-            continue;
-        }
-        node->waits[i] = node->waits[--node->waits_count];
-        answer_wait(node, &waiting, TALLY_OK, checkpoint);
-    }
-}
-
-static void node_wait_expire(struct node *node)
-{
-    for (size_t i = 0; i < node->waits_count;) {
-        const struct waiting waiting = node->waits[i];
-
-        if (!node_client_late(node, waiting.deadline_ms)) {
-            i++;
-            continue;
-        }
-        node->waits[i] = node->waits[--node->waits_count];
-        answer_wait(node, &waiting, TALLY_E_TIMEOUT, NULL);
-    }
-}
-
-static void node_wait_stepped_down(struct node *node)
-{
-    for (size_t i = 0; i < node->waits_count;) {
-        const struct waiting waiting = node->waits[i];
-
-        if (waiting.kind != NODE_WAIT_READ || waiting.released) {
-            i++;
-            continue;
-        }
-        node->waits[i] = node->waits[--node->waits_count];
-        answer_wait(node, &waiting, TALLY_E_NOT_LEADER, NULL);
-    }
-}
-
-static void node_wait_abandon(struct node *node)
-{
-    for (size_t i = 0; i < node->waits_count; i++) {
-        answer_wait(node, &node->waits[i], TALLY_E_TIMEOUT, NULL);
-    }
-    node->waits_count = 0;
-}
-
-/* ---- node client ----------------------------------------------------------------------- */
+/* ---- appends --------------------------------------------------------------------------- */
 
 /* The handle of a request that was answered but must stay in its list. */
 enum { ANSWERED = 0 };
-
-/* Other threads set deadlines with a clock that includes pauses. */
-bool node_client_late(const struct node *node, uint64_t deadline_ms)
-{
-    return deadline_ms <= node->now_ms + node->paused_ms;
-}
 
 static void list_add(struct pending_list *list, const struct pending *pending)
 {
@@ -384,33 +375,6 @@ static void list_remove(struct pending_list *list, size_t at)
     memmove(&list->items[at], &list->items[at + 1],
             (list->count - at - 1) * sizeof list->items[0]);
     list->count--;
-}
-
-/* node_client.c
- *
- * Return the error for a request to a non-leader. It is E_BUSY if there is no leader and
- * this node is out of disk space, which may be the cause. */
-static enum tally_err node_client_not_leading(const struct node *node)
-{
-    return raft_leader(node->raft) == RAFT_NOBODY && node_no_space(node) ? TALLY_E_BUSY
-                                                                         : TALLY_E_NOT_LEADER;
-}
-
-static const char *busy_why(const struct node *node)
-{
-    return node_no_space(node)
-               ? "the node is out of disk space, so nothing was recorded; free space on the "
-                 "nodes and the ledger resumes automatically (see 'tally cluster status')"
-               : "the node has too many requests in progress; try again";
-}
-
-/* Return the cause of an E_BUSY or E_NOT_LEADER, or NULL for other codes. Static. */
-static const char *node_client_why(const struct node *node, enum tally_err code)
-{
-    if (code != TALLY_E_NOT_LEADER) return code == TALLY_E_BUSY ? busy_why(node) : NULL;
-    const char *obstacle = node_forward_obstacle(node);
-
-    return obstacle != NULL ? obstacle : "this node is not the leader";
 }
 
 /* Answer with an error code, or with the results if `code` is OK. Takes over the resources
@@ -471,6 +435,33 @@ static void note_refusal(struct node *node, const struct admission *admission,
     node->refused[limit]++;
     action->log.name = limit == ADMISSION_RATE ? "rate_limited" : "denials_limited";
     memcpy(action->log.actor, admission->actor, sizeof action->log.actor);
+}
+
+void node_client_wait(struct node *node, const struct node_event *event)
+{
+    struct waiting waiting = {
+        .handle = event->wait.handle,
+        .kind = event->wait.kind,
+        .index = event->wait.index,
+        .store_only = event->wait.store_only,
+        .cosignatures_min = event->wait.cosignatures_min,
+        .deadline_ms = event->wait.deadline_ms,
+    };
+    const bool leads = raft_role(node->raft) == RAFT_LEADER;
+    const bool follows = !leads && (waiting.kind == NODE_WAIT_READ || event->wait.needs_leader);
+
+    if (follows && node_forward_obstacle(node) != NULL) {
+        answer_wait(node, &waiting, node_client_not_leading(node), NULL);
+        return;
+    }
+    if (node->boundary.time_ms < event->wait.since_ms && (leads || follows)) {
+        if (leads) node->boundary_wanted = true;
+        if (waiting.index < node->size) waiting.index = node->size; /* in the new checkpoint */
+    }
+    if (leads && waiting.kind == NODE_WAIT_READ) read_begin(node, &waiting);
+    if (follows) node_read_follow(node, &waiting);
+    wait_add(node, &waiting, event->wait.since_ms != 0);
+    if (follows) node_read_ask(node);
 }
 
 void node_client_append(struct node *node, const struct node_event *event)

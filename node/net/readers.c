@@ -22,6 +22,15 @@ enum {
     SECURITY_LEVEL = 2, /* 112 bits: RSA keys have at least 2048 bits, and SHA-1 is refused */
 };
 
+/* One entry of a node's `readers` with the contents of its files, or one access level of the
+ * authorities that the ledger records. A rule is immutable and thread-safe. */
+struct reader_rule {
+    const struct node_config_reader *config;
+    X509_STORE *store;    /* the issuers and their revocation lists; NULL: none */
+    uint32_t checksum;    /* of the files' contents, the names and the access level */
+    struct expiry expiry; /* of the issuer that is announced first */
+};
+
 /* ---- loading ---- */
 
 static uint32_t checksum_of(const char *tag, const void *data, size_t size)
@@ -112,7 +121,19 @@ static bool add_lists(struct reader_rule *rule, STACK_OF(X509_INFO) * issuers,
     return found && good;
 }
 
-static void reader_rule_release(struct reader_rule *rule);
+/* Return a copy that shares the store. Release each copy once. */
+static struct reader_rule reader_rule_hold(const struct reader_rule *rule)
+{
+    if (rule->store != NULL) (void)X509_STORE_up_ref(rule->store);
+    return *rule;
+}
+
+/* a zeroed rule is accepted */
+static void reader_rule_release(struct reader_rule *rule)
+{
+    X509_STORE_free(rule->store);
+    rule->store = NULL;
+}
 
 /* Read the rule's files. `config` must outlive the rule. Errors: TALLY_E_IO (`diag` names the
  * unusable file). */
@@ -158,20 +179,6 @@ static struct reader_rule reader_rule_of(const struct node_config_reader *config
     BIO_free(bio);
     ERR_clear_error();
     return rule;
-}
-
-/* Return a copy that shares the store. Release each copy once. */
-static struct reader_rule reader_rule_hold(const struct reader_rule *rule)
-{
-    if (rule->store != NULL) (void)X509_STORE_up_ref(rule->store);
-    return *rule;
-}
-
-/* a zeroed rule is accepted */
-static void reader_rule_release(struct reader_rule *rule)
-{
-    X509_STORE_free(rule->store);
-    rule->store = NULL;
 }
 
 /* ---- matching ---- */

@@ -25,24 +25,8 @@
 #include "config/node_config.h"
 #include "crypto/x509/expiry.h"
 
-/* ---- reader rule ----------------------------------------------------------------------- */
-
-/* One entry of a node's `readers` with the contents of its files, or one access
- * level of the authorities that the ledger records.
- *
- * OpenSSL verifies the certificates. A rule is immutable and thread-safe. */
-
-struct reader_rule {
-    const struct node_config_reader *config;
-    X509_STORE *store;    /* the issuers and their revocation lists; NULL: none */
-    uint32_t checksum;    /* of the files' contents, the names and the access level */
-    struct expiry expiry; /* of the issuer that is announced first */
-};
-
 /* Returns true if the ledger has revoked the certificate with this serial number. */
 typedef bool reader_revoked(void *context, uint64_t serial);
-
-/* ---- readers --------------------------------------------------------------------------- */
 
 /* Each level includes the lower ones. */
 enum reader_access { READER_NONE, READER_GATE, READER_FULL };

@@ -420,24 +420,6 @@ static void forget_rocksdb(struct store *store)
     read_cache_end_write(rocks(store)->read_cache);
 }
 
-static void store_rocksdb_close(struct store *store);
-
-static void store_rocksdb_spare_space(struct store *store, bool spare);
-
-static const struct store_ops store_rocksdb_ops = {
-    .close = store_rocksdb_close,
-    .append = append_rocksdb,
-    .read = read_rocksdb,
-    .repair = repair_rocksdb,
-    .put = put_rocksdb,
-    .clear = clear_rocksdb,
-    .get = get_rocksdb,
-    .scan = scan_rocksdb,
-    .scan_back = scan_back_rocksdb,
-    .forget = forget_rocksdb,
-    .spare_space = store_rocksdb_spare_space,
-};
-
 /* *ret_number stays as it is when the key was never written. */
 static enum tally_err load_number(struct store_rocksdb *self, struct bytes key,
                                   uint64_t *ret_number, struct tally_diag *diag)
@@ -651,15 +633,6 @@ static uint64_t sum_of(struct store_rocksdb *self, const char *property)
     return sum;
 }
 
-void store_rocksdb_memory(struct store *store, uint64_t *ret_cache, uint64_t *ret_buffers)
-{
-    struct store_rocksdb *self = (struct store_rocksdb *)store;
-
-    ASSERT(store->ops == &store_rocksdb_ops);
-    *ret_cache = rocksdb_cache_get_usage(self->cache);
-    *ret_buffers = sum_of(self, "rocksdb.size-all-mem-tables");
-}
-
 /* Flush large memtables, because replaying the write-ahead log at the next start takes
  * longer than flushing now. A failure loses nothing, because the log still exists. */
 static void flush_large(struct store_rocksdb *self)
@@ -712,6 +685,29 @@ static void store_rocksdb_spare_space(struct store *store, bool spare)
     (void)store;
     rocksdb_env_set_background_threads(env, spare ? 0 : STORE_MERGE_THREADS);
     rocksdb_env_destroy(env); /* frees only the handle of the shared environment */
+}
+
+static const struct store_ops store_rocksdb_ops = {
+    .close = store_rocksdb_close,
+    .append = append_rocksdb,
+    .read = read_rocksdb,
+    .repair = repair_rocksdb,
+    .put = put_rocksdb,
+    .clear = clear_rocksdb,
+    .get = get_rocksdb,
+    .scan = scan_rocksdb,
+    .scan_back = scan_back_rocksdb,
+    .forget = forget_rocksdb,
+    .spare_space = store_rocksdb_spare_space,
+};
+
+void store_rocksdb_memory(struct store *store, uint64_t *ret_cache, uint64_t *ret_buffers)
+{
+    struct store_rocksdb *self = (struct store_rocksdb *)store;
+
+    ASSERT(store->ops == &store_rocksdb_ops);
+    *ret_cache = rocksdb_cache_get_usage(self->cache);
+    *ret_buffers = sum_of(self, "rocksdb.size-all-mem-tables");
 }
 
 static struct store_rocksdb *prepare(void)

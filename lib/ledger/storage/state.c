@@ -16,6 +16,25 @@
 
 /* ---- recent ids ------------------------------------------------------------------------ */
 
+/* A filter that recognises most new event ids without reading the store.
+ *
+ * Ids start with their creation time, but an actor's clients can submit them out of order. The
+ * filter keeps three hash bits for each of the newest few thousand ids, and the largest prefix
+ * of all older ones. An id with a larger prefix and an unknown hash has never been used. An id
+ * from the far future makes the filter ineffective, but not incorrect. */
+
+enum { RECENT_IDS_WORDS = RECENT_IDS / 2 }; /* 1 in 300 false positives */
+
+/* Initialise it with zeros, then set `older`. */
+struct recent_ids {
+    uint64_t older; /* the largest prefix of any id that is not in `halves` */
+    uint64_t count;
+    struct {
+        uint64_t largest;
+        uint64_t bits[RECENT_IDS_WORDS];
+    } halves[2]; /* of up to RECENT_IDS each, filled in turn */
+};
+
 /* The three bits of an id are in one word, so that a lookup reads one word of each half. */
 static uint64_t bits_of(uint64_t hash)
 {

@@ -26,8 +26,9 @@ struct ledger_state;
 
 /* Errors: TALLY_E_NO_MEMORY, TALLY_E_IO (no seed from the operating system). */
 TALLY_NODISCARD enum tally_err state_open(struct store *store, struct ledger_state **ret_state);
-/* Find the largest event id in the store, so that most new ids need no read (recent_ids.h).
- * Call it before the first write. */
+enum { RECENT_IDS = 8192 }; /* the filter remembers at least this many */
+/* Find the largest event id in the store, so that a filter can recognise most new ids without a
+ * read. Call it before the first write. */
 void state_filter_ids(struct ledger_state *state);
 /* From now on, discard writes to families other than STORE_STATE and STORE_META. A replay uses
  * this because it serves no receipts or lists. */
@@ -81,27 +82,5 @@ void state_observe(struct ledger_state *state, state_observer *observe, void *co
 void state_report(const struct ledger_state *state, struct bytes key);
 /* Store all pending writes. Errors: as store_put; the state must then be closed. */
 TALLY_NODISCARD enum tally_err state_flush(struct ledger_state *state, struct tally_diag *diag);
-
-/* ---- recent ids ------------------------------------------------------------------------ */
-
-/* A filter that recognises most new event ids without reading the store.
- *
- * Ids start with their creation time, but an actor's clients can submit them out of order. The
- * filter keeps three hash bits for each of the newest few thousand ids, and the largest prefix
- * of all older ones. An id with a larger prefix and an unknown hash has never been used. An id
- * from the far future makes the filter ineffective, but not incorrect. The functions are pure
- * and not thread-safe. */
-
-enum { RECENT_IDS = 8192, RECENT_IDS_WORDS = RECENT_IDS / 2 }; /* 1 in 300 false positives */
-
-/* Initialise it with zeros, then set `older`. */
-struct recent_ids {
-    uint64_t older; /* the largest prefix of any id that is not in `halves` */
-    uint64_t count;
-    struct {
-        uint64_t largest;
-        uint64_t bits[RECENT_IDS_WORDS];
-    } halves[2]; /* of up to RECENT_IDS each, filled in turn */
-};
 
 #endif

@@ -1,25 +1,10 @@
 #include "wire/http/client.h"
 
-#include <pthread.h>
-#include <signal.h>
-#include <stdlib.h>
-#include <string.h>
-#include <strings.h>
-
-#include "base/count.h"
-#include "base/fail.h"
-#include "base/text/inert.h"
-#include "base/text/text.h"
-#include "wire/http/transport.h"
-#include "wire/http/url.h"
-
-/* ---- reply ----------------------------------------------------------------------------- */
-
-/* Collects and decodes a reply, for both transports. */
-
 #define ZLIB_CONST
 #include <limits.h>
 #include <locale.h>
+#include <pthread.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -27,8 +12,15 @@
 #include <time.h>
 #include <zlib.h>
 
+#include "base/count.h"
+#include "base/fail.h"
 #include "base/os/clock.h"
+#include "base/text/inert.h"
+#include "base/text/text.h"
 #include "wire/http/transport.h"
+#include "wire/http/url.h"
+
+/* ---- collecting a reply ---------------------------------------------------------------- */
 
 enum { GZIP_WINDOW = MAX_WBITS + 16, CHUNK_SIZE = 16 * 1024 };
 

@@ -1,4 +1,5 @@
-/* setup - Creates a new node's key, configuration file, member line and data directory. */
+/* setup - Creates a new node's key, configuration file, member line and data directory,
+ * and prepares the node of a drill. */
 #ifndef DATA_SETUP_H
 #define DATA_SETUP_H
 
@@ -33,5 +34,13 @@ TALLY_NODISCARD enum tally_err setup_line(const struct node_config *config, cons
  * Errors: TALLY_E_NOT_FOUND (no genesis or no key), those of run_init. */
 TALLY_NODISCARD enum tally_err setup_data(const struct node_config *config, uint32_t member,
                                           struct tally_diag *diag);
+
+/* Turn this process into the throw-away node of `tally snapshot drill`. It lets the public key
+ * in `key_path` stand in for the root keys (ledger/apply/drill.h), and has the process killed
+ * when its parent ends. Call it before any thread starts. Errors: TALLY_E_INVALID (the
+ * configuration has a listener that is not on loopback, has `peers`, or lacks `readers`; the
+ * members in the genesis are not examined), and those of keyfile_user_public_load(). */
+TALLY_NODISCARD enum tally_err run_drill_begin(const struct node_config *node,
+                                               const char *key_path, struct tally_diag *diag);
 
 #endif

@@ -13,7 +13,7 @@
 #include "governance/state/serving.h"
 #include "ledger/storage/entries.h"
 #include "run/data/recovered.h"
-#include "run/jobs/recovery.h"
+#include "run/jobs/jobs.h"
 #include "support/check_main.h"
 #include "support/command/cli_run.h"
 #include "support/ledger/ledger_history.h"

@@ -1,75 +1,23 @@
-/* Startup jobs: reconciling the safety file with the log, and salvaging a damaged log. */
+/* Brings a store back to what the node has promised, at startup and after damage.
+ *
+ * Each source of blocks is checked against a hash that the node already trusts. A copy from
+ * another member must have the hash in the following block. Blocks from the journal, which
+ * restore what a power failure removed from the end of the log, must lead to the hash in the
+ * safety file. The blocks of a damaged database must chain from the genesis. Whatever is
+ * still missing is reported to Raft as lost, and comes from the leader. See
+ * docs/internals/storage.md. */
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/alloc.h"
 #include "base/fail.h"
 #include "crypto/hash.h"
-#include "formats/record/block.h"
 #include "run/jobs/jobs.h"
 
 /* Limits of one read of the log. */
 enum { SCAN_BLOCKS = 256, SCAN_SIZE = 8 * LIMIT_BLOCK_SIZE };
 
-struct safety_file_log job_safety_file_before(const struct safety_file_log *old,
-                                              const struct node_action *write)
-{
-    const struct node_log_end *kept = &write->write.kept;
-    struct safety_file_log next = *old;
-
-    if (kept->index == 0 || write->write.lost || old->last_index <= kept->index) return next;
-    next.last_index = kept->index;
-    next.last_term = kept->term;
-    next.last_hash = kept->hash;
-    return next;
-}
-
-struct safety_file_log job_safety_file_after(const struct safety_file_log *old,
-                                             const struct node_action *write)
-{
-    const struct node_log_end *end = &write->write.end;
-    struct safety_file_log next = *old;
-
-    next.term = write->write.hard_state.term;
-    next.vote = write->write.hard_state.vote;
-    if (write->write.lost && (end->term < old->last_term ||
-                              (end->term == old->last_term && end->index < old->last_index))) {
-        return next;
-    }
-    next.last_index = end->index;
-    next.last_term = end->term;
-    next.last_hash = end->hash;
-    return next;
-}
-
-bool job_safety_file_same(const struct safety_file_log *a, const struct safety_file_log *b)
-{
-    return a->term == b->term && a->vote == b->vote && a->last_index == b->last_index &&
-           a->last_term == b->last_term && hash_equal(&a->last_hash, &b->last_hash);
-}
-
-/* The journal has no commit index. A leader that had restored a Config from it would not know
- * that the authorising event is committed, so its followers would never accept the Config. */
-static bool has_config(const struct node_action *write)
-{
-    for (size_t i = 0; i < write->write.blocks_count; i++) {
-        struct block_header header;
-
-        if (block_header_decode(buffer_bytes(write->write.blocks[i]), &header, NULL) !=
-                TALLY_OK ||
-            header.kind == BLOCK_CONFIG)
-            return true;
-    }
-    return false;
-}
-
-bool job_safety_file_may_carry(const struct safety_file_log *old,
-                               const struct node_action *write)
-{
-    return write->write.blocks_count > 0 && write->write.first == old->last_index + 1 &&
-           write->write.truncate_from == 0 && !write->write.lost &&
-           write->write.hard_state.term == old->term &&
-           write->write.hard_state.vote == old->vote && !has_config(write);
-}
+/* ---- startup --------------------------------------------------------------------------- */
 
 /* Check that the log contains the block that the safety file names. A longer log is fine,
  * because the safety file is written after it. */
@@ -222,6 +170,157 @@ enum tally_err job_signed_before(struct store *store,
                 "node cosigned earlier",
                 (unsigned long long)safety_file->signed_size);
 }
+
+/* ---- from the journal ------------------------------------------------------------------ */
+
+struct chained {
+    struct store_block block;
+    struct tally_hash hash, previous;
+};
+
+/* Collect the block with hash `wanted` and its predecessors in the journal, newest first. The
+ * hash covers only the header. If two blocks have the same hash, the older was rejected and
+ * truncated. */
+static size_t find_chain(struct safety_file_blocks carried, struct tally_hash wanted,
+                         struct chained *ret_chain)
+{
+    size_t count = 0;
+
+    for (size_t i = carried.count; i-- > 0;) {
+        struct block_header header;
+        struct tally_hash hash;
+
+        if (block_header_decode(carried.items[i], &header, NULL) != TALLY_OK) continue;
+        block_hash(&header, &hash);
+        if (!hash_equal(&hash, &wanted)) continue;
+        ret_chain[count++] =
+            (struct chained){{header.index, carried.items[i]}, hash, header.previous};
+        wanted = header.previous;
+    }
+    return count;
+}
+
+/* Check that the log has the block with this hash. Errors: TALLY_E_MISMATCH (it has a different
+ * block), and those of job_header. */
+static enum tally_err has(struct store *store, uint64_t index, const struct tally_hash *hash)
+{
+    struct tally_hash stored;
+    const enum tally_err err = job_block_hash(store, index, &stored, NULL);
+
+    if (err != TALLY_OK) return err;
+    return hash_equal(&stored, hash) ? TALLY_OK : TALLY_E_MISMATCH;
+}
+
+/* Return true if the newest comparable block of the log is on the chain or directly precedes
+ * it. */
+static bool continues(struct store *store, const struct chained *chain, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        const enum tally_err err = has(store, chain[i].block.index, &chain[i].hash);
+
+        if (err == TALLY_OK || err == TALLY_E_MISMATCH) return err == TALLY_OK;
+    }
+    return count > 0 &&
+           has(store, chain[count - 1].block.index - 1, &chain[count - 1].previous) == TALLY_OK;
+}
+
+bool job_restorable(struct store *store, const struct safety_file_log *recorded,
+                    struct safety_file_blocks carried)
+{
+    if (recorded->last_index == 0) return false;
+    if (has(store, recorded->last_index, &recorded->last_hash) == TALLY_OK) return true;
+    struct chained *chain = calloc(carried.count + 1, sizeof *chain);
+    const bool restorable =
+        chain != NULL &&
+        continues(store, chain, find_chain(carried, recorded->last_hash, chain));
+
+    free(chain);
+    return restorable;
+}
+
+enum tally_err job_restore(struct store *store, const struct safety_file_log *recorded,
+                           struct safety_file_blocks carried, size_t *ret_restored,
+                           struct tally_diag *diag)
+{
+    struct chained *chain = calloc(carried.count + 1, sizeof *chain);
+    enum tally_err err = TALLY_OK;
+
+    ALLOCATED(chain != NULL);
+    size_t count = find_chain(carried, recorded->last_hash, chain);
+    if (!continues(store, chain, count)) count = 0;
+    for (*ret_restored = 0; count > 0 && err == TALLY_OK; count--) {
+        const struct store_block *block = &chain[count - 1].block;
+        const struct store_append append = {.blocks = block, .blocks_count = 1};
+
+        if (has(store, block->index, &chain[count - 1].hash) == TALLY_OK) continue;
+        err = block->index > store_last(store) ? store_append(store, &append, diag)
+                                               : store_repair(store, block, diag);
+        ++*ret_restored;
+    }
+    free(chain);
+    return err;
+}
+
+/* ---- from other members ---------------------------------------------------------------- */
+
+/* Read the predecessor hash in the header of block `index`. */
+static enum tally_err previous_of(struct store *store, uint64_t index,
+                                  struct tally_hash *ret_hash, struct tally_diag *diag)
+{
+    struct block_header header;
+    const enum tally_err err = job_header(store, index, &header, diag);
+
+    if (err == TALLY_OK) *ret_hash = header.previous;
+    return err;
+}
+
+bool job_block_is(struct bytes block, const struct tally_hash *want)
+{
+    struct block_header header;
+    struct tally_hash hash;
+
+    if (block_header_decode(block, &header, NULL) != TALLY_OK) return false;
+    block_hash(&header, &hash);
+    if (!hash_equal(&hash, want)) return false;
+    hash_sha256(block_body(block).data, block_body(block).size, &hash);
+    return hash_equal(&hash, &header.body_hash);
+}
+
+static enum tally_err repair_one(struct store *store, uint64_t index, job_ask *ask,
+                                 void *context, struct tally_diag *diag)
+{
+    struct tally_hash hash;
+    enum tally_err err = previous_of(store, index + 1, &hash, diag);
+
+    if (err != TALLY_OK) return err;
+    struct buffer *found = ask(context, index, &hash);
+    if (found != NULL && job_block_is(buffer_bytes(found), &hash)) {
+        const struct store_block block = {index, buffer_bytes(found)};
+        err = store_repair(store, &block, diag);
+    } else {
+        err =
+            fail(diag, TALLY_E_NOT_FOUND, "no other member supplied a valid copy of block %llu",
+                 (unsigned long long)index);
+    }
+    buffer_release(found);
+    return err;
+}
+
+enum tally_err job_repair(struct store *store, uint64_t index, job_ask *ask, void *context,
+                          uint64_t *ret_last, struct tally_diag *diag)
+{
+    struct tally_hash hash;
+    uint64_t last = index;
+    enum tally_err err;
+
+    while ((err = previous_of(store, last + 1, &hash, diag)) == TALLY_E_CORRUPT) last++;
+    for (uint64_t at = last; at >= index && err == TALLY_OK; at--)
+        err = repair_one(store, at, ask, context, diag);
+    *ret_last = last;
+    return err;
+}
+
+/* ---- from a damaged database ----------------------------------------------------------- */
 
 enum tally_err job_salvage(struct store *from, struct store *to, struct tally_diag *diag)
 {

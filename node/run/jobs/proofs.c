@@ -1,174 +1,158 @@
-#include "run/jobs/recovery.h"
-
-#include <stdlib.h>
+/* Builds proofs from the store: receipts, status proofs, consistency proofs and the proofs
+ * of recoveries.
+ *
+ * A proof is made against a checkpoint that the caller names, and reads only the part of the
+ * log that this checkpoint covers. The apply thread may therefore add records meanwhile. The
+ * newest published checkpoint is stored too, so that a node can serve proofs as soon as it
+ * starts. */
 #include <string.h>
+#include <tally/client.h>
 
-#include "base/alloc.h"
 #include "base/fail.h"
-#include "crypto/hash.h"
 #include "formats/note/checkpoint.h"
 #include "formats/receipt/receipt.h"
-#include "formats/record/block.h"
 #include "ledger/apply/drill.h"
 #include "ledger/read/history.h"
 #include "run/jobs/jobs.h"
 
-/* ---- repair ---------------------------------------------------------------------------- */
+/* ---- the stored checkpoint ------------------------------------------------------------- */
 
-/* Repairs a damaged block with a copy from another member. That member need not be trusted,
- * because the following block contains the hash. */
+static const char checkpoint_key[] = "checkpoint"; /* in STORE_META */
 
-/* Read the predecessor hash in the header of block `index`. */
-static enum tally_err previous_of(struct store *store, uint64_t index,
-                                  struct tally_hash *ret_hash, struct tally_diag *diag)
+enum tally_err job_keep_checkpoint(struct store *store, struct bytes checkpoint,
+                                   struct tally_diag *diag)
 {
-    struct block_header header;
-    const enum tally_err err = job_header(store, index, &header, diag);
+    const struct store_put put = {
+        .family = STORE_META,
+        .key = bytes_of(checkpoint_key, sizeof checkpoint_key - 1),
+        .value = checkpoint,
+    };
 
-    if (err == TALLY_OK) *ret_hash = header.previous;
+    return store_put(store, &put, 1, diag);
+}
+
+enum tally_err job_checkpoint(struct store *store, struct store_value *ret_checkpoint)
+{
+    return store_get(store, STORE_META, bytes_of(checkpoint_key, sizeof checkpoint_key - 1),
+                     ret_checkpoint, NULL);
+}
+
+bool job_checkpoint_is_current(struct store *store, const struct node_action *read)
+{
+    uint64_t size = 0;
+
+    return read->answer_wait.checkpoint != NULL &&
+           ledger_read_size(store, &size, NULL) == TALLY_OK && size == read->answer_wait.size;
+}
+
+/* Parse the tree size from one of our signed checkpoints, whose text has no empty line. */
+static enum tally_err checkpoint_size(struct bytes note, uint64_t *ret_size,
+                                      struct tally_diag *diag)
+{
+    struct checkpoint checkpoint;
+    const uint8_t *end = note.size == 0 ? NULL : memmem(note.data, note.size, "\n\n", 2);
+    const enum tally_err err =
+        checkpoint_parse(bytes_of(note.data, end == NULL ? 0 : (size_t)(end - note.data) + 1),
+                         &checkpoint, diag);
+
+    if (err == TALLY_OK) *ret_size = checkpoint.size;
     return err;
 }
 
-bool job_block_is(struct bytes block, const struct tally_hash *want)
+/* ---- proofs against a checkpoint ------------------------------------------------------- */
+
+/* `shown` holds the proof's extra data other than the record. */
+static enum tally_err make_receipt(struct store *store, uint64_t index, struct bytes checkpoint,
+                                   const struct proof_extra *shown, struct arena *arena,
+                                   struct ledger_leaf *leaf, struct bytes *ret_proof,
+                                   struct tally_diag *diag)
 {
-    struct block_header header;
-    struct tally_hash hash;
+    struct tally_hash path[LIMIT_PROOF_HASHES];
+    struct receipt_parts parts = {
+        .index = index, .extra = *shown, .checkpoint = checkpoint, .path = path};
+    uint64_t size = 0;
+    enum tally_err err = checkpoint_size(checkpoint, &size, diag);
 
-    if (block_header_decode(block, &header, NULL) != TALLY_OK) return false;
-    block_hash(&header, &hash);
-    if (!hash_equal(&hash, want)) return false;
-    hash_sha256(block_body(block).data, block_body(block).size, &hash);
-    return hash_equal(&hash, &header.body_hash);
-}
-
-static enum tally_err repair_one(struct store *store, uint64_t index, job_ask *ask,
-                                 void *context, struct tally_diag *diag)
-{
-    struct tally_hash hash;
-    enum tally_err err = previous_of(store, index + 1, &hash, diag);
-
+    if (err == TALLY_OK && index >= size)
+        return fail(diag, TALLY_E_NOT_FOUND, "the checkpoint covers only %llu records",
+                    (unsigned long long)size);
+    if (err == TALLY_OK) err = ledger_read_next_leaf(store, index, arena, leaf, diag);
+    if (err == TALLY_OK) err = ledger_leaf_signers(arena, leaf);
+    if (err == TALLY_OK && leaf->nodes == NULL) {
+        leaf->nodes = arena_zalloc(arena, 1, sizeof *leaf->nodes);
+        if (leaf->nodes == NULL) return TALLY_E_NO_MEMORY;
+    }
+    if (err == TALLY_OK)
+        err = ledger_read_inclusion(store, index, size, leaf->nodes, path, &parts.path_count,
+                                    diag);
     if (err != TALLY_OK) return err;
-    struct buffer *found = ask(context, index, &hash);
-    if (found != NULL && job_block_is(buffer_bytes(found), &hash)) {
-        const struct store_block block = {index, buffer_bytes(found)};
-        err = store_repair(store, &block, diag);
-    } else {
-        err =
-            fail(diag, TALLY_E_NOT_FOUND, "no other member supplied a valid copy of block %llu",
-                 (unsigned long long)index);
-    }
-    buffer_release(found);
+    parts.extra.record = leaf->record;
+    parts.extra.public_keys_count = leaf->public_keys_count;
+    parts.extra.public_keys = leaf->public_keys;
+    parts.extra.batch_path_count = leaf->batch_path_count;
+    parts.extra.batch_path = leaf->batch_path;
+    return receipt_format(&parts, arena, ret_proof);
+}
+
+enum tally_err job_receipt(struct store *store, uint64_t index, struct bytes checkpoint,
+                           struct arena *arena, struct ledger_leaf *leaf,
+                           struct bytes *ret_proof, struct tally_diag *diag)
+{
+    static const struct proof_extra nothing;
+
+    return make_receipt(store, index, checkpoint, &nothing, arena, leaf, ret_proof, diag);
+}
+
+enum tally_err job_prove_check(struct store *store, struct state_tree *state_tree,
+                               const struct tally_question *question, struct bytes checkpoint,
+                               uint64_t now_ms, struct arena *arena,
+                               struct tally_answer *ret_answer, struct tally_diag *diag)
+{
+    struct proof_extra shown = {.shown_count = 0};
+    struct ledger_leaf leaf = {.block = 0};
+    struct bytes proof = {0};
+    uint64_t size = 0;
+    enum tally_err err = checkpoint_size(checkpoint, &size, diag);
+
+    if (err == TALLY_OK)
+        err = ledger_prove_check(store, state_tree, arena, question, size, now_ms, ret_answer,
+                                 &shown, diag);
+    if (err == TALLY_OK)
+        err = make_receipt(store, size - 1, checkpoint, &shown, arena, &leaf, &proof, diag);
+    ret_answer->check.proof = (struct tally_bytes){proof.data, proof.size};
     return err;
 }
 
-enum tally_err job_repair(struct store *store, uint64_t index, job_ask *ask, void *context,
-                          uint64_t *ret_last, struct tally_diag *diag)
+enum tally_err job_prove_subject(struct store *store, struct state_tree *state_tree,
+                                 const char *subject, struct bytes checkpoint,
+                                 struct arena *arena, struct bytes *ret_proof,
+                                 struct tally_diag *diag)
 {
-    struct tally_hash hash;
-    uint64_t last = index;
-    enum tally_err err;
+    struct proof_extra shown = {.shown_count = 0};
+    struct ledger_leaf leaf = {.block = 0};
+    uint64_t size = 0;
+    enum tally_err err = checkpoint_size(checkpoint, &size, diag);
 
-    while ((err = previous_of(store, last + 1, &hash, diag)) == TALLY_E_CORRUPT) last++;
-    for (uint64_t at = last; at >= index && err == TALLY_OK; at--)
-        err = repair_one(store, at, ask, context, diag);
-    *ret_last = last;
-    return err;
+    if (err == TALLY_OK)
+        err = ledger_prove_subject(store, state_tree, arena, subject, size, &shown, diag);
+    return err == TALLY_OK ? make_receipt(store, size - 1, checkpoint, &shown, arena, &leaf,
+                                          ret_proof, diag)
+                           : err;
 }
 
-/* ---- restore --------------------------------------------------------------------------- */
-
-/* Restores blocks from the safety file's journal. A power failure can remove the end of the
- * log, or a part just before the end; see docs/internals/storage.md. */
-
-struct chained {
-    struct store_block block;
-    struct tally_hash hash, previous;
-};
-
-/* Collect the block with hash `wanted` and its predecessors in the journal, newest first. The
- * hash covers only the header. If two blocks have the same hash, the older was rejected and
- * truncated. */
-static size_t find_chain(struct safety_file_blocks carried, struct tally_hash wanted,
-                         struct chained *ret_chain)
+enum tally_err job_growth(struct store *store, uint64_t since, struct bytes checkpoint,
+                          struct tally_hash *ret_path, uint32_t *ret_count,
+                          struct tally_diag *diag)
 {
-    size_t count = 0;
+    uint64_t size = 0;
+    const enum tally_err err = checkpoint_size(checkpoint, &size, diag);
 
-    for (size_t i = carried.count; i-- > 0;) {
-        struct block_header header;
-        struct tally_hash hash;
-
-        if (block_header_decode(carried.items[i], &header, NULL) != TALLY_OK) continue;
-        block_hash(&header, &hash);
-        if (!hash_equal(&hash, &wanted)) continue;
-        ret_chain[count++] =
-            (struct chained){{header.index, carried.items[i]}, hash, header.previous};
-        wanted = header.previous;
-    }
-    return count;
+    return err == TALLY_OK
+               ? ledger_read_consistency(store, since, size, ret_path, ret_count, diag)
+               : err;
 }
 
-/* Check that the log has the block with this hash. Errors: TALLY_E_MISMATCH (it has a different
- * block), and those of job_header. */
-static enum tally_err has(struct store *store, uint64_t index, const struct tally_hash *hash)
-{
-    struct tally_hash stored;
-    const enum tally_err err = job_block_hash(store, index, &stored, NULL);
-
-    if (err != TALLY_OK) return err;
-    return hash_equal(&stored, hash) ? TALLY_OK : TALLY_E_MISMATCH;
-}
-
-/* Return true if the newest comparable block of the log is on the chain or directly precedes
- * it. */
-static bool continues(struct store *store, const struct chained *chain, size_t count)
-{
-    for (size_t i = 0; i < count; i++) {
-        const enum tally_err err = has(store, chain[i].block.index, &chain[i].hash);
-
-        if (err == TALLY_OK || err == TALLY_E_MISMATCH) return err == TALLY_OK;
-    }
-    return count > 0 &&
-           has(store, chain[count - 1].block.index - 1, &chain[count - 1].previous) == TALLY_OK;
-}
-
-bool job_restorable(struct store *store, const struct safety_file_log *recorded,
-                    struct safety_file_blocks carried)
-{
-    if (recorded->last_index == 0) return false;
-    if (has(store, recorded->last_index, &recorded->last_hash) == TALLY_OK) return true;
-    struct chained *chain = calloc(carried.count + 1, sizeof *chain);
-    const bool restorable =
-        chain != NULL &&
-        continues(store, chain, find_chain(carried, recorded->last_hash, chain));
-
-    free(chain);
-    return restorable;
-}
-
-enum tally_err job_restore(struct store *store, const struct safety_file_log *recorded,
-                           struct safety_file_blocks carried, size_t *ret_restored,
-                           struct tally_diag *diag)
-{
-    struct chained *chain = calloc(carried.count + 1, sizeof *chain);
-    enum tally_err err = TALLY_OK;
-
-    ALLOCATED(chain != NULL);
-    size_t count = find_chain(carried, recorded->last_hash, chain);
-    if (!continues(store, chain, count)) count = 0;
-    for (*ret_restored = 0; count > 0 && err == TALLY_OK; count--) {
-        const struct store_block *block = &chain[count - 1].block;
-        const struct store_append append = {.blocks = block, .blocks_count = 1};
-
-        if (has(store, block->index, &chain[count - 1].hash) == TALLY_OK) continue;
-        err = block->index > store_last(store) ? store_append(store, &append, diag)
-                                               : store_repair(store, block, diag);
-        ++*ret_restored;
-    }
-    free(chain);
-    return err;
-}
-
-/* ---- recovery -------------------------------------------------------------------------- */
+/* ---- proofs of recoveries -------------------------------------------------------------- */
 
 enum {
     HISTORY_MAX = 256,

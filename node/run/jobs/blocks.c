@@ -1,0 +1,296 @@
+/* The work on the block log: writing blocks, reading them for other members, and applying
+ * them.
+ *
+ * The safety file must never name a block that the log may lack. A write therefore moves the
+ * file's end back before it truncates, and forward only when the new blocks are durable. The
+ * exception is a log that was rolled back, for which the file keeps the old end until the
+ * log has caught up. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/alloc.h"
+#include "base/assert.h"
+#include "crypto/hash.h"
+#include "run/jobs/jobs.h"
+
+/* ---- writing --------------------------------------------------------------------------- */
+
+enum tally_err job_write(struct store *store, const struct node_action *write, bool carried,
+                         struct tally_diag *diag)
+{
+    struct store_block *blocks = calloc(write->write.blocks_count + 1, sizeof *blocks);
+    const struct store_append append = {
+        .hard_state = write->write.hard_state_set ? &write->write.hard_state : NULL,
+        .truncate_from = write->write.truncate_from,
+        .blocks = blocks,
+        .blocks_count = write->write.blocks_count,
+        .unsynced = carried,
+    };
+    enum tally_err err;
+
+    ALLOCATED(blocks != NULL);
+    for (size_t i = 0; i < write->write.blocks_count; i++) {
+        blocks[i] =
+            (struct store_block){write->write.first + i, buffer_bytes(write->write.blocks[i])};
+    }
+    err = store_append(store, &append, diag);
+    for (size_t i = 0; i < append.blocks_count && err == TALLY_OK; i++)
+        store_keep(store, blocks[i].index, write->write.blocks[i]);
+    free(blocks);
+    return err;
+}
+
+struct safety_file_log job_safety_file_before(const struct safety_file_log *old,
+                                              const struct node_action *write)
+{
+    const struct node_log_end *kept = &write->write.kept;
+    struct safety_file_log next = *old;
+
+    if (kept->index == 0 || write->write.lost || old->last_index <= kept->index) return next;
+    next.last_index = kept->index;
+    next.last_term = kept->term;
+    next.last_hash = kept->hash;
+    return next;
+}
+
+struct safety_file_log job_safety_file_after(const struct safety_file_log *old,
+                                             const struct node_action *write)
+{
+    const struct node_log_end *end = &write->write.end;
+    struct safety_file_log next = *old;
+
+    next.term = write->write.hard_state.term;
+    next.vote = write->write.hard_state.vote;
+    if (write->write.lost && (end->term < old->last_term ||
+                              (end->term == old->last_term && end->index < old->last_index))) {
+        return next;
+    }
+    next.last_index = end->index;
+    next.last_term = end->term;
+    next.last_hash = end->hash;
+    return next;
+}
+
+bool job_safety_file_same(const struct safety_file_log *a, const struct safety_file_log *b)
+{
+    return a->term == b->term && a->vote == b->vote && a->last_index == b->last_index &&
+           a->last_term == b->last_term && hash_equal(&a->last_hash, &b->last_hash);
+}
+
+/* The journal has no commit index. A leader that had restored a Config from it would not know
+ * that the authorising event is committed, so its followers would never accept the Config. */
+static bool has_config(const struct node_action *write)
+{
+    for (size_t i = 0; i < write->write.blocks_count; i++) {
+        struct block_header header;
+
+        if (block_header_decode(buffer_bytes(write->write.blocks[i]), &header, NULL) !=
+                TALLY_OK ||
+            header.kind == BLOCK_CONFIG)
+            return true;
+    }
+    return false;
+}
+
+bool job_safety_file_may_carry(const struct safety_file_log *old,
+                               const struct node_action *write)
+{
+    return write->write.blocks_count > 0 && write->write.first == old->last_index + 1 &&
+           write->write.truncate_from == 0 && !write->write.lost &&
+           write->write.hard_state.term == old->term &&
+           write->write.hard_state.vote == old->vote && !has_config(write);
+}
+
+/* ---- reading --------------------------------------------------------------------------- */
+
+enum tally_err job_header(struct store *store, uint64_t index, struct block_header *ret_header,
+                          struct tally_diag *diag)
+{
+    struct store_block *block = NULL;
+    size_t count = 0;
+    enum tally_err err = store_read(store, index, 1, 1, &block, &count, diag);
+
+    if (err == TALLY_OK) err = block_header_decode(block[0].data, ret_header, diag);
+    free(block);
+    return err;
+}
+
+enum tally_err job_block_hash(struct store *store, uint64_t index, struct tally_hash *ret_hash,
+                              struct tally_diag *diag)
+{
+    struct block_header header;
+    const enum tally_err err = job_header(store, index, &header, diag);
+
+    if (err == TALLY_OK) block_hash(&header, ret_hash);
+    return err;
+}
+
+/* Set the message's previous block to the one before `from`; a backfill lacks it. */
+static enum tally_err name_previous(struct store *store, uint64_t from,
+                                    struct raft_message *raft, struct tally_diag *diag)
+{
+    struct block_header header;
+
+    raft->prev_index = from - 1;
+    if (from == 1) return TALLY_OK;
+    const enum tally_err err = job_header(store, from - 1, &header, diag);
+    if (err == TALLY_OK) {
+        raft->prev_term = header.term;
+        block_hash(&header, &raft->prev_hash);
+    }
+    return err;
+}
+
+enum tally_err job_read(struct store *store, const struct node_action *action,
+                        struct node_message **ret_message, uint64_t *ret_size,
+                        struct tally_diag *diag)
+{
+    const uint64_t from = action->read.from, to = action->read.to;
+    struct node_message *message = calloc(1, sizeof *message);
+    struct store_block *blocks = NULL;
+    size_t count = (size_t)(to - from + 1);
+    enum tally_err err = TALLY_OK;
+
+    ALLOCATED(message != NULL);
+    ASSERT(from <= to && action->type == NODE_READ);
+    message->kind = NODE_MESSAGE_RAFT;
+    message->raft = action->read.message;
+    if (action->read.answer) err = name_previous(store, from, &message->raft, diag);
+    if (count > RAFT_BATCH_MAX) count = RAFT_BATCH_MAX;
+    if (err == TALLY_OK) {
+        err = store_read(store, from, count, LIMIT_BLOCK_SIZE, &blocks, &count, diag);
+    }
+    if (err != TALLY_OK) {
+        free(message);
+        return err;
+    }
+    *ret_size = 0;
+    for (size_t i = 0; i < count; i++) {
+        message->blocks[i] = buffer_copy(blocks[i].data);
+        ALLOCATED(message->blocks[i] != NULL);
+        *ret_size += blocks[i].data.size;
+    }
+    message->raft.entries_count = (uint32_t)count;
+    free(blocks);
+    *ret_message = message;
+    return TALLY_OK;
+}
+
+/* ---- applying -------------------------------------------------------------------------- */
+
+static struct bytes copy_bytes(uint8_t *buffer, size_t *at, struct bytes from)
+{
+    if (from.size == 0) return from;
+    memcpy(buffer + *at, from.data, from.size);
+    *at += from.size;
+    return bytes_of(buffer + *at - from.size, from.size);
+}
+
+/* Configs are rare: in nearly every case there is nothing to copy. */
+static void copy_configs(struct job_applied *applied)
+{
+    size_t size = 0, at = 0;
+
+    for (size_t i = 0; i < applied->count; i++) {
+        size += applied->results[i].pending.size + applied->results[i].config.size;
+    }
+    if (size == 0) return;
+    applied->configs = malloc(size);
+    ALLOCATED(applied->configs != NULL);
+    for (size_t i = 0; i < applied->count; i++) {
+        struct ledger_block_result *result = &applied->results[i];
+
+        result->pending = copy_bytes(applied->configs, &at, result->pending);
+        result->config = copy_bytes(applied->configs, &at, result->config);
+    }
+}
+
+/* Copy results that live in the ledger's arena. */
+static void copy_results(struct job_applied *applied)
+{
+    size_t events = 0, rules = 0;
+
+    for (size_t i = 0; i < applied->count; i++) {
+        events += applied->results[i].events_count;
+        for (uint32_t k = 0; k < applied->results[i].events_count; k++) {
+            rules += applied->results[i].events[k].failed_rules_count;
+        }
+    }
+    applied->events = calloc(events + 1, sizeof *applied->events);
+    applied->rules = calloc(rules + 1, sizeof *applied->rules);
+    ALLOCATED(applied->events != NULL && applied->rules != NULL);
+    events = rules = 0;
+    for (size_t i = 0; i < applied->count; i++) {
+        struct ledger_block_result *result = &applied->results[i];
+        struct ledger_event_result *copy = applied->events + events;
+
+        for (uint32_t k = 0; k < result->events_count; k++) {
+            copy[k] = result->events[k];
+            for (uint16_t r = 0; r < copy[k].failed_rules_count; r++) {
+                applied->rules[rules + r] = result->events[k].failed_rules[r];
+            }
+            copy[k].failed_rules = applied->rules + rules;
+            rules += copy[k].failed_rules_count;
+        }
+        result->events = copy;
+        events += result->events_count;
+    }
+}
+
+static enum tally_err apply_range(struct store *store, struct ledger *ledger, uint64_t from,
+                                  uint64_t to, bool verified, struct job_applied *applied,
+                                  struct tally_diag *diag)
+{
+    enum tally_err err = TALLY_OK;
+    size_t unwritten = 0; /* bytes of blocks; their changes take several times as much memory */
+
+    for (uint64_t index = from; index <= to && err == TALLY_OK; index++) {
+        struct buffer *block = NULL;
+
+        err = store_hold(store, index, &block, diag);
+        if (err != TALLY_OK) break;
+        err = ledger_apply(ledger, buffer_bytes(block), verified,
+                           &applied->results[applied->count], diag);
+        if (err == TALLY_OK) applied->count++;
+        unwritten += block->size;
+        buffer_release(block);
+        if (err != TALLY_OK || unwritten < LIMIT_BLOCK_SIZE) continue;
+        err = ledger_write(ledger, diag);
+        unwritten = 0;
+    }
+    return err;
+}
+
+enum tally_err job_apply(struct store *store, struct ledger *ledger, uint64_t from, uint64_t to,
+                         bool verified, struct job_applied *ret_applied,
+                         struct tally_diag *diag)
+{
+    struct job_applied applied = {0};
+    enum tally_err err;
+
+    ASSERT(from <= to);
+    applied.results = calloc((size_t)(to - from + 1), sizeof *applied.results);
+    ALLOCATED(applied.results != NULL);
+    err = apply_range(store, ledger, from, to, verified, &applied, diag);
+    if (err == TALLY_OK) {
+        copy_results(&applied);
+        copy_configs(&applied);
+        err = ledger_flush(ledger, diag);
+    }
+    applied.level = ledger_level(ledger);
+    if (err != TALLY_OK) {
+        job_applied_free(&applied);
+        return err;
+    }
+    *ret_applied = applied;
+    return TALLY_OK;
+}
+
+void job_applied_free(struct job_applied *applied)
+{
+    free(applied->results);
+    free(applied->events);
+    free(applied->rules);
+    free(applied->configs);
+    *applied = (struct job_applied){0};
+}

@@ -1,0 +1,151 @@
+/* The checks of signatures: of a block that a leader sent, and of a batch that a client
+ * sent.
+ *
+ * They run before apply and in parallel, because signatures are most of the cost of an
+ * append. Only a batch that passed enters the decoded-batch cache, from which apply takes it
+ * without decoding it again. Ingress reads the applied state, which may be behind the log,
+ * so apply checks the signers of an admitted batch again. */
+#include <stdio.h>
+
+#include "base/alloc.h"
+#include "formats/record/batch.h"
+#include "formats/record/body.h"
+#include "ledger/apply/batch_cache.h"
+#include "run/jobs/jobs.h"
+
+/* ---- a received block ------------------------------------------------------------------ */
+
+static bool faultless(const struct body *body)
+{
+    for (uint32_t i = 0; i < body->parts_count; i++)
+        if (body->parts[i].fault != BATCH_FAULT_NONE) return false;
+    return true;
+}
+
+static bool verify_events(const struct tally_hash *ledger_id, struct buffer *block,
+                          struct batch_cache *batch_cache, struct tally_diag *diag)
+{
+    struct arena *arena = NULL;
+    struct body body = {0};
+    enum tally_err err = arena_open(0, &arena);
+
+    if (err == TALLY_OK)
+        err = body_decode(block_body(buffer_bytes(block)), NULL, NULL, ledger_id, arena, &body,
+                          diag);
+    if (err == TALLY_OK && faultless(&body)) err = body_verify(&body, ledger_id, diag);
+    ALLOCATED(err != TALLY_E_NO_MEMORY);
+    if (err != TALLY_OK || !faultless(&body)) {
+        arena_close(arena);
+        return false;
+    }
+    batch_cache_put(batch_cache, body.parts, body.parts_count, arena, block);
+    return true;
+}
+
+bool job_verify(const struct tally_hash *ledger_id, const struct node_action *verify,
+                struct batch_cache *batch_cache, struct tally_diag *diag)
+{
+    const struct bytes block = buffer_bytes(verify->verify.block);
+    struct block_header header;
+
+    if (block_header_decode(block, &header, diag) != TALLY_OK) return false;
+    if (!verify->verify.leader_known) {
+        tally_diag_set(diag, "block %llu names a leader that is not a member",
+                       (unsigned long long)header.index);
+        return false;
+    }
+    if (block_verify(block, &header, verify->verify.leader_key, diag) != TALLY_OK) return false;
+    switch (header.kind) {
+    case BLOCK_TERM_START:
+    case BLOCK_TICK:
+        return header.body_size == 0;
+    case BLOCK_CONFIG: /* only an authorised Config reaches verification */
+        return true;
+    case BLOCK_GENESIS:
+    case BLOCK_HISTORY:
+        tally_diag_set(diag, "block %llu belongs to a genesis, so it cannot be appended",
+                       (unsigned long long)header.index);
+        return false;
+    case BLOCK_EVENTS:
+        break;
+    }
+    return verify_events(ledger_id, verify->verify.block, batch_cache, diag);
+}
+
+/* ---- a client's batch ------------------------------------------------------------------ */
+
+static void first_results(const struct ledger_event_result *results, uint32_t count,
+                          struct job_ingress *ingress)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        node_answer_fill(&ingress->events[i], &results[i]);
+        if (results[i].index > ingress->index_max) ingress->index_max = results[i].index;
+    }
+}
+
+/* Find the limit that applies to a new batch whose signers are authenticated. */
+static enum tally_err find_admission(struct store *store, const struct rate_limits *limits,
+                                     const struct batch *batch, struct arena *arena,
+                                     struct admission *to, struct tally_diag *diag)
+{
+    const enum tally_err err = ledger_barred(store, batch, arena, &to->barred, diag);
+
+    if (err == TALLY_OK && to->barred.events_count == 0)
+        to->charge = rates_charge_of(limits, batch, diag);
+    (void)snprintf(to->actor, sizeof to->actor, "%.*s", ADMISSION_ACTOR_SIZE - 1,
+                   batch->events[0].actor);
+    return err;
+}
+
+static enum tally_err ask_ledger(struct store *store, const struct rate_limits *limits,
+                                 const struct batch *batch, struct arena *arena,
+                                 struct job_ingress *ret_ingress, struct tally_diag *diag)
+{
+    struct job_ingress ingress = {0};
+    struct ledger_event_result *results;
+    enum tally_err err;
+
+    results = arena_zalloc(arena, batch->events_count, sizeof *results);
+    if (results == NULL) return TALLY_E_NO_MEMORY;
+    ingress.events_count = batch->events_count;
+    err = ledger_ingress(store, batch, arena, &ingress.known, results, diag);
+    if (err == TALLY_E_UNKNOWN_KEY || err == TALLY_E_SIGNERS) {
+        ingress.refused = err;
+        err = TALLY_OK;
+    } else if (err == TALLY_OK && !ingress.known) {
+        err = find_admission(store, limits, batch, arena, &ingress.admission, diag);
+    }
+    if (err != TALLY_OK) return err;
+    if (ingress.known) {
+        ingress.events = arena_zalloc(arena, batch->events_count, sizeof *ingress.events);
+        if (ingress.events == NULL) return TALLY_E_NO_MEMORY;
+        first_results(results, batch->events_count, &ingress);
+    }
+    *ret_ingress = ingress;
+    return TALLY_OK;
+}
+
+enum tally_err job_ingress(struct store *store, const struct tally_hash *ledger_id,
+                           const struct rate_limits *limits, struct buffer *batch,
+                           struct batch_cache *batch_cache, struct arena *arena,
+                           struct job_ingress *ret_ingress, struct tally_diag *diag)
+{
+    struct arena *own = NULL;
+    enum tally_err err = arena_open(0, &own);
+    struct body_part *part = err == TALLY_OK ? arena_zalloc(own, 1, sizeof *part) : NULL;
+
+    if (part == NULL) {
+        arena_close(own);
+        return TALLY_E_NO_MEMORY;
+    }
+    err = batch_check(buffer_bytes(batch), ledger_id, own, &part->batch, diag);
+    part->events_count = part->batch.events_count;
+    if (err == TALLY_OK)
+        err = ask_ledger(store, limits, &part->batch, arena, ret_ingress, diag);
+    if (err == TALLY_OK && !ret_ingress->known && ret_ingress->refused == TALLY_OK &&
+        ret_ingress->admission.barred.events_count == 0)
+        batch_cache_put(batch_cache, part, 1, own, batch);
+    else
+        arena_close(own);
+    return err;
+}
